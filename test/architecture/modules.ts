@@ -39,7 +39,7 @@ export const AREAS: Readonly<Record<string, string>> = Object.freeze({
   servers: "http export redis client-access admin",
   library: "local adapters read-replica client eventual-api services api",
   streams: "import buckets backup changes",
-  requests: "routing replica traffic contracts pubsub",
+  requests: "routing pubsub cursor replica traffic contracts",
   keyspaces: "eventual-disk eventual crdt",
   fleet: "member cluster placement",
   consensus: "host disk log-store raft-codec raft",
@@ -93,7 +93,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   sim: deterministic(
     `run/cluster-settings.ts run/order-log.ts run/runtime-config.ts node status redis admin read-replica client eventual-api api
-     import/resp/reply-parser.ts backup changes routing replica contracts pubsub/listeners.ts eventual crdt member cluster
+     import/resp/reply-parser.ts backup changes routing cursor/log-cursor.ts replica contracts pubsub/listeners.ts eventual crdt member cluster
      placement host log-store raft transport scripts/lua-scripts.ts commands/command-table.ts resp access/users.ts shard-codec
      shard rdb store config ports sharding encoding base`,
     "node:buffer",
@@ -105,7 +105,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      commands/command-table.ts access shard-codec config logging scheduler ports sharding encoding base`),
 
   // Only assembles the modules below it, and runs a node's lifecycle and membership.
-  node: deterministic(`reshard status placement-rules client-access admin eventual-api services api backup changes routing replica traffic pubsub
+  node: deterministic(`reshard status placement-rules client-access admin eventual-api services api backup changes routing cursor replica traffic pubsub
      eventual member cluster placement host log-store raft transport swim scripts commands/command-table.ts shard config scheduler
      ports sharding encoding base`),
   reshard:
@@ -139,7 +139,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      shard/transactions/extra-time.ts store/collections/paged-string.ts store/value-table.ts config logging scheduler
      ports/clock.ts sharding encoding base`),
   "client-access":
-    deterministic(`admin eventual-api/keyspace-calls.ts changes routing replica traffic contracts pubsub eventual crdt member cluster transport
+    deterministic(`admin eventual-api/keyspace-calls.ts changes routing cursor replica traffic contracts pubsub eventual crdt member cluster transport
      scripts commands/command-table.ts commands/permission-check.ts shard-codec shard scheduler ports sharding encoding base`),
   admin: deterministic("backup changes traffic contracts member cluster base"),
 
@@ -158,7 +158,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   client:
-    deterministic(`eventual-api api changes routing replica traffic contracts pubsub cluster transport commands/command-table.ts shard-codec
+    deterministic(`eventual-api api changes routing cursor replica traffic contracts pubsub cluster transport commands/command-table.ts shard-codec
      config ports sharding encoding base`),
   "eventual-api":
     deterministic(`services/served-streams.ts api replica traffic contracts eventual crdt transport shard-codec shard ports sharding encoding
@@ -189,7 +189,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   changes: deterministic(
-    `routing replica contracts pubsub member transport resp shard-codec shard rdb store config scheduler ports sharding encoding
+    `routing cursor replica contracts pubsub member transport resp shard-codec shard rdb store config scheduler ports sharding encoding
      base`,
     "node:buffer",
   ),
@@ -197,6 +197,8 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   routing:
     deterministic(`replica contracts member cluster host raft transport swim shard-codec shard store/collections/paged-string.ts ports sharding
      encoding base`),
+  pubsub: deterministic("cursor transport ports sharding encoding base"),
+  cursor: deterministic("replica contracts cluster raft transport ports encoding base"),
   replica:
     deterministic(`contracts member cluster placement/planner.ts placement/usage.ts host log-store raft transport shard-codec shard store config
      scheduler ports sharding encoding base`),
@@ -205,7 +207,6 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   contracts: deterministic("host shard sharding base"),
-  pubsub: deterministic("transport ports sharding encoding base"),
 
   "eventual-disk": system("eventual disk base", "node:* level lmdb"),
   eventual: deterministic("crdt placement transport store/memory-cost.ts ports encoding base"),
@@ -268,6 +269,8 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/library/api/legacy/mark-comparing-tags.ts": "src/library/api/computed/load-guard.ts",
   "src/library/api/legacy/sequential-writes.ts": "src/library/api/computed/load-requests.ts",
   "src/streams/changes/legacy/leader-feeds.ts": "src/streams/changes/redis-feed/feeds.ts",
+  "src/streams/changes/legacy/leaderless-replicas.ts": "src/streams/changes/served-watches.ts",
+  "src/requests/cursor/legacy/read-heads.ts": "src/requests/cursor/progress-checks.ts",
   "src/fleet/cluster/legacy/unsplit-map.ts": "src/fleet/cluster/client-map.ts",
   "src/keyspaces/eventual/legacy/lacking-records.ts": "src/keyspaces/eventual/answering.ts",
   "src/keyspaces/eventual/legacy/settling-records.ts": "src/keyspaces/eventual/hand-off.ts",

@@ -35,7 +35,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       fleet/placement/planner-properties foundation/encoding/packed-values library/local/interruption library/local/store
       network/swim/partition network/transport/bulk requests/pubsub/logged-messages requests/replica/capacity/volatile-policies
       requests/replica/expiry-sweep requests/routing/blocking/idle-crowds requests/routing/blocking/timed-out-pops
-      requests/routing/job-round-trips
+      requests/cursor/ requests/routing/job-round-trips
       requests/routing/leased-reads requests/routing/pipeline-round-trips requests/routing/resent-writes sim/eventual-fleet
       sim/linearizability/check-history sim/linearizability/search sim/mutants/mutants sim/seeds storage/rdb/dump-budget
       storage/rdb/rdb-records storage/shard-codec/log-op-codec storage/shard/eviction/eviction

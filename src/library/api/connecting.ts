@@ -5,6 +5,7 @@
 
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import type { ChangeFeed } from "../../streams/changes/change-feed.ts";
+import type { Watch } from "../../streams/changes/watch-reader.ts";
 
 export interface WaitLimits {
   /** The longest wait, which may be infinite. It defaults to the client's `requestTimeoutMs`. */
@@ -32,6 +33,8 @@ export interface Connecting {
     signal: AbortSignalLike | undefined,
     open: () => StartedIterator<Item>,
   ): DisposableIterator<Item>;
+  /** As {@link defer}, for a watch. */
+  deferWatch(signal: AbortSignalLike | undefined, open: () => Watch): Watch;
   /** As {@link defer}, for a change feed. */
   deferFeed(signal: AbortSignalLike | undefined, open: () => ChangeFeed): ChangeFeed;
 }

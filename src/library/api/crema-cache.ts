@@ -203,7 +203,7 @@ export abstract class CremaCache {
 
   /**
    * Returns a read-only map of the text values under `prefix`, which follows their changes until it is closed. After a lag or an outage it
-   * loads them again by itself. Each load scans the keys of the whole cluster.
+   * loads them again by itself.
    */
   liveMap(prefix: string, options?: LiveMapOptions): Promise<LiveMap<string>> {
     return LiveMap.open({ source: this.#source, prefix, hiddenLength: 0, decode: decodeText }, options);

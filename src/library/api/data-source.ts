@@ -22,13 +22,13 @@ export interface DataSource {
 /** What keeping values near needs. */
 export interface WatchedSource {
   readonly cache: Pick<CacheApi, "connecting" | "lookUp" | "lookUpHere" | "writeListeners">;
-  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
-  readonly router: Pick<RequestApi, "read" | "shardMap" | "shardOf">;
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly router: Pick<RequestApi, "shardMap" | "shardOf">;
   readonly watches: Pick<Watches, "flowTo">;
 }
 
 /** Begins a watch. For a client that has not connected yet, it begins with the connection. */
 export function openWatch({ cache, watches }: DataSource, prefix: string, options?: WatchOptions): Watch {
   const open = (): Watch => watches.watch(prefix, options);
-  return cache.connecting?.defer(options?.signal, open) ?? open();
+  return cache.connecting?.deferWatch(options?.signal, open) ?? open();
 }

@@ -9,6 +9,7 @@
 import { type AbortSignalLike, addAbortListener } from "../../foundation/base/abort-signal.ts";
 import { Backoff } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import { CALL_OPTIONS, checkOptions } from "../../requests/contracts/call-options.ts";
 import { binaryFromBytes } from "../../storage/shard-codec/binary-text.ts";
@@ -16,12 +17,14 @@ import type { WatchChange } from "../../streams/changes/watch-feed.ts";
 import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { gaveUp, LoadWait, loadTermsOf } from "./computed/load-wait.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
-import { keysUnder } from "./key-walk.ts";
+import { rememberedKeysUnder } from "./key-walk.ts";
 import { freezeDeeply } from "./near/frozen-values.ts";
 import type { Decode } from "./typed-watch.ts";
 
 const OPEN_TIMEOUT_MS = 30_000;
 const READS_AT_ONCE = 200;
+/** A change without its value needs a read. The map is not live while that takes longer than this. */
+const READ_MS_MAX = 500;
 /** The pause before a new start doubles while starts keep failing. */
 const RESTART_MS_MIN = 50;
 const RESTART_MS_MAX = 2_000;
@@ -42,7 +45,10 @@ export interface LiveMapEvents<Value> {
     readonly value: Value | undefined;
     readonly previous: Value | undefined;
   };
-  /** The map has been interrupted and starts again, or it leaves out a key whose value cannot be read or decoded. */
+  /**
+   * The map may be outdated (CREMA_UNREACHABLE), it has been interrupted and starts again, or it leaves out a key whose value cannot be read or
+   * decoded.
+   */
   readonly error: CremaError;
 }
 
@@ -73,9 +79,15 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
   readonly #values = new Map<string, Value>();
   /** The encoded values, by full key. */
   readonly #stored = new Map<string, Stored>();
+  /** The revision at which each shard was listed. A replica that is behind may still report earlier changes of keys that are gone. */
+  readonly #listedAt = new Map<ShardId, number>();
   readonly #listeners: Listeners<Value> = { change: new Set(), error: new Set() };
   readonly #forgetSignal: () => void;
   #watch: Watch | null = null;
+  /** When the read began for which the map is waiting, on the monotonic clock. */
+  #readingSinceMs = Number.POSITIVE_INFINITY;
+  /** Whether the watch has reported that it is no longer live. */
+  #isOutdated = false;
   #state: "loading" | "live" | "closed" = "loading";
 
   private constructor(deps: LiveMapDeps<Value>, signal: AbortSignalLike | undefined) {
@@ -99,9 +111,13 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
     }
   }
 
-  /** Whether the map follows its watch. It is false while the map starts again, and once the map, its node or its client has closed. */
+  /**
+   * Whether the map has every write that was acknowledged more than 5 seconds ago, as the leaders of all shards have confirmed. It is false
+   * during an outage, while the map starts again, and once the map, its node or its client has closed.
+   */
   get isLive(): boolean {
-    return this.#state === "live";
+    if (this.#state !== "live" || this.#watch?.isLive !== true) return false;
+    return this.#deps.source().clock.nowMs() - this.#readingSinceMs < READ_MS_MAX;
   }
 
   /** The number of keys. */
@@ -177,7 +193,10 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
 
   /** Opens a watch, and replaces the contents in one step. Returns the pending first read of the watch. */
   async #start(notifies: boolean): Promise<{ readonly first: Promise<WatchChange | CremaError | null> }> {
-    this.#watch = openWatch(this.#deps.source(), this.#deps.prefix);
+    this.#isOutdated = false;
+    this.#watch = openWatch(this.#deps.source(), this.#deps.prefix, {
+      onLiveChange: (isLive) => this.#liveChanged(isLive),
+    });
     // Reading at once detects a closed node, for which the other reads would fail for ever.
     const first = this.#nextChange();
     await this.#watch.started;
@@ -185,7 +204,13 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
     for (const key of this.#stored.keys()) if (!found.has(key)) this.#set(key, null, notifies);
     for (const [key, stored] of found) this.#set(key, stored, notifies);
     if (!this.#isClosed) this.#state = "live";
+    if (this.#isOutdated) this.#liveChanged(false);
     return { first };
+  }
+
+  #liveChanged(isLive: boolean): void {
+    this.#isOutdated = !isLive;
+    if (!isLive && this.#state === "live") this.#emit("error", outdatedError(this.#deps.prefix));
   }
 
   /** Returns the next change, the error of the watch, or null if it has ended. */
@@ -229,10 +254,19 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
     }
   }
 
-  async #apply({ type, key, revision, bytes }: WatchChange): Promise<void> {
-    if (revision <= (this.#stored.get(key)?.version ?? 0)) return;
-    if (type === "update") this.#set(key, await this.#read(key));
+  async #apply({ shard, type, key, revision, bytes }: WatchChange): Promise<void> {
+    if (revision <= (this.#stored.get(key)?.version ?? this.#listedAt.get(shard) ?? 0)) return;
+    if (type === "update") await this.#readAgain(key);
     else this.#set(key, bytes ? { bytes, version: revision } : null);
+  }
+
+  async #readAgain(key: string): Promise<void> {
+    this.#readingSinceMs = this.#deps.source().clock.nowMs();
+    try {
+      this.#set(key, await this.#read(key));
+    } finally {
+      this.#readingSinceMs = Number.POSITIVE_INFINITY;
+    }
   }
 
   async #readAll(): Promise<ReadonlyMap<string, Stored | null>> {
@@ -240,7 +274,9 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
     const batch: string[] = [];
     const readBatch = (): Promise<unknown> =>
       Promise.all(batch.splice(0).map(async (key) => found.set(key, await this.#read(key))));
-    for await (const key of keysUnder(this.#deps.source(), this.#deps.prefix)) {
+    this.#listedAt.clear();
+    const onShard = (shard: ShardId, revision: number): void => void this.#listedAt.set(shard, revision);
+    for await (const key of rememberedKeysUnder(this.#deps.source(), this.#deps.prefix, onShard)) {
       if (this.#isClosed) break;
       if (batch.push(key) === READS_AT_ONCE) await readBatch();
     }
@@ -300,4 +336,9 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
       for (const listener of this.#listeners[type]) listener(event);
     });
   }
+}
+
+function outdatedError(prefix: string): CremaError {
+  const message = `the values under '${prefix}' may be outdated, because the leader of some shard has not confirmed them`;
+  return new CremaError("CREMA_UNREACHABLE", message, { retryable: true });
 }

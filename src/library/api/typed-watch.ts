@@ -40,6 +40,12 @@ export function typedWatch<Value>(
   };
   return {
     started: watch.started,
+    get isLive() {
+      return watch.isLive;
+    },
+    get clusterId() {
+      return watch.clusterId;
+    },
     async next() {
       const result = await watch.next();
       return result.done === true ? result : { done: false, value: typedChange(result.value) };

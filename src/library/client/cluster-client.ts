@@ -38,6 +38,8 @@ import { PeerLinks } from "../../network/transport/peer-links.ts";
 import { Rpc } from "../../network/transport/rpc.ts";
 import type { BatchSink } from "../../requests/contracts/attempt.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
+import { MemberHeads } from "../../requests/cursor/member-heads.ts";
+import { ProgressChecks } from "../../requests/cursor/progress-checks.ts";
 import type { Replicas } from "../../requests/replica/shard-service.ts";
 import { Forwarding } from "../../requests/routing/forwarding.ts";
 import { UploadOrder } from "../../requests/routing/long-strings/upload-order.ts";
@@ -185,10 +187,17 @@ export class ClusterClient {
       zoneReplicas: (shard: ShardId) => inZone(this.map, this.zone, likelyReplicas(this.map, shard)),
       channel: (node: Identity["node"]) => this.#channel(node),
     };
+    const heads = new MemberHeads({
+      calls: this.#calls,
+      members: () => this.#livingMembers(),
+      shardCount: () => this.map?.shardCount ?? 0,
+    });
     this.watches = this.#connections.add(
       new Watches({
         ...surroundings,
         version: this.#version,
+        progress: new ProgressChecks({ clock, version: this.#version, heads, router: () => this.router }),
+        clusterId: () => this.map?.clusterId ?? null,
         refreshReplicas: () => this.#follower.doubt(),
         shardMap: () => this.router.shardMap,
       }),

@@ -6,6 +6,8 @@ import {
 } from "../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ChangeBatch, ChangeFeed } from "../../streams/changes/change-feed.ts";
+import type { WatchChange } from "../../streams/changes/watch-feed.ts";
+import type { Watch } from "../../streams/changes/watch-reader.ts";
 import type { Connecting, StartedIterator } from "../api/connecting.ts";
 
 const DONE = Object.freeze({ done: true, value: undefined });
@@ -58,6 +60,17 @@ export class DeferredIterator<Item, Opened extends StartedIterator<Item>> implem
 
   protected isEnd(error: unknown): boolean {
     return error instanceof CremaError && (error.code === "CREMA_ABORTED" || error.code === "CREMA_CLOSED");
+  }
+}
+
+/** A watch that is opened later. */
+export class DeferredWatch extends DeferredIterator<WatchChange, Watch> implements Watch {
+  get isLive(): boolean {
+    return this.opened?.isLive ?? false;
+  }
+
+  get clusterId(): string | null {
+    return this.opened?.clusterId ?? null;
   }
 }
 

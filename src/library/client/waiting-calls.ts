@@ -12,8 +12,9 @@ import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options
 import { overloadError } from "../../requests/routing/pending-request.ts";
 import { OUTSTANDING_MAX } from "../../requests/routing/router.ts";
 import type { ChangeFeed } from "../../streams/changes/change-feed.ts";
+import type { Watch } from "../../streams/changes/watch-reader.ts";
 import type { Connecting, DisposableIterator, StartedIterator, WaitLimits } from "../api/connecting.ts";
-import { DeferredFeed, DeferredIterator } from "./deferred-iterators.ts";
+import { DeferredFeed, DeferredIterator, DeferredWatch } from "./deferred-iterators.ts";
 
 /** The longest delay that a timer of Node.js supports. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -64,6 +65,10 @@ export class WaitingCalls implements Connecting {
     open: () => StartedIterator<Item>,
   ): DisposableIterator<Item> {
     return new DeferredIterator(this, signal, open);
+  }
+
+  deferWatch(signal: AbortSignalLike | undefined, open: () => Watch): Watch {
+    return new DeferredWatch(this, signal, open);
   }
 
   deferFeed(signal: AbortSignalLike | undefined, open: () => ChangeFeed): ChangeFeed {

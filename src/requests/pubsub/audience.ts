@@ -1,9 +1,10 @@
 /** Another node that has subscribers: their topics, and the link on which that node is sent their messages. */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Message } from "../../foundation/base/message.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
-import type { BacklogReader } from "./logged/backlog.ts";
+import type { BacklogReader, SequencedMessage } from "./logged/backlog.ts";
 import { failedResponse, type LogResponse, writeLogResponse } from "./logged/protocol.ts";
 import { Receipts } from "./logged/receipts.ts";
 import { OP_CONFIRM, OP_LOG_MESSAGE, OP_LOG_RESPONSE, writeMessage } from "./message-frames.ts";
@@ -38,12 +39,14 @@ export class Audience implements BacklogReader {
     return this.receivers(message) > 0;
   }
 
-  respond(messages: readonly Message[], response: LogResponse): void {
-    const fits = messages.every((message) =>
+  respond(messages: readonly SequencedMessage[], response: LogResponse): void {
+    const takesSequences = this.line.channel.terms.protocol >= SINCE.logHeads;
+    const fits = messages.every(([message, sequence]) =>
       this.line.addFrame(messageBytes(message), (writer) => {
         writer.u8(OP_LOG_MESSAGE);
         writer.varint(response.id);
         writeMessage(writer, message);
+        if (takesSequences) writer.varint(sequence);
       }),
     );
     if (fits) this.#counters.sent += messages.length;

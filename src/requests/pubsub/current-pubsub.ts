@@ -19,6 +19,10 @@ export class CurrentPubSub implements PubSubApi {
     this.current.whenDelivered(shard, messages, done);
   }
 
+  get isFlushed(): boolean {
+    return this.current.isFlushed;
+  }
+
   whenFlushed(done: () => void): void {
     this.current.whenFlushed(done);
   }

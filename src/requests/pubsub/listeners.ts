@@ -2,6 +2,7 @@
  * Who listens on this node, to what. Clients stay connected while a node gives up its empty cluster for another one, so this outlives the node.
  */
 import type { Message } from "../../foundation/base/message.ts";
+import type { LoggedMessage, SubscriptionStart } from "./subscription-start.ts";
 import { type ChannelKind, TOPIC_KINDS, type Topic, type TopicKind, TopicTable } from "./topic-table.ts";
 
 export type { Message };
@@ -14,8 +15,19 @@ export interface Listener {
   missed?(): void;
 }
 
+/** The listeners of one topic, each with the start of its subscription. Without a start, a listener gets every message that arrives. */
+type Subscribers = Map<Listener, SubscriptionStart | null>;
+
+interface HeldMessage {
+  readonly message: Message | LoggedMessage;
+  readonly pattern: string | null;
+  readonly subscribers: Subscribers;
+}
+
 export class Listeners {
-  readonly #table = new TopicTable<Set<Listener>>();
+  readonly #table = new TopicTable<Subscribers>();
+  /** The messages that wait for a pending start. All later messages of their listener wait behind them, so that the order is kept. */
+  readonly #held = new Map<Listener, HeldMessage[]>();
   /** Told when somebody has come to a topic, or left it. */
   readonly observers = new Set<(topic: Topic) => void>();
 
@@ -23,11 +35,11 @@ export class Listeners {
     return this.#table.size === 0;
   }
 
-  add(topic: Topic, listener: Listener): void {
+  add(topic: Topic, listener: Listener, start: SubscriptionStart | null = null): void {
     const present = this.#table.get(topic);
     if (present?.has(listener) === true) return;
-    if (present === undefined) this.#table.set(topic, new Set([listener]));
-    else present.add(listener);
+    if (present === undefined) this.#table.set(topic, new Map([[listener, start]]));
+    else present.set(listener, start);
     for (const observer of this.observers) observer(topic);
   }
 
@@ -67,19 +79,43 @@ export class Listeners {
 
   /** Notifies each listener once that messages may have been lost. */
   missed(): void {
-    const all = new Set(this.all().flatMap((topic) => [...(this.#table.get(topic) ?? [])]));
+    const all = new Set(this.all().flatMap((topic) => [...(this.#table.get(topic)?.keys() ?? [])]));
     for (const listener of all) listener.missed?.();
   }
 
   /** Gives `message` to all who hear it; how often that was. */
-  deliver(message: Message): number {
+  deliver(message: Message | LoggedMessage): number {
     let count = 0;
-    this.#table.forEachHearing(message.kind, message.channel, (listeners, pattern) => {
-      for (const listener of listeners) {
-        listener.hear(message, pattern);
+    this.#table.forEachHearing(message.kind, message.channel, (subscribers, pattern) => {
+      for (const listener of subscribers.keys()) {
+        this.#offer(listener, message, pattern, subscribers);
         count++;
       }
     });
     return count;
+  }
+
+  /** Delivers the messages that have waited for a start which is no longer pending. */
+  releaseHeld(): void {
+    const all = [...this.#held];
+    this.#held.clear();
+    for (const [listener, held] of all)
+      for (const { message, pattern, subscribers } of held)
+        this.#offer(listener, message, pattern, subscribers);
+  }
+
+  #offer(
+    listener: Listener,
+    message: HeldMessage["message"],
+    pattern: string | null,
+    subscribers: Subscribers,
+  ): void {
+    const start = subscribers.get(listener);
+    if (start === undefined) return;
+    const held = this.#held.size === 0 ? undefined : this.#held.get(listener);
+    if (held !== undefined) held.push({ message, pattern, subscribers });
+    else if (start?.isPending === true && "sequence" in message)
+      this.#held.set(listener, [{ message, pattern, subscribers }]);
+    else if (start?.excludes(message) !== true) listener.hear(message, pattern);
   }
 }

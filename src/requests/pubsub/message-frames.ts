@@ -31,7 +31,7 @@ export const OP_FAILED = 8;
 export const OP_LOG_READ = 9;
 /** From the node with subscribers: a shard whose held read is to be answered now. */
 export const OP_LOG_HURRY = 10;
-/** The id of a read, and one {@link Message} of its response. */
+/** The id of a read, and one {@link Message} of its response. With `SINCE.logHeads`, the sequence of its entry follows. */
 export const OP_LOG_MESSAGE = 11;
 /** A `LogResponse`. */
 export const OP_LOG_RESPONSE = 12;

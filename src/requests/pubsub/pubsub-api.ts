@@ -15,6 +15,8 @@ export interface PubSubApi {
    * given them to their subscribers; perhaps at once.
    */
   whenDelivered(shard: ShardId, messages: readonly Message[], done: () => void): void;
+  /** Whether {@link whenFlushed} has nothing to wait for. */
+  readonly isFlushed: boolean;
   /** Calls `done` once all responsive nodes have received what was passed to {@link publish}; perhaps at once. */
   whenFlushed(done: () => void): void;
   /** What {@link publish} would return for a message to `channel`. */

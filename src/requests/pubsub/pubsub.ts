@@ -71,6 +71,10 @@ export class PubSub implements PubSubApi {
     else this.logged.whenDelivered(shard, messages, done);
   }
 
+  get isFlushed(): boolean {
+    return this.logged?.isFlushed ?? true;
+  }
+
   whenFlushed(done: () => void): void {
     if (this.logged === null) done();
     else this.logged.whenFlushed(done);
@@ -83,7 +87,7 @@ export class PubSub implements PubSubApi {
   }
 
   listen(topic: Topic, listener: Listener): void {
-    this.#listeners.add(topic, listener);
+    this.#listeners.add(topic, listener, this.logged?.nextStart());
   }
 
   leave(topic: Topic, listener: Listener): void {

@@ -10,6 +10,7 @@ import { groupOfKey } from "../../keyspaces/crdt/group-key.ts";
 import { KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, type Method } from "../../library/eventual-api/keyspace-calls.ts";
 import type { UserRights } from "../../network/transport/logins.ts";
+import { METHOD_HEADS } from "../../requests/cursor/log-heads.ts";
 import {
   isClientName,
   isClientReport,
@@ -34,6 +35,7 @@ export const USER_METHODS: ReadonlyMap<string, Rule<unknown>> = new Map<string, 
   [METHOD_FETCH, (_user, known) => (typeof known === "number" ? null : MALFORMED)],
   [METHOD_REPORT, (_user, report) => (isClientReport(report) ? null : MALFORMED)],
   [METHOD_NAME, (_user, name) => (isClientName(name) ? null : MALFORMED)],
+  [METHOD_HEADS, (user) => needsCommand(user, "get")],
   [METHOD_CHANGES, denialOfChanges],
   [METHOD_KEYSPACES, denialOfKeyspaceCall],
   [

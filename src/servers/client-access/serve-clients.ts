@@ -15,6 +15,7 @@ import {
   FRAME_WATCH,
 } from "../../network/transport/format/frame-types.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
+import { METHOD_HEADS } from "../../requests/cursor/log-heads.ts";
 import type { PubSub } from "../../requests/pubsub/pubsub.ts";
 import type { Router } from "../../requests/routing/router.ts";
 import { METHOD_NAME, METHOD_REPORT } from "../../requests/traffic/client-report.ts";
@@ -32,6 +33,7 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
   METHOD_CHANGES,
   METHOD_REPORT,
   METHOD_NAME,
+  METHOD_HEADS,
 ]);
 
 export interface ServingNode extends OldClientDeps, UserServingNode {

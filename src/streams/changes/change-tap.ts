@@ -6,8 +6,9 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
+import { STALE_MS_MAX } from "../../requests/cursor/log-cursor.ts";
+import { CHECK_MS } from "../../requests/cursor/progress-checks.ts";
 import type { Change } from "../../storage/shard/change.ts";
-import { FlowLiveness } from "./flow-liveness.ts";
 import type { ChangeFlow, ChangeSink, Watches } from "./watches.ts";
 
 export type { Change } from "../../storage/shard/change.ts";
@@ -23,7 +24,7 @@ export interface ChangeListener {
   noted?(key: string, note: string): void;
   /** Changes may have been missed up to now. */
   missed(): void;
-  /** Whether {@link missed} must also be called when the flow is silently cut off. Costs a read per shard and second. */
+  /** Whether {@link missed} must also be called when the flow is silently cut off. */
   readonly needsProof?: boolean;
 }
 
@@ -42,7 +43,7 @@ export interface ChangeApi {
 /** Where changes come from: a node. */
 export interface ChangeSource {
   readonly watches: Pick<Watches, "flowTo">;
-  readonly router: Pick<RequestApi, "read" | "shardMap">;
+  readonly router: Pick<RequestApi, "read">;
 }
 
 export class ChangeTap implements ChangeApi, ChangeSink {
@@ -51,7 +52,8 @@ export class ChangeTap implements ChangeApi, ChangeSink {
   readonly #listeners = new Set<ChangeListener>();
   #flow: ChangeFlow | null = null;
   #flows = false;
-  #proof: FlowLiveness | null = null;
+  /** It runs while the flow is not live. */
+  #staleTimer: Timer | null = null;
   /** Of the present flow. */
   #heard = new ReceivedRevisions();
   /** Listeners may have missed something. */
@@ -68,7 +70,6 @@ export class ChangeTap implements ChangeApi, ChangeSink {
 
   follow(listener: ChangeListener, started: () => void): void {
     this.#listeners.add(listener);
-    this.#updateProof();
     if (this.#flows || this.#closed) {
       started();
       return;
@@ -78,9 +79,7 @@ export class ChangeTap implements ChangeApi, ChangeSink {
   }
 
   leave(listener: ChangeListener): void {
-    if (!this.#listeners.delete(listener)) return;
-    if (this.#listeners.size === 0) this.#stop();
-    else this.#updateProof();
+    if (this.#listeners.delete(listener) && this.#listeners.size === 0) this.#stop();
   }
 
   catchUp(shard: ShardId, done: (isHeard: boolean) => void): void {
@@ -128,11 +127,26 @@ export class ChangeTap implements ChangeApi, ChangeSink {
     for (const listener of this.#listeners) listener.noted?.(key, note);
   }
 
+  /** While the flow is not live, the listeners that need proof are told regularly to drop what they have cached since. */
+  liveChanged(): void {
+    if (this.#flow !== null && !this.#flow.isLive()) {
+      if (this.#staleTimer === null) this.#reportStale();
+      return;
+    }
+    this.#staleTimer?.cancel();
+    this.#staleTimer = null;
+  }
+
+  #reportStale(): void {
+    this.#staleTimer = this.#clock.setTimer(STALE_MS_MAX - CHECK_MS, () => this.#reportStale());
+    for (const listener of this.#listeners) if (listener.needsProof === true) listener.missed();
+  }
+
   ended(): void {
     this.#flow = null;
     this.#flows = false;
     this.#isBroken = true;
-    this.#updateProof();
+    this.liveChanged();
     for (const listener of this.#listeners) listener.missed();
     this.#retryLater();
   }
@@ -150,31 +164,14 @@ export class ChangeTap implements ChangeApi, ChangeSink {
     const flow = this.#flow;
     this.#flow = null;
     this.#flows = false;
-    this.#updateProof();
+    this.liveChanged();
     flow?.end();
-  }
-
-  /** Runs the proof exactly while there is a flow and a listener that needs it. */
-  #updateProof(): void {
-    const flow = this.#flow;
-    const needing = (): ChangeListener[] => [...this.#listeners].filter(({ needsProof }) => needsProof);
-    if (flow === null || needing().length === 0) {
-      this.#proof?.close();
-      this.#proof = null;
-      return;
-    }
-    const source = this.#source();
-    if (source === null) return;
-    this.#proof ??= new FlowLiveness(flow, source.router, this.#clock, () => {
-      for (const listener of needing()) listener.missed();
-    });
   }
 
   #open(): void {
     this.#heard = new ReceivedRevisions();
     const flow = this.#source()?.watches.flowTo(this) ?? null;
     this.#flow = flow;
-    this.#updateProof();
     if (flow === null) this.#retryLater();
     else void flow.started.then(() => this.#started(flow));
   }

@@ -15,6 +15,7 @@ import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import type { Replicas } from "../../requests/replica/shard-service.ts";
 import type { Change, KeyNote } from "../../storage/shard/change.ts";
+import { LeaderlessReplicas } from "./legacy/leaderless-replicas.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import {
   type EndReason,
@@ -41,6 +42,8 @@ const TOO_MANY: EndReason = Object.freeze({
 });
 /** Progress is reported this long after a change. With more links the delay is 1 ms for each, which bounds the socket writes. */
 const PROGRESS_MS = 50;
+/** A watcher leaves a replica that reports no progress for longer than this. */
+const PROGRESS_MS_MAX = 1_000;
 
 /** Returns why a user may not watch a prefix, or null. */
 export type WatchScreen = (prefix: string) => string | null;
@@ -96,11 +99,13 @@ export class ServedWatches {
   readonly #links = new Map<Channel, Link>();
   readonly #byShard = new Map<ShardId, WatchedShard>();
   readonly #prefixes = new PrefixIndex<AddedPrefix>();
+  readonly #leaderless: LeaderlessReplicas;
   #progressTimer: Timer | null = null;
 
   constructor(shards: Replicas, clock: Pick<Clock, "setTimer">) {
     this.#shards = shards;
     this.#clock = clock;
+    this.#leaderless = new LeaderlessReplicas(shards, clock, (shard) => this.#handOver(shard, isOldWatcher));
   }
 
   get isEmpty(): boolean {
@@ -121,8 +126,9 @@ export class ServedWatches {
       this.#prefixes.forEachMatch(change.key, ({ link }) => send(link.shared.get(shard)));
     }
     watched.revision = change.revision;
-    this.#progressTimer ??= this.#clock.setTimer(Math.max(PROGRESS_MS, this.#links.size), () =>
-      this.#reportProgress(),
+    this.#progressTimer ??= this.#clock.setTimer(
+      Math.min(PROGRESS_MS_MAX, Math.max(PROGRESS_MS, this.#links.size)),
+      () => this.#reportProgress(),
     );
   }
 
@@ -137,13 +143,19 @@ export class ServedWatches {
     });
   }
 
-  /** Ends the subscriptions to a replica that leaves its group or was replaced. Each first learns the revision at which to resume. */
+  /** Ends the subscriptions to a replica that leaves its group or was replaced. */
   onReplicaChanged(shard: ShardId): void {
+    this.#handOver(shard, () => true);
+  }
+
+  /** Ends the subscriptions of the links that are `chosen`. Each first learns the revision at which to resume. */
+  #handOver(shard: ShardId, chosen: (link: Link) => boolean): void {
     const watched = this.#byShard.get(shard);
     if (watched === undefined) return;
     const last: SourceState = { revision: watched.revision, splits: [], halvings: 0, merges: [] };
     for (const subscription of watched.subscriptions) {
       const { link, id } = subscription;
+      if (!chosen(link)) continue;
       const wantsLast = last.revision > 0 && link.channel.terms.protocol >= SINCE.shardSplits;
       if (!wantsLast || this.#sendStart(subscription, last)) this.#end(link, id, "retry");
     }
@@ -152,6 +164,7 @@ export class ServedWatches {
   /** Hands all watchers over to other nodes. */
   close(): void {
     this.#progressTimer?.cancel();
+    this.#leaderless.close();
     for (const shard of this.#byShard.keys()) this.onReplicaChanged(shard);
   }
 
@@ -209,6 +222,7 @@ export class ServedWatches {
       machine === undefined ||
       !canServeWatches(this.#shards, shard) ||
       (needsCurrent && mayBeOutdated(this.#shards, shard)) ||
+      (isOldWatcher(link) && !this.#leaderless.admits(shard)) ||
       // Rights are checked for each prefix, so a user without any learns nothing about the shard.
       (isShared && link.prefixes.size === 0)
     ) {
@@ -359,6 +373,10 @@ export class ServedWatches {
     watched.subscriptions.delete(subscription);
     if (watched.subscriptions.size === 0) this.#byShard.delete(shard);
   }
+}
+
+function isOldWatcher({ channel }: Link): boolean {
+  return channel.terms.protocol < SINCE.logHeads;
 }
 
 function bytesOf(prefix: string | null): number {

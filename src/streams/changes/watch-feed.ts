@@ -3,7 +3,7 @@
  * the last has read it.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { ShardId } from "../../foundation/base/ids.ts";
+import type { ClusterId, ShardId } from "../../foundation/base/ids.ts";
 
 /** A change reported by a watch. Keys and values are UTF-8 text. */
 export interface WatchChange {
@@ -29,8 +29,8 @@ export const WATCH_LAG_MAX = 16_384;
 export interface Place {
   /** Changes in front of it. */
   readonly number: number;
-  /** Null at the end of the list. */
-  following: { readonly change: WatchChange; readonly place: Place } | null;
+  /** Null at the end of the list. `confirmedAtMs` is that of the feed just before the change. */
+  following: { readonly change: WatchChange; readonly place: Place; readonly confirmedAtMs: number } | null;
 }
 
 /** Who reads a feed, from its own place. */
@@ -39,10 +39,18 @@ export interface FeedReader {
   readonly readNumber: number;
   /** Takes what has come. */
   readOn(): void;
+  /** Is called when the feed has become live, or is no longer live. */
+  liveChanged(isLive: boolean): void;
   /** Ends the watch with `error`. */
   fail(error: CremaError): void;
   /** Ends the watch behind what is there. */
   finish(): void;
+}
+
+/** @see LogCursor */
+export interface FeedCursor {
+  readonly confirmedAtMs: number;
+  readonly isLive: boolean;
 }
 
 export class WatchFeed {
@@ -58,7 +66,12 @@ export class WatchFeed {
 
   /** The watched prefix, as a binary string. */
   readonly prefix: string;
+  /** The cluster to which the revisions belong. */
+  clusterId: ClusterId | null = null;
   #isStarted = false;
+  /** The cursor of the flow that fills this feed. It is null between two flows. */
+  #cursor: FeedCursor | null = null;
+  #isLive = false;
 
   constructor(prefix = "") {
     this.prefix = prefix;
@@ -77,15 +90,34 @@ export class WatchFeed {
     return this.#isStarted || this.#end.number > 0;
   }
 
+  /** The feed has every change that was acknowledged before this time, on the monotonic clock. It counts only while the feed is live. */
+  get confirmedAtMs(): number {
+    return this.#cursor?.confirmedAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  get isLive(): boolean {
+    return this.#isLive;
+  }
+
   /** From here on every change comes. */
   begin(): void {
     this.#isStarted = true;
     this.#begin();
+    this.follow(this.#cursor);
+  }
+
+  /** Takes the state of `cursor`, and notifies the readers if that makes the feed live or ends its being live. */
+  follow(cursor: FeedCursor | null): void {
+    this.#cursor = cursor;
+    const isLive = this.#isStarted && cursor?.isLive === true;
+    if (isLive === this.#isLive) return;
+    this.#isLive = isLive;
+    for (const reader of this.readers) reader.liveChanged(isLive);
   }
 
   push(change: WatchChange): void {
     const place: Place = { number: this.#end.number + 1, following: null };
-    this.#end.following = { change, place };
+    this.#end.following = { change, place, confirmedAtMs: this.confirmedAtMs };
     this.#end = place;
     const waiting = this.#waiting;
     if (waiting.size > 0) {

@@ -6,6 +6,8 @@
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { rejectionForCaller, withCallerStack } from "../../foundation/base/caller-stack.ts";
 import type { CremaError } from "../../foundation/base/errors.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { STALE_MS_MAX } from "../../requests/cursor/log-cursor.ts";
 import type { Place, WatchChange, WatchFeed } from "./watch-feed.ts";
 import type { PacedReader, WatchPace } from "./watch-pace.ts";
 
@@ -17,6 +19,10 @@ interface Waiting {
 export interface WatchOptions {
   /** The last revision seen, by shard. Other shards start with their next change. */
   readonly from?: Readonly<Record<number, number>> | undefined;
+  /** The {@link Watch.clusterId} of the watch that has seen `from`. In any other cluster, the watch fails with CREMA_WATCH_LAGGED. */
+  readonly clusterId?: string | null | undefined;
+  /** Is called with false when the shards' leaders no longer confirm that the watch is current, and with true when they do. */
+  readonly onLiveChange?: ((isLive: boolean) => void) | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
@@ -27,15 +33,26 @@ export interface Watch<Change = WatchChange> extends AsyncIterableIterator<Chang
    * the iteration then reports the reason.
    */
   readonly started: Promise<void>;
+  /** Whether the watch has yielded every write that was acknowledged more than 5 seconds ago. */
+  readonly isLive: boolean;
+  /** The cluster to which the revisions belong. It is null if the watch has not reached a cluster. */
+  readonly clusterId: string | null;
   /** Ends the watch. */
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** The program that reads a watch. */
+export interface WatchOwner {
+  readonly clock: Pick<Clock, "nowMs" | "defer">;
+  readonly pace: WatchPace;
+  readonly onLiveChange?: WatchOptions["onLiveChange"] | undefined;
+  onEnd(): void;
 }
 
 export class WatchReader implements Watch, PacedReader {
   readonly started: Promise<void>;
   readonly #feed: WatchFeed;
-  readonly #pace: WatchPace;
-  readonly #onEnd: () => void;
+  readonly #owner: WatchOwner;
   /** Null once it has ended, lest it keep what is not read. */
   #place: Place | null;
   #waiting: Waiting | null = null;
@@ -45,16 +62,32 @@ export class WatchReader implements Watch, PacedReader {
   #finishing = false;
   #resolveStarted: () => void = () => {};
 
-  constructor(feed: WatchFeed, pace: WatchPace, onEnd: () => void) {
+  constructor(feed: WatchFeed, owner: WatchOwner) {
     this.started = new Promise((resolve) => {
       this.#resolveStarted = resolve;
     });
     void feed.started.then(this.#resolveStarted);
     this.#feed = feed;
-    this.#pace = pace;
-    this.#onEnd = onEnd;
+    this.#owner = owner;
     this.#place = feed.end;
     feed.readers.add(this);
+  }
+
+  /** Reads the clock, because after a pause of the process the program may ask before any timer has run. */
+  get isLive(): boolean {
+    if (this.#place === null || !this.#feed.isLive) return false;
+    const { confirmedAtMs } = this.#place.following ?? this.#feed;
+    return this.#owner.clock.nowMs() - confirmedAtMs <= STALE_MS_MAX;
+  }
+
+  get clusterId(): string | null {
+    return this.#feed.clusterId;
+  }
+
+  /** Calls the program later in the turn, so that an exception cannot stop the flow. */
+  liveChanged(isLive: boolean): void {
+    const { clock, onLiveChange } = this.#owner;
+    if (onLiveChange) clock.defer(() => this.#place !== null && onLiveChange(isLive));
   }
 
   /** How far it has read. */
@@ -102,7 +135,7 @@ export class WatchReader implements Watch, PacedReader {
       void this.return();
     } else if (following === null) {
       this.#feed.awaitNext(this);
-    } else if (this.#pace.takes(this)) {
+    } else if (this.#owner.pace.takes(this)) {
       const { resolve } = this.#waiting;
       this.#waiting = null;
       this.#place = following.place;
@@ -131,6 +164,6 @@ export class WatchReader implements Watch, PacedReader {
     this.#place = null;
     this.#resolveStarted();
     this.#feed.leave(this);
-    this.#onEnd();
+    this.#owner.onEnd();
   }
 }

@@ -1,8 +1,9 @@
 /** A watched prefix, and how far it has followed each shard. */
 import { databaseOf } from "../../foundation/base/databases.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Channel } from "../../network/transport/channel.ts";
+import { type LogCursor, ShardCursor } from "../../requests/cursor/log-cursor.ts";
 import type { Change } from "../../storage/shard/change.ts";
 import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
 import { childOf, type PastSplit } from "../../storage/shard/split/split-state.ts";
@@ -23,6 +24,8 @@ export interface ChangeSink {
   sourceChanged?(shard: ShardId, source: FlowSource): void;
   /** `shard` has split, or has absorbed its child. The changes of their keys go on. */
   resharded?(shard: ShardId): void;
+  /** Is called when some shard has become live, or is no longer live. @see LogCursor */
+  liveChanged?(): void;
   /** Changes may have been missed, and no more come. */
   ended(error: CremaError): void;
 }
@@ -44,38 +47,52 @@ export interface Topic {
   readonly from: Revisions;
   /** Of the cluster when the watch began. */
   readonly halvings: number;
-  /** By shard. A child may have none until its parent has told of the split. */
-  readonly followers: Follower[];
-  /** Followers that do not know yet where they begin. */
+  /** A child may have no follower until its parent has reported the split. */
+  readonly followers: LogCursor<Follower>;
+  /** The number of followers that do not know yet where they begin, plus one while {@link isUnverified}. */
   unstarted: number;
+  /** Whether the revisions in {@link from} have yet to be compared with the heads of their shards. */
+  isUnverified: boolean;
 }
 
 /** One shard of one topic. */
-export interface Follower {
+export class Follower extends ShardCursor {
   id: number;
   readonly topic: Topic;
-  readonly shard: ShardId;
   /**
    * Revision up to which everything was delivered; null until the starting point is known. Behind the truth where the source is local:
    * changes of other keys are not noted here. @see Watches.#toldRevisions
    */
   seen: number | null;
-  source: "local" | Channel | null;
+  source: "local" | Channel | null = null;
   /** Whether the source has accepted the subscription. Progress notifications apply only from then on. */
-  isAccepted: boolean;
-  tries: number;
-  /** The replicas that cannot serve this follower, since it last had a source. Another one may have a longer history. */
-  refusals: { readonly nodes: Set<NodeId>; readonly sinceMs: number; readonly error: CremaError } | null;
+  isAccepted = false;
+  /** The revision that a source without progress notifications has last reported on request. */
+  polled = 0;
+  /** The error with which the watch fails if no replica can close its gap. */
+  refusal: CremaError | null = null;
   /** The revision after which it began; null until that is known. */
   from: number | null;
   /** It counts as unstarted. */
   isUnstarted: boolean;
   /** null until its shard has absorbed a child. */
-  gate: MergeGate | null;
+  gate: MergeGate | null = null;
+
+  /** If `seen` is null, the follower begins with the next change. */
+  constructor(topic: Topic, id: number, shard: ShardId, seen: number | null, isUnstarted: boolean) {
+    super(shard);
+    this.topic = topic;
+    this.id = id;
+    this.seen = seen;
+    this.from = seen;
+    this.isUnstarted = isUnstarted;
+    if (isUnstarted) topic.unstarted++;
+  }
 }
 
 export function loseSource(follower: Follower): void {
   follower.source = null;
+  follower.node = null;
   follower.isAccepted = false;
   follower.topic.sink.sourceChanged?.(follower.shard, "nowhere");
 }
@@ -94,32 +111,6 @@ export function markStarted(follower: Follower): void {
   if (isUnstarted && --topic.unstarted === 0) topic.onStarted();
 }
 
-/** `seen`: null to begin with what comes next. */
-export function addFollower(
-  topic: Topic,
-  id: number,
-  shard: ShardId,
-  seen: number | null,
-  isUnstarted: boolean,
-): Follower {
-  const follower = {
-    id,
-    topic,
-    shard,
-    seen,
-    source: null,
-    isAccepted: false,
-    refusals: null,
-    tries: 0,
-    from: seen,
-    isUnstarted,
-    gate: null,
-  };
-  if (isUnstarted) topic.unstarted++;
-  topic.followers[shard] = follower;
-  return follower;
-}
-
 /**
  * The children of `follower`'s shard that are to be followed now that it has delivered up to `revision`, each with the revision after
  * which it begins. null: it was born before the watch began.
@@ -131,7 +122,7 @@ export function newChildren(
 ): (readonly [ShardId, number | null])[] {
   return splits
     .map((split) => [childOf({ shard, shardCount: split.shardCount }), split.revision] as const)
-    .filter(([child, bornAt]) => bornAt <= revision && topic.followers[child] === undefined)
+    .filter(([child, bornAt]) => bornAt <= revision && topic.followers.get(child) === undefined)
     .map(([child, bornAt]) => [child, from !== null && bornAt >= from ? bornAt : null]);
 }
 
@@ -184,6 +175,14 @@ export function lagged(follower: Follower): CremaError {
   return new CremaError(
     "CREMA_WATCH_LAGGED",
     `shard ${follower.shard} no longer has the changes after revision ${follower.seen}`,
+    { retryable: true },
+  );
+}
+
+export function forked({ shard, seen }: Follower): CremaError {
+  return new CremaError(
+    "CREMA_WATCH_LAGGED",
+    `shard ${shard} has not reached revision ${seen}, which belongs to another cluster or to a history that was lost`,
     { retryable: true },
   );
 }

@@ -7,12 +7,12 @@
  */
 import { addAbortListener } from "../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { ShardId } from "../../foundation/base/ids.ts";
+import type { ClusterId, ShardId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Change } from "../../storage/shard/change.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import type { PrefixSet } from "./prefix-set.ts";
-import { type WatchChange, WatchFeed } from "./watch-feed.ts";
+import { type FeedCursor, type WatchChange, WatchFeed } from "./watch-feed.ts";
 import { WatchPace } from "./watch-pace.ts";
 import { type Watch, type WatchOptions, WatchReader } from "./watch-reader.ts";
 import { type ChangeSink, isHidden, type Revisions, watchChange } from "./watch-topic.ts";
@@ -21,6 +21,7 @@ import { type ChangeSink, isHidden, type Revisions, watchChange } from "./watch-
 const SHARD_SUBSCRIPTIONS_MAX = 1_000_000;
 
 export interface ResumableFlow {
+  readonly cursor: FeedCursor;
   /** Subscribes to the shards. The sink may be called from within this call. */
   connect(): void;
   /** Returns whether a watch that joins now would get no replay of earlier changes. */
@@ -36,6 +37,7 @@ export interface FlowProvider {
   /** Whether the cluster version allows {@link prefixes}. */
   readonly sharesPrefixes: boolean;
   readonly shardCount: number;
+  readonly clusterId: ClusterId | null;
   /** Creates a flow of the changes under `prefix`, or under all {@link prefixes} if it is null. */
   createFlow(prefix: string | null, from: Revisions, sink: ChangeSink, onStarted: () => void): ResumableFlow;
 }
@@ -54,6 +56,7 @@ interface FeedGroup {
 export class Watchers {
   /** The number of open watches. */
   open = 0;
+  readonly #clock: Clock;
   readonly #pace: WatchPace;
   readonly #groups = new Set<FeedGroup>();
   /** The feeds that a new watch without `from` may share, by prefix. */
@@ -61,9 +64,12 @@ export class Watchers {
   #shared: FeedGroup | null = null;
   /** The provider is null between two instances of the node. */
   #provider: FlowProvider | null;
+  /** The cluster in which the suspended watches have got their revisions. */
+  #clusterId: ClusterId | null = null;
 
   constructor(provider: FlowProvider, clock: Clock) {
     this.#provider = provider;
+    this.#clock = clock;
     this.#pace = new WatchPace(clock);
   }
 
@@ -73,15 +79,20 @@ export class Watchers {
 
   /** Returns a watch that has ended already, with `error` or without one. */
   ended(error: CremaError | null): Watch {
-    const reader = new WatchReader(new WatchFeed(), this.#pace, () => {});
+    const reader = new WatchReader(new WatchFeed(), { clock: this.#clock, pace: this.#pace, onEnd() {} });
     if (error === null) void reader.return();
     else reader.fail(error);
     return reader;
   }
 
   /** Begins a watch of `prefix`, which is a binary string. */
-  watch(prefix: string, { from, signal }: WatchOptions): Watch {
+  watch(prefix: string, { from, clusterId, onLiveChange, signal }: WatchOptions): Watch {
     const shardCount = this.#provider?.shardCount ?? 1;
+    const present = this.#provider?.clusterId ?? this.#clusterId;
+    if (clusterId != null && clusterId !== present)
+      return this.ended(
+        laggedError(`the revisions belong to cluster ${clusterId}, and this is cluster ${present}`),
+      );
     const isResumed = from !== undefined && Object.keys(from).length > 0;
     const [feed, group] = isResumed ? [new WatchFeed(prefix), newGroup(prefix, from)] : this.#feedOf(prefix);
     if (!this.#groups.has(group) && this.#groups.size * shardCount >= SHARD_SUBSCRIPTIONS_MAX)
@@ -94,11 +105,12 @@ export class Watchers {
           },
         ),
       );
-    const reader = new WatchReader(feed, this.#pace, () => {
+    const onEnd = (): void => {
       this.open--;
       forgetSignal();
       if (feed.readers.size === 0) this.#remove(feed, group);
-    });
+    };
+    const reader = new WatchReader(feed, { clock: this.#clock, pace: this.#pace, onLiveChange, onEnd });
     const forgetSignal = addAbortListener(signal, () => void reader.return());
     this.open++;
     if (group.feeds.has(feed)) return reader;
@@ -112,24 +124,27 @@ export class Watchers {
   }
 
   /** Stops all flows, and keeps their watches open for {@link resume}. */
-  suspend(): void {
+  suspend(cluster: ClusterId | null): void {
+    if (this.#provider !== null) this.#clusterId = cluster;
     this.#provider = null;
     for (const group of this.#groups) {
       if (group.flow === null) continue;
       const position = group.flow.position();
       group.flow.end();
       group.flow = null;
+      followFlow(group);
       if (position !== null) group.from = position;
       else this.#interrupt(group, laggedError("the node left its cluster during a merge"));
     }
   }
 
-  /** Continues the flows through `provider`. If that belongs to another cluster, the watches that have begun fail. */
-  resume(provider: FlowProvider, isSameCluster: boolean): void {
+  /** Continues the flows through `provider`. If that belongs to another cluster, the watches that have revisions fail. */
+  resume(provider: FlowProvider, cluster: ClusterId): void {
+    const isSameCluster = cluster === this.#clusterId;
     for (const group of this.#groups)
       if (!isSameCluster || (group.prefix === null && !provider.sharesPrefixes))
         for (const feed of group.feeds.keys())
-          if (feed.hasBegun || group.prefix === null)
+          if (feed.hasBegun || group.prefix === null || Object.keys(group.from).length > 0)
             feed.fail(laggedError("the node has joined another cluster"));
     this.#provider = provider;
     for (const group of this.#groups) {
@@ -156,6 +171,8 @@ export class Watchers {
   }
 
   #register(feed: WatchFeed, group: FeedGroup): void {
+    feed.clusterId = this.#provider?.clusterId ?? null;
+    feed.follow(group.flow?.cursor ?? null);
     group.feeds.set(feed, group.prefix === null ? (this.#provider?.prefixes.add(feed) ?? null) : null);
   }
 
@@ -164,6 +181,7 @@ export class Watchers {
     if (provider === null) return;
     const sink: ChangeSink = {
       changed: (change, shard) => deliver(group.index, change, shard),
+      liveChanged: () => followFlow(group),
       ended: (error) => this.#interrupt(group, error),
     };
     group.flow = provider.createFlow(group.prefix, group.from, sink, () => {
@@ -171,6 +189,7 @@ export class Watchers {
       else for (const feed of group.feeds.keys()) feed.begin();
     });
     group.flow.connect();
+    followFlow(group);
   }
 
   /** Handles the failure of a flow. A watch that has only just joined the shared flow has missed nothing, and gets a new one. */
@@ -196,6 +215,10 @@ export class Watchers {
 
 function newGroup(prefix: string | null, from: Revisions): FeedGroup {
   return { prefix, from, index: new PrefixIndex(), feeds: new Map(), flow: null };
+}
+
+function followFlow({ feeds, flow }: FeedGroup): void {
+  for (const feed of feeds.keys()) feed.follow(flow?.cursor ?? null);
 }
 
 function deliver(feeds: PrefixIndex<WatchFeed>, change: Change, shard: ShardId): void {

@@ -1,6 +1,6 @@
 /**
- * Watching a prefix over all shards. Each shard is followed through this node's replica where there is one, else through
- * a replica elsewhere (WATCH frames over the link); when the source goes away another takes over at the next revision.
+ * Reads the changes under a prefix at a {@link LogCursor}. Each shard is followed through this node's replica where there is one, else through
+ * a replica elsewhere (WATCH frames over the link). If that source goes away or stalls, another takes over at the next revision.
  * `watchers.ts` connects the watches of a program to these flows.
  *
  * Invariant: per shard a watcher gets every matching change after its starting revision, in order of revision, once; or
@@ -19,6 +19,9 @@ import { parentOf } from "../../foundation/sharding/shard-tree.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import { checkOptions, SHARED_OPTIONS } from "../../requests/contracts/call-options.ts";
+import { type CursorReader, LogCursor } from "../../requests/cursor/log-cursor.ts";
+import type { ProgressChecks } from "../../requests/cursor/progress-checks.ts";
+import { ReplicaRoutes } from "../../requests/cursor/replica-routes.ts";
 import type { Replicas } from "../../requests/replica/shard-service.ts";
 import { barredError } from "../../requests/routing/pending-request.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
@@ -50,11 +53,11 @@ import {
 import type { Watch, WatchOptions } from "./watch-reader.ts";
 import { canServeWatches, mayBeOutdated } from "./watch-source.ts";
 import {
-  addFollower,
   type ChangeSink,
   childStart,
   type FlowSource,
-  type Follower,
+  Follower,
+  forked,
   isNews,
   lacksChild,
   lagged,
@@ -85,13 +88,20 @@ const ZONE_TRIES = 3;
 /** A child that no replica has served for so long after its merge is gone. */
 const MERGED_CHILD_WAIT_MS = 5_000;
 
-const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({ from: true, signal: true });
+const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({
+  from: true,
+  clusterId: true,
+  onLiveChange: true,
+  signal: true,
+});
 
 export interface WatchDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly shards: Replicas;
   readonly version: VersionGate;
+  readonly progress: ProgressChecks;
+  clusterId(): ClusterId | null;
   shardMap(): ShardMap;
   /** Is called when a replica has turned a watch away, so that {@link replicas} may be out of date. */
   refreshReplicas?(): void;
@@ -108,6 +118,8 @@ export interface ChangeFlow {
   readonly started: Promise<void>;
   /** A revision of `shard` up to which the sink was told everything; null: its changes come from nowhere now. */
   toldUpTo(shard: ShardId): Promise<number | null>;
+  /** Returns whether `shard` is live, or without an argument whether all are. @see ChangeSink.liveChanged */
+  isLive(shard?: ShardId): boolean;
   end(): void;
 }
 
@@ -115,12 +127,11 @@ export class Watches implements FlowProvider {
   readonly prefixes: PrefixSet;
   readonly #node: WatchDeps;
   readonly #served: ServedWatches;
+  readonly #routes: ReplicaRoutes;
   /** The topic of {@link prefixes} is indexed under the empty prefix. */
   readonly #topics = new PrefixIndex<Topic>();
   #sharedTopic: Topic | null = null;
   #watchers: Watchers;
-  /** The cluster in which the suspended watchers have got their revisions. */
-  #formerCluster: ClusterId | null = null;
   /** The followers that have a replica elsewhere as their source, by link and id. */
   readonly #remote = new Map<Channel, Map<number, Follower>>();
   /** Questions how far sources have come. */
@@ -136,6 +147,7 @@ export class Watches implements FlowProvider {
 
   constructor(node: WatchDeps) {
     this.#node = node;
+    this.#routes = new ReplicaRoutes(node);
     this.#watchers = new Watchers(this, node.clock);
     this.#served = new ServedWatches(node.shards, node.clock);
     this.prefixes = new PrefixSet({
@@ -165,8 +177,16 @@ export class Watches implements FlowProvider {
     return this.#node.shardMap().count;
   }
 
+  get clusterId(): ClusterId | null {
+    return this.#node.clusterId();
+  }
+
   watch(prefix: string, given: WatchOptions = {}): Watch {
     const options = checkOptions(given, WATCH_OPTIONS, SHARED_OPTIONS);
+    const { clusterId, onLiveChange } = options;
+    if (clusterId != null && typeof clusterId !== "string") throw new TypeError("clusterId must be a string");
+    if (onLiveChange != null && typeof onLiveChange !== "function")
+      throw new TypeError("onLiveChange must be a function");
     const watchers = this.#watchers;
     if (options.signal?.aborted === true || (this.#closed && !this.#isHandingOver))
       return watchers.ended(null);
@@ -176,8 +196,7 @@ export class Watches implements FlowProvider {
 
   /** Keeps the program's watches open beyond {@link close}, for the next instance of this node. */
   suspend(cluster: ClusterId | null): void {
-    if (!this.#watchers.isSuspended) this.#formerCluster = cluster;
-    this.#watchers.suspend();
+    this.#watchers.suspend(cluster);
     this.#isHandingOver = true;
   }
 
@@ -190,20 +209,20 @@ export class Watches implements FlowProvider {
   /** Takes over the suspended watches of the previous instance. They continue with {@link joined}. */
   adopt(previous: Watches): void {
     this.#watchers = previous.#watchers;
-    this.#formerCluster = previous.#formerCluster;
   }
 
   /** Is called with each cluster map that lists this node. */
   joined(cluster: ClusterId): void {
     if (this.#watchers.isSuspended && !this.#isHandingOver && !this.#closed)
-      this.#watchers.resume(this, cluster === this.#formerCluster);
+      this.#watchers.resume(this, cluster);
   }
 
   createFlow(prefix: string | null, from: Revisions, sink: ChangeSink, onStarted: () => void): ResumableFlow {
     const topic = this.#newTopic({ prefix, from, sink, onStarted, isRestartable: false });
     return {
       connect: () => this.#start(topic),
-      isCurrent: () => topic.followers.every(({ source, seen }) => source !== null || seen === null),
+      isCurrent: () => topic.followers.all().every(({ source, seen }) => source !== null || seen === null),
+      cursor: topic.followers,
       position: () => this.#positionOf(topic),
       end: () => this.#drop(topic),
     };
@@ -218,12 +237,18 @@ export class Watches implements FlowProvider {
     });
     const topic = this.#newTopic({ prefix, from: {}, sink, onStarted, isRestartable: true });
     this.#start(topic);
-    return { started, toldUpTo: (shard) => this.#toldUpTo(topic, shard), end: () => this.#drop(topic) };
+    return {
+      started,
+      toldUpTo: (shard) => this.#toldUpTo(topic, shard),
+      isLive: (shard) =>
+        (shard === undefined ? topic.followers : topic.followers.get(shard))?.isLive === true,
+      end: () => this.#drop(topic),
+    };
   }
 
   #positionOf({ followers, from }: Topic): Revisions | null {
     const position: Record<number, number> = {};
-    for (const { shard, seen, source, gate, tries } of Object.values(followers)) {
+    for (const { shard, seen, source, gate, tries } of followers.all()) {
       if (gate?.awaited !== undefined) return null;
       // `from` may name merged children, which get a follower only once their parent has a source.
       if (seen === from[shard] && tries > 0) Object.assign(position, { ...from, ...position });
@@ -237,7 +262,7 @@ export class Watches implements FlowProvider {
     const topic = this.#sharedTopic;
     if (topic === null || topic.unstarted > 0) return null;
     const sources = new Set<Channel>();
-    for (const { source, isAccepted } of Object.values(topic.followers)) {
+    for (const { source, isAccepted } of topic.followers.all()) {
       if (!isAccepted) return null;
       if (source !== null && source !== "local") sources.add(source);
     }
@@ -245,8 +270,8 @@ export class Watches implements FlowProvider {
   }
 
   async #toldUpTo({ followers, prefix }: Topic, shard: ShardId): Promise<number | null> {
-    const source = followers[shard]?.source ?? null;
-    if (source === null || followers[shard]?.gate?.awaited !== undefined) return null;
+    const source = followers.get(shard)?.source ?? null;
+    if (source === null || followers.get(shard)?.gate?.awaited !== undefined) return null;
     if (source === "local") return this.#node.shards.machine(shard)?.cache.revision ?? null;
     return this.#positions.ask(source, this.#nextId++, shard, prefix ?? "");
   }
@@ -268,13 +293,13 @@ export class Watches implements FlowProvider {
     if (!this.#served.isEmpty) this.#served.onLocalNote(shard, key, note);
     if (this.#topics.isEmpty) return;
     this.#topics.forEachMatch(key, ({ followers, sink }) => {
-      if (followers[shard]?.source === "local") sink.noted?.(key, note);
+      if (followers.get(shard)?.source === "local") sink.noted?.(key, note);
     });
   }
 
   #tell(shard: ShardId, change: Change): void {
     const tell = ({ followers }: Topic): void => {
-      const follower = followers[shard];
+      const follower = followers.get(shard);
       if (follower?.source === "local") this.#deliver(follower, change);
     };
     if (change.type === "clear") this.#topics.forEach(tell);
@@ -284,16 +309,14 @@ export class Watches implements FlowProvider {
 
   /** This node's replica of `shard` went away or was replaced by a snapshot: everybody looks for the next change anew. */
   onReplicaChanged(shard: ShardId): void {
-    const told = this.#toldRevisions[shard] ?? 0;
-    // The next replica may be behind this one.
-    this.#toldRevisions[shard] = 0;
     this.#topics.forEach((topic) => {
-      const follower = topic.followers[shard];
+      const follower = topic.followers.get(shard);
       if (follower?.source !== "local") return;
-      loseSource(follower);
-      follower.seen = Math.max(follower.seen ?? 0, told);
+      this.#leaveSource(follower);
       this.#connect(follower);
     });
+    // The next replica may be behind this one.
+    this.#toldRevisions[shard] = 0;
     this.#served.onReplicaChanged(shard);
   }
 
@@ -309,7 +332,7 @@ export class Watches implements FlowProvider {
     const state = sourceStateOf(cache);
     this.#served.onLayout(shard, state);
     this.#topics.forEach(({ followers }) => {
-      const follower = followers[shard];
+      const follower = followers.get(shard);
       if (follower?.source === "local") this.#reach(follower, state);
     });
     if (state.halvings > 0 && this.#retryTimer !== null) this.#retry();
@@ -412,7 +435,10 @@ export class Watches implements FlowProvider {
     const { ids, layout } = this.#node.shardMap();
     const { halvings = 0 } = layout;
     const { from } = given;
-    const topic: Topic = { ...given, halvings, followers: [], unstarted: 0, isEnded: false };
+    const followers = new LogCursor<Follower>(this.#node.clock, this.#routes);
+    const isUnverified = ids.some((shard) => from[shard] !== undefined);
+    const unstarted = Number(isUnverified);
+    const topic: Topic = { ...given, halvings, followers, unstarted, isUnverified, isEnded: false };
     // Whether a child that `from` omits has changed since is known only to its parent.
     const deferred = new Set<ShardId | null>();
     for (const shard of ids) {
@@ -427,7 +453,7 @@ export class Watches implements FlowProvider {
     for (const shard of ids) {
       const seen = from[shard] ?? null;
       if (!deferred.has(shard))
-        addFollower(topic, this.#nextId++, shard, seen, seen === null || deferred.size > 0);
+        followers.add(new Follower(topic, this.#nextId++, shard, seen, seen === null || deferred.size > 0));
     }
     return topic;
   }
@@ -435,35 +461,74 @@ export class Watches implements FlowProvider {
   #start(topic: Topic): void {
     this.#topics.add(topic.prefix ?? "", topic);
     if (topic.prefix === null) this.#sharedTopic = topic;
-    if (topic.unstarted === 0) topic.onStarted();
-    for (const follower of Object.values(topic.followers)) this.#connect(follower);
+    topic.followers.expectProgress(this.#node.progress, this.#readerOf(topic));
+    for (const follower of topic.followers.all()) this.#connect(follower);
+  }
+
+  #readerOf(topic: Topic): CursorReader<Follower> {
+    return {
+      // Live maps of releases before 0.7.0 needed no right to ask, and near caches did.
+      trustsReplicas: !topic.isRestartable,
+      positionOf: ({ revision }) => revision,
+      delivered: (follower) => this.#delivered(follower),
+      move: (follower) => {
+        this.#node.refreshReplicas?.();
+        this.#leaveSource(follower);
+        this.#connect(follower);
+      },
+      forked: (follower) => this.#fail(topic, forked(follower)),
+      liveChanged: () => topic.sink.liveChanged?.(),
+      checked: () => {
+        if (!topic.isUnverified) return;
+        topic.isUnverified = false;
+        if (--topic.unstarted === 0) topic.onStarted();
+      },
+    };
+  }
+
+  #delivered(follower: Follower): number | null {
+    const { topic, shard, source, seen, gate, target } = follower;
+    if (seen === null || gate?.awaited !== undefined) return null;
+    if (source === "local") return Math.max(seen, this.#node.shards.machine(shard)?.cache.revision ?? 0);
+    // A node before release 0.6.0 sends no progress notifications. Its response counts at the next check.
+    if (target !== null && source !== null && source.terms.protocol < SINCE.sharedWatches)
+      void this.#toldUpTo(topic, shard).then((told) => {
+        follower.polled = Math.max(follower.polled, told ?? 0);
+      });
+    return Math.max(seen, follower.polled);
+  }
+
+  #leaveSource(follower: Follower): void {
+    if (follower.source === "local")
+      follower.seen = Math.max(follower.seen ?? 0, this.#toldRevisions[follower.shard] ?? 0);
+    this.#disconnect(follower);
+    loseSource(follower);
+    // Frames of the cancelled subscription may still arrive, and must not count for the next one.
+    follower.id = this.#nextId++;
   }
 
   /** Looks for a source: the replica on this node, then those in its zone, then any. */
   #connect(follower: Follower): void {
-    const { topic, shard, refusals } = follower;
+    const { topic, shard, gap, refusal } = follower;
     const { self, shards, clock } = this.#node;
     // An earlier shard may have ended the watch, or have absorbed this one.
-    if (topic.isEnded || topic.followers[shard] !== follower || this.#closed) return;
-    const isCandidate = (node: NodeId): boolean => node !== self && refusals?.nodes.has(node) !== true;
-    const others = this.#node.replicas(shard).filter(isCandidate);
+    if (topic.isEnded || !topic.followers.has(follower) || this.#closed) return;
+    const cache = canServeWatches(shards, shard) ? shards.machine(shard)?.cache : undefined;
+    const remote = this.#routes.replicasOf(shard).filter((node) => node !== self);
+    const able = topic.followers.candidates(follower, cache === undefined ? remote : [self, ...remote]);
+    const others = able.filter((node) => node !== self);
     const isChoosy = !topic.isRestartable && follower.seen === null && follower.tries < CHOOSY_TRIES;
-    const isAvoided =
-      refusals?.nodes.has(self) || (isChoosy && others.length > 0 && mayBeOutdated(shards, shard));
-    const cache = !isAvoided && canServeWatches(shards, shard) ? shards.machine(shard)?.cache : undefined;
-    if (cache !== undefined) {
+    const isAvoided = !able.includes(self) || (isChoosy && others.length > 0 && mayBeOutdated(shards, shard));
+    if (cache !== undefined && !isAvoided) {
       this.#followLocal(follower, cache);
       return;
     }
-    if (
-      refusals !== null &&
-      (others.length === 0 || clock.nowMs() > refusals.sinceMs + OTHER_REPLICAS_WAIT_MS)
-    ) {
-      this.#fail(topic, refusals.error);
+    if (gap !== null && (others.length === 0 || clock.nowMs() > gap.sinceMs + OTHER_REPLICAS_WAIT_MS)) {
+      this.#fail(topic, refusal ?? lagged(follower));
       return;
     }
-    const near =
-      follower.tries < ZONE_TRIES ? (this.#node.zoneReplicas?.(shard) ?? []).filter(isCandidate) : [];
+    const inZone = follower.tries < ZONE_TRIES ? (this.#node.zoneReplicas?.(shard) ?? []) : [];
+    const near = inZone.filter((node) => others.includes(node));
     const candidates = near.length > 0 ? near : others;
     const first = follower.tries++ % Math.max(1, candidates.length);
     for (const node of [...candidates.slice(first), ...candidates.slice(0, first)]) {
@@ -486,6 +551,7 @@ export class Watches implements FlowProvider {
       return;
     }
     follower.source = "local";
+    follower.node = this.#node.self;
     this.#learnMerges(follower, state);
     for (const change of missed) this.#deliver(follower, change);
     this.#reach(follower, state);
@@ -517,14 +583,15 @@ export class Watches implements FlowProvider {
     }
     channel.endFrame();
     follower.source = channel;
+    follower.node = channel.remote.node;
     this.#remote.set(channel, followers.set(id, follower));
     return true;
   }
 
   #accepted(follower: Follower, source: FlowSource): void {
     follower.isAccepted = true;
-    follower.tries = 0;
-    follower.refusals = null;
+    follower.served();
+    follower.refusal = null;
     follower.topic.sink.sourceChanged?.(follower.shard, source);
     this.prefixes.checkStarts();
   }
@@ -535,8 +602,8 @@ export class Watches implements FlowProvider {
       this.#fail(follower.topic, error);
       return;
     }
-    follower.refusals ??= { nodes: new Set(), sinceMs: this.#node.clock.nowMs(), error };
-    follower.refusals.nodes.add(node);
+    follower.refusal ??= error;
+    follower.topic.followers.lacks(follower, node);
     this.#connect(follower);
   }
 
@@ -557,10 +624,7 @@ export class Watches implements FlowProvider {
 
   #onStarted(follower: Follower, state: SourceState): void {
     if (lacksChild(follower, state)) {
-      this.#disconnect(follower);
-      follower.source = null;
-      // Frames of the cancelled subscription may still arrive, and must not count for the next one.
-      follower.id = this.#nextId++;
+      this.#leaveSource(follower);
       this.#armRetry();
       return;
     }
@@ -599,13 +663,13 @@ export class Watches implements FlowProvider {
     follower.seen = Math.max(follower.seen ?? 0, revision);
     this.#inOrder(follower, revision, () => {
       const children = newChildren(follower, revision, splits).map(([child, seen]) =>
-        addFollower(topic, this.#nextId++, child, seen, follower.isUnstarted),
+        topic.followers.add(new Follower(topic, this.#nextId++, child, seen, follower.isUnstarted), follower),
       );
       startAt(follower, revision);
       if (children.length > 0) topic.sink.resharded?.(shard);
       for (const child of children) this.#connect(child);
     });
-    if (state.halvings > 0) for (const each of Object.values(topic.followers)) this.#completeMerges(each);
+    if (state.halvings > 0) for (const each of topic.followers.all()) this.#completeMerges(each);
   }
 
   #learnMerges(follower: Follower, { revision, merges }: SourceState): void {
@@ -620,11 +684,12 @@ export class Watches implements FlowProvider {
     const { topic, gate } = parent;
     for (let merge = gate?.awaited; gate !== null && merge !== undefined; merge = gate.awaited) {
       const shard = shardId(parent.shard + merge.shardCount);
-      const child = topic.followers[shard];
+      const child = topic.followers.get(shard);
       const seen = child === undefined ? childStart(parent, merge) : child.seen;
       const isComplete = seen === null || (seen >= merge.childRevision && child?.gate?.awaited === undefined);
       if (!isComplete) {
-        if (child === undefined) this.#connect(addFollower(topic, this.#nextId++, shard, seen, false));
+        if (child === undefined)
+          this.#connect(topic.followers.add(new Follower(topic, this.#nextId++, shard, seen, false), parent));
         return;
       }
       this.#dropChild(parent, merge);
@@ -635,11 +700,11 @@ export class Watches implements FlowProvider {
 
   /** Ends the followers of the shards that `merge` has absorbed. Those of a later split have higher revisions. */
   #dropChild({ topic, shard }: Follower, { shardCount, childRevision }: PastMerge): void {
-    if ((topic.followers[shard + shardCount]?.seen ?? 0) > childRevision) return;
-    for (const follower of Object.values(topic.followers)) {
+    if ((topic.followers.get(shard + shardCount)?.seen ?? 0) > childRevision) return;
+    for (const follower of topic.followers.all()) {
       const isAbsorbed = follower.shard % (2 * shardCount) === shard + shardCount;
       if (!isAbsorbed || (follower.seen ?? 0) > childRevision) continue;
-      delete topic.followers[follower.shard];
+      topic.followers.delete(follower.shard);
       this.#disconnect(follower);
       markStarted(follower);
       this.prefixes.checkStarts();
@@ -664,9 +729,10 @@ export class Watches implements FlowProvider {
   #drop(topic: Topic): void {
     if (topic.isEnded) return;
     topic.isEnded = true;
+    topic.followers.close();
     this.#topics.delete(topic.prefix ?? "", topic);
     if (topic === this.#sharedTopic) this.#sharedTopic = null;
-    for (const follower of Object.values(topic.followers)) this.#disconnect(follower);
+    for (const follower of topic.followers.all()) this.#disconnect(follower);
     if (topic.isRestartable) topic.onStarted();
   }
 
@@ -701,15 +767,15 @@ export class Watches implements FlowProvider {
     const lateMs = this.#node.clock.nowMs() - MERGED_CHILD_WAIT_MS;
     this.#topics.forEach((topic) => {
       const { followers } = topic;
-      for (const parent of Object.values(followers)) {
+      for (const parent of followers.all()) {
         // A child may have become complete through its last revision, which its source reported when it closed.
         this.#completeMerges(parent);
         const { shard, gate } = parent;
         const child =
-          gate?.awaited && gate.sinceMs < lateMs ? followers[shard + gate.awaited.shardCount] : undefined;
+          gate?.awaited && gate.sinceMs < lateMs ? followers.get(shard + gate.awaited.shardCount) : undefined;
         if (child?.source === null) this.#fail(topic, lagged(child));
       }
-      for (const follower of Object.values(followers)) if (follower.source === null) this.#connect(follower);
+      for (const follower of followers.all()) if (follower.source === null) this.#connect(follower);
     });
   }
 }

@@ -68,7 +68,7 @@ const CALLS = {
       clear: ["flushdb"],
       ...each("entryCount stats", ["dbsize"]),
       watch: ["get", (client) => started(client.watch("app:"), () => root.put("app:watched", "1"))],
-      liveMap: ["get scan", async (client) => (await client.liveMap("app:watched")).close()],
+      liveMap: ["get", async (client) => (await client.liveMap("app:watched")).close()],
       changes: ["sync", { prefix: "app:" }],
       position: ["position"],
       getOrSet: [COMPUTE, "app:computed", async () => 1],
@@ -107,7 +107,7 @@ const CALLS = {
     {
       ...local("nearStats keyOf peek operations"),
       watch: ["get", (space) => started(space.watch(), () => root.namespace("app").put("v", 2))],
-      liveMap: ["get scan", async (space) => (await space.liveMap()).close()],
+      liveMap: ["get", async (space) => (await space.liveMap()).close()],
       ...each("get consistentGet getVersioned", ["get", "absent"]),
       getMany: ["get", ["absent", "missing"]],
       put: ["set", "v", 1],

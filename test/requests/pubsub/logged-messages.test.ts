@@ -107,6 +107,44 @@ test("a subscriber gets no message from before its subscription", async () => {
   expect(heard()).toEqual([2]);
 });
 
+test("a subscriber gets no message that its node is still reading for another one", async () => {
+  const { cluster, members, connect, subscribe, repeat } = await open();
+  const { heard: all } = await subscribe(members[1]);
+  let isDone = false;
+  const publishing = repeat([...members, ...members], [numbered()], () => isDone);
+  const subscribers = [];
+  for (const round of upTo(20)) {
+    const connection = connect(members[round % 3]);
+    const [before] = await cluster.settle(connection.ask("GET n"));
+    subscribers.push({ before: Number(before), ...(await subscribe(members[round % 3])) });
+  }
+  isDone = true;
+  await cluster.settle(publishing);
+  await cluster.run(50);
+  for (const { before, heard } of subscribers) {
+    expect(heard()[0] ?? Number.POSITIVE_INFINITY).toBeGreaterThan(before);
+    expect(heard()).toEqual(all().slice(all().length - heard().length));
+  }
+});
+
+test.each([
+  ["script", [saying("n", 2)]],
+  ["script whose command is an argument", [["EVAL", "redis.call(ARGV[1], 'room', 2)", "1", "n", "publish"]]],
+  ["transaction", ["MULTI", "INCR n", "PUBLISH room 2", "EXEC"]],
+])("the message of a %s does not overtake a PUBLISH of another connection", async (_, commands) => {
+  const { cluster, others, connect, ask, subscribe } = await open();
+  await ask(others[0], ...commands);
+  const { heard } = await subscribe(others[1]);
+  cluster.network.stallStreams(others[0].address, others[1].address);
+  await ask(others[0], "PUBLISH room 1");
+  const published = connect(others[0]).ask(...commands);
+  await cluster.run(200);
+  cluster.network.heal();
+  await cluster.settle(published);
+  await cluster.run(50);
+  expect(heard()).toEqual([1, 2]);
+});
+
 test("direct and logged messages of one connection keep their order while the subscriber's node stalls", async () => {
   const { cluster, others, connect, subscribe } = await open();
   const { heard } = await subscribe(others[1]);

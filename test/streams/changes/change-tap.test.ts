@@ -1,8 +1,8 @@
 /** Every change of a cluster, as nodes tell their clients of them, in virtual time. */
 import { describe, expect, test } from "vitest";
 import type { ShardId } from "../../../src/foundation/base/ids.ts";
+import { STALE_MS_MAX } from "../../../src/requests/cursor/log-cursor.ts";
 import { CATCH_UP_MS, ChangeTap } from "../../../src/streams/changes/change-tap.ts";
-import { UNPROVEN_MS_MAX } from "../../../src/streams/changes/flow-liveness.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 async function openCluster(
@@ -119,13 +119,13 @@ describe("a listener that needs proof", () => {
       }
       expect(missed).toBe(0);
       for (const other of others) cluster.network.partition(cut.address, other.address);
-      await cluster.run(UNPROVEN_MS_MAX);
+      await cluster.run(STALE_MS_MAX);
       expect(missed).toBe(1);
       expect(told).not.toContain("missed");
       for (const other of others) cluster.network.heal(cut.address, other.address);
       await cluster.run(15_000);
       const healed = missed;
-      await cluster.run(2 * UNPROVEN_MS_MAX);
+      await cluster.run(2 * STALE_MS_MAX);
       expect(missed).toBe(healed);
       tap.close();
     },

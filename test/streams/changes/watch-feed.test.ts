@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 
 function open(): WatchReader {
-  return new WatchReader(feed, pace, () => {});
+  return new WatchReader(feed, { pace, onEnd() {} });
 }
 
 function change(revision: number): WatchChange {

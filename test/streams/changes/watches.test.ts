@@ -13,7 +13,7 @@ const SHARD = shardId(0);
 
 test("programs hear of database 0 alone, and sinks of all", async () => {
   const surroundings = {
-    clock: { defer: (callback: () => void) => setImmediate(callback) },
+    clock: { nowMs: () => 0, defer: (callback: () => void) => setImmediate(callback) },
     shards: {
       machine: () => ({
         cache: { revision: 0, splitter: { state: NO_SPLITS }, merger: { state: NO_MERGES } },
@@ -22,6 +22,8 @@ test("programs hear of database 0 alone, and sinks of all", async () => {
       group: () => ({ raft: { self: "a", configuration: { voters: ["a"] } } }),
     },
     version: { allows: () => true },
+    progress: { add() {}, delete() {} },
+    clusterId: () => null,
     replicas: () => [],
     shardMap: () => new ShardMap({ shardCount: 1 }, () => 0),
   };

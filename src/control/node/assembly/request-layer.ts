@@ -18,6 +18,8 @@ import { CacheApi } from "../../../library/api/cache-api.ts";
 import { directRoute, MessageApi } from "../../../library/api/message-api.ts";
 import { ServiceRegistry } from "../../../library/services/service-registry.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
+import { HeadRounds } from "../../../requests/cursor/head-rounds.ts";
+import { ProgressChecks } from "../../../requests/cursor/progress-checks.ts";
 import type { ShardLogs } from "../../../requests/pubsub/logged/logged-messages.ts";
 import { PubSub } from "../../../requests/pubsub/pubsub.ts";
 import { CrossShardExecutor } from "../../../requests/routing/cross-shard/executor.ts";
@@ -93,6 +95,8 @@ export function createRequestLayer({
     inZone(control.map, node.options.zone, replicas(shard));
   const channel = (peer: NodeId): Channel | null => links.channel(peer);
 
+  const heads = resources.add(new HeadRounds({ self, clock, calls, shards, map: () => control.map }));
+  const progress = new ProgressChecks({ clock, version, heads, router: () => router });
   const messages = resources.add(
     new PubSub(
       {
@@ -101,7 +105,7 @@ export function createRequestLayer({
         whenUp: (peer, waiter) => links.whenUp(peer, waiter),
       },
       ports.listeners,
-      shardLogsOf(node, (shard) => router.floorOf(shard)),
+      { ...shardLogsOf(node, (shard) => router.floorOf(shard)), heads, progress },
     ),
   );
   const messageApi = resources.add(new MessageApi(directRoute(messages), version, clock));
@@ -129,7 +133,18 @@ export function createRequestLayer({
   );
   const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background, changes));
   const watches = resources.add(
-    new Watches({ self, clock, version, shards, shardMap, replicas, zoneReplicas, channel }),
+    new Watches({
+      self,
+      clock,
+      version,
+      shards,
+      progress,
+      clusterId: () => control.clusterId,
+      shardMap,
+      replicas,
+      zoneReplicas,
+      channel,
+    }),
   );
   const forwarding = new Forwarding(shards, leaders, clock);
   const router: Router = resources.add(
@@ -222,7 +237,7 @@ function shardLogsOf(
     "nodeId" | "clock" | "version" | "control" | "shards" | "leaders" | "log"
   >,
   acknowledgedIndex: (shard: ShardId) => number,
-): ShardLogs {
+): Omit<ShardLogs, "heads" | "progress"> {
   const { nodeId: self, clock, version, control, shards, leaders } = node;
   return {
     self,

@@ -126,7 +126,6 @@ export class NearCache<Value> {
     if (entry === undefined || !entry.shard.isFresh) return undefined;
     if (entry.untilMs !== Number.POSITIVE_INFINITY && this.#source().clock.nowMs() >= entry.untilMs)
       return undefined;
-    entry.shard.isUsed = true;
     this.#hits++;
     return entry;
   }
@@ -163,7 +162,6 @@ export class NearCache<Value> {
     const at = this.#prefix + key;
     const binary = binaryFromText(at);
     const shard = feed.shard(source.router.shardOf(binary));
-    feed.use(shard);
     // Who has terms of his own waits by himself. A key that is no proper text is told as another one.
     const isShared = options === undefined && textFromBinary(binary) === at;
     if (!isShared) return this.#entryOf(at, await source.cache.lookUp(at, "linearizable", options), shard);

@@ -35,10 +35,13 @@ export interface ReplicaState extends LogPosition {
   readonly isLeader: boolean;
 }
 
+/** A message with the sequence of its entry. */
+export type SequencedMessage = readonly [message: Message, sequence: number];
+
 /** A node that reads the backlog, which may be this one. */
 export interface BacklogReader {
   wants(message: Message): boolean;
-  respond(messages: readonly Message[], response: LogResponse): void;
+  respond(messages: readonly SequencedMessage[], response: LogResponse): void;
 }
 
 interface HeldRead {
@@ -212,8 +215,8 @@ function collect(
   entries: BoundedQueue<LoggedEntry>,
   after: number,
   reader: BacklogReader,
-): { messages: readonly Message[]; last: LoggedEntry | null; hasSkipped: boolean } {
-  const messages: Message[] = [];
+): { messages: readonly SequencedMessage[]; last: LoggedEntry | null; hasSkipped: boolean } {
+  const messages: SequencedMessage[] = [];
   let bytes = 0;
   let hasSkipped = false;
   let at = entries.size;
@@ -221,7 +224,7 @@ function collect(
   for (let entry = entries.at(at); entry !== undefined; entry = entries.at(++at)) {
     for (const message of entry.messages) {
       if (reader.wants(message)) {
-        messages.push(message);
+        messages.push([message, entry.sequence]);
         bytes += messageBytes(message);
       } else hasSkipped = true;
     }

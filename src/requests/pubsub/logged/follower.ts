@@ -1,5 +1,5 @@
 /**
- * Reads the logged messages of all shards while this node has subscribers. It keeps one position per shard and one read in flight, so each
+ * Reads the logged messages of all shards while this node has subscribers. It keeps a {@link LogCursor} and one read per shard in flight, so each
  * message is delivered once and in the order of its log, whichever replica responds.
  *
  * A child is read from the entry at which its parent has split. A parent that has merged is not read further until its child is read to the
@@ -11,10 +11,14 @@ import type { Message } from "../../../foundation/base/message.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { halvingsIn, shardCountIn } from "../../../foundation/sharding/layout-version.ts";
 import { childrenOf } from "../../../foundation/sharding/shard-tree.ts";
+import { type CursorReader, LogCursor, ShardCursor } from "../../cursor/log-cursor.ts";
+import type { ProgressChecks } from "../../cursor/progress-checks.ts";
+import { ReplicaRoutes } from "../../cursor/replica-routes.ts";
+import type { LoggedMessage } from "../subscription-start.ts";
 import type { LogRead, LogResponse } from "./protocol.ts";
 
 /** A subscription waits this long for a shard without a leader. */
-const START_MS = 1_000;
+export const START_MS = 1_000;
 /** The timeout of a read that is not a long poll. It doubles with each timeout, because the link may be busy. */
 const RESPONSE_MS = 1_000;
 const RESPONSE_MS_MAX = 16_000;
@@ -38,7 +42,11 @@ export interface FollowerDeps {
   send(peer: NodeId, read: LogRead): boolean;
   /** Makes `peer` respond at once to the pending long poll for `shard`. */
   hurry(peer: NodeId, shard: ShardId): void;
-  deliver(message: Message): void;
+  /** Returns null before cluster version 7, whose heads are the first to have sequences. */
+  progress(): ProgressChecks | null;
+  deliver(message: LoggedMessage): void;
+  /** Is called when the leaders stop confirming that the messages are current, and when they do so again. */
+  liveChanged(isLive: boolean): void;
   /** Called when messages of `shard` may have been lost. */
   missed(shard: ShardId): void;
 }
@@ -47,15 +55,12 @@ interface PendingRead {
   readonly id: number;
   readonly cursor: Cursor;
   readonly peer: NodeId;
-  /** The known leader when the read was sent. */
-  readonly leader: NodeId | null;
-  readonly messages: Message[];
+  readonly messages: LoggedMessage[];
   sentMs: number;
   isHeld: boolean;
 }
 
-class Cursor {
-  readonly shard: ShardId;
+class Cursor extends ShardCursor {
   layoutVersion: number;
   isStarted = false;
   sequence = 0;
@@ -63,17 +68,13 @@ class Cursor {
   era = 0;
   read: PendingRead | null = null;
   /** The node that has answered the last read as the leader. */
-  source: NodeId | null = null;
-  /** The number of consecutive reads that have failed or made no progress. */
-  failures = 0;
-  /** The value of {@link failures} when the messages behind this position first seemed lost. */
-  lostAt: number | null = null;
+  leader: NodeId | null = null;
   timeoutMs = RESPONSE_MS;
   /** The child whose last messages must be delivered first. */
   awaitedChild: ShardId | null = null;
 
   constructor(shard: ShardId, layoutVersion: number) {
-    this.shard = shard;
+    super(shard);
     this.layoutVersion = layoutVersion;
   }
 }
@@ -88,10 +89,18 @@ interface Waiter {
 
 export class LogFollower {
   readonly #deps: FollowerDeps;
-  readonly #cursors = new Map<ShardId, Cursor>();
+  readonly #routes: ReplicaRoutes;
+  readonly #cursors: LogCursor<Cursor>;
   readonly #reads = new Map<number, PendingRead>();
   readonly #waiters = new Map<ShardId, Waiter[]>();
   readonly #whenOpen: (() => void)[] = [];
+  /** A forked history needs no handler, because each read names its era. */
+  readonly #reader: CursorReader<Cursor> = {
+    positionOf: ({ sequence }) => sequence,
+    delivered: ({ isStarted, sequence }) => (isStarted ? sequence : null),
+    move: (cursor) => this.#cancel(cursor),
+    liveChanged: () => this.#deps.liveChanged(this.#cursors.isLive),
+  };
   #lastId = 0;
   #startedMs = 0;
   /** The time since which subscribers are guaranteed all messages. It is null while the starting positions are being fetched. */
@@ -99,6 +108,8 @@ export class LogFollower {
 
   constructor(deps: FollowerDeps) {
     this.#deps = deps;
+    this.#routes = new ReplicaRoutes(deps);
+    this.#cursors = new LogCursor(deps.clock, this.#routes);
   }
 
   /** Begins to follow all shards from their present positions, unless it does so already. */
@@ -137,8 +148,9 @@ export class LogFollower {
   }
 
   /** Takes a message of the response to read `id`. It is delivered when the response is complete. */
-  onMessage(id: number, message: Message): void {
-    this.#reads.get(id)?.messages.push(message);
+  onMessage(id: number, { kind, channel, text }: Message, sequence: number): void {
+    const read = this.#reads.get(id);
+    read?.messages.push({ kind, channel, text, shard: read.cursor.shard, sequence });
   }
 
   onResponse(response: LogResponse): void {
@@ -148,8 +160,9 @@ export class LogFollower {
     const { outcome } = response;
     this.#cancel(cursor);
     cursor.timeoutMs = RESPONSE_MS;
-    if (outcome === "leader") cursor.source = read.peer;
-    if (outcome === "gap") cursor.lostAt ??= cursor.failures;
+    if (outcome === "leader") cursor.leader = read.peer;
+    else this.#routes.refused(cursor.shard, read.peer, this.#deps.leaderOf(cursor.shard));
+    if (outcome === "gap") this.#cursors.lacks(cursor, read.peer);
     if (outcome === "leader" && !cursor.isStarted) this.#begin(cursor, response);
     else if (outcome === "leader" || (outcome === "follower" && response.sequence > cursor.sequence))
       this.#advance(read, response);
@@ -157,7 +170,7 @@ export class LogFollower {
   }
 
   #readAll(): void {
-    for (const cursor of [...this.#cursors.values()]) this.#read(cursor);
+    for (const cursor of this.#cursors.all()) this.#read(cursor);
   }
 
   linkClosed(peer: NodeId): void {
@@ -178,12 +191,14 @@ export class LogFollower {
         waiters.filter(({ untilMs }) => untilMs > nowMs),
       );
     if (nowMs - this.#startedMs >= START_MS) this.#open();
-    for (const cursor of [...this.#cursors.values()]) this.#check(cursor);
+    for (const cursor of this.#cursors.all()) this.#check(cursor);
+    const progress = this.#openedMs === null ? null : this.#deps.progress();
+    if (progress !== null) this.#cursors.expectProgress(progress, this.#reader);
   }
 
   #restart(): void {
     const layoutVersion = this.#deps.shards()?.layoutVersion ?? 0;
-    const former = new Map(this.#cursors);
+    const former = new Map(this.#cursors.all().map((cursor) => [cursor.shard, cursor]));
     this.#cursors.clear();
     this.#reads.clear();
     this.#startedMs = this.#deps.clock.nowMs();
@@ -192,7 +207,7 @@ export class LogFollower {
       const cursor = new Cursor(shardId(shard), layoutVersion);
       cursor.sequence = former.get(cursor.shard)?.sequence ?? 0;
       cursor.era = former.get(cursor.shard)?.era ?? 0;
-      this.#cursors.set(cursor.shard, cursor);
+      this.#cursors.add(cursor);
     }
     this.#readAll();
   }
@@ -215,10 +230,11 @@ export class LogFollower {
       this.#failed(cursor);
       return;
     }
-    Object.assign(cursor, { isStarted: true, sequence, index, era, failures: 0 });
+    Object.assign(cursor, { isStarted: true, sequence, index, era });
+    cursor.served();
     if (this.#openedMs !== null && quietMs <= this.#deps.clock.nowMs() - this.#openedMs)
       this.#deps.missed(cursor.shard);
-    if ([...this.#cursors.values()].every(({ isStarted }) => isStarted)) this.#open();
+    if (this.#cursors.all().every(({ isStarted }) => isStarted)) this.#open();
     this.#read(cursor);
   }
 
@@ -227,13 +243,12 @@ export class LogFollower {
     cursor.sequence = response.sequence;
     cursor.index = response.index;
     cursor.era = response.era;
-    cursor.failures = 0;
-    cursor.lostAt = null;
+    cursor.served();
     for (const message of messages) this.#deps.deliver(message);
     const changesLayout = response.layoutVersion > cursor.layoutVersion;
     if (changesLayout) this.#followLayout(cursor, response.layoutVersion);
     const isAtEnd = response.outcome === "leader" && messages.length === 0 && !changesLayout;
-    const isRetired = !this.#cursors.has(shard);
+    const isRetired = !this.#cursors.has(cursor);
     this.#release(
       shard,
       ({ index, readId }) => index <= cursor.index || isRetired || (isAtEnd && readId < id),
@@ -249,23 +264,23 @@ export class LogFollower {
     if (shard >= count) this.#cursors.delete(shard);
     else if (count < formerCount) cursor.awaitedChild = shardId(shard + count);
     for (const child of childrenOf(shard, formerCount, count))
-      this.#cursors.set(
-        child,
+      this.#cursors.add(
         Object.assign(new Cursor(child, layoutVersion), { isStarted: true, sequence, index }),
+        cursor,
       );
   }
 
   /** Records a failed read. The next sweep asks another replica. Messages count as lost when each replica has been asked for them. */
   #failed(cursor: Cursor): void {
-    const { shard } = cursor;
+    const { shard, node } = cursor;
     const known = this.#deps.shards();
     this.#cancel(cursor);
-    cursor.failures++;
-    if (known === null) return;
-    const isMerged = halvingsIn(known.layoutVersion) > halvingsIn(cursor.layoutVersion) && !known.isChanging;
-    if (isMerged && shard >= shardCountIn(known.layoutVersion)) cursor.lostAt ??= cursor.failures;
+    if (known === null || node === null) return;
+    this.#routes.refused(shard, node, this.#deps.leaderOf(shard));
+    const hasMerged = halvingsIn(known.layoutVersion) > halvingsIn(cursor.layoutVersion) && !known.isChanging;
+    const mayBeGone = cursor.gap !== null || (hasMerged && shard >= shardCountIn(known.layoutVersion));
     const isLost = cursor.isStarted
-      ? cursor.lostAt !== null && cursor.failures - cursor.lostAt > 2 * this.#deps.replicas(shard).length
+      ? mayBeGone && !this.#cursors.lacks(cursor, node)
       : known.layoutVersion !== cursor.layoutVersion;
     if (!isLost) return;
     if (this.#openedMs !== null) this.#deps.missed(shard);
@@ -274,47 +289,37 @@ export class LogFollower {
 
   /** Replaces a read that has timed out, or that waits at a former leader. */
   #check(cursor: Cursor): void {
-    if (this.#cursors.get(cursor.shard) !== cursor) return;
+    if (!this.#cursors.has(cursor)) return;
     const { read } = cursor;
-    if (read !== null) {
-      const leader = this.#deps.leaderOf(cursor.shard);
-      const isOld = this.#deps.clock.nowMs() - read.sentMs >= cursor.timeoutMs;
-      if (isOld && !read.isHeld) {
-        cursor.timeoutMs = Math.min(RESPONSE_MS_MAX, 2 * cursor.timeoutMs);
-        this.#failed(cursor);
-      } else if (leader !== read.peer && (isOld || (leader !== null && leader !== read.leader)))
-        this.#cancel(cursor);
-    }
+    if (read?.isHeld === false && this.#deps.clock.nowMs() - read.sentMs >= cursor.timeoutMs) {
+      cursor.timeoutMs = Math.min(RESPONSE_MS_MAX, 2 * cursor.timeoutMs);
+      this.#failed(cursor);
+    } else if (read !== null && this.#cursors.nextNode(cursor) !== read.peer) this.#cancel(cursor);
     this.#read(cursor);
   }
 
   #read(cursor: Cursor): void {
-    const { shard, source, failures } = cursor;
-    if (cursor.read !== null || this.#cursors.get(shard) !== cursor) return;
+    const { shard, awaitedChild } = cursor;
+    if (cursor.read !== null || !this.#cursors.has(cursor)) return;
     if (cursor.isStarted && this.#openedMs === null) return;
-    if (cursor.awaitedChild !== null && this.#cursors.has(cursor.awaitedChild)) return;
+    if (awaitedChild !== null && this.#cursors.get(awaitedChild) !== undefined) return;
     cursor.awaitedChild = null;
-    const leader = this.#deps.leaderOf(shard);
-    const peer = source ?? (failures % 2 === 0 ? leader : null) ?? this.#replicaAt(shard, failures >> 1);
-    if (peer === undefined) return;
+    const peer = this.#cursors.nextNode(cursor);
+    if (peer === null) return;
     const id = ++this.#lastId;
-    const isHeld = source !== null && !this.#waiters.has(shard);
+    const isHeld = cursor.leader === peer && !this.#waiters.has(shard);
     const mode = cursor.isStarted ? (isHeld ? "wait" : "poll") : "start";
-    cursor.read = { id, cursor, peer, leader, messages: [], sentMs: this.#deps.clock.nowMs(), isHeld };
+    cursor.node = peer;
+    cursor.read = { id, cursor, peer, messages: [], sentMs: this.#deps.clock.nowMs(), isHeld };
     this.#reads.set(id, cursor.read);
     if (!this.#deps.send(peer, { id, shard, mode, after: cursor.sequence, era: cursor.era }))
       this.#failed(cursor);
   }
 
-  #replicaAt(shard: ShardId, turn: number): NodeId | undefined {
-    const replicas = this.#deps.replicas(shard);
-    return replicas[turn % replicas.length];
-  }
-
   #cancel(cursor: Cursor): void {
     if (cursor.read !== null) this.#reads.delete(cursor.read.id);
     cursor.read = null;
-    cursor.source = null;
+    cursor.leader = null;
   }
 
   #release(shard: ShardId, isDone: (waiter: Waiter) => boolean): void {

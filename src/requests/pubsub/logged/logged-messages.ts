@@ -10,6 +10,8 @@ import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../../network/transport/format/frame-types.ts";
+import type { HeadSource } from "../../cursor/log-heads.ts";
+import type { ProgressChecks } from "../../cursor/progress-checks.ts";
 import type { Announcer } from "../announcer.ts";
 import type { Audience } from "../audience.ts";
 import type { Listeners } from "../listeners.ts";
@@ -22,15 +24,19 @@ import {
   OP_LOG_RESPONSE,
   readMessage,
 } from "../message-frames.ts";
+import type { SubscriptionStart } from "../subscription-start.ts";
 import { type BacklogReader, MessageBacklog, type ReplicaState } from "./backlog.ts";
 import { type FollowerDeps, LogFollower } from "./follower.ts";
 import { type LogRead, readLogRead, readLogResponse, readShard, writeLogRead } from "./protocol.ts";
 import { Receipts } from "./receipts.ts";
+import { Starts } from "./starts.ts";
 
 /** What logged messages need of their node. */
 export interface ShardLogs extends Pick<FollowerDeps, "clock" | "shards" | "leaderOf" | "replicas"> {
   readonly self: NodeId;
   readonly version: VersionGate;
+  readonly heads: HeadSource;
+  readonly progress: ProgressChecks;
   /** Returns null unless this node has a working replica of `shard`. */
   replicaOf(shard: ShardId): ReplicaState | null;
   /** Returns the newest log index of `shard` that was acknowledged to this node. */
@@ -53,6 +59,8 @@ export class LoggedMessages {
   readonly #follower: LogFollower;
   readonly #ownReader: BacklogReader;
   readonly #ownReceipts: Receipts;
+  readonly #starts: Starts;
+  #isLive = true;
   #isClosed = false;
 
   constructor(node: ShardLogs, subscriptions: Subscriptions) {
@@ -61,8 +69,17 @@ export class LoggedMessages {
     this.#subscriptions = subscriptions;
     this.backlog = new MessageBacklog(node.clock, node.replicaOf);
     this.#ownReceipts = new Receipts(node.clock);
+    this.#starts = new Starts(node.clock, node.heads, () => listeners.releaseHeld());
     this.#follower = new LogFollower({
       ...node,
+      progress: () => (node.version.allows(SINCE.logHeads) ? node.progress : null),
+      liveChanged: (isLive) => {
+        if (this.#isLive && !isLive)
+          node.warn(
+            "messages of scripts and transactions may be late, because a shard's leader is unreachable",
+          );
+        this.#isLive = isLive;
+      },
       send: (peer, read) => this.#send(peer, read),
       hurry: (peer, shard) => {
         if (peer === node.self) node.clock.defer(() => this.backlog.hurry(this.#ownReader, shard));
@@ -74,7 +91,7 @@ export class LoggedMessages {
     this.#ownReader = {
       wants: ({ kind, channel }) => listeners.receivers(kind, channel) > 0,
       respond: (messages, response) => {
-        for (const message of messages) this.#follower.onMessage(response.id, message);
+        for (const [message, sequence] of messages) this.#follower.onMessage(response.id, message, sequence);
         this.#follower.onResponse(response);
       },
     };
@@ -88,10 +105,15 @@ export class LoggedMessages {
     return this.#node.version.allows(SINCE.loggedMessages);
   }
 
+  /** Returns the start of a subscription that begins now, or null if the cluster version does not allow one. */
+  nextStart(): SubscriptionStart | null {
+    return !this.#isClosed && this.#node.version.allows(SINCE.logHeads) ? this.#starts.next() : null;
+  }
+
   /** Calls `done` once the present subscribers will get every later message, or be notified that they have missed one. */
   whenFollowing(done: () => void): void {
     if (!this.#isClosed && !this.#subscriptions.listeners.isEmpty) this.#follower.start();
-    if (this.#isInUse) this.#follower.whenOpen(done);
+    if (this.#isInUse) this.#follower.whenOpen(() => this.#starts.whenKnown(done));
     else done();
   }
 
@@ -109,6 +131,13 @@ export class LoggedMessages {
         (id) => this.#follower.whenDelivered(shard, index, () => receipts.received(id)),
         confirmed,
       );
+  }
+
+  /** @see PubSubApi.isFlushed */
+  get isFlushed(): boolean {
+    for (const { sent, confirmed } of this.#subscriptions.audiences.values())
+      if (confirmed < sent) return !this.#isInUse;
+    return true;
   }
 
   /** @see PubSubApi.whenFlushed */
@@ -132,7 +161,11 @@ export class LoggedMessages {
         break;
       case OP_LOG_MESSAGE:
         this.#subscriptions.counters.received++;
-        this.#follower.onMessage(reader.varint(), readMessage(reader));
+        this.#follower.onMessage(
+          reader.varint(),
+          readMessage(reader),
+          reader.remaining > 0 ? reader.varint() : 0,
+        );
         break;
       case OP_LOG_RESPONSE:
         this.#follower.onResponse(readLogResponse(reader));
@@ -155,6 +188,8 @@ export class LoggedMessages {
   /** Notifies the subscribers that messages may have been lost. `where` tells the log which ones. */
   reportLoss(where: string): void {
     const { listeners } = this.#subscriptions;
+    // After a forced recovery, new messages may have lower sequences than the heads of before.
+    this.#starts.forget();
     if (!this.#isInUse || listeners.isEmpty) return;
     this.#node.warn(
       `messages of scripts or transactions ${where} may be lost; disconnecting Redis subscribers`,
@@ -178,6 +213,7 @@ export class LoggedMessages {
     const { listeners, audiences } = this.#subscriptions;
     this.backlog.sweep();
     this.#ownReceipts.sweep();
+    this.#starts.sweep();
     for (const { receipts } of audiences.values()) receipts.sweep();
     if (this.#isClosed || listeners.isEmpty) {
       this.#follower.stop();
@@ -189,6 +225,7 @@ export class LoggedMessages {
 
   close(): void {
     this.#isClosed = true;
+    this.#starts.close();
     this.#follower.stop();
     this.#ownReceipts.giveUp();
   }

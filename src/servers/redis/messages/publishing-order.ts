@@ -1,7 +1,7 @@
-/** Keeps the messages of a script or transaction in order with what else its connection sends and receives. */
+/** Keeps the messages of a script or transaction in order with what else its node publishes, and with what its connection receives. */
 import type { Request } from "../request.ts";
 
-/** Calls `run` once the messages that `request` may write to a log cannot overtake an earlier `PUBLISH` of its connection. */
+/** Calls `run` once the messages that `request` may write to a log cannot overtake an earlier `PUBLISH` of this node. */
 export function inPublishingOrder(request: Request, run: () => void): void {
   const { client } = request;
   if (request.steps !== null) {
@@ -13,8 +13,10 @@ export function inPublishingOrder(request: Request, run: () => void): void {
     client.subscriber.line.hold();
     request.holdsPushes = true;
   }
-  if (client.hasMessagesInFlight && request.footprint.path === "exclusive") {
-    client.hasMessagesInFlight = false;
-    client.services.messages.whenFlushed(() => request.attempt(run));
-  } else run();
+  const { messages } = client.services;
+  // Only an exclusive request can wait without being overtaken by its connection's next one.
+  const mayWait = request.footprint.path === "exclusive";
+  if (mayWait) client.hasMessagesInFlight = false;
+  if (mayWait && !messages.isFlushed) messages.whenFlushed(() => request.attempt(run));
+  else run();
 }

@@ -77,12 +77,13 @@ function scriptFootprint(
   declared: readonly string[],
 ): Footprint {
   const { shardApi } = client;
-  const { scripts } = client.services;
+  const { scripts, messages } = client.services;
   const script = args[1] ?? "";
   const isNamed = command.startsWith("evalsha");
   const shardMap = knownShardMap(shardApi);
   if (shardMap === null || (isNamed && scripts.needsLookup(script, shardApi))) return EXCLUSIVE;
-  if (client.hasMessagesInFlight) return EXCLUSIVE;
+  if (client.hasMessagesInFlight || (!messages.isFlushed && mayPublish(client, command, args)))
+    return EXCLUSIVE;
   const [first] = declared;
   const isDeclared =
     first !== undefined && command.startsWith("eval") && scripts.usesOnlyDeclaredKeys(script, isNamed);
@@ -96,6 +97,13 @@ function scriptFootprint(
   // A script without declared keys moves to the shard of the first key that it uses.
   if (hasLeft === undefined || first === undefined) return EXCLUSIVE;
   return { path: "script", sequence: shardApi.shardOf(first), keys };
+}
+
+/** Returns false for a script whose source and arguments do not name PUBLISH. It need not wait for the messages of other connections. */
+function mayPublish({ services }: Client, command: string, args: readonly string[]): boolean {
+  if (!command.startsWith("eval")) return true;
+  const namesIt = (arg: string): boolean => arg.length <= "spublish".length && /publish/i.test(arg);
+  return services.scripts.namesPublish(args[1] ?? "", command.startsWith("evalsha")) || args.some(namesIt);
 }
 
 function transactionFootprint(client: Client, { commands, bytes }: Transaction): Footprint {

@@ -21,6 +21,7 @@ interface KnownScript {
   isStored?: true;
   /** Absent until it is first needed. */
   usesOnlyDeclaredKeys?: boolean;
+  namesPublish?: boolean;
 }
 
 export class KnownScripts {
@@ -64,6 +65,14 @@ export class KnownScripts {
     if (script === undefined) return false;
     script.usesOnlyDeclaredKeys ??= usesOnlyDeclaredKeys(script.source);
     return script.usesOnlyDeclaredKeys;
+  }
+
+  /** Returns whether the source contains the word PUBLISH, and true for a script that this node does not know. */
+  namesPublish(text: string, isNamed: boolean): boolean {
+    const script = isNamed ? this.#byName.get(text) : this.#bySource.get(text);
+    if (script === undefined) return true;
+    script.namesPublish ??= /publish/i.test(script.source);
+    return script.namesPublish;
   }
 
   /** The text of the script with the SHA-1 `name`, if it came through this node. */

@@ -42,7 +42,7 @@ export async function askBarriers(
     const includedBefore = included.size;
     const byNode = new Map<NodeId, ShardId[]>();
     for (const shard of left) {
-      const node = session.routes.nodeOf(shard);
+      const node = session.routes.leaderOf(shard);
       if (node !== null)
         byNode
           .set(node, byNode.get(node) ?? [])

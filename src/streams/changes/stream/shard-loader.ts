@@ -80,7 +80,7 @@ export class ShardLoader {
   async #transfer(load: Load): Promise<boolean> {
     const { shard, reason } = load;
     const { session, merger, prefixes, slowsWriters, onBegun, onLoaded } = this.#deps;
-    const node = session.routes.nodeOf(shard);
+    const node = session.routes.leaderOf(shard);
     if (node === null) return false;
     const result = await session.ask(node, { type: "begin-snapshot", shard, prefixes, slowsWriters });
     const [begun] = result === FAILED ? [] : readResponses(result);

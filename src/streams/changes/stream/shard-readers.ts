@@ -1,6 +1,10 @@
-/** Reads the entries of all shards into the merger, with one request at a time for each node. */
+/**
+ * Reads the entries at a {@link LogCursor} into the merger, with one request at a time for each node. The stream confirms its progress by
+ * its own barriers, because they also form its cuts and keep the shards recording.
+ */
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { LogCursor, ShardCursor } from "../../../requests/cursor/log-cursor.ts";
 import { FrameSplitter } from "../format/change-frame.ts";
 import type { Mark } from "../format/entry-frame.ts";
 import { EntryAssembler } from "./large-entry.ts";
@@ -29,20 +33,22 @@ export interface ReaderDeps {
   onGap(shard: ShardId, reason: GapReason): void;
 }
 
-interface Cursor {
-  readonly shard: ShardId;
+class Cursor extends ShardCursor {
   /** The last entry received. */
   mark: Mark;
   witness: Mark | null;
-  /** The node that was asked last, and the incomplete frame that it has sent. */
-  node: NodeId | null;
-  frames: FrameSplitter;
-  entries: EntryAssembler;
+  /** The incomplete frame and entry that {@link node} has sent. */
+  frames = new FrameSplitter();
+  entries = new EntryAssembler();
   /** The request in flight. */
-  request: Request | null;
-  /** Replicas to try in turn, because the leader's backlog begins too late; null: ask the leader. */
-  fallbacks: NodeId[] | null;
-  isResting: boolean;
+  request: Request | null = null;
+  isResting = false;
+
+  constructor(shard: ShardId, mark: Mark, witness: Mark | null) {
+    super(shard);
+    this.mark = mark;
+    this.witness = witness;
+  }
 }
 
 interface Request {
@@ -52,27 +58,17 @@ interface Request {
 export class ShardReaders {
   readonly #deps: ReaderDeps;
   /** The one that was served longest ago comes first. */
-  readonly #cursors = new Map<ShardId, Cursor>();
+  readonly #cursors: LogCursor<Cursor>;
   readonly #requests = new Map<NodeId, Request>();
 
   constructor(deps: ReaderDeps) {
     this.#deps = deps;
+    this.#cursors = new LogCursor(deps.session.source.clock, deps.session.routes);
   }
 
   /** Reads `shard` after `mark`. */
   follow(shard: ShardId, mark: Mark, witness: Mark | null): void {
-    const frames = new FrameSplitter();
-    this.#cursors.set(shard, {
-      shard,
-      mark,
-      witness,
-      node: null,
-      frames,
-      entries: new EntryAssembler(),
-      request: null,
-      fallbacks: null,
-      isResting: false,
-    });
+    this.#cursors.add(new Cursor(shard, mark, witness));
   }
 
   drop(shard: ShardId): void {
@@ -80,7 +76,7 @@ export class ShardReaders {
   }
 
   get shards(): Iterable<ShardId> {
-    return this.#cursors.keys();
+    return this.#cursors.all().map(({ shard }) => shard);
   }
 
   /** The furthest entry of `shard` that the consumer knows of; null while the shard is not read. */
@@ -100,11 +96,10 @@ export class ShardReaders {
     const queueBytesMax = this.#queueBytesMax;
     if (session.isClosed) return;
     const byNode = new Map<NodeId, Cursor[]>();
-    for (const cursor of this.#cursors.values()) {
+    for (const cursor of this.#cursors.all()) {
       if (cursor.isResting || !merger.wants(cursor.shard, queueBytesMax)) continue;
       // A large entry is read to its end from one node, even if that node loses its leadership.
-      const source = cursor.entries.bytes > 0 ? cursor.node : cursor.fallbacks?.[0];
-      const node = source ?? session.routes.nodeOf(cursor.shard);
+      const node = cursor.entries.bytes > 0 ? cursor.node : this.#cursors.nextNode(cursor);
       if (node === null || (cursor.request !== null && cursor.node === node)) continue;
       // The response of a former leader is no longer awaited.
       cursor.request = null;
@@ -155,7 +150,7 @@ export class ShardReaders {
     const resting: Cursor[] = [];
     for (const cursor of cursors) {
       const { shard } = cursor;
-      if (cursor.request !== request || this.#cursors.get(shard) !== cursor) continue;
+      if (cursor.request !== request || !this.#cursors.has(cursor)) continue;
       cursor.request = null;
       const response =
         result === FAILED ? ({ shard, status: "elsewhere", leader: null } as const) : responses.get(shard);
@@ -181,16 +176,11 @@ export class ShardReaders {
       return true;
     }
     discardPartial(cursor);
-    if (response.status === "elsewhere" && cursor.fallbacks === null) {
+    if (response.status === "elsewhere" && cursor.gap === null) {
       session.routes.refused(shard, node, response.leader);
       return false;
     }
-    if (response.status !== "forked") {
-      cursor.fallbacks = (cursor.fallbacks ?? session.routes.replicasOf(shard)).filter(
-        (other) => other !== node,
-      );
-      if (cursor.fallbacks.length > 0) return true;
-    }
+    if (response.status !== "forked" && this.#cursors.lacks(cursor, node)) return true;
     this.drop(shard);
     onGap(shard, response.status === "forked" ? "forked" : "compacted");
     return true;
@@ -211,9 +201,8 @@ export class ShardReaders {
       break;
     }
     // The leader's backlog may begin early enough by now.
-    if (partialBytes(cursor) === 0) cursor.fallbacks = null;
-    this.#cursors.delete(cursor.shard);
-    this.#cursors.set(cursor.shard, cursor);
+    if (partialBytes(cursor) === 0) cursor.served();
+    this.#cursors.add(cursor);
   }
 
   async #rest(cursors: readonly Cursor[]): Promise<void> {

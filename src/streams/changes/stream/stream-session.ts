@@ -1,7 +1,8 @@
 /** What the parts of one consumer share: its name, its routes, and its end. */
-import type { NodeId } from "../../../foundation/base/ids.ts";
+import { type NodeId, shardId } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
-import { type ChangeSource, isTransient, ShardRoutes } from "./change-source.ts";
+import { ReplicaRoutes } from "../../../requests/cursor/replica-routes.ts";
+import { type ChangeSource, isTransient } from "./change-source.ts";
 import type { RequestBody } from "./protocol.ts";
 
 /** Longer than a node waits for a barrier. */
@@ -14,7 +15,7 @@ export const FAILED = Symbol("failed");
 
 export class StreamSession {
   readonly source: ChangeSource;
-  readonly routes: ShardRoutes;
+  readonly routes: ReplicaRoutes;
   /** The fewest shards that the cluster had had when the consumer began. */
   readonly founding: number;
   /** Why the latest failed request failed. */
@@ -30,7 +31,12 @@ export class StreamSession {
   constructor(source: ChangeSource, name: string, founding: number, onFatal: (error: Error) => void) {
     this.founding = founding;
     this.source = source;
-    this.routes = new ShardRoutes(source);
+    this.routes = new ReplicaRoutes({
+      clock: source.clock,
+      leaderOf: (shard) => source.leaderOf(shard),
+      // A child that the cluster map does not have yet is on the nodes of its parent.
+      replicas: (shard) => source.replicas(shardId(shard % (source.cluster()?.shardCount ?? 1))),
+    });
     this.#name = name;
     this.#onFatal = onFatal;
   }

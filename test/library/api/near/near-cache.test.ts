@@ -9,8 +9,8 @@ import type { StoredValue } from "../../../../src/library/api/cache-values.ts";
 import type { WatchedSource } from "../../../../src/library/api/data-source.ts";
 import type { Namespace } from "../../../../src/library/api/namespace.ts";
 import { NearCache } from "../../../../src/library/api/near/near-cache.ts";
-import { NEAR_STALE_MS_MAX } from "../../../../src/library/api/near/near-feed.ts";
 import type { ClusterClient } from "../../../../src/library/client/cluster-client.ts";
+import { STALE_MS_MAX } from "../../../../src/requests/cursor/log-cursor.ts";
 import type { Change } from "../../../../src/storage/shard/change.ts";
 import { binaryFromText } from "../../../../src/storage/shard-codec/binary-text.ts";
 import type { ChangeSink } from "../../../../src/streams/changes/watches.ts";
@@ -112,27 +112,24 @@ describe("a near cache", () => {
     const cutAtMs = cluster.clock.nowMs();
     // It cannot know yet.
     expect(near.peek("cut")).toBe("old");
-    expect(await cluster.until(() => near.peek("cut") === undefined, NEAR_STALE_MS_MAX)).toBe(true);
-    expect(cluster.clock.nowMs() - cutAtMs).toBeLessThanOrEqual(NEAR_STALE_MS_MAX);
+    expect(await cluster.until(() => near.peek("cut") === undefined, STALE_MS_MAX)).toBe(true);
+    expect(cluster.clock.nowMs() - cutAtMs).toBeLessThanOrEqual(STALE_MS_MAX);
     cluster.network.heal();
     expect(await settle(near.get("cut"))).toBe("new");
     await cluster.run(5_000);
-    expect(await asked(() => near.get("cut"))).toEqual(["new", 1]);
+    expect(await settle(near.get("cut"))).toBe("new");
     expect(await asked(() => near.get("cut"))).toEqual(["new", 0]);
   });
 
-  test("is used for as long as somebody reads", async () => {
+  test("is used for as long as the leaders confirm its stream", async () => {
     await settle(near.get("long"));
-    let misses = near.nearStats?.misses;
+    const misses = near.nearStats?.misses;
     for (let second = 0; second < 20; second++) {
       await cluster.run(1_000);
       near.peek("long");
     }
     expect(near.nearStats?.misses).toBe(misses);
     expect(near.peek("long")).toBeNull();
-    misses = near.nearStats?.misses;
-    await cluster.run(NEAR_STALE_MS_MAX);
-    expect(near.peek("long")).toBeUndefined();
   });
 
   test("of a node keeps what its own replica tells", async () => {
@@ -191,7 +188,7 @@ class SlowSource {
       flowTo: (sink) => {
         this.sinks.push(sink);
         sink.sourceChanged?.(shardId(0), "elsewhere");
-        return { started: Promise.resolve(), toldUpTo: async () => null, end: () => {} };
+        return { started: Promise.resolve(), isLive: () => true, end: () => {} };
       },
     },
   };

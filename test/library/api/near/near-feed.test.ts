@@ -6,7 +6,7 @@ test("a split ends a feed that has been asked for a child before the children be
   const source = {
     clock: { nowMs: () => 0 },
     router: { shardMap: { ids: [0, 1] } },
-    watches: { flowTo: () => ({ end }) },
+    watches: { flowTo: () => ({ end, isLive: () => true }) },
   };
   const feed = new NearFeed(source, "", () => {});
   feed.sourceChanged(0, "elsewhere");

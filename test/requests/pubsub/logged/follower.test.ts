@@ -19,6 +19,7 @@ function following(started = [0, 1]) {
     replicas: () => ["a", "b"],
     send: (peer, read) => Boolean(reads.set(read.shard, { ...read, peer })),
     hurry() {},
+    progress: () => null,
     deliver: ({ text }) => events.push(text),
     missed: () => events.push("missed"),
   });

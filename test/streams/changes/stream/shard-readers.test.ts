@@ -16,7 +16,7 @@ test("a large entry is read to its end from one node, although the leadership mo
     const session = {
       isClosed: false,
       source: { clock: { nowMs: () => 0 } },
-      routes: { nodeOf: () => (asked.length === 0 ? "old leader" : "new leader") },
+      routes: { leaderOf: () => (asked.length === 0 ? "old leader" : "new leader") },
       run: (task) => task.catch(reject),
       async ask(node, { shards: [{ skipBytes }] }) {
         asked.push([node, skipBytes]);

@@ -1,0 +1,279 @@
+/**
+ * A reader's place in the logs of all shards. Watches, the change stream and the messages of scripts each have one. The cursor chooses the
+ * replica that each shard is read from, and decides when a position is lost. The readers keep their wire formats, which name positions by
+ * revisions or by sequences, and which report splits and merges.
+ *
+ * Silence proves nothing, because a replica may be cut off from its group. A cursor is therefore current only up to the last head that a
+ * leader has confirmed and that it has reached. It leaves a replica that does not deliver such a head.
+ * @see docs/decisions/0077-log-cursor.md
+ */
+import { type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import type { LogHead, LogHeads } from "./log-heads.ts";
+import { CHECK_MS, type CheckedCursor, type ProgressChecks } from "./progress-checks.ts";
+import type { ReplicaRoutes } from "./replica-routes.ts";
+
+/** A live cursor has delivered every write that was acknowledged this long ago. */
+export const STALE_MS_MAX = 5_000;
+/** A replica is left after it has delivered nothing of a confirmed head for this long. The time doubles, because one change may be large. */
+const STALL_MS = Object.freeze({ min: 1_500, max: 24_000 });
+/** If only stalled replicas have what follows a position, they get this long to catch up. */
+const CATCH_UP_MS = 10_000;
+/** After this many failed attempts, stalled replicas are tried too. */
+const AVOIDING_TRIES = 16;
+/** The position of a head that cannot be reached before the cursor has learnt of a split or a merge. */
+const OTHER_LAYOUT = Number.POSITIVE_INFINITY;
+
+/** A confirmed head that has not been reached yet. */
+interface Target {
+  readonly position: number;
+  readonly askedAtMs: number;
+  readonly leader: NodeId | null;
+}
+
+/** The part of a cursor for one shard. Each reader extends it with the state of its protocol. */
+export class ShardCursor {
+  readonly shard: ShardId;
+  /** The node that the shard is being read from. */
+  node: NodeId | null = null;
+  /** The number of attempts since a replica last served the shard. */
+  tries = 0;
+  /** The replicas that lack what follows the position. Another one may have a longer history. */
+  gap: { readonly nodes: Set<NodeId>; readonly sinceMs: number } | null = null;
+  /** Everything that was acknowledged before this time has been delivered. It is on the monotonic clock. */
+  confirmedAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether {@link confirmedAtMs} stays within {@link STALE_MS_MAX} until the next check. */
+  isLive = false;
+  target: Target | null = null;
+  /** The position at which the cursor has been waiting for its target, and since when. */
+  stall: { readonly position: number | null; readonly sinceMs: number } | null = null;
+  stallMsMax: number = STALL_MS.min;
+  /** A position that the cursor had at a known time. No head that is requested later can be lower. */
+  known: { readonly position: number; readonly atMs: number } | null = null;
+
+  constructor(shard: ShardId) {
+    this.shard = shard;
+  }
+
+  /** Records that a replica serves the shard. */
+  served(): void {
+    this.tries = 0;
+    this.gap = null;
+  }
+}
+
+/** How a cursor checks the progress of its reader. */
+export interface CursorReader<Cursor extends ShardCursor> {
+  /** Whether any replica that serves a shard counts as current if the process may not ask for heads. @see HeadSource.ask */
+  readonly trustsReplicas?: boolean;
+  /** Returns the position of `head`, in the reader's unit. */
+  positionOf(head: LogHead): number;
+  /** Returns the position up to which everything has been delivered, or null if there is none at present. */
+  delivered(cursor: Cursor): number | null;
+  /** Leaves the present replica, and continues on another. */
+  move(cursor: Cursor): void;
+  /** Handles a position that lies beyond its shard's log, and so belongs to another cluster or timeline. A protocol may detect that itself. */
+  forked?(cursor: Cursor): void;
+  /** Is called when {@link ShardCursor.isLive} has changed for some shard. */
+  liveChanged(): void;
+  /** Is called after each round, even if that has confirmed nothing. */
+  checked?(): void;
+}
+
+export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
+  /** The oldest {@link ShardCursor.confirmedAtMs} of all shards, as of the last check. */
+  confirmedAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether all shards were live at the last check. */
+  isLive = false;
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #routes: ReplicaRoutes;
+  readonly #shards = new Map<ShardId, Cursor>();
+  #progress: { readonly checks: ProgressChecks; readonly reader: CursorReader<Cursor> } | null = null;
+
+  constructor(clock: Pick<Clock, "nowMs">, routes: ReplicaRoutes) {
+    this.#clock = clock;
+    this.#routes = routes;
+  }
+
+  get size(): number {
+    return this.#shards.size;
+  }
+
+  get(shard: number): Cursor | undefined {
+    return this.#shards.get(shard as ShardId);
+  }
+
+  /** Returns whether `cursor` has been neither removed nor replaced. */
+  has(cursor: Cursor): boolean {
+    return this.#shards.get(cursor.shard) === cursor;
+  }
+
+  /** Returns a copy of the list of shards, in the order in which they were added. */
+  all(): Cursor[] {
+    return [...this.#shards.values()];
+  }
+
+  /** Adds a shard as the last one. The child of a split is as current as its `parent`. */
+  add(cursor: Cursor, parent?: Cursor): Cursor {
+    if (parent !== undefined) {
+      cursor.confirmedAtMs = parent.confirmedAtMs;
+      cursor.isLive = parent.isLive;
+    }
+    this.#shards.delete(cursor.shard);
+    this.#shards.set(cursor.shard, cursor);
+    return cursor;
+  }
+
+  delete(shard: ShardId): void {
+    this.#shards.delete(shard);
+  }
+
+  /** Returns those of `replicas` that are worth asking. If there is a gap and none remains, the position is lost. */
+  candidates(cursor: Cursor, replicas = this.#routes.replicasOf(cursor.shard)): readonly NodeId[] {
+    const { shard, gap, target, tries } = cursor;
+    const able = gap === null ? replicas : replicas.filter((node) => !gap.nodes.has(node));
+    const current = able.filter((node) => !this.#routes.hasStalled(shard, node));
+    const hasWaited = gap !== null && target !== null && this.#clock.nowMs() - target.askedAtMs > CATCH_UP_MS;
+    return hasWaited || (current.length > 0 && tries < AVOIDING_TRIES) ? current : able;
+  }
+
+  /** Returns the node to ask for a reader that waits at the leader. After a gap, that is each of the other replicas in turn. */
+  nextNode(cursor: Cursor): NodeId | null {
+    return (
+      (cursor.gap === null ? undefined : this.candidates(cursor)[0]) ?? this.#routes.leaderOf(cursor.shard)
+    );
+  }
+
+  /** Records that `node` cannot serve what follows the position. Returns whether another replica remains to be asked. */
+  lacks(cursor: Cursor, node: NodeId): boolean {
+    cursor.gap ??= { nodes: new Set(), sinceMs: this.#clock.nowMs() };
+    cursor.gap.nodes.add(node);
+    return this.candidates(cursor).length > 0;
+  }
+
+  /**
+   * Begins to compare the positions with confirmed heads, until {@link close}. A shard without a position begins with the next change, so it
+   * is current now. Any other position is verified at once.
+   */
+  expectProgress(checks: ProgressChecks, reader: CursorReader<Cursor>): void {
+    if (this.#progress !== null) return;
+    const nowMs = this.#clock.nowMs();
+    this.#progress = { checks, reader };
+    checks.add(this);
+    for (const cursor of this.#shards.values()) {
+      const position = reader.delivered(cursor);
+      cursor.isLive = position === null;
+      if (position === null) cursor.confirmedAtMs = nowMs;
+      else cursor.known = { position, atMs: nowMs };
+    }
+    this.#summarize();
+    if (!this.isLive) checks.askSoon();
+  }
+
+  /** Removes all shards, and stops the checks of progress. */
+  clear(): void {
+    this.#shards.clear();
+    this.close();
+  }
+
+  /** Stops the checks of progress. */
+  close(): void {
+    this.#progress?.checks.delete(this);
+    this.#progress = null;
+  }
+
+  expect(heads: LogHeads | null, askedAtMs: number): void {
+    const reader = this.#progress?.reader;
+    if (reader === undefined) return;
+    if (heads !== null) this.#setTargets(reader, heads, askedAtMs);
+    else if (reader.trustsReplicas === true)
+      for (const cursor of this.#shards.values()) if (cursor.node !== null) cursor.confirmedAtMs = askedAtMs;
+    this.check();
+    this.#progress?.reader.checked?.();
+  }
+
+  check(): void {
+    const nowMs = this.#clock.nowMs();
+    let hasChanged = false;
+    for (const cursor of this.all()) {
+      if (this.#progress === null) return;
+      if (this.has(cursor)) this.#pursueTarget(this.#progress.reader, cursor, nowMs);
+      const isLive = nowMs - cursor.confirmedAtMs < STALE_MS_MAX - CHECK_MS;
+      hasChanged ||= isLive !== cursor.isLive;
+      cursor.isLive = isLive;
+    }
+    const wasLive = this.isLive;
+    this.#summarize();
+    if (hasChanged || wasLive !== this.isLive) this.#progress?.reader.liveChanged();
+  }
+
+  #setTargets(reader: CursorReader<Cursor>, heads: LogHeads, askedAtMs: number): void {
+    const cursors = this.all();
+    const absorbing = new Set<ShardId>();
+    for (const { shard } of cursors) {
+      const holder = heads.holderOf(shard)?.shard ?? shard;
+      if (holder !== shard) absorbing.add(holder);
+    }
+    for (const cursor of cursors) {
+      const { shard, known } = cursor;
+      const head = heads.holderOf(shard);
+      if (head === undefined || askedAtMs < cursor.confirmedAtMs) continue;
+      const position = reader.positionOf(head);
+      if (head.shard === shard && known !== null && known.atMs <= askedAtMs) {
+        if (position < known.position && reader.forked !== undefined) {
+          reader.forked(cursor);
+          return;
+        }
+        cursor.known = null;
+      }
+      const delivered = reader.delivered(cursor);
+      if (delivered !== null) cursor.known ??= { position: delivered, atMs: this.#clock.nowMs() };
+      const hasLayout = head.shard === shard && !absorbing.has(shard) && this.#hasChildren(head);
+      const target = { position: hasLayout ? position : OTHER_LAYOUT, askedAtMs, leader: head.leader };
+      // An earlier target stays until it is reached, because a cursor slightly behind a busy shard never reaches the newest head.
+      this.#reachTarget(cursor, delivered);
+      if (cursor.target === null || cursor.target.position === OTHER_LAYOUT) cursor.target = target;
+    }
+  }
+
+  /** Returns whether each shard that has split off the shard of `head` is being read. A split need not change the parent's position. */
+  #hasChildren({ shard, shardCount }: LogHead): boolean {
+    for (let half = shardCount / 2; Number.isInteger(half) && half > shard; half /= 2)
+      if (!this.#shards.has(shardId(shard + half))) return false;
+    return true;
+  }
+
+  #reachTarget(cursor: Cursor, delivered: number | null): void {
+    const { target } = cursor;
+    if (target === null || delivered === null || delivered < target.position) return;
+    cursor.confirmedAtMs = Math.max(cursor.confirmedAtMs, target.askedAtMs);
+    cursor.target = null;
+    cursor.stall = null;
+    cursor.stallMsMax = STALL_MS.min;
+  }
+
+  #pursueTarget(reader: CursorReader<Cursor>, cursor: Cursor, nowMs: number): void {
+    if (cursor.target === null) return;
+    const position = reader.delivered(cursor);
+    this.#reachTarget(cursor, position);
+    const { shard, node, target, stall } = cursor;
+    if (target === null) return;
+    if (node === null) cursor.stall = null;
+    else if (stall?.position !== position) cursor.stall = { position, sinceMs: nowMs };
+    else if (nowMs - stall.sinceMs >= cursor.stallMsMax) {
+      cursor.stall = null;
+      cursor.stallMsMax = Math.min(STALL_MS.max, 2 * cursor.stallMsMax);
+      this.#routes.stalled(shard, node, target.leader);
+      reader.move(cursor);
+    }
+  }
+
+  #summarize(): void {
+    this.confirmedAtMs = Number.POSITIVE_INFINITY;
+    this.isLive = true;
+    for (const { confirmedAtMs, isLive } of this.#shards.values()) {
+      this.confirmedAtMs = Math.min(this.confirmedAtMs, confirmedAtMs);
+      this.isLive &&= isLive;
+    }
+  }
+}

@@ -1,0 +1,124 @@
+/** Live maps, watches and the change stream on nodes that are cut off, paused or dead, in virtual time. */
+import { expect, test } from "vitest";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { STALE_MS_MAX } from "../../../src/requests/cursor/log-cursor.ts";
+import { SharedCache } from "../../library/api/shared-cache.ts";
+import { newClient } from "../../support/virtual-client.ts";
+import { VirtualCluster } from "../../support/virtual-cluster.ts";
+
+/** Three nodes in three zones, and a client that prefers the replicas of the last one. */
+async function open({ version = 7, seed = 7 } = {}) {
+  const cluster = new VirtualCluster(seed);
+  const members = [1, 2, 3].map((machine) =>
+    cluster.start(
+      machine,
+      [1, 2, 3],
+      { shards: 4, zone: `z${machine}`, deadGraceMs: 300_000 },
+      { store: new VolatileLogStore(), speaks: { min: 1, max: version } },
+    ),
+  );
+  expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
+  const source = newClient(cluster, 9, [cluster.address(3)], "z3");
+  await cluster.settle(source.connect(5_000));
+  const [writer, client, embedded] = [members[0].node, source, members[2].node].map(
+    (each) => new SharedCache(each),
+  );
+  await cluster.settle(writer.put("flag:a", "on"));
+  const follow = async (cache) => {
+    const [map, errors] = [await cluster.settle(cache.liveMap("flag:")), []];
+    map.on("error", ({ code }) => errors.push(code));
+    return { map, errors };
+  };
+  const cutOff = () => {
+    for (const { address } of members.slice(0, 2)) cluster.network.partition(members[2].address, address);
+  };
+  return { cluster, members, source, writer, client, embedded, follow, cutOff };
+}
+
+test.each([7, 6])(
+  "consumers leave a cut-off node, or say that they may be outdated: version %i",
+  async (version) => {
+    const { cluster, writer, client, embedded, follow, cutOff } = await open({ version });
+    const [remote, local] = [await follow(client), await follow(embedded)];
+    const states = [];
+    const watch = embedded.watch("flag:", { onLiveChange: (isLive) => states.push(isLive) });
+    cutOff();
+    await cluster.settle(writer.put("flag:a", "off"));
+    await cluster.run(STALE_MS_MAX);
+    expect([local.map.isLive, local.errors, watch.isLive]).toEqual([false, ["CREMA_UNREACHABLE"], false]);
+    expect(remote.map.get("flag:a") === "off" || !remote.map.isLive).toBe(true);
+    expect(await cluster.until(() => remote.map.get("flag:a") === "off" && remote.map.isLive, 5_000)).toBe(
+      true,
+    );
+
+    cluster.network.heal();
+    expect((await cluster.settle(watch.next())).value.value).toBe("off");
+    expect(await cluster.until(() => local.map.isLive && watch.isLive && states.at(-1), 20_000)).toBe(true);
+    expect(local.map.get("flag:a")).toBe("off");
+  },
+);
+
+test("consumers leave a paused node, whose own map is not live when it resumes", async () => {
+  const { cluster, members, source, writer, client, embedded, follow } = await open();
+  const [remote, local] = [await follow(client), await follow(embedded)];
+  const feed = source.changes.feed({ from: "now" });
+  await cluster.settle(feed.started);
+  const keys = new Set();
+  void (async () => {
+    for await (const { changes } of feed) for (const { key } of changes) if (key) keys.add(key);
+  })();
+  members[2].clock.pause();
+  const written = Array.from({ length: 12 }, (_, at) => `flag:${at}`);
+  await cluster.settle(Promise.all(written.map((key) => writer.put(key, "on"))));
+  expect(await cluster.until(() => remote.map.size === 13 && keys.size === 12, 8_000)).toBe(true);
+  await cluster.run(STALE_MS_MAX);
+  expect([remote.map.isLive, local.map.isLive]).toEqual([true, false]);
+  members[2].clock.resume();
+  expect(await cluster.until(() => local.map.isLive, 20_000)).toBe(true);
+  expect(local.map.size).toBe(13);
+  feed.close();
+});
+
+test.each([2, 3])("no map is live while %i of 3 nodes are dead", async (dead) => {
+  const { cluster, members, client, embedded, follow } = await open();
+  const followers = [await follow(client), ...(dead === 2 ? [await follow(embedded)] : [])];
+  for (const member of members.slice(0, dead)) cluster.kill(member, "power-lost");
+  await cluster.run(STALE_MS_MAX);
+  for (const { map, errors } of followers)
+    expect([map.isLive, map.get("flag:a"), errors]).toEqual([false, "on", ["CREMA_UNREACHABLE"]]);
+});
+
+test("an idle map stays live without waking a group, and through splits and merges", async () => {
+  const { cluster, members, writer, client, follow } = await open();
+  const { map, errors } = await follow(client);
+  await cluster.run(30_000);
+  const isAsleep = () =>
+    members.every(({ node }) => [0, 1, 2, 3].every((shard) => node.shards.group(shard).raft.quiesced));
+  expect(await cluster.until(() => !isAsleep() || !map.isLive, 10_000)).toBe(false);
+  for (const shards of [8, 2]) {
+    await cluster.settle(members[0].node.resharding.run({ shards }), 120_000);
+    await cluster.run(STALE_MS_MAX + 1_000);
+    await cluster.settle(writer.put("flag:a", `${shards}`));
+    await cluster.run(100);
+    expect([map.isLive, map.get("flag:a"), errors]).toEqual([true, `${shards}`, []]);
+  }
+});
+
+test("a watch cannot resume with the revisions of another cluster", async () => {
+  const [old, next] = [await open(), await open({ seed: 8 })];
+  const watch = old.client.watch("flag:");
+  await old.cluster.settle(watch.started);
+  for (const value of ["1", "2"]) await old.cluster.settle(old.writer.put("flag:a", value));
+  const [first, last] = [
+    (await old.cluster.settle(watch.next())).value,
+    (await old.cluster.settle(watch.next())).value,
+  ];
+  const resume = ({ cluster, client }, { shard, revision }, clusterId) =>
+    cluster.settle(client.watch("flag:", { from: { [shard]: revision }, clusterId }).next());
+  expect((await resume(old, first, watch.clusterId)).value).toEqual(last);
+  await expect(resume(next, last)).rejects.toMatchObject({ code: "CREMA_WATCH_LAGGED" });
+  // Once the new cluster has passed the revision, only the id tells the two apart.
+  for (const value of ["1", "2", "3"]) await next.cluster.settle(next.writer.put("flag:a", value));
+  await expect(resume(next, last, watch.clusterId)).rejects.toMatchObject({ code: "CREMA_WATCH_LAGGED" });
+  expect(() => next.client.watch("", { clusterId: 7 })).toThrow(TypeError);
+});

@@ -24,6 +24,7 @@ import { KEY_PREFIXES } from "../redis/private-keys.ts";
 import { RedisWorkload } from "../redis/redis-workload.ts";
 import { VirtualBucket } from "../virtual-bucket.ts";
 import type { Feature, Transition } from "./features.ts";
+import { LiveMapWorkload } from "./live-map-workload.ts";
 import { Meetings, transitionsBetween } from "./meetings.ts";
 import { NearWorkload } from "./near-workload.ts";
 import { BUCKET, checkBackup } from "./restored-backup.ts";
@@ -41,6 +42,7 @@ const AUDIT_LIMIT_MS = 60_000;
 /** The places that are the workers of one machine. The earlier ones are seeds. */
 const WORKER_PLACES = [4, 5];
 const WORKER_MACHINE = nodeId("0000000000000045");
+const LIVE_MAP_PROMISE = "a map that says it is live is at most 5 seconds behind";
 const REDIS_PROMISE = "a Redis connection gets the replies of its commands run one at a time";
 
 /** The node options that the `enabled` features need. */
@@ -99,7 +101,13 @@ export class FeatureMix {
       onViolation: (details, { name }) => judge.fail("redis", REDIS_PROMISE, details, [name]),
     });
     this.workloads = [new WatchWorkload(() => use("watches")), new NearWorkload(() => use("near-caches"))];
-    this.faults = [this.redis.fault, RULE_CHANGE];
+    let hasLostHistory = false;
+    const liveMaps = new LiveMapWorkload({
+      cutsOff: enabled.includes("isolation"),
+      hasLostHistory: () => hasLostHistory,
+      onViolation: (details, { name }) => judge.fail("live-maps", LIVE_MAP_PROMISE, details, [name]),
+    });
+    this.faults = [this.redis.fault, RULE_CHANGE, liveMaps];
     if (enabled.includes("backups")) fleet.bucket = new VirtualBucket(fleet.clock, random.fork());
     fleet.onEvent = (life, event) => this.#onEvent(life, event);
     fleet.onLife = ({ host }) => {
@@ -108,6 +116,7 @@ export class FeatureMix {
     fleet.onLog = (message) => {
       if (!message.startsWith("automatic recovery of")) return;
       judge.allowLostHistory();
+      hasLostHistory = true;
       deps.storm().count("auto-recovery", 1);
       meetings.use("auto-recovery");
     };

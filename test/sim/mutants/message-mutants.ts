@@ -7,7 +7,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "logged-messages-overtake-each-other",
     what: "A response carries the messages of its entries in the wrong order.",
-    edits: [{ file: BACKLOG, find: "messages.push(message);", replace: "messages.unshift(message);" }],
+    edits: [{ file: BACKLOG, find: "messages.push([", replace: "messages.unshift([" }],
     world: "merge",
     options: { faults: ["publishing", "pause"], clients: 0 },
     caughtBy: ["publishing"],

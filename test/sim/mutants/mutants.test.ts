@@ -24,6 +24,7 @@ const OTHER_FINDERS = [
   "room",
   "assurances",
   "lasting-watches",
+  "live-maps",
   "linearizability",
   "liveness",
   "local-reads",

@@ -163,6 +163,28 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "lasting-watches",
   ),
   mutant(
+    "cursor-takes-silence-for-no-change",
+    "A cursor counts as current once a leader has responded, although its replica has not delivered the leader's head.",
+    "live-maps",
+    {
+      file: "src/requests/cursor/log-cursor.ts",
+      find: "delivered === null || delivered < target.position",
+      replace: "delivered === null",
+    },
+    "live-maps",
+  ),
+  mutant(
+    "cursor-stays-live-without-leaders",
+    "A cursor trusts its replicas after a round in which no leader was confirmed.",
+    "live-maps",
+    {
+      file: "src/requests/cursor/log-cursor.ts",
+      find: "if (heads !== null) this.#setTargets(",
+      replace: "if (heads !== null && heads.all.length > 0) this.#setTargets(",
+    },
+    "live-maps",
+  ),
+  mutant(
     "watch-skips-when-behind",
     "A watcher that is behind misses changes without an error.",
     "watches",

@@ -221,6 +221,11 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
     patience: 1,
     options: { ...SMALL, shards: 2, clients: 0, faults: ["watches", "near-caches", "stream-reset"] },
   },
+  /** Programs keep live maps on nodes that are cut off. */
+  "live-maps": {
+    patience: 3,
+    options: { ...SMALL, shards: 2, clients: 0, chaosMs: 20_000, faults: ["watches", "isolation"] },
+  },
   /** Programs make every kind of call while some shards have no leader. */
   "impatient-calls": {
     patience: 2,

@@ -1,3 +1,4 @@
+import type { NodeEvent } from "../../src/fleet/member/node-events.ts";
 import { DRAIN_OVERTIME_MS_MAX } from "../../src/foundation/base/limits.ts";
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/foundation/config/options.ts";
 import { isSecondRequest } from "../repeated-signal.ts";
@@ -14,7 +15,10 @@ export class StopRequest {
   readonly requested: Promise<void>;
   /** Resolves at the first signal, also if a stop was requested earlier. */
   readonly signalled: Promise<void>;
+  /** Resolves when the node has begun the steps of its stop that have a time limit. */
+  readonly #begun: Promise<void>;
   readonly #log: Logger;
+  #resolveBegun: () => void = () => {};
   #resolve: () => void = () => {};
   #resolveSignalled: () => void = () => {};
   #signal: NodeJS.Signals | null = null;
@@ -28,6 +32,14 @@ export class StopRequest {
     this.signalled = new Promise((resolve) => {
       this.#resolveSignalled = resolve;
     });
+    this.#begun = new Promise((resolve) => {
+      this.#resolveBegun = resolve;
+    });
+  }
+
+  /** Takes the events of the node, from which {@link limitStop} learns that a wait for the majority is over. */
+  follow({ type }: NodeEvent): void {
+    if (type === "stopping" || type === "leaving") this.#resolveBegun();
   }
 
   get isSignalled(): boolean {
@@ -58,7 +70,8 @@ export class StopRequest {
 
   /**
    * Calls `end` if a node with a data directory has not stopped in time after a signal. Disk operations cannot be cancelled, so a
-   * stalled disk would keep the process forever. The next start recovers as after a crash.
+   * stalled disk would keep the process forever. The next start recovers as after a crash. A node that {@link waitsForMajority}
+   * gets its time after that wait, so its events must go to {@link follow}.
    */
   limitStop(options: Partial<NodeOptions>, end: () => void = killProcess): void {
     const { dataDir, backupTo, drainTimeoutMs, leaveOnStop } = { ...DEFAULT_NODE_OPTIONS, ...options };
@@ -66,7 +79,8 @@ export class StopRequest {
     // A node that leaves may have to hand over last copies beyond its timeout, and its disk may never return.
     const drainMs = drainTimeoutMs + (leaveOnStop ? DRAIN_OVERTIME_MS_MAX : 0);
     const limitMs = drainMs + (backupTo === "" ? 0 : FINAL_BACKUP_MS) + CLOSE_MS;
-    void this.signalled.then(() =>
+    const begun = waitsForMajority(options) ? this.signalled.then(() => this.#begun) : this.signalled;
+    void begun.then(() =>
       setTimeout(() => {
         this.#log.error(
           `not stopped after ${limitMs / 1_000} s, the disk may be stalled: ending the process`,
@@ -74,6 +88,11 @@ export class StopRequest {
         end();
       }, limitMs),
     );
+  }
+
+  /** In a worker, the parent's order to stop takes the place of the signal. */
+  takeOrder(): void {
+    this.#resolveSignalled();
   }
 
   request(): void {
@@ -91,6 +110,11 @@ export class StopRequest {
       process.exit(1);
     });
   }
+}
+
+/** Whether a stop may begin with a wait that has no time limit. That wait ends with the event `stopping` or `leaving`. */
+export function waitsForMajority({ keepMajority, dataDir, leaveOnStop }: Partial<NodeOptions>): boolean {
+  return keepMajority === true && dataDir != null && leaveOnStop !== true;
 }
 
 /** `process.exit` waits for threads that are blocked on the disk. It remains for process 1 of a container, which ignores its own SIGKILL. */

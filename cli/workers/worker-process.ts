@@ -9,7 +9,7 @@ import { errorFields, exitOnFailures, startFailed } from "../daemon/failures.ts"
 import { HeapGrowth } from "../daemon/heap-growth.ts";
 import { entryFields, type Logger, openLog } from "../daemon/log.ts";
 import { MemoryWatch } from "../daemon/memory-watch.ts";
-import { STOP_SIGNALS } from "../daemon/stop-request.ts";
+import { STOP_SIGNALS, StopRequest, waitsForMajority } from "../daemon/stop-request.ts";
 import { eventLevel } from "../event-level.ts";
 import type { SharedLine } from "./machine-log.ts";
 import { HELLO, type WorkerStart } from "./worker-start.ts";
@@ -43,12 +43,18 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
     if (order === "stop") process.exit(0);
     early.push(order);
   };
+  const stop = new StopRequest(log);
+  if (waitsForMajority(link.launch.options)) stop.limitStop(link.launch.options);
   const worker = await RunningWorker.open(link, {
+    onEvent: (event) => stop.follow(event),
     onLogEntry: entryLogger(log, link.number),
     onFatal,
   }).catch((error: unknown) => startFailed(log, error));
   new MemoryWatch(growth).watch(() => worker.metrics().gauges);
-  link.onOrder = (order) => void follow(worker, order, log);
+  link.onOrder = (order) => {
+    if (order === "stop") stop.takeOrder();
+    void follow(worker, order, log);
+  };
   for (const order of early) link.onOrder(order);
   await worker.serve().catch((error: unknown) => startFailed(log, error));
 }

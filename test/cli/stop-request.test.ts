@@ -47,3 +47,16 @@ test("a node that leaves at its stop keeps the extra time in which it hands over
   await vi.advanceTimersByTimeAsync(1);
   expect(end).toHaveBeenCalledOnce();
 });
+
+test("the wait for a majority does not count towards the limit", async () => {
+  const { stop, interrupt } = watching();
+  const end = vi.fn();
+  stop.limitStop({ dataDir: "data", drainTimeoutMs: 1_000, keepMajority: true }, end);
+  interrupt();
+  await vi.advanceTimersByTimeAsync(600_000);
+  stop.follow({ type: "stopping" });
+  await vi.advanceTimersByTimeAsync(5_999);
+  expect(end).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(end).toHaveBeenCalledOnce();
+});

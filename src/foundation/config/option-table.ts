@@ -544,4 +544,13 @@ export const NODE_OPTIONS = Object.freeze({
     group: "process",
     meaning: "with --data-dir: leave the cluster on SIGTERM, as in memory mode",
   }),
+  /**
+   * Makes `stop()` of a node with `dataDir` wait, without a time limit, while a shard needs the node for its majority. The wait ends
+   * when a missing member returns, or when all members stop. `close()` does not wait.
+   */
+  keepMajority: toggle({
+    flag: "keep-majority",
+    group: "process",
+    meaning: "with --data-dir: on SIGTERM, wait while a majority needs this node",
+  }),
 });

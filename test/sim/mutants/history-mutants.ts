@@ -60,8 +60,8 @@ export const HISTORY_MUTANTS: readonly Mutant[] = Object.freeze([
     "Nodes with disks that stop together keep their votes, although other machines stay.",
     "turnover",
     "src/control/node/lifecycle/vote-hand-over.ts",
-    "  await drainVotes(node, untilMs);\n",
-    "  await drainVotes(node, 0);\n",
+    "  await drainVotes(node, untilMs, isCancelled);\n",
+    "  await drainVotes(node, 0, isCancelled);\n",
   ),
   mutant(
     "join-that-names-itself-does-nothing",

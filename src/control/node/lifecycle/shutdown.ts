@@ -23,7 +23,7 @@ import { goingWith } from "./going-together.ts";
 import { LastWrites, type LastWritesDeps } from "./last-writes.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { NodeStanding } from "./standing.ts";
-import { handOverVotes } from "./vote-hand-over.ts";
+import { handOverVotes, keepMajority } from "./vote-hand-over.ts";
 import { isWholeStop, otherMembers } from "./whole-stop.ts";
 import { holdsNothing } from "./without-data.ts";
 
@@ -92,12 +92,17 @@ export class Shutdown {
   async stop(closeServers: CloseServers): Promise<void> {
     const node = this.#node;
     if (!node.lifecycle.enter("stopping")) return;
+    const stopping = { ...node, ending: this.#ending };
+    if (node.options.keepMajority) {
+      node.standing.update();
+      await keepMajority(stopping, () => this.#policyLimit === "while-peers-reachable");
+    }
+    // The time limits of the stop count from this event.
     node.events.emit({ type: "stopping" });
     node.standing.update();
     const budgetMs = Math.min(HAND_OVER_MS_MAX, node.options.drainTimeoutMs);
     const untilMs = node.clock.nowMs() + node.options.drainTimeoutMs;
     if (budgetMs > 0) {
-      const stopping = { ...node, ending: this.#ending };
       await handOverVotes(stopping, untilMs);
       const hadLeaderships = isNeeded(node);
       await node.waitFor(() => !isNeeded(node) || !hasSuccessor(node, this.#ending), budgetMs);

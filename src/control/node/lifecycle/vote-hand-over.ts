@@ -8,6 +8,8 @@
  *
  * Every node enters `stopping` before it queries the others. If two nodes stop together, at least one of them therefore sees the
  * other.
+ *
+ * With `keepMajority` the node does not stop while a quorum needs it, and no timeout ends that wait.
  */
 
 import type { Configuration } from "../../../consensus/raft/configuration.ts";
@@ -26,6 +28,7 @@ import { STOP_STEP_CALL } from "./last-writes.ts";
 import type { NodeStanding } from "./standing.ts";
 
 const POLL_MS = 200;
+const WAITING_POLL_MS = 1_000;
 /**
  * The node waits this long before it drains. If the whole fleet is being stopped, all members get their signal within this time,
  * and nothing needs to move.
@@ -50,20 +53,76 @@ interface Presence {
 }
 
 /**
+ * Resolves when no Raft group needs this node for its quorum, or when no other member stays, as in a stop of the whole cluster. Votes
+ * move where that is possible, except to the only machine that stays while another is down.
+ */
+export async function keepMajority(node: StoppingMember, isCancelled: () => boolean): Promise<void> {
+  const { control, lifecycle, standing } = node;
+  // A node whose disk does not work is no part of any quorum.
+  const isOver = (): boolean =>
+    lifecycle.isClosed ||
+    isCancelled() ||
+    !control.isListed ||
+    standing.diskStalled ||
+    standing.storeFailure !== null;
+  let hasWaited = false;
+  while (!isOver()) {
+    const { running, staying } = await presenceOf(node);
+    const others = holdersIn(control.map).filter(({ nodeId }) => !goingWith(node).includes(nodeId));
+    // One missed response must not end the wait, so a silent member counts as running until gossip gives it up.
+    const silent = others
+      .map(({ nodeId }) => nodeId)
+      .filter((other) => !running.has(other) && !node.ending.has(other) && mayRun(node, other));
+    if (staying.size === 0 && silent.length === 0) return;
+    // A member that has just returned cannot acknowledge writes before it has caught up.
+    const behind: readonly NodeId[] = hasWaited ? await laggingVoters(node) : [];
+    const { length: atRisk } = groupsAtRisk(node, {
+      running: new Set([...running, ...silent]),
+      staying: new Set([...staying].filter((other) => !behind.includes(other))),
+    });
+    if (atRisk === 0) return;
+    const isAnyDown = others.some(({ nodeId }) => !running.has(nodeId));
+    if (!isAnyDown || machineCount(others.filter(({ nodeId }) => staying.has(nodeId))) > 1)
+      await handOverVotes(node, Number.POSITIVE_INFINITY, isOver);
+    else if (!hasWaited)
+      node.log(
+        "warn",
+        `waiting with the stop until another member returns or all stop, because ${atRisk} groups would lose their majority`,
+      );
+    hasWaited = true;
+    await node.waitFor(isOver, WAITING_POLL_MS);
+  }
+}
+
+function mayRun({ gossip }: Member, other: NodeId): boolean {
+  const state = gossip.member(other)?.state;
+  return state === "alive" || state === "suspect";
+}
+
+async function laggingVoters({ control, nodeId: self }: Member): Promise<readonly NodeId[]> {
+  const reports = [...(await control.gatherReports()).values()];
+  return reports.flatMap(({ voters, lagging }) => (voters.includes(self) ? lagging : []));
+}
+
+/**
  * Moves this node's votes to other members if stopping it would cost a Raft group its quorum. Resolves when no group is at risk,
  * when no member can take the votes, or at `untilMs`.
  */
-export async function handOverVotes(node: StoppingMember, untilMs: number): Promise<void> {
+export async function handOverVotes(
+  node: StoppingMember,
+  untilMs: number,
+  isCancelled = (): boolean => false,
+): Promise<void> {
   if (groupsAtRisk(node, await presenceOf(node, node.groups.coReplicas())).length === 0) return;
-  await drainVotes(node, untilMs);
+  await drainVotes(node, untilMs, isCancelled);
   if (!node.lifecycle.isClosed) node.standing.movingVotes(false);
 }
 
-async function drainVotes(node: StoppingMember, untilMs: number): Promise<void> {
+async function drainVotes(node: StoppingMember, untilMs: number, isCancelled: () => boolean): Promise<void> {
   const { clock, control, lifecycle, log, standing } = node;
   const beganMs = clock.nowMs();
   let isDraining = false;
-  while (!lifecycle.isClosed && control.isListed) {
+  while (!lifecycle.isClosed && control.isListed && !isCancelled()) {
     const presence = await presenceOf(node);
     const atRisk = groupsAtRisk(node, presence, isDraining);
     if (atRisk.length === 0 || !canMove(node, presence, isDraining ? null : atRisk)) return;

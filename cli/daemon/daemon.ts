@@ -11,7 +11,7 @@ import { HeapGrowth } from "./heap-growth.ts";
 import { entryFields, type Logger, openLog } from "./log.ts";
 import { MemoryWatch } from "./memory-watch.ts";
 import { presetOptions } from "./preset-options.ts";
-import { READY_MESSAGE } from "./ready-line.ts";
+import { announceReady } from "./ready-line.ts";
 import { runReplica } from "./replica-daemon.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { StopRequest } from "./stop-request.ts";
@@ -39,6 +39,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   if (replicaOf.length > 0) log.info(`starting as a read replica of ${listed}`);
   else log.info(seeds.length === 0 ? "starting without seeds" : `starting with seeds ${listed}`);
   const onEvent = (event: NodeEvent): void => {
+    stop.follow(event);
     // Told to leave through another door than a signal: once it has left, there is nothing to run for.
     if (event.type === "leaving") stop.request();
   };
@@ -91,5 +92,5 @@ function announce(log: Logger, node: CremaNode, https: boolean): void {
     ...(https && node.httpAddress !== null ? { https } : {}),
     ...(node.sentinelAddress === null ? {} : { sentinel: formatAddress(node.sentinelAddress) }),
   };
-  log.info(line, READY_MESSAGE);
+  announceReady(log, line);
 }

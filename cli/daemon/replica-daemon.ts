@@ -7,7 +7,7 @@ import {
   type OpenHooks,
 } from "../../src/index.ts";
 import type { Logger } from "./log.ts";
-import { READY_MESSAGE } from "./ready-line.ts";
+import { announceReady } from "./ready-line.ts";
 
 /** Resolves with the node that a promotion has made, or with undefined once the replica has stopped. */
 export async function runReplica(
@@ -36,6 +36,6 @@ export async function runReplica(
     http: httpAddress && formatAddress(httpAddress),
     ...(options.serverCert != null && httpAddress !== null ? { https: true } : {}),
   };
-  log.info(line, READY_MESSAGE);
+  announceReady(log, line);
   return Promise.race([promoted, stopRequested.then(() => replica.close()).then(() => undefined)]);
 }

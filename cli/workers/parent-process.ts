@@ -5,9 +5,9 @@ import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";
 import { Supervisor } from "../../src/runtime/run/workers/supervisor.ts";
 import { exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { openLog } from "../daemon/log.ts";
-import { READY_MESSAGE } from "../daemon/ready-line.ts";
+import { announceReady } from "../daemon/ready-line.ts";
 import type { DaemonSettings } from "../daemon/settings.ts";
-import { StopRequest } from "../daemon/stop-request.ts";
+import { StopRequest, waitsForMajority } from "../daemon/stop-request.ts";
 import { WORKER_PROGRAM } from "../daemon-program.ts";
 import { forkWorker } from "./fork-worker.ts";
 import { MachineLog } from "./machine-log.ts";
@@ -21,7 +21,8 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   exitOnFailures(log);
   const stop = new StopRequest(log);
   stop.watchSignals();
-  stop.limitStop(settings.node, () => process.exit(1));
+  // Only the workers know when their wait for the majority is over, so they then limit their own stops.
+  if (!waitsForMajority(settings.node)) stop.limitStop(settings.node, () => process.exit(1));
   if (settings.exitWithParent) stop.watchParent();
   // The parent accepts each connection and hands it to the next idle worker.
   cluster.schedulingPolicy = cluster.SCHED_RR;
@@ -41,19 +42,16 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
     onReady: ({ nodeId, clusterId, address }, workers) => {
       const https = serverCert !== null && httpPort !== null ? { https: true } : {};
       const sentinel = sentinelPort === null ? {} : { sentinel: at(sentinelPort) };
-      log.info(
-        {
-          nodeId,
-          clusterId,
-          cluster: address,
-          resp: at(respPort),
-          http: at(httpPort),
-          ...https,
-          ...sentinel,
-          workers,
-        },
-        READY_MESSAGE,
-      );
+      announceReady(log, {
+        nodeId,
+        clusterId,
+        cluster: address,
+        resp: at(respPort),
+        http: at(httpPort),
+        ...https,
+        ...sentinel,
+        workers,
+      });
     },
   });
   process.on("exit", () => supervisor.kill());

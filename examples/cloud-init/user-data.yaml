@@ -6,6 +6,10 @@
 #
 # Growing. A new machine finds any member by the tag, joins, and is given its share while clients go on.
 #
+# Replacing. The last command below returns when the node is ready, and only then may the next machine go. A group that waits only for
+# its warm-up time can replace all machines before one has the data. Give it a launch lifecycle hook whose default result is ABANDON,
+# and complete the hook at the end of runcmd if `systemctl is-active crema-node` succeeds.
+#
 # Shrinking. Terminating a machine shuts it down in order, systemd sends SIGTERM, and the node hands over what it holds before the
 # network goes. One machine at a time; several at once are served one after the other, each within its own budget. A machine
 # that is gone without a word is replaced after CREMA_DEAD_GRACE (10 s).
@@ -37,7 +41,7 @@ write_files:
       CREMA_SHARDS=auto
       CREMA_CLUSTER_ENABLED=no
       CREMA_HOST=0.0.0.0
-      # Leaves time for a gigabyte of replicas to move away when a machine is taken out. TimeoutStopSec of the unit is longer.
+      # Leaves time for a gigabyte of replicas to move away when a machine is taken out. The provider must allow a shutdown that long.
       CREMA_DRAIN_TIMEOUT=60s
       # A machine that the group stops does not return. If you add CREMA_DATA_DIR, its node still leaves the cluster.
       CREMA_LEAVE_ON_STOP=true
@@ -53,10 +57,16 @@ write_files:
       #   install -D -m 640 crema-node.env /etc/crema/crema-node.env
       #   crema secret > /etc/crema/cluster.key   # once; the other machines get a copy of this file
       #   install -m 644 crema-node.service /etc/systemd/system/
-      #   systemctl daemon-reload && systemctl enable --now crema-node
+      #   systemctl daemon-reload && systemctl enable --now --no-block crema-node
+      #
+      # A start completes when the node is ready and the next machine may be restarted. The first node is ready only once a second one runs,
+      # which is why the command above does not wait. `crema health` says what a start is waiting for.
       #
       # Clients need the password that `crema password --secret-file /etc/crema/cluster.key` prints. docs/guides/security.md has the steps that
-      # change the secret. The node runs with the copy that it started with: after each step restart one machine after the other.
+      # change the secret. The node runs with the copy that it started with: after each step restart one machine after the other,
+      # and stop at the first failure:
+      #
+      #   for machine in a b c; do ssh $machine systemctl restart crema-node || break; done
       #
       # A node that keeps its data on a disk: see durable.conf beside this file.
 
@@ -68,7 +78,11 @@ write_files:
       StartLimitIntervalSec=0
 
       [Service]
-      Type=exec
+      Type=notify
+      # The node reports its readiness through systemd-notify, which is a process of its own.
+      NotifyAccess=all
+      # A timeout would end a node that is still receiving its data, and let the next machine go ahead.
+      TimeoutStartSec=infinity
       EnvironmentFile=/etc/crema/crema-node.env
       # Root reads the secret, and hands it to this service alone.
       LoadCredential=cluster.key:/etc/crema/cluster.key
@@ -81,9 +95,10 @@ write_files:
       RestartSec=2
 
       # SIGTERM drains: leaderships and replicas go to other nodes within CREMA_DRAIN_TIMEOUT (25 s), then it says farewell.
-      # systemd must not lose its patience before. Whoever raises one of the two raises the other.
+      # It takes up to five minutes more while another node receives last copies, which a SIGKILL would lose. TimeoutStopSec must exceed
+      # the sum. `systemctl kill crema-node` ends a stopping node at once.
       KillSignal=SIGTERM
-      TimeoutStopSec=40
+      TimeoutStopSec=420
 
       # 10,000 clients, links and files; the default of 1,024 is not enough.
       LimitNOFILE=65536
@@ -123,8 +138,6 @@ write_files:
     content: |
       [Service]
       EnvironmentFile=/etc/crema/machine.env
-      # The drain, and some patience. The provider must let a machine shut down in order for as long.
-      TimeoutStopSec=75
   - path: /usr/local/sbin/install-crema-node
     permissions: "0755"
     content: |

@@ -6,6 +6,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { DRAIN_OVERTIME_MS_MAX } from "../../src/foundation/base/limits.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { flagsInUnit, readEnvironmentFile, settingsOf } from "./example-settings.ts";
 import { readYaml } from "./read-yaml.ts";
@@ -91,10 +92,11 @@ describe("the user data", () => {
 
   it("writes the very unit of examples/systemd, with more patience than the drain takes", () => {
     expect(contentOf(UNIT)).toBe(readSource("examples/systemd/crema-node.service"));
-    const dropIn = contentOf("/etc/systemd/system/crema-node.service.d/machine.conf");
     const { node } = settingsOf(settings, flagsInUnit(contentOf(UNIT), folder));
-    const [, seconds] = /^TimeoutStopSec=(\d+)$/m.exec(dropIn) ?? [];
-    expect(Number(seconds) * 1_000).toBeGreaterThanOrEqual((node.drainTimeoutMs ?? 0) + 10_000);
+    const [, seconds] = /^TimeoutStopSec=(\d+)$/m.exec(contentOf(UNIT)) ?? [];
+    expect(Number(seconds) * 1_000).toBeGreaterThanOrEqual(
+      node.drainTimeoutMs + DRAIN_OVERTIME_MS_MAX + 10_000,
+    );
   });
 
   it("has a place for the secret, which no node takes before somebody fills it in", () => {

@@ -182,6 +182,7 @@ interface Service {
   readonly secrets: readonly string[];
   readonly build: { readonly context: string; readonly dockerfile: string };
   readonly ports: readonly string[];
+  readonly volumes: readonly string[];
   readonly stop_grace_period: string;
   readonly mem_limit: string;
 }
@@ -194,13 +195,14 @@ describe("compose.yaml", () => {
   const services = Object.entries(compose?.services ?? {});
 
   it.each(services)(
-    "gives %s settings that crema-node takes, its own name, and time to drain",
+    "gives %s settings that crema-node takes, its own name and volume, and time to drain",
     (name, service) => {
       const common = readEnvironmentFile(readSource(`examples/container/${service.env_file}`));
       const environment = { ...common, ...service.environment };
       const { node } = settingsOf(environment);
       expect(node.seeds).toEqual(services.map(([other]) => `${other}:7946`));
       expect(node).toMatchObject({ advertise: name, name, host: "0.0.0.0", insecure: false });
+      expect(service.volumes).toEqual([`${name}:${node.dataDir}`]);
       expect(service.secrets.map((secret) => `/run/secrets/${secret}`)).toEqual([node.secretFile]);
       expect(parseDurationMs(service.stop_grace_period)).toBeGreaterThan((node.drainTimeoutMs ?? 0) + 5_000);
       expect(service.ports.map((port) => Number(port.split(":").at(-1)))).toEqual([

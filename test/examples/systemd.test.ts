@@ -1,15 +1,17 @@
 /**
  * The unit for systemd: what systemd says of it, and what it promises about the process it runs.
  */
-import { execFile, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { execFile, spawn, spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { DRAIN_OVERTIME_MS_MAX } from "../../src/foundation/base/limits.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { cremaWith } from "../integration/durability/backup-process.ts";
 import { NodeProcess } from "../integration/node-process.ts";
+import { waitUntil } from "../integration/wait-until.ts";
 import { lacksPrograms } from "../support/requirements.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
 import { flagsInUnit, readEnvironmentFile, settingsOf } from "./example-settings.ts";
@@ -44,10 +46,34 @@ describe("the unit for systemd", () => {
     },
   );
 
+  it("limits neither the wait for readiness nor, with a disk, the wait for a majority", () => {
+    expect(["Type", "NotifyAccess", "TimeoutStartSec"].map((name) => valueIn(unit, name))).toEqual([
+      "notify",
+      "all",
+      "infinity",
+    ]);
+    expect(valueIn(durable, "Environment=CREMA_KEEP_MAJORITY")).toBe("true");
+    expect(valueIn(durable, "TimeoutStopSec")).toBe("infinity");
+  });
+
+  it.for(["1", "2"])("is notified by a ready node with %s workers", async (workers) => {
+    const folder = mkdtempSync(join(tmpdir(), "crema-notify-"));
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const sent = join(folder, "sent");
+    writeFileSync(join(folder, "systemd-notify"), '#!/bin/sh\necho "$@" >>"$NOTIFY_SOCKET"\n', {
+      mode: 0o755,
+    });
+    const flags = `--port 0 --no-resp --no-http --shards 1 --workers ${workers}`.split(" ");
+    const env = { PATH: folder, NOTIFY_SOCKET: sent };
+    const node = spawn(process.execPath, [`${ROOT}lib/crema-node.js`, ...flags], { env, stdio: "ignore" });
+    onTestFinished(() => void node.kill("SIGKILL"));
+    await waitUntil("systemd is notified", 30_000, () => readFileSync(sent, "utf8") === "--ready\n" || null);
+  });
+
   it("gives the drain more time than it takes", () => {
     const { node } = settingsOf(environment, flagsInUnit(unit, CREDENTIALS));
     expect(Number(valueIn(unit, "TimeoutStopSec")) * 1_000).toBeGreaterThan(
-      (node.drainTimeoutMs ?? 0) + 5_000,
+      node.drainTimeoutMs + DRAIN_OVERTIME_MS_MAX + 5_000,
     );
     expect(valueIn(unit, "KillSignal")).toBe("SIGTERM");
   });

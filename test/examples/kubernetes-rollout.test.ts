@@ -33,9 +33,6 @@ interface Workload {
       readonly spec: {
         readonly containers: readonly {
           readonly env: readonly { readonly name: string; readonly value?: string }[];
-          readonly lifecycle: {
-            readonly preStop: { readonly exec: { readonly command: readonly string[] } };
-          };
         }[];
       };
     };
@@ -97,12 +94,8 @@ class Pods {
     for (const pod of this.running.values()) this.#show(pod, [...this.running.values()]);
   }
 
-  /** What Kubernetes does to a pod that shall go: the hook, then SIGTERM. */
+  /** What Kubernetes does to a pod that shall go. */
   async stop(pod: Pod): Promise<void> {
-    const [program = "", ...argv] = this.#container.lifecycle.preStop.exec.command;
-    const path = `${ROOT}lib/${program}.js`;
-    const hook = spawn(process.execPath, [path, ...argv, "--http", `${pod.address}:${HTTP_PORT}`]);
-    expect(await once(hook, "exit")).toEqual([0, null]);
     this.running.delete(pod.name);
     await pod.terminate();
   }

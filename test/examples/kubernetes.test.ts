@@ -4,8 +4,7 @@
 import { spawnSync } from "node:child_process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parseByteSize } from "../../cli/byte-size.ts";
-import { parseDurationMs } from "../../cli/duration.ts";
-import { readCommandLine } from "../../cli/operator/command-line.ts";
+import { DRAIN_OVERTIME_MS_MAX } from "../../src/foundation/base/limits.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { openHttpDoor } from "../servers/http/http-fixture.ts";
 import { lacksPrograms } from "../support/requirements.ts";
@@ -32,7 +31,7 @@ interface Container {
   readonly startupProbe: Probe;
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
-  readonly lifecycle: { readonly preStop: { readonly exec: { readonly command: readonly string[] } } };
+  readonly lifecycle?: object;
   readonly resources: { readonly limits: Readonly<Record<string, string>> };
   readonly volumeMounts?: readonly { readonly name: string; readonly mountPath: string }[];
 }
@@ -146,6 +145,7 @@ describe.each([
     expect(client?.spec.ports.map((each) => [each.port, named[each.targetPort ?? ""]])).toEqual([
       [respPort, respPort],
       [httpPort, httpPort],
+      [port, port],
     ]);
   });
 
@@ -158,7 +158,8 @@ describe.each([
       ...services.map(({ spec }) => spec.selector),
       ...pod.topologySpreadConstraints.map(({ labelSelector }) => labelSelector.matchLabels),
     ];
-    for (const selector of selectors) expect(selector).toEqual(labels);
+    for (const selector of selectors) expect(selector).toEqual(selectors[0]);
+    expect(labels).toMatchObject(selectors[0]);
   });
 
   it("lets pods find each other before they are ready, and keeps links to services out of the settings", () => {
@@ -181,14 +182,11 @@ describe.each([
     expect(readinessProbe.httpGet.path).toBe("/servingz");
   });
 
-  it("asks before SIGTERM whether the pod may go, and gives both enough time", async () => {
-    const [program, ...argv] = container.lifecycle.preStop.exec.command;
-    expect(program).toBe("crema");
-    const { command, given } = await readCommandLine(argv);
-    expect([command.name, given.flags["safe-to-stop"]]).toEqual(["health", "true"]);
-    const waitMs = parseDurationMs(given.flags.wait ?? "") ?? Number.NaN;
-    const stopMs = node.drainTimeoutMs ?? Number.NaN;
-    expect(pod.terminationGracePeriodSeconds * 1_000).toBeGreaterThanOrEqual(waitMs + stopMs + 10_000);
+  it("sends SIGTERM at once, and leaves the node the time to wait for others", () => {
+    expect(container.lifecycle).toBeUndefined();
+    expect(node.keepMajority).toBe(kind === "StatefulSet");
+    const waitMs = node.keepMajority ? 24 * 3_600_000 : DRAIN_OVERTIME_MS_MAX;
+    expect(pod.terminationGracePeriodSeconds * 1_000).toBeGreaterThan(waitMs + node.drainTimeoutMs + 10_000);
   });
 
   it("has room for what a node may hold", () => {
@@ -244,7 +242,7 @@ describe("how the pods found one cluster", () => {
   it("in memory: the pods of its label, and nothing before as many pods have met as there are replicas", () => {
     const spec = workloadIn("deployment.yaml", "Deployment");
     expect(settingsIn(spec)).toMatchObject({
-      seeds: [`k8s:${Object.entries(spec.template.metadata.labels)[0]?.join("=")}`],
+      seeds: [`k8s:${Object.entries(spec.selector.matchLabels)[0]?.join("=")}`],
       bootstrapExpect: spec.replicas,
     });
   });

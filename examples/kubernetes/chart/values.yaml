@@ -1,10 +1,18 @@
-# These defaults follow docs/guides/production.md. All objects are named after the release.
+# These defaults follow docs/guides/production.md.
+
+# Objects are named <release>-crema, or <release> if that contains "crema". Do not change these two after the installation.
+nameOverride: ""
+fullnameOverride: ""
+# A release that was installed with the chart of 0.6.0 keeps its names, selectors and volumes. Helm detects that by itself.
+# Set this for such a release where the chart is rendered without access to the cluster, as by `helm template` or Argo CD.
+legacyNames: false
 
 image:
   # The repository to which you have pushed a build of examples/container/Dockerfile. Required.
   repository: ""
   # The default is the chart's appVersion.
   tag: ""
+  pullPolicy: ""
   pullSecrets: []
 
 # With persistence, scale down by one pod at a time, and run `crema health --safe-to-stop` in between.
@@ -18,35 +26,39 @@ persistence:
   # true runs a StatefulSet with a volume for each pod. false runs a Deployment, which loses its data if all pods stop at once
   # and there is no backup. This cannot be changed after the installation.
   enabled: true
-  # Allow three times max-memory plus 160 MiB, and min-free-disk on top.
+  # Allow three times max-memory plus 160 MiB, and min-free-disk on top. Helm alone cannot change the size later:
+  # see "Growing the volumes" in docs/guides/deploying.md.
   size: 10Gi
   storageClass: ""
 
 # Flags of crema-node, without their dashes. See docs/reference/options.md.
 settings:
   shards: auto
-  # If you raise this limit, also raise persistence.size and the memory under resources.
+  # If you raise this limit, also raise the memory under resources, and grow the volumes.
   max-memory: 512mb
   # A full cluster refuses writes. Use lfu for a cache.
   eviction: none
   # Redis clients see one server. Use "yes" for clients in cluster mode.
   cluster-enabled: "no"
-  # Keep this equal to the requested cores. Without a CPU limit, auto would count all cores of the machine.
+  # Use one worker for each core that a pod may use. Without a CPU limit, auto would count all cores of the machine.
   workers: 2
 
 # Allow 2.5 times max-memory, or 1.5 times without persistence, plus 512 MiB for each worker.
+# Request a core for each worker of a busy cluster.
 # There is no CPU limit, because the other nodes take a throttled process for a failing one.
 resources:
   requests:
-    cpu: "2"
+    cpu: "1"
     memory: 2304Mi
   limits:
     memory: 2304Mi
 
-# A stopping pod first waits until no shard depends on it, and then hands over its work. Without persistence it also hands over
-# its data, which takes about 15 seconds for each gigabyte.
 stop:
-  waitSeconds: 90
+  # With persistence, a deleted pod keeps running while a majority needs it, for example during an upgrade while another pod is down.
+  # Without, it keeps running while its last copies are taken over. Kubernetes needs a limit for this wait, after which it kills the
+  # pod. 0 stands for a week with persistence, and five minutes without.
+  waitSeconds: 0
+  # The time for handing over its work. Without persistence that includes its data, which takes about 15 seconds for each gigabyte.
   drainSeconds: 60
 
 # What the scheduler does when it cannot spread the pods evenly: DoNotSchedule or ScheduleAnyway.
@@ -67,9 +79,11 @@ backups:
   credentialsSecretName: ""
 
 tls:
-  # A Secret with tls.crt, tls.key and ca.crt enables HTTPS, TLS for Redis clients, and user logins of CremaClient.
+  # A Secret with tls.crt and tls.key enables HTTPS, TLS for Redis clients, and user logins of CremaClient.
   secretName: ""
-  # A name that the certificate covers. The default is <release>.<namespace>.svc.
+  # The key of that Secret with the CA, for Prometheus and for `crema` in the pods. Use "" for a public CA, as with ACME.
+  caKey: ca.crt
+  # A name that the certificate covers. The default is <name>.<namespace>.svc.
   serverName: ""
 
 monitoring:
@@ -87,8 +101,31 @@ networkPolicy:
   # port, which CremaClient uses, to nobody else.
   clients: []
 
+# The Service for clients. A CremaClient must also reach the pods' own addresses.
+service:
+  type: ClusterIP
+  annotations: {}
+
+# On OpenShift the three ids of 1000 are left out. Elsewhere null removes a field.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  seccompProfile:
+    type: RuntimeDefault
+
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: ["ALL"]
+
+commonLabels: {}
+podLabels: {}
 serviceAccountAnnotations: {}
 podAnnotations: {}
+affinity: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

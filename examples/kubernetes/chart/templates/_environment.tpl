@@ -1,6 +1,6 @@
 {{/* The settings that follow from other values. The rest of the chart relies on them, so `settings` cannot replace them. */}}
 {{- define "crema.derivedSettings" -}}
-{{- $name := .Release.Name }}
+{{- $name := include "crema.fullname" . }}
 secret-file: /etc/crema/cluster.key
 # Kubernetes starts a container only after the previous one of its pod name has ended.
 replace-namesake: true
@@ -13,7 +13,11 @@ seed:
   {{- end }}
 data-dir: /var/lib/crema
 {{- else }}
-seed: k8s:app.kubernetes.io/name={{ $name }}
+{{- $terms := list }}
+{{- range $label, $value := include "crema.selector" . | fromYaml }}
+{{- $terms = append $terms (printf "%s=%s" $label $value) }}
+{{- end }}
+seed: k8s:{{ join "," $terms }}
 bootstrap-expect: {{ .Values.replicas }}
 {{- end }}
 {{- with .Values.backups }}
@@ -36,7 +40,9 @@ server-key: /etc/crema-tls/tls.key
 resp-tls-cert: /etc/crema-tls/tls.crt
 resp-tls-key: /etc/crema-tls/tls.key
 # The `crema` command in the pod reads these two.
-server-ca: /etc/crema-tls/ca.crt
+{{- with include "crema.caKey" . }}
+server-ca: /etc/crema-tls/{{ . }}
+{{- end }}
 server-name: {{ include "crema.serverName" . | quote }}
 {{- end }}
 {{- end }}
@@ -47,10 +53,17 @@ server-name: {{ include "crema.serverName" . | quote }}
 {{- if or (hasKey $settings $flag) (has $flag (list "port" "resp-port" "http-port" "advertise" "name" "machine" "zone" "data-dir")) }}
 {{- fail (printf "settings.%s is set by the chart; see values.yaml" $flag) }}
 {{- end }}
+{{- /* crema-node would take an empty variable for its default, which for the eviction policy deletes keys. */}}
+{{- if or (kindIs "invalid" $value) (eq (toString $value | trim) "") }}
+{{- fail (printf "settings.%s is empty; give it a value, or remove the line" $flag) }}
+{{- end }}
 {{- $_ := set $settings $flag $value }}
 {{- end }}
 {{- if not (hasKey $settings "host") }}
 {{- $_ := set $settings "host" "0.0.0.0" }}
+{{- end }}
+{{- if and .Values.persistence.enabled (not (hasKey $settings "keep-majority")) }}
+{{- $_ := set $settings "keep-majority" true }}
 {{- end }}
 {{- /* A pod takes longer to return than a process, and its replicas should not be rebuilt elsewhere meanwhile. */}}
 {{- if and .Values.persistence.enabled (not (hasKey $settings "dead-grace")) }}

@@ -1,6 +1,7 @@
 {{/* The pod template of both the StatefulSet and the Deployment. */}}
 {{- define "crema.pod" -}}
 {{- $hasDisk := .Values.persistence.enabled }}
+{{- $drainSeconds := add .Values.stop.drainSeconds 15 }}
 {{- $backups := .Values.backups }}
 {{- $scheme := empty .Values.tls.secretName | ternary "HTTP" "HTTPS" }}
 {{- $secrets := list (dict "volume" "secret" "name" .Values.secretName "path" "/etc/crema") }}
@@ -12,7 +13,7 @@
 {{- end -}}
 metadata:
   labels:
-    {{- include "crema.selector" . | nindent 4 }}
+    {{- include "crema.labels" (list . .Values.podLabels) | nindent 4 }}
   {{- with .Values.podAnnotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -20,11 +21,11 @@ metadata:
 spec:
   # A Service named crema would otherwise set CREMA_PORT=tcp://..., which crema-node rejects.
   enableServiceLinks: false
-  serviceAccountName: {{ .Release.Name }}
+  serviceAccountName: {{ include "crema.fullname" . }}
   automountServiceAccountToken: {{ not $hasDisk }}
-  # This covers the wait of the preStop hook and the drain after it.
-  terminationGracePeriodSeconds: {{ add .Values.stop.waitSeconds .Values.stop.drainSeconds 15 }}
-  {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+  # After SIGTERM the node itself waits while others need it. A preStop hook would only delay the hand-over of its votes.
+  terminationGracePeriodSeconds: {{ add (.Values.stop.waitSeconds | default (ternary 604800 300 $hasDisk)) $drainSeconds }}
+  {{- range $field, $value := pick .Values "affinity" "nodeSelector" "tolerations" "priorityClassName" }}
   {{- if $value }}
   {{- dict $field $value | toYaml | nindent 2 }}
   {{- end }}
@@ -36,12 +37,7 @@ spec:
     {{- end }}
   {{- end }}
   securityContext:
-    runAsNonRoot: true
-    runAsUser: 1000
-    runAsGroup: 1000
-    fsGroup: 1000
-    seccompProfile:
-      type: RuntimeDefault
+    {{- include "crema.podSecurityContext" . | nindent 4 }}
   topologySpreadConstraints:
     {{- range $key, $policy := dict "kubernetes.io/hostname" .Values.spread.machines "topology.kubernetes.io/zone" .Values.spread.zones }}
     - maxSkew: 1
@@ -58,6 +54,9 @@ spec:
   containers:
     - name: crema-node
       image: "{{ required "image.repository must name your build of examples/container/Dockerfile" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+      {{- with .Values.image.pullPolicy }}
+      imagePullPolicy: {{ . }}
+      {{- end }}
       env:
         {{- include "crema.environment" . | nindent 8 }}
       {{- with $backups.credentialsSecretName }}
@@ -80,30 +79,25 @@ spec:
         httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }
         periodSeconds: 5
         failureThreshold: 60
+        terminationGracePeriodSeconds: {{ $drainSeconds }}
       # Liveness must not use /readyz or /servingz. A quorum loss can fail both, and killing the survivors could lose their data.
       livenessProbe:
         httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }
         periodSeconds: 10
         timeoutSeconds: 5
         failureThreshold: 6
+        # A process that hangs is of no use to a majority, and must not get the pod's long grace period.
+        terminationGracePeriodSeconds: {{ $drainSeconds }}
       # A starting pod passes once it has its replicas, which paces rollouts. Unlike /readyz, it then passes while any shard serves.
       readinessProbe:
         httpGet: { path: /servingz, port: http, scheme: {{ $scheme }} }
         periodSeconds: 5
         timeoutSeconds: 3
         failureThreshold: 3
-      # The hook delays SIGTERM until every shard can do without this pod, or the wait is over.
-      lifecycle:
-        preStop:
-          exec:
-            command: ["crema", "health", "--safe-to-stop", "--wait", "{{ .Values.stop.waitSeconds }}s"]
       resources:
         {{- toYaml .Values.resources | nindent 8 }}
       securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities:
-          drop: ["ALL"]
+        {{- include "crema.securityContext" . | nindent 8 }}
       volumeMounts:
         {{- if $hasDisk }}
         - name: data

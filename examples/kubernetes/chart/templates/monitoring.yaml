@@ -1,14 +1,13 @@
-{{- if include "crema.isMonitored" . -}}
+{{- if include "crema.isMonitored" . }}
+{{- $name := include "crema.fullname" . -}}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  {{- include "crema.metadata" . | nindent 2 }}
-    {{- with .Values.monitoring.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  name: {{ $name }}
+  labels:
+    {{- include "crema.labels" (list . .Values.monitoring.labels) | nindent 4 }}
 spec:
-  # The job is named after the release.
-  jobLabel: app.kubernetes.io/name
+  jobLabel: prometheus-job
   selector:
     matchLabels:
       {{- include "crema.selector" . | nindent 6 }}
@@ -23,25 +22,26 @@ spec:
       scheme: https
       tlsConfig:
         serverName: {{ include "crema.serverName" $ | quote }}
+        {{- if include "crema.caKey" $ }}
         ca:
-          secret: { name: {{ quote . }}, key: ca.crt }
+          secret: { name: {{ quote . }}, key: {{ include "crema.caKey" $ | quote }} }
+        {{- end }}
       {{- end }}
 ---
-{{- $matchers := printf "job=%q,namespace=%q" .Release.Name .Release.Namespace }}
+{{- $matchers := printf "job=%q,namespace=%q" $name .Release.Namespace }}
 {{- $alerts := .Files.Get "alerts.yaml" | replace "job=\"crema\"" $matchers | fromYaml }}
 {{- /* The expressions aggregate these labels away, but Alertmanager needs them to tell two releases apart. */}}
 {{- range $alerts.groups }}
 {{- range .rules }}
-{{- $_ := merge .labels (dict "job" $.Release.Name "namespace" $.Release.Namespace) }}
+{{- $_ := merge .labels (dict "job" $name "namespace" $.Release.Namespace) }}
 {{- end }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  {{- include "crema.metadata" . | nindent 2 }}
-    {{- with .Values.monitoring.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  name: {{ $name }}
+  labels:
+    {{- include "crema.labels" (list . .Values.monitoring.labels) | nindent 4 }}
 spec:
   {{- toYaml $alerts | nindent 2 }}
 {{- end }}

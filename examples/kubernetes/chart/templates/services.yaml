@@ -2,10 +2,9 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-peers
+  name: {{ include "crema.fullname" . }}-peers
   labels:
-    {{- include "crema.selector" . | nindent 4 }}
-    app.kubernetes.io/component: peers
+    {{- include "crema.labels" (list . (dict "app.kubernetes.io/component" "peers" "prometheus-job" (include "crema.fullname" .))) | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -27,7 +26,12 @@ apiVersion: v1
 kind: Service
 metadata:
   {{- include "crema.metadata" . | nindent 2 }}
+  {{- with (.Values.service).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
+  type: {{ (.Values.service).type | default "ClusterIP" }}
   selector:
     {{- include "crema.selector" . | nindent 4 }}
   ports:
@@ -37,3 +41,7 @@ spec:
     - name: http
       port: 7980
       targetPort: http
+    # A CremaClient learns the addresses of the pods here, and then connects to them.
+    - name: cluster
+      port: 7946
+      targetPort: cluster

@@ -1,6 +1,10 @@
 {{- $hasDisk := .Values.persistence.enabled }}
-{{- if lookup "apps/v1" (ternary "Deployment" "StatefulSet" $hasDisk) .Release.Namespace .Release.Name }}
+{{- if lookup "apps/v1" (ternary "Deployment" "StatefulSet" $hasDisk) .Release.Namespace (include "crema.fullname" .) }}
 {{- fail "changing persistence.enabled would stop all pods at once and lose their data; restore a backup into a new release instead" }}
+{{- end }}
+{{- $name := include "crema.name" . }}
+{{- if and (not (include "crema.hasLegacyNames" .)) (include "crema.hasLegacyService" (list .Release.Namespace $name)) }}
+{{- fail (printf "the Services of the release %s would select these pods too; set nameOverride, or use another namespace" $name) }}
 {{- end -}}
 apiVersion: apps/v1
 kind: {{ ternary "StatefulSet" "Deployment" $hasDisk }}
@@ -9,8 +13,9 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   {{- if $hasDisk }}
-  serviceName: {{ .Release.Name }}-peers
-  # The pods start together, because the first cannot become ready without a second. Updates still replace one pod at a time.
+  serviceName: {{ include "crema.fullname" . }}-peers
+  # The pods start together, because the first cannot become ready without a second. An update replaces one pod at a time, but also
+  # while another is down. CREMA_KEEP_MAJORITY makes the deleted pod wait then.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   volumeClaimTemplates:

@@ -64,6 +64,7 @@ function installChart() {
     "replicas=5,tls.secretName=tls,backups.location=s3://backups,backups.credentialsSecretName=s3",
     "networkPolicy.enabled=true,networkPolicy.clients[0].podSelector.matchLabels.app=shop",
     "image.pullSecrets[0]=registry,nodeSelector.pool=cache,tolerations[0].operator=Exists,podAnnotations.a=b,serviceAccountAnnotations.a=b",
+    "service.type=NodePort,service.annotations.a=b,commonLabels.a=b,podLabels.c=d,image.pullPolicy=Always",
     "extraEnv[0].name=AWS_REGION,extraVolumes[0].name=acl,extraVolumeMounts[0].name=acl,extraVolumeMounts[0].mountPath=/acl",
   );
   assert.throws(() => install("crema-memory"), /would stop all pods at once/);

@@ -1,0 +1,34 @@
+{{/*
+The chart of 0.6.0 named all objects after the release, and selected pods by the one label app.kubernetes.io/name=<release>. Selectors are
+immutable and volumes are found by name, so such a release keeps both.
+*/}}
+
+{{/*
+The result is empty unless the release has those names. Its peers Service shows that, and after an uninstallation its first volume does.
+A volume of that name could also belong to a parent chart. The answer is stored, because each lookup is a request to the API server.
+*/}}
+{{- define "crema.hasLegacyNames" -}}
+{{- if not (hasKey .Values "hasLegacyNames") }}
+{{- $found := .Values.legacyNames }}
+{{- if not $found }}
+{{- $found = include "crema.hasLegacyService" (list .Release.Namespace .Release.Name) }}
+{{- end }}
+{{- if and (not $found) .Chart.IsRoot .Values.persistence.enabled }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" .Release.Name) }}
+{{- $labels := dig "metadata" "labels" dict $claim }}
+{{- $found = and (eq (get $labels "app.kubernetes.io/name") .Release.Name) (not (hasKey $labels "app.kubernetes.io/instance")) }}
+{{- end }}
+{{- $_ := set .Values "hasLegacyNames" $found }}
+{{- end }}
+{{- if .Values.hasLegacyNames }}true{{ end }}
+{{- end }}
+
+{{/* The result is empty unless a release with those names is installed. The argument is a list of its namespace and its name. */}}
+{{- define "crema.hasLegacyService" -}}
+{{- $spec := lookup "v1" "Service" (first .) (printf "%s-peers" (last .)) | dig "spec" dict }}
+{{- if deepEqual $spec.selector (dict "app.kubernetes.io/name" (last .)) }}
+{{- range $spec.ports }}
+{{- if eq (toString .name) "gossip" }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -12,6 +12,7 @@ jobs:
   # This job runs the code of development dependencies, so it has no right to publish or sign.
   build:
     runs-on: ubuntu-24.04
+    timeout-minutes: 30
     permissions:
       contents: read
     steps:
@@ -25,6 +26,12 @@ jobs:
       - uses: azure/setup-helm@v4
       - run: npm ci
       - run: npm run check
+      - name: Start the image, and write a key to its disk
+        run: |
+          docker build --file examples/container/Dockerfile --tag crema-node .
+          docker run --detach --name node --env CREMA_DATA_DIR=/var/lib/crema crema-node
+          docker exec node crema health --wait 60s
+          docker exec node crema set greeting hello
       - run: .ci/release "$GITHUB_REF_NAME" "ghcr.io/${GITHUB_REPOSITORY,,}" "$RUNNER_TEMP/release"
       - uses: actions/upload-artifact@v6
         with:
@@ -35,6 +42,7 @@ jobs:
   publish:
     needs: build
     runs-on: ubuntu-24.04
+    timeout-minutes: 30
     permissions:
       contents: write
       packages: write
@@ -47,7 +55,6 @@ jobs:
           name: release
       - id: names
         run: printf 'image=ghcr.io/%s\nversion=%s\n' "${GITHUB_REPOSITORY,,}" "${GITHUB_REF_NAME#v}" >>"$GITHUB_OUTPUT"
-      - uses: docker/setup-qemu-action@v4
       - uses: docker/setup-buildx-action@v4
       - uses: docker/login-action@v4
         with:
@@ -58,7 +65,8 @@ jobs:
         uses: docker/build-push-action@v7
         with:
           file: examples/container/Dockerfile
-          platforms: linux/amd64,linux/arm64
+          # The project is tested on this platform only.
+          platforms: linux/amd64
           tags: ${{ steps.names.outputs.image }}:${{ steps.names.outputs.version }}
           push: true
           # This scan finds the base image and the AWS SDK, but not the bundled packages.

@@ -37,17 +37,15 @@ write_files:
       CREMA_SEED=aws:tag=crema=production
       # No cluster is founded before this many machines have met. Keep it above half of the machines that start while there is no cluster.
       CREMA_BOOTSTRAP_EXPECT=3
-      # One shard at first, and more when the data or the load need them.
-      CREMA_SHARDS=auto
-      CREMA_CLUSTER_ENABLED=no
+      # A full cache evicts keys. Each node derives its memory limit from its machine.
+      CREMA_PRESET=cache
       CREMA_HOST=0.0.0.0
-      # Leaves time for a gigabyte of replicas to move away when a machine is taken out. The provider must allow a shutdown that long.
+      # Allow about 15 s for each gigabyte that must move away when a machine is taken out. The provider must allow a shutdown that long.
       CREMA_DRAIN_TIMEOUT=60s
       # A machine that the group stops does not return. If you add CREMA_DATA_DIR, its node still leaves the cluster.
       CREMA_LEAVE_ON_STOP=true
       # One process per core: allow TCP and UDP 7946-7977 between the machines.
       CREMA_WORKERS=auto
-      CREMA_MAX_MEMORY=1gb
   - path: /etc/systemd/system/crema-node.service
     permissions: "0644"
     content: |

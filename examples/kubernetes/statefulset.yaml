@@ -176,30 +176,26 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
-            - name: CREMA_CLUSTER_ENABLED
-              value: "no"
             - name: CREMA_DATA_DIR
               value: "/var/lib/crema"
             - name: CREMA_DEAD_GRACE
               value: "5m"
             - name: CREMA_DRAIN_TIMEOUT
               value: "60s"
-            - name: CREMA_EVICTION
-              value: "none"
             - name: CREMA_HOST
               value: "0.0.0.0"
             - name: CREMA_KEEP_MAJORITY
               value: "true"
             - name: CREMA_MAX_MEMORY
               value: "512mb"
+            - name: CREMA_PRESET
+              value: "store"
             - name: CREMA_REPLACE_NAMESAKE
               value: "true"
             - name: CREMA_SECRET_FILE
               value: "/etc/crema/cluster.key"
             - name: CREMA_SEED
               value: "crema-0.crema-peers:7946,crema-1.crema-peers:7946,crema-2.crema-peers:7946"
-            - name: CREMA_SHARDS
-              value: "auto"
             - name: CREMA_WORKERS
               value: "2"
           ports:

@@ -118,7 +118,7 @@ describe("the user data", () => {
     const { node, warnings } = settingsOf(settings, flagsInUnit(contentOf(UNIT), folder));
     expect(warnings).toEqual([]);
     expect(node).toMatchObject({ seeds: ["aws:tag=crema=production"], bootstrapExpect: 3, dataDir: null });
-    expect(node.maxMemoryBytes).toBeGreaterThan(0);
+    expect(node.preset).toBe("cache");
   });
 });
 

@@ -201,7 +201,13 @@ describe("compose.yaml", () => {
       const environment = { ...common, ...service.environment };
       const { node } = settingsOf(environment);
       expect(node.seeds).toEqual(services.map(([other]) => `${other}:7946`));
-      expect(node).toMatchObject({ advertise: name, name, host: "0.0.0.0", insecure: false });
+      expect(node).toMatchObject({
+        advertise: name,
+        name,
+        preset: "cache",
+        host: "0.0.0.0",
+        insecure: false,
+      });
       expect(service.volumes).toEqual([`${name}:${node.dataDir}`]);
       expect(service.secrets.map((secret) => `/run/secrets/${secret}`)).toEqual([node.secretFile]);
       expect(parseDurationMs(service.stop_grace_period)).toBeGreaterThan((node.drainTimeoutMs ?? 0) + 5_000);
@@ -210,7 +216,7 @@ describe("compose.yaml", () => {
         node.httpPort,
       ]);
       expect(Number.parseInt(service.mem_limit, 10) * 2 ** 20).toBeGreaterThan(
-        memoryNeededBy(settingsOf(environment)),
+        memoryNeededBy(settingsOf({ ...environment, CREMA_MAX_MEMORY: "256mb" })),
       );
       const context = join("examples/container", service.build.context);
       expect(existsSync(join(ROOT, context, service.build.dockerfile))).toBe(true);

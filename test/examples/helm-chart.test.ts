@@ -58,7 +58,7 @@ describe.skipIf(lacksPrograms("helm"))("the Helm chart", () => {
   it("has the settings of the production checklist", () => {
     const checklist = parseToml(/```toml\n([^`]+)/.exec(readSource("docs/guides/production.md"))[1]);
     const { environment } = render({});
-    for (const flag of ["shards", "secret-file", "data-dir", "eviction", "cluster-enabled"])
+    for (const flag of ["preset", "secret-file", "data-dir"])
       expect(environment[`CREMA_${flag.toUpperCase().replace("-", "_")}`]).toBe(checklist[flag]);
   });
 
@@ -121,6 +121,20 @@ describe.skipIf(lacksPrograms("helm"))("the Helm chart", () => {
     expect(environment.CREMA_SEED).toContain(`${name}-0.${name}-peers:`);
   });
 
+  it("gives a release of 0.6.0 its former settings, unless they are overridden", () => {
+    const flags = (values) => {
+      const line = `template shop ${CHART} ${IMAGE},legacyNames=true --show-only templates/workload.yaml --values -`;
+      const [{ env }] = readYaml(helm(line, JSON.stringify(values)))[0].spec.template.spec.containers;
+      const names = ["PRESET", "MAX_MEMORY", "EVICTION"];
+      return names.map((name) => env.find((each) => each.name === `CREMA_${name}`)?.value);
+    };
+    const persistence = { enabled: false };
+    expect(flags({})).toEqual(["store", "512mb", undefined]);
+    expect(flags({ persistence })).toEqual([undefined, "512mb", "none"]);
+    const settings = { "max-memory": 0, eviction: "lfu" };
+    expect(flags({ persistence, settings })).toEqual([undefined, "0", "lfu"]);
+  });
+
   it("passes on labels, affinity and the type of the Service, and lets no label change a selector", () => {
     const affinity = { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [] } };
     const { objects, ofKind, pod } = render({
@@ -169,6 +183,7 @@ describe.skipIf(lacksPrograms("helm"))("the Helm chart", () => {
     [{ replicas: 2 }, /replicas/],
     [{ settings: { eviction: null } }, /eviction/],
     [{ settings: { eviction: "" } }, /eviction/],
+    [{ settings: { preset: null } }, /preset/],
     [{ settings: null }, /settings/],
     [{ backup: { location: "s3://backups" } }, /backup/],
     [{ backups: { location: "/tmp" } }, /location/],

@@ -84,11 +84,11 @@ describe("the unit for systemd", () => {
     expect(valueIn(unit, "RestartPreventExitStatus")).toBe(String(run.status));
   });
 
-  it("has settings that crema-node takes, among them a memory limit", () => {
+  it("has settings that crema-node takes, among them a preset", () => {
     const { node, warnings } = settingsOf(environment, flagsInUnit(unit, CREDENTIALS));
     expect(warnings).toEqual([]);
     expect(node).toMatchObject({ host: "0.0.0.0", insecure: false, advertise: "a.example" });
-    expect(node.maxMemoryBytes).toBeGreaterThan(0);
+    expect(node.preset).toBe("cache");
   });
 
   it("hands the node the secret, which lets in who has the password that comes with it", async () => {

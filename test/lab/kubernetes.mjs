@@ -56,13 +56,23 @@ async function oldRelease(password) {
     return load.verify();
   });
   await step("Kubernetes: upgrade it with its volumes", async () => {
-    const before = await volumes();
+    const state = async () => [await volumes(), await until("the settings are read", () => load.settings())];
+    const before = await state();
     await helm("shop", CHART);
     await untilRolledOut("shop");
     await sh("kubectl exec shop-0 -- crema upgrade");
-    assert.deepEqual(await volumes(), before);
+    assert.deepEqual(await state(), before);
     await assert.rejects(helm("other", CHART, "--set nameOverride=shop"), /would select these pods too/);
     return load.verify();
+  });
+  await step("Kubernetes: upgrade the objects of 0.6.0 in memory mode, with its old values", async () => {
+    // These pods fit on no machine, which saves the minutes of a rollout.
+    await helm("blog", OLD_CHART, "--set persistence.enabled=false,nodeSelector.pool=none");
+    await helm("blog", CHART, "--reuse-values");
+    const { spec } = await get("/apis/apps/v1/namespaces/default/deployments/blog");
+    assert.equal(spec.template.metadata.labels["app.kubernetes.io/instance"], "blog");
+    assert.equal(spec.template.spec.securityContext.fsGroup, 1000);
+    await sh("helm uninstall blog");
   });
   await step("Kubernetes: upgrade while a pod is pending", async () => {
     const { nodeName } = (await podOf("shop-0")).spec;
@@ -135,7 +145,12 @@ async function newRelease(password, machines) {
       JSON.stringify({ apiVersion: "v2", name: "web", version: "1.0.0", dependencies }),
     );
     const crema = { ...VALUES, enabled: true, settings: { ...VALUES.settings, workers: 1 } };
-    await helm("web", "./web", "", { crema, cache: { ...crema, persistence: { enabled: false } } });
+    const cache = {
+      ...crema,
+      settings: { ...crema.settings, preset: "cache" },
+      persistence: { enabled: false },
+    };
+    await helm("web", "./web", "", { crema, cache });
     return verify();
   });
   await step("Kubernetes: connect a CremaClient by the notes", async () => {

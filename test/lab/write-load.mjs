@@ -53,6 +53,13 @@ export class WriteLoad {
     return summary;
   }
 
+  /** The settings that decide what Redis clients see, and what happens to the data when a node is full. */
+  async settings() {
+    const [client] = this.#clients;
+    const read = (name) => client.config("GET", name);
+    return Promise.all(["maxmemory", "maxmemory-policy", "cluster-enabled"].map(read));
+  }
+
   stop() {
     this.#isStopped = true;
     for (const client of this.#clients) client.disconnect();

@@ -3,7 +3,7 @@
 # Objects are named <release>-crema, or <release> if that contains "crema". Do not change these two after the installation.
 nameOverride: ""
 fullnameOverride: ""
-# A release that was installed with the chart of 0.6.0 keeps its names, selectors and volumes. Helm detects that by itself.
+# A release that was installed with the chart of 0.6.0 keeps its names, volumes and max-memory. Helm detects that by itself.
 # Set this for such a release where the chart is rendered without access to the cluster, as by `helm template` or Argo CD.
 legacyNames: false
 
@@ -33,17 +33,13 @@ persistence:
 
 # Flags of crema-node, without their dashes. See docs/reference/options.md.
 settings:
-  shards: auto
-  # If you raise this limit, also raise the memory under resources, and grow the volumes.
-  max-memory: 512mb
-  # A full cluster refuses writes. Use lfu for a cache.
-  eviction: none
-  # Redis clients see one server. Use "yes" for clients in cluster mode.
-  cluster-enabled: "no"
+  # A full store refuses writes, and a full cache evicts keys. Change the preset of a running cluster with `crema config set preset`.
+  preset: store
   # Use one worker for each core that a pod may use. Without a CPU limit, auto would count all cores of the machine.
   workers: 2
 
-# Allow 2.5 times max-memory, or 1.5 times without persistence, plus 512 MiB for each worker.
+# A node derives its max-memory from the memory limit: it subtracts 512 MiB for each worker, and divides by 2.5, or by 1.5 without
+# persistence. These values give 512 MiB with persistence. If you raise them, check persistence.size.
 # Request a core for each worker of a busy cluster.
 # There is no CPU limit, because the other nodes take a throttled process for a failing one.
 resources:

@@ -59,6 +59,9 @@ server-name: {{ include "crema.serverName" . | quote }}
 {{- end }}
 {{- $_ := set $settings $flag $value }}
 {{- end }}
+{{- if include "crema.hasLegacyNames" . }}
+{{- include "crema.keepLegacySettings" $settings }}
+{{- end }}
 {{- if not (hasKey $settings "host") }}
 {{- $_ := set $settings "host" "0.0.0.0" }}
 {{- end }}

@@ -32,3 +32,20 @@ A volume of that name could also belong to a parent chart. The answer is stored,
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{/*
+Changes the settings in the argument so that such a release behaves as before. Its memory limit was fixed. It had the flags of the preset
+`store`, but without that preset's problem for a cluster that has neither disks nor backups.
+*/}}
+{{- define "crema.keepLegacySettings" -}}
+{{- $defaults := dict "max-memory" "512mb" }}
+{{- if and (eq (get . "preset") "store") (not (hasKey . "data-dir")) (not (hasKey . "backup-to")) }}
+{{- $_ := unset . "preset" }}
+{{- $defaults = merge $defaults (dict "shards" "auto" "eviction" "none" "cluster-enabled" "no") }}
+{{- end }}
+{{- range $flag, $value := $defaults }}
+{{- if not (hasKey $ $flag) }}
+{{- $_ := set $ $flag $value }}
+{{- end }}
+{{- end }}
+{{- end }}

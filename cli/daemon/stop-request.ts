@@ -1,6 +1,6 @@
-import type { NodeEvent } from "../../src/fleet/member/node-events.ts";
 import { DRAIN_OVERTIME_MS_MAX } from "../../src/foundation/base/limits.ts";
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/foundation/config/options.ts";
+import type { NodeEvent } from "../../src/index.ts";
 import { isSecondRequest } from "../repeated-signal.ts";
 import type { Logger } from "./log.ts";
 

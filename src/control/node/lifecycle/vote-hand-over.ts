@@ -65,8 +65,7 @@ export async function keepMajority(node: StoppingMember, isCancelled: () => bool
     !control.isListed ||
     standing.diskStalled ||
     standing.storeFailure !== null;
-  let hasWaited = false;
-  while (!isOver()) {
+  for (let round = 1; !isOver(); round++) {
     const { running, staying } = await presenceOf(node);
     const others = holdersIn(control.map).filter(({ nodeId }) => !goingWith(node).includes(nodeId));
     // One missed response must not end the wait, so a silent member counts as running until gossip gives it up.
@@ -75,21 +74,21 @@ export async function keepMajority(node: StoppingMember, isCancelled: () => bool
       .filter((other) => !running.has(other) && !node.ending.has(other) && mayRun(node, other));
     if (staying.size === 0 && silent.length === 0) return;
     // A member that has just returned cannot acknowledge writes before it has caught up.
-    const behind: readonly NodeId[] = hasWaited ? await laggingVoters(node) : [];
+    const behind = await laggingVoters(node);
     const { length: atRisk } = groupsAtRisk(node, {
       running: new Set([...running, ...silent]),
       staying: new Set([...staying].filter((other) => !behind.includes(other))),
     });
     if (atRisk === 0) return;
     const isAnyDown = others.some(({ nodeId }) => !running.has(nodeId));
-    if (!isAnyDown || machineCount(others.filter(({ nodeId }) => staying.has(nodeId))) > 1)
-      await handOverVotes(node, Number.POSITIVE_INFINITY, isOver);
-    else if (!hasWaited)
+    const mayMove = !isAnyDown || machineCount(others.filter(({ nodeId }) => staying.has(nodeId))) > 1;
+    if (mayMove) await handOverVotes(node, Number.POSITIVE_INFINITY, isOver);
+    // A hand-over usually ends the wait after the first round.
+    if (round === 2)
       node.log(
         "warn",
-        `waiting with the stop until another member returns or all stop, because ${atRisk} groups would lose their majority`,
+        `waiting with the stop until another member has caught up or all stop, because ${atRisk} groups would lose their majority`,
       );
-    hasWaited = true;
     await node.waitFor(isOver, WAITING_POLL_MS);
   }
 }

@@ -24,7 +24,7 @@ test("a second of three nodes serves beyond every timeout, and stops when the fi
   await cluster.run(60_000);
   await write(staying);
   expect(stopping.alive).toBe(true);
-  expect(stopping.log.join("\n")).toContain("waiting with the stop until another member returns");
+  expect(stopping.log.join("\n")).toContain("waiting with the stop until another member has caught up");
   await start(1);
   expect(await cluster.until(() => !stopping.alive, 30_000)).toBe(true);
   await write(staying);

@@ -183,8 +183,12 @@ export class ModelFleet {
     const wasMoving = this.#isMoving;
     this.voters = this.voters.map((voters, shard) => {
       const { wanted } = this.map.shards[shard];
-      const isReady = wanted.every((node) => voters.includes(node) || this.isUp(node));
-      return isReady && this.#random.nextBelow(3) > 0 ? wanted : voters;
+      const present = wanted.filter((node) => voters.includes(node) || this.isUp(node));
+      // A former voter stays in place of each wanted one that died before it had its copy, as in `shard-steps.ts`.
+      const staying = voters
+        .filter((node) => !wanted.includes(node))
+        .slice(0, wanted.length - present.length);
+      return this.#random.nextBelow(3) > 0 ? [...present, ...staying] : voters;
     });
     return wasMoving;
   }

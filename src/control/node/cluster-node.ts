@@ -111,6 +111,7 @@ function assemble(
     node: member,
     scripts: data.scripts,
     capacity: data.capacity,
+    transit: data.transit,
     random: random.router,
     above: slots.requests,
   });

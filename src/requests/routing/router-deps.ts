@@ -20,4 +20,6 @@ export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "fi
   undecided(shard: ShardId): void;
   /** A shard refused a key, has split or has merged, so {@link layout} may be outdated. */
   misplaced?(): void;
+  /** The memory that is left for replies in transit. A client has no such budget. */
+  freeReplyBytes?(): number;
 }

@@ -131,6 +131,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       router: this,
       clock,
       pinsOf: (shard) => node.shards.machine(shard)?.cache.pinned,
+      freeBytes: () => node.freeReplyBytes?.() ?? Number.POSITIVE_INFINITY,
     });
     this.#layout = new RoutingLayout(
       () => node.layout(),

@@ -73,6 +73,7 @@ export interface RequestLayerDeps {
   readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "meter" | "services" | "partBytesMax">;
   readonly scripts: DataLayer["scripts"];
   readonly capacity: DataLayer["capacity"];
+  readonly transit: DataLayer["transit"];
   readonly random: Random;
   readonly resources: CloseStack;
   readonly above: ListenerSlot<RequestListener>;
@@ -84,6 +85,7 @@ export function createRequestLayer({
   ports,
   scripts,
   capacity,
+  transit,
   random,
   resources,
   above,
@@ -167,6 +169,7 @@ export function createRequestLayer({
         quorumLoss: (shard) => quorumLoss(node, groupOfShard(shard)),
         beforeSending: (work) => node.groups.beforeTurn(work),
         undecided: (shard) => above.listener.requestUndecided(shard),
+        freeReplyBytes: () => transit.freeReplyBytes,
       },
       clock,
       random,

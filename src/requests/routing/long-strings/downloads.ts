@@ -24,7 +24,7 @@ import type { Consistency, ReplySink, ShardApi } from "../../../storage/shard/sh
 import { PagedString } from "../../../storage/store/collections/paged-string.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 
-/** The maximum number of bytes that one process downloads for reads at the same time. */
+/** The maximum number of bytes that the running and the waiting downloads of one process may amount to. */
 const FETCHED_BYTES_MAX = 2 * STRING_BYTES_MAX;
 
 export interface DownloadDeps {
@@ -32,6 +32,8 @@ export interface DownloadDeps {
   readonly clock: Pick<Clock, "defer" | "nowMs">;
   /** Returns the pinned strings of the replica in this process, if there is one. */
   pinsOf(shard: ShardId): PinnedStrings | undefined;
+  /** Returns the bytes that concurrent downloads may take. One download of any size is always allowed. */
+  freeBytes(): number;
 }
 
 /** Sends a read again, with the time that it has left. */
@@ -62,6 +64,9 @@ export class Downloads {
   /** The running downloads, by reference. Concurrent readers of one version share its transfer and its memory. */
   readonly #running = new Map<string, Promise<PagedString | null>>();
   #runningBytes = 0;
+  /** The running downloads that wait for memory, the oldest first, and the bytes of the others. */
+  readonly #waiting: { readonly bytes: number; start(): void }[] = [];
+  #startedBytes = 0;
 
   constructor(deps: DownloadDeps) {
     this.#deps = deps;
@@ -110,7 +115,7 @@ export class Downloads {
     if (shared !== undefined) return shared;
     if (mayRefuse && this.#runningBytes + range.length > FETCHED_BYTES_MAX)
       throw tooManyBytes(this.#runningBytes + range.length);
-    const fetching = this.#fetch(range, timeoutMs);
+    const fetching = this.#fetchInTurn(range, timeoutMs, mayRefuse);
     this.#running.set(reference.text, fetching);
     this.#runningBytes += range.length;
     try {
@@ -118,6 +123,31 @@ export class Downloads {
     } finally {
       this.#running.delete(reference.text);
       this.#runningBytes -= range.length;
+    }
+  }
+
+  /** The reply of a write never waits, because it cannot be repeated once its version is no longer pinned. */
+  async #fetchInTurn(range: StringRange, timeoutMs: number, mayWait: boolean): Promise<PagedString | null> {
+    if (mayWait)
+      await new Promise<void>((start) => {
+        this.#waiting.push({ bytes: range.length, start });
+        this.#startWaiting();
+      });
+    else this.#startedBytes += range.length;
+    try {
+      return await this.#fetch(range, timeoutMs);
+    } finally {
+      this.#startedBytes -= range.length;
+      this.#startWaiting();
+    }
+  }
+
+  #startWaiting(): void {
+    for (let [next] = this.#waiting; next !== undefined; [next] = this.#waiting) {
+      if (this.#startedBytes > 0 && this.#startedBytes + next.bytes > this.#deps.freeBytes()) return;
+      this.#waiting.shift();
+      this.#startedBytes += next.bytes;
+      next.start();
     }
   }
 

@@ -29,6 +29,8 @@ interface Target {
   readonly position: number;
   readonly askedAtMs: number;
   readonly leader: NodeId | null;
+  /** How long the cursor has been waiting for it. */
+  waitedMs: number;
 }
 
 /** The part of a cursor for one shard. Each reader extends it with the state of its protocol. */
@@ -45,8 +47,10 @@ export class ShardCursor {
   /** Whether {@link confirmedAtMs} stays within {@link STALE_MS_MAX} until the next check. */
   isLive = false;
   target: Target | null = null;
-  /** The position at which the cursor has been waiting for its target, and since when. */
-  stall: { readonly position: number | null; readonly sinceMs: number } | null = null;
+  /** The position of the newest head. */
+  headPosition = 0;
+  /** The position at which the cursor is waiting for its target, and how long it has been there. */
+  stall: { readonly position: number | null; waitedMs: number } | null = null;
   stallMsMax: number = STALL_MS.min;
   /** A position that the cursor had at a known time. No head that is requested later can be lower. */
   known: { readonly position: number; readonly atMs: number } | null = null;
@@ -66,6 +70,8 @@ export class ShardCursor {
 export interface CursorReader<Cursor extends ShardCursor> {
   /** Whether any replica that serves a shard counts as current if the process may not ask for heads. @see HeadSource.ask */
   readonly trustsReplicas?: boolean;
+  /** How far behind its head a position may be before other replicas are likely to lack it. By default there is no such limit. */
+  readonly replayMax?: number;
   /** Returns the position of `head`, in the reader's unit. */
   positionOf(head: LogHead): number;
   /** Returns the position up to which everything has been delivered, or null if there is none at present. */
@@ -88,6 +94,7 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #routes: ReplicaRoutes;
   readonly #shards = new Map<ShardId, Cursor>();
+  #checkedAtMs = 0;
   #progress: { readonly checks: ProgressChecks; readonly reader: CursorReader<Cursor> } | null = null;
 
   constructor(clock: Pick<Clock, "nowMs">, routes: ReplicaRoutes) {
@@ -133,7 +140,7 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
     const { shard, gap, target, tries } = cursor;
     const able = gap === null ? replicas : replicas.filter((node) => !gap.nodes.has(node));
     const current = able.filter((node) => !this.#routes.hasStalled(shard, node));
-    const hasWaited = gap !== null && target !== null && this.#clock.nowMs() - target.askedAtMs > CATCH_UP_MS;
+    const hasWaited = gap !== null && target !== null && target.waitedMs > CATCH_UP_MS;
     return hasWaited || (current.length > 0 && tries < AVOIDING_TRIES) ? current : able;
   }
 
@@ -194,10 +201,13 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
 
   check(): void {
     const nowMs = this.#clock.nowMs();
+    // The time for which this process was paused, or its event loop blocked, does not count against a replica.
+    const elapsedMs = Math.min(CHECK_MS, nowMs - this.#checkedAtMs);
+    this.#checkedAtMs = nowMs;
     let hasChanged = false;
     for (const cursor of this.all()) {
       if (this.#progress === null) return;
-      if (this.has(cursor)) this.#pursueTarget(this.#progress.reader, cursor, nowMs);
+      if (this.has(cursor)) this.#pursueTarget(this.#progress.reader, cursor, elapsedMs);
       const isLive = nowMs - cursor.confirmedAtMs < STALE_MS_MAX - CHECK_MS;
       hasChanged ||= isLive !== cursor.isLive;
       cursor.isLive = isLive;
@@ -229,7 +239,13 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
       const delivered = reader.delivered(cursor);
       if (delivered !== null) cursor.known ??= { position: delivered, atMs: this.#clock.nowMs() };
       const hasLayout = head.shard === shard && !absorbing.has(shard) && this.#hasChildren(head);
-      const target = { position: hasLayout ? position : OTHER_LAYOUT, askedAtMs, leader: head.leader };
+      const target = {
+        position: hasLayout ? position : OTHER_LAYOUT,
+        askedAtMs,
+        leader: head.leader,
+        waitedMs: 0,
+      };
+      cursor.headPosition = position;
       // An earlier target stays until it is reached, because a cursor slightly behind a busy shard never reaches the newest head.
       this.#reachTarget(cursor, delivered);
       if (cursor.target === null || cursor.target.position === OTHER_LAYOUT) cursor.target = target;
@@ -252,20 +268,26 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
     cursor.stallMsMax = STALL_MS.min;
   }
 
-  #pursueTarget(reader: CursorReader<Cursor>, cursor: Cursor, nowMs: number): void {
+  #pursueTarget(reader: CursorReader<Cursor>, cursor: Cursor, elapsedMs: number): void {
     if (cursor.target === null) return;
     const position = reader.delivered(cursor);
     this.#reachTarget(cursor, position);
     const { shard, node, target, stall } = cursor;
     if (target === null) return;
-    if (node === null) cursor.stall = null;
-    else if (stall?.position !== position) cursor.stall = { position, sinceMs: nowMs };
-    else if (nowMs - stall.sinceMs >= cursor.stallMsMax) {
-      cursor.stall = null;
-      cursor.stallMsMax = Math.min(STALL_MS.max, 2 * cursor.stallMsMax);
-      this.#routes.stalled(shard, node, target.leader);
-      reader.move(cursor);
+    target.waitedMs += elapsedMs;
+    if (node === null || stall?.position !== position) {
+      cursor.stall = node === null ? null : { position, waitedMs: 0 };
+      return;
     }
+    stall.waitedMs += elapsedMs;
+    // A move would probably lose the position, whereas the present replica delivers everything if it recovers.
+    const isFarBehind =
+      position !== null && cursor.headPosition - position > (reader.replayMax ?? Number.POSITIVE_INFINITY);
+    if (stall.waitedMs < Math.max(cursor.stallMsMax, isFarBehind ? STALE_MS_MAX : 0)) return;
+    cursor.stall = null;
+    cursor.stallMsMax = Math.min(STALL_MS.max, 2 * cursor.stallMsMax);
+    this.#routes.stalled(shard, node, target.leader);
+    reader.move(cursor);
   }
 
   #summarize(): void {

@@ -85,6 +85,8 @@ const OTHER_REPLICAS_WAIT_MS = 2_000;
 const OLD_SUBSCRIPTIONS_MAX = 10_000;
 /** Attempts at replicas in the own zone, before all are tried. The first may only begin to dial. */
 const ZONE_TRIES = 3;
+/** Half of the changes that a replica keeps by default. */
+const REPLAY_MAX = 512;
 /** A child that no replica has served for so long after its merge is gone. */
 const MERGED_CHILD_WAIT_MS = 5_000;
 
@@ -469,6 +471,7 @@ export class Watches implements FlowProvider {
     return {
       // Live maps of releases before 0.7.0 needed no right to ask, and near caches did.
       trustsReplicas: !topic.isRestartable,
+      replayMax: topic.isRestartable ? Number.POSITIVE_INFINITY : REPLAY_MAX,
       positionOf: ({ revision }) => revision,
       delivered: (follower) => this.#delivered(follower),
       move: (follower) => {

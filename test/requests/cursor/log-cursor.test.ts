@@ -1,7 +1,8 @@
 /** Live maps, watches and the change stream on nodes that are cut off, paused or dead, in virtual time. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import { STALE_MS_MAX } from "../../../src/requests/cursor/log-cursor.ts";
+import { ReplicaRoutes } from "../../../src/requests/cursor/replica-routes.ts";
 import { SharedCache } from "../../library/api/shared-cache.ts";
 import { newClient } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
@@ -77,6 +78,31 @@ test("consumers leave a paused node, whose own map is not live when it resumes",
   expect(await cluster.until(() => local.map.isLive, 20_000)).toBe(true);
   expect(local.map.size).toBe(13);
   feed.close();
+});
+
+test("a watch of a busy shard keeps its replica through short pauses of that node and of its program", async () => {
+  const { cluster, members, source, writer, client } = await open();
+  const { node } = members[2];
+  const key = ["a", "b", "c", "d", "e", "f"].find(
+    (each) => !node.shards.group(node.router.shardOf(each)).isLeader,
+  );
+  const watch = client.watch(key);
+  await cluster.settle(watch.started);
+  const write = () => cluster.settle(Promise.all(Array.from({ length: 5_000 }, () => writer.increment(key))));
+  const moves = vi.spyOn(ReplicaRoutes.prototype, "stalled");
+  onTestFinished(() => moves.mockRestore());
+  members[2].clock.pause();
+  await write();
+  await cluster.run(4_500);
+  source.clock.pause();
+  members[2].clock.resume();
+  await cluster.run(2_500);
+  source.clock.resume();
+  const read = async () => {
+    for (let count = 1; count <= 5_000; count++) expect((await watch.next()).value.value).toBe(`${count}`);
+  };
+  await cluster.settle(read());
+  expect(moves).not.toHaveBeenCalled();
 });
 
 test.each([2, 3])("no map is live while %i of 3 nodes are dead", async (dead) => {

@@ -114,6 +114,19 @@ test.each([2, 3])("no map is live while %i of 3 nodes are dead", async (dead) =>
     expect([map.isLive, map.get("flag:a"), errors]).toEqual([false, "on", ["CREMA_UNREACHABLE"]]);
 });
 
+test.each([7, 5])(
+  "the map of a quiet prefix stays live beside writes of other keys: version %i",
+  async (version) => {
+    const { cluster, writer, client, follow } = await open({ version });
+    const { map, errors } = await follow(client);
+    for (let at = 0; at < 30; at++) {
+      await cluster.settle(writer.put(`other:${at}`, "x"));
+      await cluster.run(300);
+    }
+    expect([map.isLive, errors]).toEqual([true, []]);
+  },
+);
+
 test("an idle map stays live without waking a group, and through splits and merges", async () => {
   const { cluster, members, writer, client, follow } = await open();
   const { map, errors } = await follow(client);

@@ -6,7 +6,7 @@ import { addressOf, boot, createSecret, LAB, MACHINES, run, runSite, sh, step, u
 import { WriteLoad } from "./write-load.mjs";
 
 const SETTINGS = "/etc/crema/crema-node.env";
-/** This exceeds the sum of --dead-grace, --drain-timeout and the time after which a stalled node ends itself. */
+/** This is the sum of --dead-grace, --drain-timeout and the time after which a stalled node ends itself. */
 const TIMEOUTS_MS = 25_000;
 const machines = new Map();
 

@@ -42,7 +42,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       storage/shard/execution/incremental-query storage/shard/long-strings storage/shard/metering/copied-values
       storage/shard/ops/encoded-set storage/shard/snapshot/key-blocks storage/shard/transactions/two-phase-participant
       storage/shard/undo-journal storage/store/collections/page-seals storage/store/collections/text-list
-      storage/store/engine/segment-keyspace streams/backup/split-history streams/changes/change-tap
+      storage/store/engine/segment-keyspace streams/backup/large-values streams/backup/split-history streams/changes/change-tap
     `),
     // Compilers and other child processes that only compute.
     ...entries(`

@@ -220,6 +220,8 @@ export const SINCE = Object.freeze({
   machineNames: 7,
   /** The cluster setting `preset`, which older members would not obey. */
   presets: 7,
+  /** The parts of large entries in the segments of automatic backups, which older members would take for damage. */
+  backupParts: 7,
   /** The call by which a client tells its name. Used per connection. */
   clientNames: 7,
   /** The call by which stopping members ask each other whether a new node is starting. Used per connection. */

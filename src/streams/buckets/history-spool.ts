@@ -28,7 +28,7 @@ export class HistorySpool implements Spool {
       this.#frames.push(new Uint8Array(frame));
       return;
     }
-    const bytes = encryptObject(frame, this.#key);
+    const bytes = await encryptObject(frame, this.#key);
     try {
       this.#file ??= await nameless();
       await this.#file.writeFile(bytes);
@@ -50,7 +50,7 @@ export class HistorySpool implements Spool {
       if (typeof frame === "number") {
         const { buffer } = await (this.#file as FileHandle).read(Buffer.alloc(frame), 0, frame, offset);
         offset += frame;
-        yield decryptObject("the temporary file", buffer, [this.#key]);
+        yield await decryptObject("the temporary file", buffer, [this.#key]);
       } else yield await nextTurn(frame);
     }
   }

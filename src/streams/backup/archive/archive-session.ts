@@ -118,7 +118,7 @@ export class ArchiveSession {
   #isReplaceable(writer: ChainWriter): boolean {
     return (
       this.#deps.node.clock.nowMs() >= this.#fullDueAtMs ||
-      writer === this.#outgrown ||
+      (writer === this.#outgrown && !writer.isWithinLargeEntry) ||
       writer.hasClockStepped ||
       !writer.hasProgress ||
       writer.timeline.spans.length > SPANS_MAX

@@ -4,6 +4,7 @@
  * ignore these notes and write none.
  */
 
+import type { PartsProgress } from "../../changes/stream/stream-batch.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
 import { hasTimes, type Span, type Timeline } from "../history/timeline.ts";
 import type { ObjectStore } from "../object-store.ts";
@@ -18,6 +19,8 @@ export interface ChainProgress {
   readonly timeline: Timeline;
   /** @see restore-cost.ts */
   readonly costMs: number;
+  /** The large entries of which the chain holds parts, but not yet the commits. */
+  readonly parts?: readonly PartsProgress[];
 }
 
 /**

@@ -1,14 +1,16 @@
 /** Appends the cluster's changes to one chain, until it is closed or fails. After a failure a new writer continues from the store. */
 
 import { Buffer } from "node:buffer";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { isNewer } from "../../../keyspaces/crdt/lww-map.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
 import { encodeLargeBatch, isLargeBatch } from "../../changes/stream/batch-codec.ts";
 import type { ChangeStream } from "../../changes/stream/change-stream.ts";
+import { EntryAssembler, includesEntry } from "../../changes/stream/entry-parts.ts";
 import { LARGE_ENTRY_KEEP_MS, PART_BYTES } from "../../changes/stream/large-entry.ts";
 import type { Position } from "../../changes/stream/position.ts";
-import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
+import type { PartsProgress, StreamBatch } from "../../changes/stream/stream-batch.ts";
 import { type BackupNode, HEARTBEAT_MS, nextBatch, readUntilConsistent, settingsOf } from "../cut.ts";
 import { readEventual } from "../eventual-pages.ts";
 import { encodeItem, eventualItems, type HistoryItem } from "../history/history-item.ts";
@@ -18,7 +20,7 @@ import type { BackupTarget, Spool } from "../object-store.ts";
 import { type ChainProgress, readProgress } from "./chain-records.ts";
 import type { Tail } from "./claims.ts";
 import { type Chain, folderOf, listPath, type Segment, segmentAfter } from "./layout.ts";
-import { costOf, type DataCost, type DataSample, SEGMENT_MS } from "./restore-cost.ts";
+import { BYTES_PER_MS, costOf, type DataCost, type DataSample, SEGMENT_MS } from "./restore-cost.ts";
 import { lastBatch } from "./segments.ts";
 import { SpoolLimit } from "./spool-limit.ts";
 import { LARGE_BYTES, SEGMENT_BYTES_MIN, type Uploads } from "./uploads.ts";
@@ -34,6 +36,7 @@ export interface WriterDeps {
 interface Draft {
   /** Of the chain with this segment. */
   readonly timeline: Timeline;
+  readonly parts: readonly PartsProgress[];
   readonly costMs: number;
 }
 
@@ -71,6 +74,10 @@ export class ChainWriter {
   readonly #asOfBefore = new Map<number, number | null>();
   /** Eventual records that have changed since the last batch. */
   #changed = new Map<string, KeyedRecord>();
+  /** Holds the values of large entries until their commits, in a cluster whose members may not know stored parts. */
+  readonly #assembler = new EntryAssembler();
+  /** @see ChainProgress.parts */
+  #parts: readonly PartsProgress[] = [];
   #stream: ChangeStream | null = null;
   #last: Segment | null = null;
   #frames: Uint8Array[] = [];
@@ -134,10 +141,16 @@ export class ChainWriter {
     return this.#node.clock.nowMs() - (this.asOfMs ?? this.#openedAtMs);
   }
 
+  /** A full backup that began now would compete for the store with the remaining parts of the entry. */
+  get isWithinLargeEntry(): boolean {
+    return this.#parts.length > 0;
+  }
+
   /** The lag that a recent large value explains. A full backup would have to copy that value too, and would leave a hole. */
   get excusedLagMs(): number {
-    const sinceMs = this.#node.clock.nowMs() - (this.#stream?.largeFrameAtMs ?? Number.NEGATIVE_INFINITY);
-    return sinceMs < LARGE_ENTRY_KEEP_MS ? LARGE_ENTRY_KEEP_MS : 0;
+    const transfer = this.#stream?.largeTransfer ?? null;
+    if (transfer === null || this.#node.clock.nowMs() - transfer.toMs >= LARGE_ENTRY_KEEP_MS) return 0;
+    return transfer.toMs - transfer.fromMs + LARGE_ENTRY_KEEP_MS;
   }
 
   /** After {@link complete}, what the full backup costs without the changes that were made during it. */
@@ -193,6 +206,7 @@ export class ChainWriter {
     this.hasProgress = progress !== null;
     this.timeline = progress?.timeline ?? EMPTY_TIMELINE;
     this.#storedCostMs = progress?.costMs ?? 0;
+    this.#parts = progress?.parts ?? [];
     this.#last = path.at(-1) ?? null;
     this.hasClockStepped = asOfMs > this.#node.clock.wallMs() + CLOCK_SKEW_MS;
     this.#open(position);
@@ -249,6 +263,7 @@ export class ChainWriter {
     this.#stream = this.#node.changes.open({
       from,
       takesLargeEntries: true,
+      knownParts: this.#parts,
       heartbeatMs: HEARTBEAT_MS,
       delayMs: BATCH_DELAY_MS,
       bytesMax: SEGMENT_BYTES_MIN,
@@ -270,14 +285,12 @@ export class ChainWriter {
     const hasNewSettings = version !== this.#settingsVersion;
     this.#settingsVersion = version;
     if (hasNewSettings) await this.#add(settingsOf(this.#node, ["user", "config", "placement"]));
-    return { batch, asOfMs, hasNews: batch.events.length > 0 || changed.size > 0 || hasNewSettings };
+    const hasChanges = batch.events.length > 0 || batch.parts !== undefined;
+    return { batch, asOfMs, hasNews: hasChanges || changed.size > 0 || hasNewSettings };
   }
 
   async #storeUpTo(batch: StreamBatch, asOfMs: number): Promise<void> {
-    this.#append(
-      { type: "batch", batch },
-      isLargeBatch(batch) ? await encodeLargeBatch(batch, this.#pause) : undefined,
-    );
+    await this.#appendBatch(batch);
     await this.#endSegment();
     await this.#uploadSpool();
     await this.#confirm();
@@ -304,10 +317,31 @@ export class ChainWriter {
   }
 
   async #add(item: HistoryItem): Promise<void> {
-    const isLarge = item.type === "batch" && isLargeBatch(item.batch);
-    this.#append(item, isLarge ? await encodeLargeBatch(item.batch, this.#pause) : undefined);
+    if (item.type === "batch") await this.#appendBatch(item.batch);
+    else this.#append(item);
     this.#hasNews = true;
-    if (this.#bytes >= this.#uploads.segmentBytes) await this.#endSegment();
+    const { segmentBytes, isMeasured } = this.#uploads;
+    // A new leader does not know the speed of the store. A long first upload might outlast its term, and so that of each successor.
+    const isProbing = this.isWithinLargeEntry && !isMeasured;
+    if (this.#bytes >= (isProbing ? SEGMENT_BYTES_MIN : segmentBytes)) await this.#endSegment();
+  }
+
+  /** Each part is followed by a batch in its own segment, so a successor finds its position and {@link #parts} in the same one. */
+  async #appendBatch({ parts = [], ...rest }: StreamBatch): Promise<void> {
+    const storesParts =
+      this.#parts.length > 0 || (this.#assembler.isEmpty && this.#node.router.allows(SINCE.backupParts));
+    for (const { frame, progress } of parts) {
+      if (!storesParts) {
+        this.#assembler.add(frame);
+        continue;
+      }
+      this.#appendFrame([frame], { dataMs: 0, changesMs: frame.length / BYTES_PER_MS });
+      this.#parts = [...this.#parts.filter(({ shard }) => shard !== progress.shard), progress];
+    }
+    const batch = this.#assembler.complete(rest);
+    this.#parts = this.#parts.filter(({ shard, after }) => !includesEntry(batch.position, shard, after + 1));
+    const pieces = isLargeBatch(batch) ? await encodeLargeBatch(batch, this.#pause) : undefined;
+    this.#append({ type: "batch", batch }, pieces);
   }
 
   readonly #pause = (): Promise<void> => new Promise((resolve) => this.#node.clock.defer(resolve));
@@ -329,21 +363,24 @@ export class ChainWriter {
 
   /** `pieces` together are the frame of `item`. */
   #append(item: HistoryItem, pieces: readonly Uint8Array[] = [encodeItem(item)]): void {
+    this.#appendFrame(pieces, costOf(item));
+    if (item.type === "batch") this.timeline = timelineAfter(this.timeline, item.batch);
+  }
+
+  #appendFrame(pieces: readonly Uint8Array[], { dataMs, changesMs }: ReturnType<typeof costOf>): void {
     const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
-    const { dataMs, changesMs } = costOf(item);
     this.#frames.push(...pieces);
     this.#bytes += bytes;
     this.#framesCostMs += dataMs + changesMs;
     this.#read.bytes += bytes;
     this.#read.dataMs += dataMs;
     this.#read.changesMs += changesMs;
-    if (item.type === "batch") this.timeline = timelineAfter(this.timeline, item.batch);
   }
 
   async #endSegment(): Promise<void> {
     this.#throwIfClosed();
     const frames = this.#frames;
-    const draft = { timeline: this.timeline, costMs: SEGMENT_MS + this.#framesCostMs };
+    const draft = { timeline: this.timeline, parts: this.#parts, costMs: SEGMENT_MS + this.#framesCostMs };
     this.#frames = [];
     this.#bytes = 0;
     this.#framesCostMs = 0;
@@ -364,11 +401,15 @@ export class ChainWriter {
     await this.#uploadSpool();
   }
 
-  async #put(frames: readonly Uint8Array[], { timeline, costMs }: Draft): Promise<void> {
+  async #put(frames: readonly Uint8Array[], { timeline, parts, costMs }: Draft): Promise<void> {
     this.#throwIfClosed();
     const segment = segmentAfter(this.#last, this.name);
     const name = `${folderOf(this.chain)}/${segment.name}`;
-    const progress: ChainProgress = { timeline, costMs: Math.round(this.#storedCostMs + costMs) };
+    const progress: ChainProgress = {
+      timeline,
+      costMs: Math.round(this.#storedCostMs + costMs),
+      ...(parts.length > 0 ? { parts } : {}),
+    };
     const note = this.hasProgress ? { note: JSON.stringify(progress) } : {};
     const bytes = await this.#join([...frames, encodeItem({ type: "end", name, ...note })]);
     this.isBusy = bytes.length >= LARGE_BYTES;

@@ -13,7 +13,7 @@ const RECORD_MS = 0.008;
 /** A restore executes each command twice: to measure the data, and to write it. */
 const COMMAND_MS = 0.012;
 const ARGUMENT_MS = 0.001;
-const BYTES_PER_MS = 64 * 1024;
+export const BYTES_PER_MS = 64 * 1024;
 /** The cost of downloading one segment, while many downloads run at once. */
 export const SEGMENT_MS = 2;
 /** Any restore takes at least this long, since it starts a cluster. */

@@ -1,9 +1,10 @@
-/** Reads the objects of a chain: frames of history items, and a last frame that names the object. */
+/** Reads the objects of a chain: frames of history items and of the parts of large entries, and a last frame that names the object. */
 
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { FrameSplitter } from "../../changes/format/change-frame.ts";
+import { EntryAssembler, isPartFrame } from "../../changes/stream/entry-parts.ts";
 import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
-import { decodeItem, type HistoryItem } from "../history/history-item.ts";
+import { decodeItem } from "../history/history-item.ts";
 import { type History, HistoryDamage } from "../history/restore-point.ts";
 import type { ObjectInfo, ObjectStore } from "../object-store.ts";
 import { type Chain, type ChainPath, folderOf, pathOf, type Segment } from "./layout.ts";
@@ -50,6 +51,8 @@ export function historyOf(
     // A failed download is thrown only when the reader reaches its segment, because the reader may stop earlier.
     const ahead: Promise<PromiseSettledResult<Uint8Array | null>[]>[] = [];
     let aheadBytes = 0;
+    const assembler = new EntryAssembler();
+    const read = (frame: Uint8Array) => (isPartFrame(frame) ? void assembler.add(frame) : decodeItem(frame));
     for (const [at, segment] of segments.entries()) {
       for (const { name, bytes } of segments.slice(at + ahead.length, at + READ_AHEAD.segments)) {
         if (aheadBytes >= READ_AHEAD.bytes) break;
@@ -59,9 +62,11 @@ export function historyOf(
       const [result] = (await ahead.shift()) ?? [];
       aheadBytes -= segment.bytes;
       if (result?.status === "rejected") throw result.reason;
-      for (const item of itemsOf(segment.name, result?.value ?? null)) {
+      for (const item of framesOf(segment.name, result?.value ?? null, read)) {
+        // Each group of parts is followed by a batch, which pauses.
+        if (item === undefined) continue;
         await pause();
-        yield item;
+        yield item.type === "batch" ? { ...item, batch: assembler.complete(item.batch) } : item;
       }
     }
     if (missing !== null) throw new HistoryDamage(missing);
@@ -81,19 +86,15 @@ export async function lastBatch(
   for (const segment of [...path].reverse()) {
     const name = `${folderOf(chain)}/${segment.name}`;
     let found: StreamBatch | null = null;
-    for (const item of itemsOf(name, await store.get(name)))
-      if (item.type === "batch" && isWanted(item.batch)) found = item.batch;
+    const read = (frame: Uint8Array) => (isPartFrame(frame) ? null : decodeItem(frame));
+    for (const item of framesOf(name, await store.get(name), read))
+      if (item?.type === "batch" && isWanted(item.batch)) found = item.batch;
     if (found !== null) return found;
   }
   throw new HistoryDamage(`the end of the full backup in ${folderOf(chain)} is missing`);
 }
 
-/** The items of the segment `name`. Throws {@link HistoryDamage}. */
-export function itemsOf(name: string, bytes: Uint8Array | null): Generator<HistoryItem, void> {
-  return framesOf(name, bytes, decodeItem);
-}
-
-/** As {@link itemsOf}, with another way to `read` a frame. */
+/** What `read` makes of each frame of the segment `name`. Throws {@link HistoryDamage}. */
 export function* framesOf<Item>(
   name: string,
   bytes: Uint8Array | null,

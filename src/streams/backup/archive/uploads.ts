@@ -17,6 +17,8 @@ export class Uploads {
   segmentBytes = SEGMENT_BYTES_MAX;
   /** The bandwidth of the last large upload. */
   bytesPerMs = Number.POSITIVE_INFINITY;
+  /** Whether there has been a large upload. */
+  isMeasured = false;
   /** Whether a full backup has run out of temporary storage. That backup, or the next one, then runs without a spool. */
   hasSpoolFailed = false;
   readonly #store: ObjectStore;
@@ -38,6 +40,7 @@ export class Uploads {
       return 0;
     }
     const transferMs = Math.max(0, tookMs - this.#latencyMs);
+    this.isMeasured = true;
     this.bytesPerMs = bytes.length / transferMs;
     this.segmentBytes = Math.min(
       SEGMENT_BYTES_MAX,

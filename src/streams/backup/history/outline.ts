@@ -3,6 +3,8 @@
  * memory, in which they are replaced by their lengths. A history whose outline would be large has none, and is read again.
  */
 import { assert } from "../../../foundation/base/assert.ts";
+import { PagedString } from "../../../storage/store/collections/paged-string.ts";
+import { plainBytesOf } from "../../../storage/store/value-table.ts";
 import type { StreamEvent } from "../../changes/stream/stream-batch.ts";
 import { decodeItem, encodeItem, type HistoryItem } from "./history-item.ts";
 import type { History } from "./restore-point.ts";
@@ -37,12 +39,20 @@ export function withOutline(history: History, pause: () => Promise<void>): Histo
       omittedBytes += value.length;
       return LENGTH + value.length;
     };
+    const blank = ({ length }: PagedString): PagedString => {
+      const zeros = new PagedString();
+      zeros.extend(length);
+      omittedBytes += length;
+      return zeros;
+    };
     const isWorthwhile = (): boolean =>
       bytes <= TRIAL.bytes || (bytes <= OUTLINE_BYTES_MAX && omittedBytes >= TRIAL.savingMin * bytes);
     try {
       for await (const item of history()) {
+        // Encoding such an item would block the event loop.
+        if (collectionBytesOf(item) > TRIAL.bytes) bytes = Number.POSITIVE_INFINITY;
         if (isWorthwhile()) {
-          const frame = new Uint8Array(encodeItem(mapStrings(item, shorten)));
+          const frame = new Uint8Array(encodeItem(mapStrings(item, shorten, blank)));
           frames.push(frame);
           bytes += frame.length + FRAME_OVERHEAD_BYTES;
         } else frames.length = 0;
@@ -77,15 +87,30 @@ function fillIn(value: string): string {
   return value.startsWith(WHOLE) ? value.slice(1) : "0".repeat(Number(value.slice(1)));
 }
 
-function mapStrings(item: HistoryItem, change: (value: string) => string): HistoryItem {
+function collectionBytesOf(item: HistoryItem): number {
+  let bytes = 0;
+  for (const event of item.type === "batch" ? item.batch.events : [])
+    for (const record of "records" in event ? event.records : [])
+      if (record.type === "set" && typeof record.value !== "string" && !(record.value instanceof PagedString))
+        bytes += plainBytesOf(record.value);
+  return bytes;
+}
+
+function mapStrings(
+  item: HistoryItem,
+  change: (value: string) => string,
+  changePaged = (value: PagedString): PagedString => value,
+): HistoryItem {
   if (item.type !== "batch") return item;
   const events = item.batch.events.map((event): StreamEvent => {
     if (!("records" in event)) return event;
-    const records = event.records.map((record) =>
-      record.type === "set" && typeof record.value === "string"
+    const records = event.records.map((record) => {
+      if ("value" in record && record.value instanceof PagedString)
+        return { ...record, value: changePaged(record.value) };
+      return record.type === "set" && typeof record.value === "string"
         ? { ...record, value: change(record.value) }
-        : record,
-    );
+        : record;
+    });
     return { ...event, records };
   });
   return { ...item, batch: { ...item.batch, events } };

@@ -17,6 +17,8 @@ import { type BackupEntry, backupEntryBytes } from "../format/backup-codec.ts";
 /** Writes of one block without a reply, and the bytes of their keys and values. */
 const IN_FLIGHT_MAX = 2_048;
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
+/** The pieces of a long string are written one after the other, so they are joined up to this size. */
+const STRING_PIECE_BYTES_MAX = 512 * 1024;
 const RETRY_MS = 50;
 /** How long a request is retried, busy shards and elections included. */
 export const RETRIES_MS = 30_000;
@@ -74,7 +76,7 @@ export async function writeKeys(
   };
   let writes: Promise<void>[] = [];
   let bytes = 0;
-  for (const entry of entries) {
+  for (const entry of withJoinedStrings(entries)) {
     if (hasExpired(entry, elapsedMs)) {
       if (entry.from === undefined) counts.expired++;
       continue;
@@ -121,6 +123,26 @@ export async function retried(target: RestoreTarget, start: (sink: ReplySink) =>
       await target.sleep(error.retryAfterMs ?? RETRY_MS);
     }
   }
+}
+
+function withJoinedStrings(entries: readonly BackupEntry[]): BackupEntry[] {
+  const joined: BackupEntry[] = [];
+  for (const entry of entries) {
+    const last = joined.at(-1);
+    const [begun, next] = [last?.value, entry.value];
+    if (
+      last?.key === entry.key &&
+      pagedStringKind.is(begun) &&
+      pagedStringKind.is(next) &&
+      entry.from === (last.from ?? 0) + begun.length &&
+      begun.length + next.length <= STRING_PIECE_BYTES_MAX
+    ) {
+      const value = begun.copy();
+      value.append(next);
+      joined[joined.length - 1] = { ...last, value };
+    } else joined.push(entry);
+  }
+  return joined;
 }
 
 function opOf(

@@ -44,6 +44,11 @@ export function kindOfFrame(frame: Uint8Array): number | undefined {
   return frame[PREFIX_BYTES + 1];
 }
 
+/** The checksum that a frame claims to have. It is not checked. */
+export function checksumOfFrame(frame: Uint8Array): number {
+  return new ByteReader(frame, 4).u32();
+}
+
 /** As {@link endFrame} for a frame that is written in `pieces`, with a `pause` after each. Rejects if no reader would accept its size. */
 export async function collectFrame(
   pieces: Iterable<Uint8Array>,

@@ -52,10 +52,7 @@ export class BacklogMemory {
   /** Takes the segment of a large entry, which its log already has. */
   addLarge(segment: Segment): void {
     this.#segments.add(segment);
-    this.#large.set(
-      segment,
-      this.#clock.setTimer(LARGE_ENTRY_KEEP_MS, () => this.#dropThrough(segment)),
-    );
+    this.#keep(segment);
     let bytes = [...this.#large.keys()].reduce((sum, { large }) => sum + (large?.bytes ?? 0), 0);
     for (const oldest of this.#large.keys()) {
       if (this.#large.size <= LARGE_ENTRIES.countMin || bytes <= LARGE_ENTRIES.backlogs * this.bytesMax)
@@ -63,6 +60,13 @@ export class BacklogMemory {
       bytes -= oldest.large?.bytes ?? 0;
       this.#dropThrough(oldest);
     }
+  }
+
+  #keep(segment: Segment): void {
+    const large = segment.large as LargeEntry;
+    large.wasRead = false;
+    const expire = (): void => (large.wasRead ? this.#keep(segment) : this.#dropThrough(segment));
+    this.#large.set(segment, this.#clock.setTimer(LARGE_ENTRY_KEEP_MS, expire));
   }
 
   #dropThrough(segment: Segment): void {
@@ -93,16 +97,22 @@ export class BacklogMemory {
   }
 
   /**
-   * Spares the frames that writers wait for, and a log that a consumer will need after its snapshot while it takes at most half
-   * of the limit.
+   * Spares the frames that writers wait for, and a log that a consumer will need after its snapshot or large entry while it takes
+   * at most half of the limit.
    */
   #victim(): ChangeLog {
     for (const { log, sequences } of this.#segments) {
       const isHeld = log.heldAfter !== null && (sequences.at(-1) as number) > log.heldAfter;
-      if (!isHeld && (log.pins === 0 || 2 * log.bytes > this.bytesMax)) return log;
+      const isNeeded = log.pins > 0 || this.#hasLargeReader(log);
+      if (!isHeld && (!isNeeded || 2 * log.bytes > this.bytesMax)) return log;
     }
     const [oldest] = this.#segments;
     return (oldest as Segment).log;
+  }
+
+  #hasLargeReader(log: ChangeLog): boolean {
+    for (const segment of this.#large.keys()) if (segment.log === log && segment.large?.wasRead) return true;
+    return false;
   }
 }
 

@@ -264,8 +264,8 @@ export class ChangeServer {
     if (status === "ahead" || sequence === log.head.sequence) return this.#elsewhere(shard);
     const large = log.largeAfter(sequence);
     if (large !== undefined) {
-      const bytes = large.read(skipBytes, Math.min(room, PART_BYTES));
-      // A redirection makes the consumer begin the entry again.
+      const bytes = large.read(read.skipParts ?? 0, skipBytes, Math.min(room, PART_BYTES));
+      // A redirection makes the consumer ask again from its last whole part.
       return bytes === null ? this.#elsewhere(shard) : { shard, status: "frames", bytes };
     }
     const runs = log.framesAfter(sequence, Math.min(Math.max(1, request.bytesMax), room));

@@ -99,9 +99,14 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
       : this.#session.source.clock.nowMs() - this.#cutAtMs;
   }
 
-  /** When a part of a very large entry last arrived, on the monotonic clock. No batch shows that progress until the entry is complete. */
+  /** When a response last left an entry incomplete, on the monotonic clock. No batch may show that progress. */
   get largeFrameAtMs(): number {
     return this.#session.largeFrameAtMs;
+  }
+
+  /** No batch reaches a later cut while a large entry arrives. */
+  get largeTransfer(): StreamIntake["largeTransfer"] {
+    return this.#intake.largeTransfer;
   }
 
   /** Why the latest failed request failed, for reporting a stream that makes no progress. */
@@ -182,7 +187,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     try {
       for (;;) {
         this.#throwIfClosed();
-        const isFull = this.#fill(draft);
+        const isFull = this.#fill(draft) || this.#intake.partsBytes > 0;
         const { cuts, gap } = this.#intake;
         if (this.#isHurried && draft.events.length === 0) this.#cut = cuts.reached?.id ?? 0;
         const hasNews =
@@ -240,8 +245,10 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     const { cuts } = this.#intake;
     this.#cut = cuts.reached?.id ?? 0;
     this.#cutAtMs = cuts.reached?.nowMs ?? null;
+    const parts = this.#intake.takeParts();
     this.#intake.resume();
-    return { events, position: this.#position, cut: this.#cut, asOfMs: cuts.reached?.wallMs ?? 0 };
+    const batch = { events, position: this.#position, cut: this.#cut, asOfMs: cuts.reached?.wallMs ?? 0 };
+    return parts.length === 0 ? batch : { ...batch, parts };
   }
 
   async #news(): Promise<void> {

@@ -2,28 +2,20 @@
  * The changes of a log entry that are too large for the backlog, such as the renaming of a large key. Its values are kept as frozen copies,
  * which share their pages with the shard, and are encoded piece by piece while the automatic backup reads them.
  *
- * The values travel first, in frames like those of a snapshot. The frame of the entry follows, and has empty strings in their place.
+ * The values travel first, as *parts*: frames like those of a snapshot. The frame of the entry follows, and has empty strings in their
+ * place. @see entry-parts.ts
  */
 import { Buffer } from "node:buffer";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
-import type { SetRecord } from "../../../storage/shard/changes/change-record.ts";
 import { type RecordBody, recordParts, writeRecords } from "../../../storage/shard/changes/record-codec.ts";
-import { collectionKindOf, type StoredValue } from "../../../storage/store/value-table.ts";
-import { endFrame, FRAME_KINDS, kindOfFrame } from "../format/change-frame.ts";
-import {
-  beginEntryFrame,
-  type EntryFrame,
-  type EntryHead,
-  readEntryFrame,
-  writeGroupTag,
-} from "../format/entry-frame.ts";
+import { endFrame, FRAME_KINDS } from "../format/change-frame.ts";
+import { beginEntryFrame, type EntryHead, writeGroupTag } from "../format/entry-frame.ts";
 
-/** The time that a backup has to read a large entry. */
+/** A large entry is dropped when a period of this length has passed in which no backup has read it. */
 export const LARGE_ENTRY_KEEP_MS = 120_000;
 /**
  * The amount of a large entry that is encoded, sent or copied in one turn. Longer turns would make the writer of the backup count as a
- * slow member. It would lose its leadership, and its successor would begin the entry again.
+ * slow member.
  */
 export const PART_BYTES = 256 * 1024;
 /**
@@ -31,6 +23,8 @@ export const PART_BYTES = 256 * 1024;
  * reader leaves its position behind.
  */
 const READINGS_MAX = 4;
+/** The parts that one read passes over. Those of a collection take time even if they are not encoded. */
+const SKIPPED_PARTS_MAX = 16;
 
 /** A `set` record whose value is sent separately from the frame of its entry. */
 export interface DeferredRecord {
@@ -40,6 +34,8 @@ export interface DeferredRecord {
 }
 
 interface Reading {
+  readonly skipParts: number;
+  /** An empty array stands for a pause. */
   readonly frames: Iterator<Uint8Array, void>;
   /** The unsent end of the current frame, and its position among the bytes of all frames. */
   rest: Uint8Array;
@@ -50,6 +46,8 @@ interface Reading {
 export class LargeEntry {
   /** The approximate size of all frames of the entry. */
   readonly bytes: number;
+  /** Set by each read, and reset by the backlog. */
+  wasRead = false;
   readonly #head: EntryHead;
   readonly #frame: Uint8Array;
   readonly #deferred: readonly DeferredRecord[];
@@ -63,18 +61,20 @@ export class LargeEntry {
     this.#deferred = deferred;
   }
 
-  /** Returns up to `bytesMax` of its frames from `start`. Returns null unless `start` is 0 or the end of a recent read. */
-  read(start: number, bytesMax: number): Uint8Array | null {
-    const reading =
-      start === 0
-        ? { frames: this.#frames(), rest: new Uint8Array(0), position: 0 }
-        : this.#readings.find(({ position }) => position === start);
-    if (reading === undefined) return null;
+  /**
+   * Returns up to `bytesMax` of the frames that follow the first `skipParts` parts, from their byte `start` on. The result is empty while
+   * parts are still being skipped. Returns null unless `start` is 0 or the end of a recent read.
+   */
+  read(skipParts: number, start: number, bytesMax: number): Uint8Array | null {
+    let reading = this.#readings.find((each) => each.skipParts === skipParts && each.position === start);
+    if (reading === undefined && start > 0) return null;
+    reading ??= { skipParts, frames: this.#frames(skipParts), rest: new Uint8Array(0), position: 0 };
+    this.wasRead = true;
     this.#readings = [reading, ...this.#readings.filter((other) => other !== reading)].slice(0, READINGS_MAX);
     const pieces: Uint8Array[] = [];
     while (reading.position < start + bytesMax) {
       const rest = reading.rest.length > 0 ? reading.rest : reading.frames.next().value;
-      if (rest === undefined) break;
+      if (rest === undefined || rest.length === 0) break;
       const piece = rest.subarray(0, start + bytesMax - reading.position);
       pieces.push(piece);
       reading.rest = rest.subarray(piece.length);
@@ -83,9 +83,14 @@ export class LargeEntry {
     return Buffer.concat(pieces);
   }
 
-  *#frames(): Generator<Uint8Array, void> {
+  *#frames(skipParts: number): Generator<Uint8Array, void> {
+    let skipped = 0;
     for (const { record } of this.#deferred)
       for (const part of recordParts(record, PART_BYTES)) {
+        if (skipped < skipParts) {
+          if (++skipped % SKIPPED_PARTS_MAX === 0) yield new Uint8Array(0);
+          continue;
+        }
         const writer = new ByteWriter();
         const start = beginEntryFrame(writer, FRAME_KINDS.snapshot, this.#head);
         writeGroupTag(writer, null);
@@ -94,41 +99,5 @@ export class LargeEntry {
         yield writer.view();
       }
     yield this.#frame;
-  }
-}
-
-/** Reassembles large entries on the receiving node, from the frames that one node sends for one shard. */
-export class EntryAssembler {
-  /** The size of the received value frames whose entry has not arrived yet. */
-  bytes = 0;
-  #sets: SetRecord[] = [];
-
-  /** Returns the entry that `frame` completes, or null. Throws `WireError`. */
-  take(frame: Uint8Array): EntryFrame | null {
-    if (kindOfFrame(frame) !== FRAME_KINDS.snapshot) return this.#complete(readEntryFrame(frame));
-    const part = readEntryFrame(frame, FRAME_KINDS.snapshot).groups[0]?.records[0];
-    const kind = part?.type === "more" ? collectionKindOf(part.value) : null;
-    const begun = this.#sets.at(-1)?.value;
-    if (part?.type === "set") this.#sets.push(part);
-    else if (part?.type === "more" && kind?.is(begun)) kind.join(begun, part.value);
-    else throw new WireError("a part of a large entry continues no value", 0);
-    this.bytes += frame.length;
-    return null;
-  }
-
-  #complete(entry: EntryFrame): EntryFrame {
-    if (this.bytes === 0) return entry;
-    const nameOf = ({ version, key }: SetRecord): string => `${version} ${key}`;
-    const values = new Map<string, StoredValue>(this.#sets.map((set) => [nameOf(set), set.value]));
-    const groups = entry.groups.map(({ tag, records }) => ({
-      tag,
-      records: records.map((record) =>
-        record.type === "set" ? { ...record, value: values.get(nameOf(record)) ?? record.value } : record,
-      ),
-    }));
-    const bytes = entry.bytes + this.bytes;
-    this.bytes = 0;
-    this.#sets = [];
-    return { ...entry, groups, bytes };
   }
 }

@@ -15,6 +15,8 @@ export interface ShardRead extends Mark {
   readonly shard: ShardId;
   /** Bytes of the next frame that the consumer already has from this node. */
   readonly skipBytes: number;
+  /** Parts of the next entry, if it is a large one, that come before those bytes. Releases before 0.7.0 ignore it. */
+  readonly skipParts?: number;
   /** A later mark from which the consumer has applied something. It must belong to the same history. */
   readonly witness: Mark | null;
 }
@@ -117,6 +119,7 @@ function isRequestBody({ type, shard, shards, bytesMax, prefixes, slowsWriters, 
 
 function isShardRead(read: unknown): boolean {
   if (!isFields(read) || !isShard(read.shard) || !isNatural(read.skipBytes)) return false;
+  if (read.skipParts !== undefined && !isNatural(read.skipParts)) return false;
   return isMark(read) && (read.witness === null || isMark(read.witness));
 }
 

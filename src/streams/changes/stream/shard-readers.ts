@@ -6,11 +6,11 @@ import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { LogCursor, ShardCursor } from "../../../requests/cursor/log-cursor.ts";
 import { FrameSplitter } from "../format/change-frame.ts";
-import type { Mark } from "../format/entry-frame.ts";
-import { EntryAssembler } from "./large-entry.ts";
+import { type Mark, readEntryFrame } from "../format/entry-frame.ts";
+import { PartsReceiver } from "./entry-parts.ts";
 import type { Merger } from "./merger.ts";
 import { readResponses, type ShardResponse } from "./protocol.ts";
-import type { GapReason } from "./stream-batch.ts";
+import type { EntryPart, GapReason, PartsProgress } from "./stream-batch.ts";
 import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 
 /** A smaller response shows that the consumer keeps up. */
@@ -28,6 +28,9 @@ export interface ReaderDeps {
   readonly takesLargeEntries: boolean;
   /** The least time between two requests to a node that has sent little, so that a busy node is not asked in each of its turns. */
   readonly intervalMs: number;
+  /** Whether the consumer has room for more parts of large entries. */
+  wantsParts(): boolean;
+  onPart(part: EntryPart): void;
   onEntries(): void;
   /** The shard is no longer read. */
   onGap(shard: ShardId, reason: GapReason): void;
@@ -39,13 +42,14 @@ class Cursor extends ShardCursor {
   witness: Mark | null;
   /** The incomplete frame and entry that {@link node} has sent. */
   frames = new FrameSplitter();
-  entries = new EntryAssembler();
+  readonly parts: PartsReceiver;
   /** The request in flight. */
   request: Request | null = null;
   isResting = false;
 
-  constructor(shard: ShardId, mark: Mark, witness: Mark | null) {
+  constructor(shard: ShardId, mark: Mark, witness: Mark | null, known: PartsProgress | null) {
     super(shard);
+    this.parts = new PartsReceiver(shard, known);
     this.mark = mark;
     this.witness = witness;
   }
@@ -67,8 +71,8 @@ export class ShardReaders {
   }
 
   /** Reads `shard` after `mark`. */
-  follow(shard: ShardId, mark: Mark, witness: Mark | null): void {
-    this.#cursors.add(new Cursor(shard, mark, witness));
+  follow(shard: ShardId, mark: Mark, witness: Mark | null, known: PartsProgress | null = null): void {
+    this.#cursors.add(new Cursor(shard, mark, witness, known));
   }
 
   drop(shard: ShardId): void {
@@ -98,8 +102,9 @@ export class ShardReaders {
     const byNode = new Map<NodeId, Cursor[]>();
     for (const cursor of this.#cursors.all()) {
       if (cursor.isResting || !merger.wants(cursor.shard, queueBytesMax)) continue;
+      if (cursor.parts.bytes > 0 && !this.#deps.wantsParts()) continue;
       // A large entry is read to its end from one node, even if that node loses its leadership.
-      const node = cursor.entries.bytes > 0 ? cursor.node : this.#cursors.nextNode(cursor);
+      const node = cursor.parts.bytes > 0 ? cursor.node : this.#cursors.nextNode(cursor);
       if (node === null || (cursor.request !== null && cursor.node === node)) continue;
       // The response of a former leader is no longer awaited.
       cursor.request = null;
@@ -131,8 +136,15 @@ export class ShardReaders {
       if (cursor.node !== node) discardPartial(cursor);
       cursor.node = node;
       cursor.request = request;
-      const { shard, mark, witness } = cursor;
-      return { shard, sequence: mark.sequence, check: mark.check, skipBytes: partialBytes(cursor), witness };
+      const { shard, mark, witness, parts } = cursor;
+      const read = {
+        shard,
+        sequence: mark.sequence,
+        check: mark.check,
+        skipBytes: partialBytes(cursor),
+        witness,
+      };
+      return parts.skipParts === 0 ? read : { ...read, skipParts: parts.skipParts };
     });
     const result = await session.ask(node, {
       type: "read",
@@ -172,7 +184,8 @@ export class ShardReaders {
     const { shard } = cursor;
     if (response.status === "frames") {
       this.#takeFrames(cursor, response.bytes);
-      if (cursor.entries.bytes > 0) session.largeFrameAtMs = session.source.clock.nowMs();
+      if (partialBytes(cursor) > 0 || response.bytes.length === 0)
+        session.largeFrameAtMs = session.source.clock.nowMs();
       return true;
     }
     discardPartial(cursor);
@@ -188,11 +201,18 @@ export class ShardReaders {
 
   #takeFrames(cursor: Cursor, bytes: Uint8Array): void {
     for (const frame of cursor.frames.push(bytes)) {
-      const entry = cursor.entries.take(frame);
-      if (entry === null) continue;
+      const taken = cursor.parts.take(frame, cursor.mark.sequence);
+      if (taken === "mismatch") {
+        discardPartial(cursor);
+        break;
+      }
+      if (typeof taken !== "string") this.#deps.onPart(taken);
+      if (taken !== "entry") continue;
+      const entry = readEntryFrame(frame);
       if (entry.shard !== cursor.shard || entry.sequence <= cursor.mark.sequence)
         throw new WireError(`entry ${entry.sequence} of shard ${entry.shard} is out of order`, 0);
       cursor.mark = { sequence: entry.sequence, check: entry.check };
+      cursor.parts.begin(entry.sequence);
       if (cursor.witness !== null && cursor.witness.sequence <= entry.sequence) cursor.witness = null;
       for (const child of this.#deps.merger.addEntry(entry)) this.follow(child, cursor.mark, null);
       // Later entries may split off a child with the number of the one that is still being read.
@@ -215,10 +235,10 @@ export class ShardReaders {
 
 function discardPartial(cursor: Cursor): void {
   cursor.frames = new FrameSplitter();
-  cursor.entries = new EntryAssembler();
+  cursor.parts.begin(cursor.mark.sequence);
 }
 
 /** The bytes of the next entry that have arrived. */
-function partialBytes({ frames, entries }: Cursor): number {
-  return entries.bytes + frames.pendingBytes;
+function partialBytes({ frames, parts }: Cursor): number {
+  return parts.bytes + frames.pendingBytes;
 }

@@ -48,6 +48,22 @@ export interface GapEvent {
 
 export type StreamEvent = CommitEvent | SnapshotBeginEvent | SnapshotEvent | SnapshotEndEvent | GapEvent;
 
+/** How much of a large entry has arrived. It is stored as JSON, so the names of its fields are part of the backup format. */
+export interface PartsProgress {
+  readonly shard: ShardId;
+  /** The sequence of the entry before the large one. */
+  readonly after: number;
+  readonly count: number;
+  /** Of the last part. */
+  readonly checksum: number;
+}
+
+export interface EntryPart {
+  readonly frame: Uint8Array;
+  /** It includes this part. */
+  readonly progress: PartsProgress;
+}
+
 export interface StreamBatch {
   /** Empty in a heartbeat. */
   readonly events: readonly StreamEvent[];
@@ -60,4 +76,6 @@ export interface StreamBatch {
   readonly cut: number;
   /** When that cut was requested, by the consumer's wall clock: every write acknowledged before is included. 0: none yet. */
   readonly asOfMs: number;
+  /** Only with `takesLargeEntries`: values that the commits of this or a later batch lack. */
+  readonly parts?: readonly EntryPart[];
 }

@@ -12,7 +12,7 @@ import { INHERITED } from "./position.ts";
 import { type Barrier, HOLD_ALL } from "./protocol.ts";
 import { ShardLoader } from "./shard-loader.ts";
 import { ShardReaders } from "./shard-readers.ts";
-import type { GapReason } from "./stream-batch.ts";
+import type { EntryPart, GapReason } from "./stream-batch.ts";
 import type { StreamOptions } from "./stream-options.ts";
 import { RETRY_MS, type StreamSession } from "./stream-session.ts";
 
@@ -24,6 +24,11 @@ export class StreamIntake {
   readonly cuts: Cuts;
   /** With `onGap: "fail"`, the first gap. */
   gap: CremaError | null = null;
+  /** When the first and the last part of the latest large entry arrived, on the monotonic clock. */
+  largeTransfer: { readonly fromMs: number; readonly toMs: number } | null = null;
+  /** The size of the parts that {@link takeParts} would return. */
+  partsBytes = 0;
+  readonly #parts: EntryPart[] = [];
   readonly #session: StreamSession;
   readonly #options: StreamOptions;
   readonly #readers: ShardReaders;
@@ -53,6 +58,8 @@ export class StreamIntake {
       slowsWriters,
       takesLargeEntries: options.takesLargeEntries,
       intervalMs: Math.min(READ_INTERVAL_MS.max, Math.max(READ_INTERVAL_MS.min, options.delayMs / 2)),
+      wantsParts: () => this.partsBytes < options.bytesMax,
+      onPart: (part) => this.#addPart(part),
       onEntries: () => {
         this.#checkMerges();
         onNews();
@@ -77,6 +84,7 @@ export class StreamIntake {
           shardId(id),
           watermark,
           ahead && { sequence: ahead.sequence, check: ahead.check },
+          options.knownParts?.find(({ shard }) => shard === id),
         );
     }
     if (this.#detached.size === 0 && !this.cuts.isConsistent) this.cuts.beginCatchingUp();
@@ -99,10 +107,23 @@ export class StreamIntake {
     this.#loader.resume();
   }
 
+  takeParts(): EntryPart[] {
+    this.partsBytes = 0;
+    return this.#parts.splice(0);
+  }
+
   close(): void {
     this.#roundTimer?.cancel();
     this.#roundTimer = null;
     this.#loader.resume();
+  }
+
+  #addPart(part: EntryPart): void {
+    const toMs = this.#session.source.clock.nowMs();
+    const fromMs = part.progress.count === 1 ? toMs : (this.largeTransfer?.fromMs ?? toMs);
+    this.largeTransfer = { fromMs, toMs };
+    this.#parts.push(part);
+    this.partsBytes += part.frame.length;
   }
 
   #detach(shard: ShardId, reason: GapReason): void {

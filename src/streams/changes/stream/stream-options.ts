@@ -1,5 +1,7 @@
 /** The settings of one consumer of the change stream. */
+
 import type { Position } from "./position.ts";
+import type { PartsProgress } from "./stream-batch.ts";
 
 export interface StreamOptions {
   /** `snapshot`: all keys, then their changes. `now`: only changes, from the moment at which `ChangeStream.opened` resolves. */
@@ -10,8 +12,10 @@ export interface StreamOptions {
   readonly onGap: "snapshot" | "skip" | "fail";
   /** Whether writes wait while this consumer is about to fall out of the backlog. */
   readonly slowsWriters: boolean;
-  /** Whether an entry that exceeds the backlog is received whole, in place of a gap. @see large-entry.ts */
+  /** Whether an entry that exceeds the backlog is received in parts, in place of a gap. @see entry-parts.ts */
   readonly takesLargeEntries: boolean;
+  /** The parts that the consumer has received up to the position `from`. They are not delivered again. */
+  readonly knownParts?: readonly PartsProgress[];
   /** A batch ends with the event that reaches one of these limits. An event is never split. */
   readonly recordsMax: number;
   readonly bytesMax: number;

@@ -20,7 +20,7 @@ export class StreamSession {
   readonly founding: number;
   /** Why the latest failed request failed. */
   lastFailure: Error | null = null;
-  /** When a part of a large entry last arrived. */
+  /** When a response last left an entry incomplete. */
   largeFrameAtMs = Number.NEGATIVE_INFINITY;
   isClosed = false;
   readonly #name: string;

@@ -25,3 +25,19 @@ test("large entries are a gap for ordinary consumers, and are kept for backups w
   for (const fire of timers) fire();
   expect([oldestHeld(true), memory.bytes, timers.size]).toEqual([5, 0, 0]);
 });
+
+test("a large entry that is being read outlasts its time, and the writes to other shards", () => {
+  const timers = [];
+  const memory = new BacklogMemory(100_000, {
+    setTimer: (_ms, fire) => timers.push(fire) && { cancel() {} },
+  });
+  const [log, other] = [new ChangeLog(memory, mark(0)), new ChangeLog(memory, mark(0))];
+  const large = { bytes: 1_000_000, wasRead: false };
+  log.appendLarge(mark(1), large);
+  large.wasRead = true;
+  for (let at = 1; at <= 50; at++) other.append(mark(at), new Uint8Array(10_000));
+  timers.shift()();
+  expect(log.statusOf(mark(0), true)).toBe("held");
+  timers.shift()();
+  expect(log.statusOf(mark(0), true)).toBe("compacted");
+});

@@ -16,7 +16,10 @@ const helm = (line: string, input = "") =>
 
 function render(values, flags = "") {
   const objects = readYaml(
-    helm(`template shop ${CHART} ${IMAGE} --namespace web --values -${flags}`, JSON.stringify(values)),
+    helm(
+      `template shop ${CHART} ${IMAGE} --namespace web --values -${flags}`,
+      JSON.stringify({ legacyNames: false, ...values }),
+    ),
   );
   const ofKind = (wanted: string) => objects.find(({ kind }) => kind === wanted);
   const pod = ofKind("StatefulSet").spec.template.spec;
@@ -109,9 +112,12 @@ describe.skipIf(lacksPrograms("helm"))("the Helm chart", () => {
 
   it.each([
     [{ enabled: true }, "shop-crema", { name: "crema", instance: "shop" }],
-    [{ nameOverride: "cache" }, "shop-cache", { name: "cache", instance: "shop" }],
-    [{ fullnameOverride: "kv" }, "kv", { name: "crema", instance: "shop" }],
+    [{ legacyNames: "auto", nameOverride: "cache" }, "shop-cache", { name: "cache", instance: "shop" }],
+    [{ legacyNames: "auto", fullnameOverride: "kv" }, "kv", { name: "crema", instance: "shop" }],
     [{ legacyNames: true }, "shop", { name: "shop" }],
+    // Without an API server, the release may be one of 0.6.0. `--reuse-values` omits the value.
+    [{ legacyNames: "auto" }, "shop", { name: "shop" }],
+    [{ legacyNames: null }, "shop", { name: "shop" }],
   ])("with %j names its objects %s", (values, name, labels) => {
     const { objects, ofKind, environment } = render({ ...values, networkPolicy: { enabled: true } });
     expect(new Set(objects.map(({ metadata }) => metadata.name))).toEqual(new Set([name, `${name}-peers`]));

@@ -3,9 +3,10 @@
 # Objects are named <release>-crema, or <release> if that contains "crema". Do not change these two after the installation.
 nameOverride: ""
 fullnameOverride: ""
-# A release that was installed with the chart of 0.6.0 keeps its names, volumes and max-memory. Helm detects that by itself.
-# Set this for such a release where the chart is rendered without access to the cluster, as by `helm template` or Argo CD.
-legacyNames: false
+# A release that was installed with the chart of 0.6.0 keeps its names, volumes and max-memory. `helm template` and Argo CD cannot
+# see the cluster, so there auto assumes such a release, unless the chart is a dependency or a name is overridden. Set false there
+# for a release that has, or should get, the standard names.
+legacyNames: auto
 
 image:
   # The repository to which you have pushed a build of examples/container/Dockerfile. Required.

@@ -6,10 +6,17 @@ immutable and volumes are found by name, so such a release keeps both.
 {{/*
 The result is empty unless the release has those names. Its peers Service shows that, and after an uninstallation its first volume does.
 A volume of that name could also belong to a parent chart. The answer is stored, because each lookup is a request to the API server.
+
+Without an API server, as under `helm template` and Argo CD, even a lookup of a list is empty. Such a release may be one of 0.6.0, and
+new names would replace its pods by empty ones, so it keeps the names unless its values show that it is newer.
 */}}
 {{- define "crema.hasLegacyNames" -}}
 {{- if not (hasKey .Values "hasLegacyNames") }}
-{{- $found := .Values.legacyNames }}
+{{- $mode := toString .Values.legacyNames }}
+{{- $found := eq $mode "true" }}
+{{- if and (not $found) (ne $mode "false") .Chart.IsRoot (not .Values.nameOverride) (not .Values.fullnameOverride) }}
+{{- $found = empty (lookup "v1" "Service" .Release.Namespace "") }}
+{{- end }}
 {{- if not $found }}
 {{- $found = include "crema.hasLegacyService" (list .Release.Namespace .Release.Name) }}
 {{- end }}

@@ -82,6 +82,9 @@ async function startApiServer() {
   const core = "/api/v1/namespaces/default";
   await until("the API server runs", () => admin("GET", core));
   installChart();
+  // With an API server the chart sees that a release is new, and selects its pods by the standard labels.
+  const { spec } = await admin("GET", `${core}/services/crema-memory`);
+  assert.equal(spec.selector["app.kubernetes.io/instance"], "crema-memory");
   await admin("POST", `${core}/serviceaccounts`, { metadata: { name: "other" } });
   for (const { status, ...rest } of PODS) {
     await admin("POST", `${core}/pods`, rest);

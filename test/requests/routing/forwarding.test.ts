@@ -91,6 +91,7 @@ test("a long list comes in parts, in their order, and is whole when it is told",
     isOpen: true,
     bufferedBytes: 0,
     terms: { protocol: 5 },
+    admits: () => true,
   }) as unknown as Channel;
   const items = Array.from({ length: 20_000 }, (_, n) => (n % 2 === 0 ? String(n) : n));
   const shards = { read: (_shard: unknown, _query: unknown, sink: AttemptSink) => sink.answered(items, 7) };

@@ -36,7 +36,7 @@ test("users of the crema program do what their rules say, and nobody else does a
   expect(await as("app", "set", "app:1", "Alice")).toBe("0 OK\n");
   expect(await as("app", "get", "app:1")).toBe("0 Alice\n");
   expect(await as("app", "get", "other")).toContain("permission denied for user app: the ACL rule ~other");
-  expect(await as("watcher", "status")).toMatch(/^0 cluster /);
+  expect(await as("watcher", "status")).toMatch(/^0 HEALTHY\n/);
   expect(await as("watcher", "debug", "--out", path("a.tgz"))).toMatch(/^0 1 of 1 node responded: [^\n]*\n$/);
   expect(await as("watcher", "rebalance", "pause")).toContain("the ACL rule +crema|manage");
   expect(await as("watcher", "backup", "--out", path("b.crema"))).toContain("the ACL rule +crema|backup");

@@ -71,6 +71,7 @@ const CLIENT = {
   shardApi: { shardOf: (key: string) => key.charCodeAt(0), allows: () => true, shardMap: { count: 256 } },
   services: {
     admin: { members: () => ["a", "b"] },
+    messages: { isFlushed: true },
     scripts: { routes: { hasLeft: () => false }, usesOnlyDeclaredKeys: () => false },
   },
 } as unknown as Client;

@@ -9,7 +9,11 @@ import { FRAME_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
-import type { TransitBudget, TransitClaim } from "../../foundation/scheduler/transit-budget.ts";
+import {
+  type TransitBudget,
+  type TransitClaim,
+  UNCLAIMED_BYTES_MAX,
+} from "../../foundation/scheduler/transit-budget.ts";
 import type { FlushQueue } from "./flush-queue.ts";
 import { beginFrame, endFrame, FrameReader } from "./format/frame.ts";
 import {
@@ -152,6 +156,7 @@ export class FrameStream {
 
   /** Makes large frames in both directions wait for their turn in `transit`. `onTooSlow` must close the connection. */
   limitBy(transit: TransitBudget, onTooSlow: () => void): void {
+    this.#reader.upfrontBytesMax = UNCLAIMED_BYTES_MAX;
     this.#claims = {
       incoming: transit.claim({ onGranted: () => this.#claimIncoming(false), onTooSlow }),
       outgoing: transit.claim({ onGranted: () => this.#offerOutgoing(), onTooSlow }),

@@ -60,6 +60,8 @@ export type FrameHandler = (type: number, body: Uint8Array) => void;
  * stream cannot be read any further.
  */
 export class FrameReader {
+  /** The whole of a longer frame is allocated only when this much of it has arrived, because its connection may be paused before. */
+  upfrontBytesMax = Number.POSITIVE_INFINITY;
   readonly #onFrame: FrameHandler;
   #frameBytesMax: number;
   #stopped = false;
@@ -120,16 +122,22 @@ export class FrameReader {
       this.#onFrame(chunk[at] as number, views.of(at + 1, at + length));
       return at + length;
     }
-    if (this.#assembly.length < length)
-      this.#assembly = this.#spare.take(length) ?? Buffer.allocUnsafeSlow(length);
     this.#assemblyLength = length;
     this.#assembled = 0;
+    if (this.#assembly.length < length)
+      this.#assembly =
+        this.#spare.take(length) ?? Buffer.allocUnsafeSlow(Math.min(length, this.upfrontBytesMax));
     this.#headerBytes = LENGTH_BYTES;
     return this.#continue(chunk, at);
   }
 
   #continue(chunk: Uint8Array, at: number): number {
     const end = Math.min(chunk.length, at + this.#assemblyLength - this.#assembled);
+    if (this.#assembled + end - at > this.#assembly.length) {
+      const begun = this.#assembly.subarray(0, this.#assembled);
+      this.#assembly = Buffer.allocUnsafeSlow(this.#assemblyLength);
+      this.#assembly.set(begun);
+    }
     this.#assembly.set(chunk.subarray(at, end), this.#assembled);
     this.#assembled += end - at;
     if (this.#assembled === this.#assemblyLength) {

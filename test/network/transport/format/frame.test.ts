@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { FRAME_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
 import { WireError } from "../../../../src/foundation/encoding/wire-error.ts";
@@ -188,4 +188,19 @@ test("a frame above the limit is never sent, and the frames before it are kept",
   writer.raw(new Uint8Array(FRAME_BYTES_MAX - 4));
   expect(() => endFrame(writer, start)).toThrow("a frame keeps below its limit");
   expect(writer.length).toBe(kept);
+});
+
+test("a frame that has only begun takes little memory, and arrives whole", () => {
+  const sent = { type: 3, body: Buffer.alloc(1_000_000, "0123456789") };
+  const bytes = encode([sent]);
+  const bodies: Buffer[] = [];
+  const reader = new FrameReader((_type, body) => bodies.push(Buffer.from(body)));
+  reader.upfrontBytesMax = 1_000;
+  const allocate = vi.spyOn(Buffer, "allocUnsafeSlow");
+  onTestFinished(() => allocate.mockRestore());
+  reader.push(bytes.subarray(0, 600));
+  expect(allocate.mock.calls).toEqual([[1_000]]);
+  reader.push(bytes.subarray(600, 5_000));
+  reader.push(bytes.subarray(5_000));
+  expect(bodies.map((body) => body.equals(sent.body))).toEqual([true]);
 });

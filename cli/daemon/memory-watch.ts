@@ -7,6 +7,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { HeapGrowth } from "./heap-growth.ts";
+import { TransitGarbage } from "./transit-garbage.ts";
 
 const MEBIBYTE = 1_024 ** 2;
 const LOOK_INTERVAL_MS = 1_000;
@@ -28,6 +29,7 @@ type Gauges = Readonly<Record<string, number>>;
 export class MemoryWatch {
   readonly #growth: Pick<HeapGrowth, "isTight">;
   readonly #collect: () => void;
+  readonly #transit: TransitGarbage;
   /** The most that was held since the last collection. */
   #dataBytesMax = 0;
   #logBytesMax = 0;
@@ -41,6 +43,7 @@ export class MemoryWatch {
   constructor(growth: Pick<HeapGrowth, "isTight">, collect: () => void = collectGarbage) {
     this.#growth = growth;
     this.#collect = collect;
+    this.#transit = new TransitGarbage(collect);
   }
 
   /** Looks from time to time while the process lives, without keeping it alive. */
@@ -56,6 +59,9 @@ export class MemoryWatch {
       accountedBytes <= Math.min(TIGHT_BYTES_MAX, keys * TIGHT_ENTRY_BYTES_MAX);
     if (this.#isSecondDue || this.#hasBecomeTight(gauges)) this.#collect();
     this.#isSecondDue = this.#collectIfDropped(gauges);
+    const { transit_bytes: transitBytes = 0, cache_heap_bytes: heapBytes = 0 } = gauges;
+    if (transitBytes > 0 && heapBytes <= HEAP_DATA_BYTES_MAX) this.#transit.watch(accountedBytes);
+    else this.#transit.stop();
   }
 
   /**

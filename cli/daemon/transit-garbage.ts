@@ -1,0 +1,55 @@
+/**
+ * Collects the buffers that large requests and replies leave behind. V8 marks incrementally, which a busy node outruns by hundreds of MiB,
+ * so a container of the recommended size would be killed although the live memory fits.
+ */
+import { getHeapStatistics } from "node:v8";
+
+const MEBIBYTE = 1_024 ** 2;
+const LOOK_INTERVAL_MS = 50;
+/** A collection is due when the memory outside the heap has grown by this much since its lowest point. */
+const GROWTH_BYTES_MAX = 32 * MEBIBYTE;
+/** Collections are left to V8 while the process exceeds its data by less. */
+const OVERHEAD_BYTES_MAX = 320 * MEBIBYTE;
+
+export interface ProcessSizes {
+  externalBytes(): number;
+  residentBytes(): number;
+}
+
+const OWN_PROCESS: ProcessSizes = {
+  externalBytes: () => getHeapStatistics().external_memory,
+  residentBytes: () => process.memoryUsage.rss(),
+};
+
+export class TransitGarbage {
+  readonly #collect: () => void;
+  readonly #process: ProcessSizes;
+  #timer: NodeJS.Timeout | null = null;
+  #dataBytes = 0;
+  #lowestBytes = 0;
+
+  constructor(collect: () => void, sizes: ProcessSizes = OWN_PROCESS) {
+    this.#collect = collect;
+    this.#process = sizes;
+  }
+
+  /** Looks frequently until {@link stop}. The node holds `dataBytes` at present. */
+  watch(dataBytes: number): void {
+    this.#dataBytes = dataBytes;
+    this.#timer ??= setInterval(() => this.#look(), LOOK_INTERVAL_MS).unref();
+  }
+
+  stop(): void {
+    if (this.#timer !== null) clearInterval(this.#timer);
+    this.#timer = null;
+  }
+
+  #look(): void {
+    const bytes = this.#process.externalBytes();
+    this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
+    if (bytes - this.#lowestBytes < GROWTH_BYTES_MAX) return;
+    if (this.#process.residentBytes() - this.#dataBytes < OVERHEAD_BYTES_MAX) return;
+    this.#collect();
+    this.#lowestBytes = this.#process.externalBytes();
+  }
+}

@@ -1,0 +1,29 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import { TransitGarbage } from "../../cli/daemon/transit-garbage.ts";
+
+const MIB = 2 ** 20;
+
+test("garbage of large requests is collected when it has grown, and the process is far larger than its data", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const now = { external: 0, resident: 0 };
+  const collect = vi.fn();
+  const garbage = new TransitGarbage(collect, {
+    externalBytes: () => now.external * MIB,
+    residentBytes: () => now.resident * MIB,
+  });
+  const collectsAt = (external, resident) => {
+    Object.assign(now, { external, resident });
+    collect.mockClear();
+    vi.advanceTimersByTime(1_000);
+    return collect.mock.calls.length;
+  };
+  garbage.watch(200 * MIB);
+  expect(collectsAt(300, 500)).toBe(0);
+  expect(collectsAt(300, 600)).toBe(1);
+  expect(collectsAt(320, 600)).toBe(0);
+  expect(collectsAt(250, 600)).toBe(0);
+  expect(collectsAt(290, 600)).toBe(1);
+  garbage.stop();
+  expect(collectsAt(900, 1_000)).toBe(0);
+});

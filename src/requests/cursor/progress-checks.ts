@@ -9,7 +9,7 @@ import type { HeadSource, LogHeads } from "./log-heads.ts";
 export const CHECK_MS = 500;
 const CHECKS_PER_ROUND = 2;
 
-/** What is checked. @see LogCursor */
+/** A cursor whose progress is compared with confirmed heads. @see LogCursor */
 export interface CheckedCursor {
   /** Takes the result of a round that was requested at `askedAtMs`. @see HeadSource.ask */
   expect(heads: LogHeads | null, askedAtMs: number): void;

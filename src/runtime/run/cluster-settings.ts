@@ -212,7 +212,7 @@ export class ClusterSettings implements SettingsApi {
       : null;
   }
 
-  /** For the comparison between members. A memory limit that a preset has derived is meant to differ. */
+  /** Returns the settings that members compare. A memory limit that a preset has derived is meant to differ. */
   own(): OwnSettings {
     const users = this.#users;
     return {

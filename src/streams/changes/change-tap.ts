@@ -52,7 +52,7 @@ export class ChangeTap implements ChangeApi, ChangeSink {
   readonly #listeners = new Set<ChangeListener>();
   #flow: ChangeFlow | null = null;
   #flows = false;
-  /** It runs while the flow is not live. */
+  /** The timer that repeats the report of missed changes while the flow is not live. */
   #staleTimer: Timer | null = null;
   /** Of the present flow. */
   #heard = new ReceivedRevisions();

@@ -13,7 +13,7 @@ const STEPS_PER_KEY = 6;
 export interface KeysUnderQuery {
   readonly type: "keys-under";
   readonly prefix: string;
-  /** It is 0 for the first page, and then comes from the last reply. */
+  /** The position is 0 for the first page, and then comes from the last reply. */
   readonly position: number;
   /** Keys that were created after this revision are left out. It is 0 for the first page, whose reply has the shard's revision. */
   readonly end: number;

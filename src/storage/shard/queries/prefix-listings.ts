@@ -45,7 +45,7 @@ export interface ListedShard {
 }
 
 export class PrefixListings {
-  /** By prefix. The most recently used one is last. */
+  /** The listings, by prefix. The most recently used one is last. */
   readonly #listings = new Map<string, Listing>();
   #keyspace: Keyspace | null = null;
   #layoutVersion = 0;

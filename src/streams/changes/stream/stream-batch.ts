@@ -54,7 +54,7 @@ export interface PartsProgress {
   /** The sequence of the entry before the large one. */
   readonly after: number;
   readonly count: number;
-  /** Of the last part. */
+  /** The checksum of the last part. */
   readonly checksum: number;
 }
 

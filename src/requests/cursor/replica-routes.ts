@@ -47,12 +47,11 @@ export class ReplicaRoutes {
     if (route?.node === node) route.node = leader === node ? null : leader;
   }
 
-  /** Records that `node` has not delivered what `leader` has confirmed. */
-  stalled(shard: ShardId, node: NodeId, leader: NodeId | null): void {
+  /** Records that `node` has not delivered a confirmed head. */
+  stalled(shard: ShardId, node: NodeId): void {
     const nowMs = this.#hints.clock.nowMs();
     const others = [...(this.#stalled.get(shard) ?? [])].filter(([, untilMs]) => untilMs > nowMs);
     this.#stalled.set(shard, new Map(others).set(node, nowMs + AVOID_MS));
-    this.refused(shard, node, leader);
   }
 
   hasStalled(shard: ShardId, node: NodeId): boolean {

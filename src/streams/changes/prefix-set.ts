@@ -6,11 +6,14 @@
  * changes of all prefixes.
  */
 import type { CremaError } from "../../foundation/base/errors.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import { OP_ADD_PREFIX, OP_CANCEL } from "./watch-frames.ts";
+
+/** Prefixes that a link or a node could not take are sent again after this time. */
+const RESEND_MS = 200;
 
 export interface PrefixListener {
   /** The prefix, as a binary string. */
@@ -27,8 +30,6 @@ export interface PrefixSetDeps {
   nextId(): number;
   /** Returns the links that serve the shared subscriptions, or null while a shard has no starting point. */
   sources(): ReadonlySet<Channel> | null;
-  /** Asks for a later call of {@link PrefixSet.flush}, because a link is full. */
-  retryLater(): void;
 }
 
 /** The ids of the prefixes in which the copy at the other end of a link may differ from the set. */
@@ -44,6 +45,7 @@ export class PrefixSet {
   readonly #unstarted = new Set<number>();
   readonly #copies = new Map<Channel, RemoteCopy>();
   #isCheckDue = false;
+  #resendTimer: Timer | null = null;
 
   constructor(deps: PrefixSetDeps) {
     this.#deps = deps;
@@ -81,7 +83,7 @@ export class PrefixSet {
     for (const id of copy.unsent) {
       const writer = channel.beginFrame(FRAME_WATCH);
       if (writer === null) {
-        this.#deps.retryLater();
+        this.#resendLater();
         return false;
       }
       const prefix = this.#listeners.get(id)?.prefix;
@@ -94,7 +96,18 @@ export class PrefixSet {
     return true;
   }
 
-  flush(): void {
+  close(): void {
+    this.#resendTimer?.cancel();
+  }
+
+  #resendLater(): void {
+    this.#resendTimer ??= this.#deps.clock.setTimer(RESEND_MS, () => {
+      this.#resendTimer = null;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
     for (const channel of this.#copies.keys()) this.sendTo(channel);
   }
 
@@ -113,7 +126,7 @@ export class PrefixSet {
       return;
     }
     this.#copies.get(channel)?.unsent.add(id);
-    this.#deps.retryLater();
+    this.#resendLater();
   }
 
   channelClosed(channel: Channel): void {
@@ -147,6 +160,6 @@ export class PrefixSet {
 
   #announce(id: number): void {
     for (const copy of this.#copies.values()) copy.unsent.add(id);
-    this.flush();
+    this.#flush();
   }
 }

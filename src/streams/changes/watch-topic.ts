@@ -8,7 +8,6 @@ import type { Change } from "../../storage/shard/change.ts";
 import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
 import { childOf, type PastSplit } from "../../storage/shard/split/split-state.ts";
 import { bytesFromBinary, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
-import type { MergeGate } from "./merge-gate.ts";
 import type { WatchChange } from "./watch-feed.ts";
 import type { SourceState } from "./watch-frames.ts";
 
@@ -57,7 +56,8 @@ export interface Topic {
 
 /** One shard of one topic. */
 export class Follower extends ShardCursor {
-  id: number;
+  /** Each subscription has a new id, because frames of a cancelled one may still arrive. */
+  id = 0;
   readonly topic: Topic;
   /**
    * Revision up to which everything was delivered; null until the starting point is known. Behind the truth where the source is local:
@@ -75,26 +75,18 @@ export class Follower extends ShardCursor {
   from: number | null;
   /** It counts as unstarted. */
   isUnstarted: boolean;
-  /** null until its shard has absorbed a child. */
-  gate: MergeGate | null = null;
+  /** The halving number of the latest merge that a source has reported. */
+  halvings = 0;
 
   /** If `seen` is null, the follower begins with the next change. */
-  constructor(topic: Topic, id: number, shard: ShardId, seen: number | null, isUnstarted: boolean) {
+  constructor(topic: Topic, shard: ShardId, seen: number | null, isUnstarted: boolean) {
     super(shard);
     this.topic = topic;
-    this.id = id;
     this.seen = seen;
     this.from = seen;
     this.isUnstarted = isUnstarted;
     if (isUnstarted) topic.unstarted++;
   }
-}
-
-export function loseSource(follower: Follower): void {
-  follower.source = null;
-  follower.node = null;
-  follower.isAccepted = false;
-  follower.topic.sink.sourceChanged?.(follower.shard, "nowhere");
 }
 
 /** Everything up to `revision` was delivered, or is not wanted. */

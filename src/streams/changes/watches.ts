@@ -13,22 +13,20 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { type ClusterId, type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
-import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import { parentOf } from "../../foundation/sharding/shard-tree.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import { checkOptions, SHARED_OPTIONS } from "../../requests/contracts/call-options.ts";
-import { type CursorReader, LogCursor } from "../../requests/cursor/log-cursor.ts";
+import { type CursorReader, type LogAdapter, LogCursor } from "../../requests/cursor/log-cursor.ts";
 import type { ProgressChecks } from "../../requests/cursor/progress-checks.ts";
 import { ReplicaRoutes } from "../../requests/cursor/replica-routes.ts";
 import type { Replicas } from "../../requests/replica/shard-service.ts";
 import { barredError } from "../../requests/routing/pending-request.ts";
-import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Change, KeyNote } from "../../storage/shard/change.ts";
 import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
-import { MergeGate } from "./merge-gate.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import { PrefixSet } from "./prefix-set.ts";
 import { ServedWatches, type WatchScreen } from "./served-watches.ts";
@@ -61,7 +59,6 @@ import {
   isNews,
   lacksChild,
   lagged,
-  loseSource,
   markStarted,
   newChildren,
   type Revisions,
@@ -72,11 +69,6 @@ import { type FlowProvider, type ResumableFlow, Watchers } from "./watchers.ts";
 
 export type { ChangeSink, FlowSource } from "./watch-topic.ts";
 
-/** The pause before a shard without a source is tried again grows with each attempt. The history of a busy shard is short. */
-const RETRY_STEP_MS = 5;
-const RETRY_MS_MAX = 200;
-/** So many attempts follow a refusal at once. */
-const IMMEDIATE_TRIES = 4;
 /** For so many attempts, a new watch avoids replicas that may be outdated. */
 const CHOOSY_TRIES = 12;
 /** If one replica has refused a watch for good, the others have this long to accept it. */
@@ -87,8 +79,6 @@ const OLD_SUBSCRIPTIONS_MAX = 10_000;
 const ZONE_TRIES = 3;
 /** Half of the changes that a replica keeps by default. */
 const REPLAY_MAX = 512;
-/** A child that no replica has served for so long after its merge is gone. */
-const MERGED_CHILD_WAIT_MS = 5_000;
 
 const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({
   from: true,
@@ -140,23 +130,34 @@ export class Watches implements FlowProvider {
   readonly #positions = new SourcePositions();
   /** The last revision of each shard that this node's replica has passed to its topics, for any key. */
   readonly #toldRevisions: number[] = [];
+  readonly #adapter: LogAdapter<Follower> = {
+    gapWaitMs: OTHER_REPLICAS_WAIT_MS,
+    choose: (follower, replicas) => this.#choose(follower, replicas),
+    attach: (follower, node) =>
+      node === this.#node.self ? this.#followLocal(follower) : this.#subscribe(follower, node),
+    detach: (follower) => this.#detach(follower),
+    lost: (follower) => this.#fail(follower.topic, follower.refusal ?? lagged(follower)),
+  };
   #nextId = 1;
-  #retryTimer: Timer | null = null;
-  #retryAtMs = 0;
   #closed = false;
   #isHandingOver = false;
   #barred: string | CremaError | null = null;
 
   constructor(node: WatchDeps) {
     this.#node = node;
-    this.#routes = new ReplicaRoutes(node);
+    this.#routes = new ReplicaRoutes({
+      clock: node.clock,
+      replicas: (shard) => {
+        const remote = node.replicas(shard).filter((each) => each !== node.self);
+        return canServeWatches(node.shards, shard) ? [node.self, ...remote] : remote;
+      },
+    });
     this.#watchers = new Watchers(this, node.clock);
     this.#served = new ServedWatches(node.shards, node.clock);
     this.prefixes = new PrefixSet({
       clock: node.clock,
       nextId: () => this.#nextId++,
       sources: () => this.#sharedSources(),
-      retryLater: () => this.#armRetry(),
     });
   }
 
@@ -250,8 +251,8 @@ export class Watches implements FlowProvider {
 
   #positionOf({ followers, from }: Topic): Revisions | null {
     const position: Record<number, number> = {};
-    for (const { shard, seen, source, gate, tries } of followers.all()) {
-      if (gate?.awaited !== undefined) return null;
+    for (const { shard, seen, source, merges, tries } of followers.all()) {
+      if (merges.length > 0) return null;
       // `from` may name merged children, which get a follower only once their parent has a source.
       if (seen === from[shard] && tries > 0) Object.assign(position, { ...from, ...position });
       if (seen !== null)
@@ -273,7 +274,7 @@ export class Watches implements FlowProvider {
 
   async #toldUpTo({ followers, prefix }: Topic, shard: ShardId): Promise<number | null> {
     const source = followers.get(shard)?.source ?? null;
-    if (source === null || followers.get(shard)?.gate?.awaited !== undefined) return null;
+    if (source === null || followers.get(shard)?.merges.length !== 0) return null;
     if (source === "local") return this.#node.shards.machine(shard)?.cache.revision ?? null;
     return this.#positions.ask(source, this.#nextId++, shard, prefix ?? "");
   }
@@ -313,9 +314,7 @@ export class Watches implements FlowProvider {
   onReplicaChanged(shard: ShardId): void {
     this.#topics.forEach((topic) => {
       const follower = topic.followers.get(shard);
-      if (follower?.source !== "local") return;
-      this.#leaveSource(follower);
-      this.#connect(follower);
+      if (follower?.source === "local") topic.followers.move(follower);
     });
     // The next replica may be behind this one.
     this.#toldRevisions[shard] = 0;
@@ -336,8 +335,8 @@ export class Watches implements FlowProvider {
     this.#topics.forEach(({ followers }) => {
       const follower = followers.get(shard);
       if (follower?.source === "local") this.#reach(follower, state);
+      if (state.halvings > 0) followers.retry();
     });
-    if (state.halvings > 0 && this.#retryTimer !== null) this.#retry();
   }
 
   channelClosed(channel: Channel): void {
@@ -346,10 +345,7 @@ export class Watches implements FlowProvider {
     this.prefixes.channelClosed(channel);
     const followers = this.#remote.get(channel)?.values() ?? [];
     this.#remote.delete(channel);
-    for (const follower of followers) {
-      loseSource(follower);
-      this.#connect(follower);
-    }
+    for (const follower of followers) follower.topic.followers.move(follower);
   }
 
   channelDrained(channel: Channel): void {
@@ -400,7 +396,7 @@ export class Watches implements FlowProvider {
 
   /** A link to `node` is up: shards without a source may have one there. */
   linkUp(): void {
-    if (this.#retryTimer !== null) this.#retry();
+    this.#topics.forEach(({ followers }) => void followers.retry());
   }
 
   /** Ends every watch as its program wants it: with what has come, and without an error. */
@@ -411,9 +407,9 @@ export class Watches implements FlowProvider {
 
   close(error = closedError()): void {
     this.#closed = true;
-    this.#retryTimer?.cancel();
     this.#served.close();
     this.#failAll(error);
+    this.prefixes.close();
   }
 
   #failAll(error: CremaError): void {
@@ -437,7 +433,7 @@ export class Watches implements FlowProvider {
     const { ids, layout } = this.#node.shardMap();
     const { halvings = 0 } = layout;
     const { from } = given;
-    const followers = new LogCursor<Follower>(this.#node.clock, this.#routes);
+    const followers = new LogCursor(this.#node.clock, this.#routes, this.#adapter);
     const isUnverified = ids.some((shard) => from[shard] !== undefined);
     const unstarted = Number(isUnverified);
     const topic: Topic = { ...given, halvings, followers, unstarted, isUnverified, isEnded: false };
@@ -455,7 +451,7 @@ export class Watches implements FlowProvider {
     for (const shard of ids) {
       const seen = from[shard] ?? null;
       if (!deferred.has(shard))
-        followers.add(new Follower(topic, this.#nextId++, shard, seen, seen === null || deferred.size > 0));
+        followers.add(new Follower(topic, shard, seen, seen === null || deferred.size > 0));
     }
     return topic;
   }
@@ -464,7 +460,7 @@ export class Watches implements FlowProvider {
     this.#topics.add(topic.prefix ?? "", topic);
     if (topic.prefix === null) this.#sharedTopic = topic;
     topic.followers.expectProgress(this.#node.progress, this.#readerOf(topic));
-    for (const follower of topic.followers.all()) this.#connect(follower);
+    for (const follower of topic.followers.all()) topic.followers.connect(follower);
   }
 
   #readerOf(topic: Topic): CursorReader<Follower> {
@@ -474,11 +470,6 @@ export class Watches implements FlowProvider {
       replayMax: topic.isRestartable ? Number.POSITIVE_INFINITY : REPLAY_MAX,
       positionOf: ({ revision }) => revision,
       delivered: (follower) => this.#delivered(follower),
-      move: (follower) => {
-        this.#node.refreshReplicas?.();
-        this.#leaveSource(follower);
-        this.#connect(follower);
-      },
       forked: (follower) => this.#fail(topic, forked(follower)),
       liveChanged: () => topic.sink.liveChanged?.(),
       checked: () => {
@@ -490,8 +481,8 @@ export class Watches implements FlowProvider {
   }
 
   #delivered(follower: Follower): number | null {
-    const { topic, shard, source, seen, gate, target } = follower;
-    if (seen === null || gate?.awaited !== undefined) return null;
+    const { topic, shard, source, seen, merges, target } = follower;
+    if (seen === null || merges.length > 0) return null;
     if (source === "local") return Math.max(seen, this.#node.shards.machine(shard)?.cache.revision ?? 0);
     // A node before release 0.6.0 sends no progress notifications. Its response counts at the next check.
     if (target !== null && source !== null && source.terms.protocol < SINCE.sharedWatches)
@@ -501,93 +492,78 @@ export class Watches implements FlowProvider {
     return Math.max(seen, follower.polled);
   }
 
-  #leaveSource(follower: Follower): void {
-    if (follower.source === "local")
-      follower.seen = Math.max(follower.seen ?? 0, this.#toldRevisions[follower.shard] ?? 0);
-    this.#disconnect(follower);
-    loseSource(follower);
-    // Frames of the cancelled subscription may still arrive, and must not count for the next one.
-    follower.id = this.#nextId++;
+  #detach(follower: Follower): void {
+    const { topic, shard, id, source } = follower;
+    if (source === null) return;
+    if (source === "local") follower.seen = Math.max(follower.seen ?? 0, this.#toldRevisions[shard] ?? 0);
+    else if (this.#remote.get(source)?.delete(id) === true) this.#cancel(source, id);
+    follower.source = null;
+    follower.isAccepted = false;
+    if (!topic.followers.has(follower)) return;
+    topic.sink.sourceChanged?.(shard, "nowhere");
+    this.#node.refreshReplicas?.();
   }
 
-  /** Looks for a source: the replica on this node, then those in its zone, then any. */
-  #connect(follower: Follower): void {
-    const { topic, shard, gap, refusal } = follower;
-    const { self, shards, clock } = this.#node;
-    // An earlier shard may have ended the watch, or have absorbed this one.
-    if (topic.isEnded || !topic.followers.has(follower) || this.#closed) return;
-    const cache = canServeWatches(shards, shard) ? shards.machine(shard)?.cache : undefined;
-    const remote = this.#routes.replicasOf(shard).filter((node) => node !== self);
-    const able = topic.followers.candidates(follower, cache === undefined ? remote : [self, ...remote]);
-    const others = able.filter((node) => node !== self);
-    const isChoosy = !topic.isRestartable && follower.seen === null && follower.tries < CHOOSY_TRIES;
-    const isAvoided = !able.includes(self) || (isChoosy && others.length > 0 && mayBeOutdated(shards, shard));
-    if (cache !== undefined && !isAvoided) {
-      this.#followLocal(follower, cache);
-      return;
-    }
-    if (gap !== null && (others.length === 0 || clock.nowMs() > gap.sinceMs + OTHER_REPLICAS_WAIT_MS)) {
-      this.#fail(topic, refusal ?? lagged(follower));
-      return;
-    }
-    const inZone = follower.tries < ZONE_TRIES ? (this.#node.zoneReplicas?.(shard) ?? []) : [];
+  /** Prefers the replica on this node, and then those in its zone. */
+  #choose(follower: Follower, replicas: readonly NodeId[]): readonly NodeId[] {
+    const { shard, tries } = follower;
+    const { self, shards } = this.#node;
+    const others = replicas.filter((node) => node !== self);
+    const mayAvoidSelf = isChoosy(follower) && others.length > 0;
+    if (replicas.includes(self) && !(mayAvoidSelf && mayBeOutdated(shards, shard))) return [self];
+    const inZone = tries < ZONE_TRIES ? (this.#node.zoneReplicas?.(shard) ?? []) : [];
     const near = inZone.filter((node) => others.includes(node));
-    const candidates = near.length > 0 ? near : others;
-    const first = follower.tries++ % Math.max(1, candidates.length);
-    for (const node of [...candidates.slice(first), ...candidates.slice(0, first)]) {
-      const channel = this.#node.channel(node);
-      if (channel !== null && this.#subscribe(follower, channel, isChoosy)) return;
-    }
-    // A replica in the zone is worth the time that it takes to dial it.
-    this.#armRetry(near.length > 0 && follower.seen === null ? undefined : follower.tries);
+    return near.length > 0 ? near : others;
   }
 
-  #followLocal(follower: Follower, cache: CacheMachine): void {
+  /** Returns false if this node's replica cannot serve `follower` yet. */
+  #followLocal(follower: Follower): boolean {
+    const cache = this.#node.shards.machine(follower.shard)?.cache;
+    if (cache === undefined) return false;
     const state = sourceStateOf(cache);
-    if (lacksChild(follower, state)) {
-      this.#armRetry();
-      return;
-    }
+    if (lacksChild(follower, state)) return false;
     const missed = follower.seen === null ? [] : cache.changesSince(follower.seen);
     if (missed === "compacted") {
-      this.#refusedBy(this.#node.self, follower, lagged(follower));
-      return;
+      this.#refused(follower, lagged(follower));
+      return true;
     }
     follower.source = "local";
-    follower.node = this.#node.self;
     this.#learnMerges(follower, state);
     for (const change of missed) this.#deliver(follower, change);
     this.#reach(follower, state);
     this.#accepted(follower, "here");
+    return true;
   }
 
-  /** Returns false if the link is full. */
-  #subscribe(follower: Follower, channel: Channel, needsCurrent: boolean): boolean {
-    const { id, shard, seen, topic } = follower;
+  /** Returns false if the link is down or full. */
+  #subscribe(follower: Follower, node: NodeId): boolean {
+    const { shard, seen, topic } = follower;
+    const channel = this.#node.channel(node);
+    if (channel === null) return false;
     const followers = this.#remote.get(channel) ?? new Map<number, Follower>();
     const isOldNode = channel.terms.protocol < SINCE.sharedWatches;
     if (isOldNode && followers.size >= OLD_SUBSCRIPTIONS_MAX) {
       const message = `too many watches: a node before 0.6.0 serves ${OLD_SUBSCRIPTIONS_MAX} pairs of shard and prefix`;
-      this.#refusedBy(channel.remote.node, follower, refusalError({ code: "CREMA_BUSY", message }));
+      this.#refused(follower, refusalError({ code: "CREMA_BUSY", message }));
       return true;
     }
     const writer =
       topic.prefix !== null || this.prefixes.sendTo(channel) ? channel.beginFrame(FRAME_WATCH) : null;
     if (writer === null) return false;
+    follower.id = this.#nextId++;
     writer.u8(OP_SUBSCRIBE);
-    writer.varint(id);
+    writer.varint(follower.id);
     writer.varint(shard);
     writer.latin1(topic.prefix ?? "");
     writer.varint(seen === null ? 0 : seen + 1);
     writer.bool(topic.sink.noted !== undefined);
     if (!isOldNode) {
       writer.bool(topic.prefix === null);
-      writer.bool(needsCurrent);
+      writer.bool(isChoosy(follower));
     }
     channel.endFrame();
     follower.source = channel;
-    follower.node = channel.remote.node;
-    this.#remote.set(channel, followers.set(id, follower));
+    this.#remote.set(channel, followers.set(follower.id, follower));
     return true;
   }
 
@@ -600,14 +576,11 @@ export class Watches implements FlowProvider {
   }
 
   /** Handles a replica that cannot serve `follower`, now or later. The watch fails with `error` unless another replica can. */
-  #refusedBy(node: NodeId, follower: Follower, error: CremaError): void {
-    if (follower.topic.isRestartable || error.code === "CREMA_NOT_ALLOWED") {
-      this.#fail(follower.topic, error);
-      return;
-    }
+  #refused(follower: Follower, error: CremaError): void {
+    const { topic } = follower;
     follower.refusal ??= error;
-    follower.topic.followers.lacks(follower, node);
-    this.#connect(follower);
+    if (topic.isRestartable || error.code === "CREMA_NOT_ALLOWED") this.#fail(topic, error);
+    else topic.followers.lacks(follower);
   }
 
   #fromSource(channel: Channel, operation: number, id: number, reader: ByteReader): void {
@@ -627,8 +600,7 @@ export class Watches implements FlowProvider {
 
   #onStarted(follower: Follower, state: SourceState): void {
     if (lacksChild(follower, state)) {
-      this.#leaveSource(follower);
-      this.#armRetry();
+      follower.topic.followers.failed(follower);
       return;
     }
     this.#reach(follower, state);
@@ -643,11 +615,9 @@ export class Watches implements FlowProvider {
       return;
     }
     this.#remote.get(channel)?.delete(id);
-    loseSource(follower);
-    this.#node.refreshReplicas?.();
-    if (reason !== "retry") this.#refusedBy(channel.remote.node, follower, error ?? lagged(follower));
-    else if (follower.tries < IMMEDIATE_TRIES) this.#connect(follower);
-    else this.#armRetry(follower.tries);
+    this.#detach(follower);
+    if (reason === "retry") follower.topic.followers.failed(follower);
+    else this.#refused(follower, error ?? lagged(follower));
   }
 
   #onProgress(channel: Channel, reader: ByteReader): void {
@@ -664,41 +634,41 @@ export class Watches implements FlowProvider {
     const { revision, splits } = state;
     this.#learnMerges(follower, state);
     follower.seen = Math.max(follower.seen ?? 0, revision);
-    this.#inOrder(follower, revision, () => {
+    topic.followers.inOrder(follower, revision, () => {
       const children = newChildren(follower, revision, splits).map(([child, seen]) =>
-        topic.followers.add(new Follower(topic, this.#nextId++, child, seen, follower.isUnstarted), follower),
+        topic.followers.add(new Follower(topic, child, seen, follower.isUnstarted), follower),
       );
       startAt(follower, revision);
       if (children.length > 0) topic.sink.resharded?.(shard);
-      for (const child of children) this.#connect(child);
+      for (const child of children) topic.followers.connect(child);
     });
-    if (state.halvings > 0) for (const each of topic.followers.all()) this.#completeMerges(each);
+    if (state.halvings > 0) topic.followers.completeMerges();
   }
 
   #learnMerges(follower: Follower, { revision, merges }: SourceState): void {
-    if (merges.length === 0) return;
-    follower.gate ??= new MergeGate();
-    const earlier = follower.gate.learn(merges, follower.from ?? revision, this.#node.clock.nowMs());
-    for (const merge of earlier) this.#dropChild(follower, merge);
+    for (const merge of merges) {
+      if (merge.halvings <= follower.halvings) continue;
+      follower.halvings = merge.halvings;
+      const child = shardId(follower.shard + merge.shardCount);
+      const endChild = (): boolean => this.#endChild(follower, child, merge);
+      if (merge.revision < (follower.from ?? revision)) this.#dropChild(follower, merge);
+      else follower.topic.followers.merged(follower, { child, position: merge.revision, endChild });
+    }
   }
 
-  /** Lets `parent` go on past each merge whose child has delivered all its changes. */
-  #completeMerges(parent: Follower): void {
-    const { topic, gate } = parent;
-    for (let merge = gate?.awaited; gate !== null && merge !== undefined; merge = gate.awaited) {
-      const shard = shardId(parent.shard + merge.shardCount);
-      const child = topic.followers.get(shard);
-      const seen = child === undefined ? childStart(parent, merge) : child.seen;
-      const isComplete = seen === null || (seen >= merge.childRevision && child?.gate?.awaited === undefined);
-      if (!isComplete) {
-        if (child === undefined)
-          this.#connect(topic.followers.add(new Follower(topic, this.#nextId++, shard, seen, false), parent));
-        return;
-      }
-      this.#dropChild(parent, merge);
-      topic.sink.resharded?.(parent.shard);
-      gate.open();
+  /** Drops the child `shard` and returns true if it has delivered all its changes. Otherwise makes sure that it is followed. */
+  #endChild(parent: Follower, shard: ShardId, merge: PastMerge): boolean {
+    const { topic } = parent;
+    const child = topic.followers.get(shard);
+    const seen = child === undefined ? childStart(parent, merge) : child.seen;
+    if (seen !== null && (seen < merge.childRevision || child?.merges[0] !== undefined)) {
+      if (child === undefined)
+        topic.followers.connect(topic.followers.add(new Follower(topic, shard, seen, false), parent));
+      return false;
     }
+    this.#dropChild(parent, merge);
+    topic.sink.resharded?.(parent.shard);
+    return true;
   }
 
   /** Ends the followers of the shards that `merge` has absorbed. Those of a later split have higher revisions. */
@@ -708,16 +678,9 @@ export class Watches implements FlowProvider {
       const isAbsorbed = follower.shard % (2 * shardCount) === shard + shardCount;
       if (!isAbsorbed || (follower.seen ?? 0) > childRevision) continue;
       topic.followers.delete(follower.shard);
-      this.#disconnect(follower);
       markStarted(follower);
       this.prefixes.checkStarts();
     }
-  }
-
-  #inOrder(follower: Follower, revision: number, run: () => void): void {
-    if (follower.gate === null) run();
-    else follower.gate.pass(revision, run);
-    if (follower.gate?.isFull === true) this.#fail(follower.topic, lagged(follower));
   }
 
   #deliver(follower: Follower, change: Change): void {
@@ -726,7 +689,7 @@ export class Watches implements FlowProvider {
     const matches =
       topic.prefix === null ? this.prefixes.matches(change.key) : change.key.startsWith(topic.prefix);
     if (matches || change.type === "clear")
-      this.#inOrder(follower, change.revision, () => topic.sink.changed(change, shard));
+      topic.followers.inOrder(follower, change.revision, () => topic.sink.changed(change, shard));
   }
 
   #drop(topic: Topic): void {
@@ -735,14 +698,7 @@ export class Watches implements FlowProvider {
     topic.followers.close();
     this.#topics.delete(topic.prefix ?? "", topic);
     if (topic === this.#sharedTopic) this.#sharedTopic = null;
-    for (const follower of topic.followers.all()) this.#disconnect(follower);
     if (topic.isRestartable) topic.onStarted();
-  }
-
-  #disconnect({ id, source }: Follower): void {
-    if (source === null || source === "local") return;
-    this.#remote.get(source)?.delete(id);
-    this.#cancel(source, id);
   }
 
   #cancel(source: Channel, id: number): void {
@@ -752,35 +708,11 @@ export class Watches implements FlowProvider {
     writer.varint(id);
     source.endFrame();
   }
+}
 
-  #armRetry(tries = Number.POSITIVE_INFINITY): void {
-    const { clock } = this.#node;
-    const delayMs = Math.min(RETRY_MS_MAX, tries * RETRY_STEP_MS);
-    const atMs = clock.nowMs() + delayMs;
-    if (this.#closed || (this.#retryTimer !== null && this.#retryAtMs <= atMs)) return;
-    this.#retryTimer?.cancel();
-    this.#retryAtMs = atMs;
-    this.#retryTimer = clock.setTimer(delayMs, () => this.#retry());
-  }
-
-  #retry(): void {
-    this.#retryTimer?.cancel();
-    this.#retryTimer = null;
-    this.prefixes.flush();
-    const lateMs = this.#node.clock.nowMs() - MERGED_CHILD_WAIT_MS;
-    this.#topics.forEach((topic) => {
-      const { followers } = topic;
-      for (const parent of followers.all()) {
-        // A child may have become complete through its last revision, which its source reported when it closed.
-        this.#completeMerges(parent);
-        const { shard, gate } = parent;
-        const child =
-          gate?.awaited && gate.sinceMs < lateMs ? followers.get(shard + gate.awaited.shardCount) : undefined;
-        if (child?.source === null) this.#fail(topic, lagged(child));
-      }
-      for (const follower of followers.all()) if (follower.source === null) this.#connect(follower);
-    });
-  }
+/** Returns whether `follower` avoids replicas that may be outdated. */
+function isChoosy({ topic, seen, tries }: Follower): boolean {
+  return !topic.isRestartable && seen === null && tries < CHOOSY_TRIES;
 }
 
 function checkedRevisions(from: Revisions): Revisions {

@@ -22,6 +22,8 @@ export const START_MS = 1_000;
 /** The timeout of a read that is not a long poll. It doubles with each timeout, because the link may be busy. */
 const RESPONSE_MS = 1_000;
 const RESPONSE_MS_MAX = 16_000;
+/** If one replica lacks the next messages, the others have this long to apply them. */
+const GAP_WAIT_MS = 200;
 /** A publisher waits this long until its messages are delivered. */
 export const DELIVERY_MS = 500;
 
@@ -70,8 +72,6 @@ class Cursor extends ShardCursor {
   /** The node that has answered the last read as the leader. */
   leader: NodeId | null = null;
   timeoutMs = RESPONSE_MS;
-  /** The child whose last messages must be delivered first. */
-  awaitedChild: ShardId | null = null;
 
   constructor(shard: ShardId, layoutVersion: number) {
     super(shard);
@@ -98,7 +98,6 @@ export class LogFollower {
   readonly #reader: CursorReader<Cursor> = {
     positionOf: ({ sequence }) => sequence,
     delivered: ({ isStarted, sequence }) => (isStarted ? sequence : null),
-    move: (cursor) => this.#cancel(cursor),
     liveChanged: () => this.#deps.liveChanged(this.#cursors.isLive),
   };
   #lastId = 0;
@@ -109,7 +108,15 @@ export class LogFollower {
   constructor(deps: FollowerDeps) {
     this.#deps = deps;
     this.#routes = new ReplicaRoutes(deps);
-    this.#cursors = new LogCursor(deps.clock, this.#routes);
+    this.#cursors = new LogCursor(deps.clock, this.#routes, {
+      gapWaitMs: GAP_WAIT_MS,
+      attach: (cursor) => {
+        this.#read(cursor);
+        return true;
+      },
+      detach: (cursor) => this.#cancel(cursor),
+      lost: (cursor) => this.#lost(cursor),
+    });
   }
 
   /** Begins to follow all shards from their present positions, unless it does so already. */
@@ -119,7 +126,6 @@ export class LogFollower {
 
   stop(): void {
     this.#cursors.clear();
-    this.#reads.clear();
     for (const done of this.#whenOpen.splice(0)) done();
     for (const shard of [...this.#waiters.keys()]) this.#release(shard, () => true);
   }
@@ -162,27 +168,24 @@ export class LogFollower {
     cursor.timeoutMs = RESPONSE_MS;
     if (outcome === "leader") cursor.leader = read.peer;
     else this.#routes.refused(cursor.shard, read.peer, this.#deps.leaderOf(cursor.shard));
-    if (outcome === "gap") this.#cursors.lacks(cursor, read.peer);
-    if (outcome === "leader" && !cursor.isStarted) this.#begin(cursor, response);
+    if (outcome === "gap") this.#cursors.lacks(cursor);
+    else if (outcome === "leader" && !cursor.isStarted) this.#begin(cursor, response);
     else if (outcome === "leader" || (outcome === "follower" && response.sequence > cursor.sequence))
       this.#advance(read, response);
     else this.#failed(cursor);
   }
 
-  #readAll(): void {
-    for (const cursor of this.#cursors.all()) this.#read(cursor);
-  }
-
   linkClosed(peer: NodeId): void {
-    for (const read of [...this.#reads.values()]) if (read.peer === peer) this.#cancel(read.cursor);
+    for (const cursor of this.#cursors.all()) if (cursor.node === peer) this.#cursors.move(cursor);
   }
 
   leaderChanged(shard: ShardId): void {
     const cursor = this.#cursors.get(shard);
-    if (cursor !== undefined) this.#check(cursor);
+    if (cursor !== undefined) this.#cursors.followLeader(cursor);
+    this.#cursors.retry();
   }
 
-  /** Repeats reads, and ends waits that have taken too long. */
+  /** Ends the reads and the waits that have taken too long. */
   sweep(): void {
     const nowMs = this.#deps.clock.nowMs();
     for (const [shard, waiters] of this.#waiters)
@@ -191,7 +194,12 @@ export class LogFollower {
         waiters.filter(({ untilMs }) => untilMs > nowMs),
       );
     if (nowMs - this.#startedMs >= START_MS) this.#open();
-    for (const cursor of this.#cursors.all()) this.#check(cursor);
+    for (const cursor of this.#cursors.all()) {
+      this.#cursors.followLeader(cursor);
+      if (cursor.read?.isHeld !== false || nowMs - cursor.read.sentMs < cursor.timeoutMs) continue;
+      cursor.timeoutMs = Math.min(RESPONSE_MS_MAX, 2 * cursor.timeoutMs);
+      this.#failed(cursor);
+    }
     const progress = this.#openedMs === null ? null : this.#deps.progress();
     if (progress !== null) this.#cursors.expectProgress(progress, this.#reader);
   }
@@ -200,7 +208,6 @@ export class LogFollower {
     const layoutVersion = this.#deps.shards()?.layoutVersion ?? 0;
     const former = new Map(this.#cursors.all().map((cursor) => [cursor.shard, cursor]));
     this.#cursors.clear();
-    this.#reads.clear();
     this.#startedMs = this.#deps.clock.nowMs();
     this.#openedMs = null;
     for (let shard = 0; shard < shardCountIn(layoutVersion); shard++) {
@@ -209,13 +216,13 @@ export class LogFollower {
       cursor.era = former.get(cursor.shard)?.era ?? 0;
       this.#cursors.add(cursor);
     }
-    this.#readAll();
+    for (const cursor of this.#cursors.all()) this.#cursors.connect(cursor);
   }
 
   #open(): void {
     if (this.#openedMs !== null) return;
     this.#openedMs = this.#deps.clock.nowMs();
-    this.#readAll();
+    for (const cursor of this.#cursors.all()) this.#read(cursor);
     for (const done of this.#whenOpen.splice(0)) done();
   }
 
@@ -253,16 +260,23 @@ export class LogFollower {
       shard,
       ({ index, readId }) => index <= cursor.index || isRetired || (isAtEnd && readId < id),
     );
-    if (changesLayout) this.#readAll();
-    else this.#read(cursor);
+    for (const each of changesLayout ? this.#cursors.all() : [cursor]) {
+      this.#cursors.followLeader(each);
+      this.#cursors.connect(each);
+      this.#read(each);
+    }
   }
 
   #followLayout(cursor: Cursor, layoutVersion: number): void {
     const { shard, sequence, index } = cursor;
     const [formerCount, count] = [shardCountIn(cursor.layoutVersion), shardCountIn(layoutVersion)];
     cursor.layoutVersion = layoutVersion;
+    // Only the child's own last response says where its log ends.
+    const endChild = (): boolean => this.#cursors.get(shard + count) === undefined;
     if (shard >= count) this.#cursors.delete(shard);
-    else if (count < formerCount) cursor.awaitedChild = shardId(shard + count);
+    else if (count < formerCount)
+      this.#cursors.merged(cursor, { child: shardId(shard + count), position: sequence, endChild });
+    this.#cursors.completeMerges();
     for (const child of childrenOf(shard, formerCount, count))
       this.#cursors.add(
         Object.assign(new Cursor(child, layoutVersion), { isStarted: true, sequence, index }),
@@ -270,46 +284,27 @@ export class LogFollower {
       );
   }
 
-  /** Records a failed read. The next sweep asks another replica. Messages count as lost when each replica has been asked for them. */
+  /** Handles a failed read. A shard cannot start once the cluster has left the layout in which the others started. */
   #failed(cursor: Cursor): void {
-    const { shard, node } = cursor;
-    const known = this.#deps.shards();
-    this.#cancel(cursor);
-    if (known === null || node === null) return;
-    this.#routes.refused(shard, node, this.#deps.leaderOf(shard));
-    const hasMerged = halvingsIn(known.layoutVersion) > halvingsIn(cursor.layoutVersion) && !known.isChanging;
-    const mayBeGone = cursor.gap !== null || (hasMerged && shard >= shardCountIn(known.layoutVersion));
-    const isLost = cursor.isStarted
-      ? mayBeGone && !this.#cursors.lacks(cursor, node)
-      : known.layoutVersion !== cursor.layoutVersion;
-    if (!isLost) return;
+    const { layoutVersion = cursor.layoutVersion, isChanging } = this.#deps.shards() ?? {};
+    const hasMerged = halvingsIn(layoutVersion) > halvingsIn(cursor.layoutVersion) && !isChanging;
+    if (!cursor.isStarted && layoutVersion !== cursor.layoutVersion) this.#lost(cursor);
+    else if (hasMerged && cursor.shard >= shardCountIn(layoutVersion)) this.#cursors.lacks(cursor);
+    else this.#cursors.failed(cursor, this.#deps.leaderOf(cursor.shard));
+  }
+
+  #lost({ shard }: Cursor): void {
     if (this.#openedMs !== null) this.#deps.missed(shard);
     this.#restart();
   }
 
-  /** Replaces a read that has timed out, or that waits at a former leader. */
-  #check(cursor: Cursor): void {
-    if (!this.#cursors.has(cursor)) return;
-    const { read } = cursor;
-    if (read?.isHeld === false && this.#deps.clock.nowMs() - read.sentMs >= cursor.timeoutMs) {
-      cursor.timeoutMs = Math.min(RESPONSE_MS_MAX, 2 * cursor.timeoutMs);
-      this.#failed(cursor);
-    } else if (read !== null && this.#cursors.nextNode(cursor) !== read.peer) this.#cancel(cursor);
-    this.#read(cursor);
-  }
-
   #read(cursor: Cursor): void {
-    const { shard, awaitedChild } = cursor;
-    if (cursor.read !== null || !this.#cursors.has(cursor)) return;
+    const { shard, node: peer } = cursor;
+    if (peer === null || cursor.read !== null || cursor.merges.length > 0) return;
     if (cursor.isStarted && this.#openedMs === null) return;
-    if (awaitedChild !== null && this.#cursors.get(awaitedChild) !== undefined) return;
-    cursor.awaitedChild = null;
-    const peer = this.#cursors.nextNode(cursor);
-    if (peer === null) return;
     const id = ++this.#lastId;
     const isHeld = cursor.leader === peer && !this.#waiters.has(shard);
     const mode = cursor.isStarted ? (isHeld ? "wait" : "poll") : "start";
-    cursor.node = peer;
     cursor.read = { id, cursor, peer, messages: [], sentMs: this.#deps.clock.nowMs(), isHeld };
     this.#reads.set(id, cursor.read);
     if (!this.#deps.send(peer, { id, shard, mode, after: cursor.sequence, era: cursor.era }))

@@ -9,9 +9,9 @@ import { FrameSplitter } from "../format/change-frame.ts";
 import { type Mark, readEntryFrame } from "../format/entry-frame.ts";
 import { PartsReceiver } from "./entry-parts.ts";
 import type { Merger } from "./merger.ts";
-import { readResponses, type ShardResponse } from "./protocol.ts";
+import { readResponses } from "./protocol.ts";
 import type { EntryPart, GapReason, PartsProgress } from "./stream-batch.ts";
-import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
+import { FAILED, type StreamSession } from "./stream-session.ts";
 
 /** A smaller response shows that the consumer keeps up. */
 const SMALL_RESPONSE_BYTES = 256 * 1024;
@@ -32,7 +32,7 @@ export interface ReaderDeps {
   wantsParts(): boolean;
   onPart(part: EntryPart): void;
   onEntries(): void;
-  /** The shard is no longer read. */
+  /** Handles a shard that cannot be read further. It must call {@link ShardReaders.drop}. */
   onGap(shard: ShardId, reason: GapReason): void;
 }
 
@@ -45,7 +45,6 @@ class Cursor extends ShardCursor {
   readonly parts: PartsReceiver;
   /** The request in flight. */
   request: Request | null = null;
-  isResting = false;
 
   constructor(shard: ShardId, mark: Mark, witness: Mark | null, known: PartsProgress | null) {
     super(shard);
@@ -67,16 +66,31 @@ export class ShardReaders {
 
   constructor(deps: ReaderDeps) {
     this.#deps = deps;
-    this.#cursors = new LogCursor(deps.session.source.clock, deps.session.routes);
+    this.#cursors = new LogCursor(deps.session.source.clock, deps.session.routes, {
+      // The next dispatch sends the request.
+      attach: (cursor) => {
+        discardPartial(cursor);
+        return true;
+      },
+      detach: (cursor) => {
+        cursor.request = null;
+      },
+      lost: ({ shard }) => deps.onGap(shard, "compacted"),
+      retried: () => this.dispatch(),
+    });
   }
 
   /** Reads `shard` after `mark`. */
   follow(shard: ShardId, mark: Mark, witness: Mark | null, known: PartsProgress | null = null): void {
-    this.#cursors.add(new Cursor(shard, mark, witness, known));
+    this.#cursors.connect(this.#cursors.add(new Cursor(shard, mark, witness, known)));
   }
 
   drop(shard: ShardId): void {
     this.#cursors.delete(shard);
+  }
+
+  close(): void {
+    this.#cursors.close();
   }
 
   get shards(): Iterable<ShardId> {
@@ -101,13 +115,12 @@ export class ShardReaders {
     if (session.isClosed) return;
     const byNode = new Map<NodeId, Cursor[]>();
     for (const cursor of this.#cursors.all()) {
-      if (cursor.isResting || !merger.wants(cursor.shard, queueBytesMax)) continue;
+      if (!merger.wants(cursor.shard, queueBytesMax)) continue;
       if (cursor.parts.bytes > 0 && !this.#deps.wantsParts()) continue;
       // A large entry is read to its end from one node, even if that node loses its leadership.
-      const node = cursor.parts.bytes > 0 ? cursor.node : this.#cursors.nextNode(cursor);
-      if (node === null || (cursor.request !== null && cursor.node === node)) continue;
-      // The response of a former leader is no longer awaited.
-      cursor.request = null;
+      if (cursor.parts.bytes === 0) this.#cursors.followLeader(cursor);
+      const { node, request } = cursor;
+      if (node === null || request !== null) continue;
       const cursors = byNode.get(node);
       if (cursors === undefined) byNode.set(node, [cursor]);
       else cursors.push(cursor);
@@ -133,8 +146,6 @@ export class ShardReaders {
     const request = { isWoken: false };
     this.#requests.set(node, request);
     const shards = cursors.map((cursor) => {
-      if (cursor.node !== node) discardPartial(cursor);
-      cursor.node = node;
       cursor.request = request;
       const { shard, mark, witness, parts } = cursor;
       const read = {
@@ -159,18 +170,20 @@ export class ShardReaders {
     );
     request.isWoken = true;
     let bytes = 0;
-    const resting: Cursor[] = [];
     for (const cursor of cursors) {
-      const { shard } = cursor;
       if (cursor.request !== request || !this.#cursors.has(cursor)) continue;
       cursor.request = null;
-      const response =
-        result === FAILED ? ({ shard, status: "elsewhere", leader: null } as const) : responses.get(shard);
+      const response = responses.get(cursor.shard);
       if (response?.status === "frames") bytes += response.bytes.length;
-      if (response !== undefined && !this.#take(cursor, node, response)) resting.push(cursor);
+      if (result === FAILED) this.#cursors.failed(cursor);
+      // A node omits the shards that it serves and that have nothing new.
+      else if (response === undefined) cursor.tries = 0;
+      else if (response.status === "frames") this.#takeFrames(cursor, response.bytes);
+      else if (response.status === "elsewhere") this.#cursors.failed(cursor, response.leader);
+      else if (response.status === "forked") this.#deps.onGap(cursor.shard, "forked");
+      else this.#cursors.lacks(cursor);
     }
     this.#deps.onEntries();
-    if (resting.length > 0) session.run(this.#rest(resting));
     const pauseMs =
       bytes > 0 && bytes < Math.min(SMALL_RESPONSE_BYTES, bytesMax) ? nextAtMs - clock.nowMs() : 0;
     if (pauseMs >= 1) await session.sleep(pauseMs);
@@ -178,28 +191,8 @@ export class ShardReaders {
     this.dispatch();
   }
 
-  /** Returns whether the shard can be asked for again at once. */
-  #take(cursor: Cursor, node: NodeId, response: ShardResponse): boolean {
-    const { session, onGap } = this.#deps;
-    const { shard } = cursor;
-    if (response.status === "frames") {
-      this.#takeFrames(cursor, response.bytes);
-      if (partialBytes(cursor) > 0 || response.bytes.length === 0)
-        session.largeFrameAtMs = session.source.clock.nowMs();
-      return true;
-    }
-    discardPartial(cursor);
-    if (response.status === "elsewhere" && cursor.gap === null) {
-      session.routes.refused(shard, node, response.leader);
-      return false;
-    }
-    if (response.status !== "forked" && this.#cursors.lacks(cursor, node)) return true;
-    this.drop(shard);
-    onGap(shard, response.status === "forked" ? "forked" : "compacted");
-    return true;
-  }
-
   #takeFrames(cursor: Cursor, bytes: Uint8Array): void {
+    const { session } = this.#deps;
     for (const frame of cursor.frames.push(bytes)) {
       const taken = cursor.parts.take(frame, cursor.mark.sequence);
       if (taken === "mismatch") {
@@ -220,16 +213,10 @@ export class ShardReaders {
       discardPartial(cursor);
       break;
     }
+    if (partialBytes(cursor) > 0 || bytes.length === 0) session.largeFrameAtMs = session.source.clock.nowMs();
     // The leader's backlog may begin early enough by now.
     if (partialBytes(cursor) === 0) cursor.served();
     this.#cursors.add(cursor);
-  }
-
-  async #rest(cursors: readonly Cursor[]): Promise<void> {
-    for (const cursor of cursors) cursor.isResting = true;
-    await this.#deps.session.sleep(RETRY_MS);
-    for (const cursor of cursors) cursor.isResting = false;
-    this.dispatch();
   }
 }
 

@@ -115,6 +115,7 @@ export class StreamIntake {
   close(): void {
     this.#roundTimer?.cancel();
     this.#roundTimer = null;
+    this.#readers.close();
     this.#loader.resume();
   }
 

@@ -29,7 +29,6 @@ async function read(serve) {
       source: { clock: { nowMs: () => 0 } },
       routes: { leaderOf: () => (asked.length === 0 ? "old" : "new"), refused() {} },
       run: (task) => task.catch(reject),
-      sleep: async () => {},
       async ask(node, { shards: [{ skipParts = 0, skipBytes }] }) {
         asked.push(node);
         const bytes = serve(node, skipParts, skipBytes);

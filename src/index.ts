@@ -169,4 +169,4 @@ export type {
   ShardSplit,
 } from "./streams/changes/change-feed.ts";
 export type { WatchChange } from "./streams/changes/watch-feed.ts";
-export type { Watch, WatchOptions } from "./streams/changes/watch-reader.ts";
+export type { Watch, WatchOptions, WatchPosition } from "./streams/changes/watch-reader.ts";

@@ -5,7 +5,7 @@
 
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import type { ChangeFeed } from "../../streams/changes/change-feed.ts";
-import type { Watch } from "../../streams/changes/watch-reader.ts";
+import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
 
 export interface WaitLimits {
   /** The longest wait, which may be infinite. It defaults to the client's `requestTimeoutMs`. */
@@ -34,7 +34,7 @@ export interface Connecting {
     open: () => StartedIterator<Item>,
   ): DisposableIterator<Item>;
   /** As {@link defer}, for a watch. */
-  deferWatch(signal: AbortSignalLike | undefined, open: () => Watch): Watch;
+  deferWatch(options: WatchOptions | undefined, open: () => Watch): Watch;
   /** As {@link defer}, for a change feed. */
   deferFeed(signal: AbortSignalLike | undefined, open: () => ChangeFeed): ChangeFeed;
 }

@@ -30,5 +30,5 @@ export interface WatchedSource {
 /** Begins a watch. For a client that has not connected yet, it begins with the connection. */
 export function openWatch({ cache, watches }: DataSource, prefix: string, options?: WatchOptions): Watch {
   const open = (): Watch => watches.watch(prefix, options);
-  return cache.connecting?.deferWatch(options?.signal, open) ?? open();
+  return cache.connecting?.deferWatch(options, open) ?? open();
 }

@@ -43,8 +43,8 @@ export function typedWatch<Value>(
     get isLive() {
       return watch.isLive;
     },
-    get clusterId() {
-      return watch.clusterId;
+    get position() {
+      return watch.position;
     },
     async next() {
       const result = await watch.next();

@@ -7,7 +7,7 @@ import {
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ChangeBatch, ChangeFeed } from "../../streams/changes/change-feed.ts";
 import type { WatchChange } from "../../streams/changes/watch-feed.ts";
-import type { Watch } from "../../streams/changes/watch-reader.ts";
+import type { Watch, WatchOptions, WatchPosition } from "../../streams/changes/watch-reader.ts";
 import type { Connecting, StartedIterator } from "../api/connecting.ts";
 
 const DONE = Object.freeze({ done: true, value: undefined });
@@ -65,12 +65,19 @@ export class DeferredIterator<Item, Opened extends StartedIterator<Item>> implem
 
 /** A watch that is opened later. */
 export class DeferredWatch extends DeferredIterator<WatchChange, Watch> implements Watch {
+  readonly #from: WatchPosition;
+
+  constructor(calls: Connecting, options: WatchOptions | undefined, open: () => Watch) {
+    super(calls, options?.signal, open);
+    this.#from = options?.from ?? {};
+  }
+
   get isLive(): boolean {
     return this.opened?.isLive ?? false;
   }
 
-  get clusterId(): string | null {
-    return this.opened?.clusterId ?? null;
+  get position(): WatchPosition {
+    return this.opened?.position ?? this.#from;
   }
 }
 

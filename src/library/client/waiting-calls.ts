@@ -12,7 +12,7 @@ import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options
 import { overloadError } from "../../requests/routing/pending-request.ts";
 import { OUTSTANDING_MAX } from "../../requests/routing/router.ts";
 import type { ChangeFeed } from "../../streams/changes/change-feed.ts";
-import type { Watch } from "../../streams/changes/watch-reader.ts";
+import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
 import type { Connecting, DisposableIterator, StartedIterator, WaitLimits } from "../api/connecting.ts";
 import { DeferredFeed, DeferredIterator, DeferredWatch } from "./deferred-iterators.ts";
 
@@ -67,8 +67,8 @@ export class WaitingCalls implements Connecting {
     return new DeferredIterator(this, signal, open);
   }
 
-  deferWatch(signal: AbortSignalLike | undefined, open: () => Watch): Watch {
-    return new DeferredWatch(this, signal, open);
+  deferWatch(options: WatchOptions | undefined, open: () => Watch): Watch {
+    return new DeferredWatch(this, options, open);
   }
 
   deferFeed(signal: AbortSignalLike | undefined, open: () => ChangeFeed): ChangeFeed {

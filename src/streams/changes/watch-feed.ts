@@ -8,7 +8,7 @@ import type { ClusterId, ShardId } from "../../foundation/base/ids.ts";
 /** A change reported by a watch. Keys and values are UTF-8 text. */
 export interface WatchChange {
   readonly shard: ShardId;
-  /** Counts from 1 per shard. To resume, pass the last revision of each shard as `from`. */
+  /** Counts from 1 per shard. To resume, pass {@link Watch.position} as `from`. */
   readonly revision: number;
   /**
    * `put` stored a string. `update` does not include the value: it is of another type, such as a hash, or a string of more than 16 MiB, or a

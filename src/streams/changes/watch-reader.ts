@@ -15,12 +15,16 @@ interface Waiting {
   resolve(result: IteratorResult<WatchChange> | PromiseLike<never>): void;
 }
 
+/** The last revision seen of each shard, and the cluster to which these revisions belong. It can be stored as JSON. */
+export type WatchPosition = Readonly<Record<number, number>> & { readonly clusterId?: string | null };
+
 /** Options of {@link CremaCache.watch}. */
 export interface WatchOptions {
-  /** The last revision seen, by shard. Other shards start with their next change. */
-  readonly from?: Readonly<Record<number, number>> | undefined;
-  /** The {@link Watch.clusterId} of the watch that has seen `from`. In any other cluster, the watch fails with CREMA_WATCH_LAGGED. */
-  readonly clusterId?: string | null | undefined;
+  /**
+   * The {@link Watch.position} of an earlier watch, or just the last revision seen by shard. Other shards start with their next change.
+   * With the position of another cluster, the watch fails with CREMA_WATCH_LAGGED.
+   */
+  readonly from?: WatchPosition | Readonly<Record<number, number>> | undefined;
   /** Is called with false when the shards' leaders no longer confirm that the watch is current, and with true when they do. */
   readonly onLiveChange?: ((isLive: boolean) => void) | undefined;
   readonly signal?: AbortSignalLike | undefined;
@@ -35,8 +39,8 @@ export interface Watch<Change = WatchChange> extends AsyncIterableIterator<Chang
   readonly started: Promise<void>;
   /** Whether the watch has yielded every write that was acknowledged more than 5 seconds ago. */
   readonly isLive: boolean;
-  /** The cluster to which the revisions belong. It is null if the watch has not reached a cluster. */
-  readonly clusterId: string | null;
+  /** The position after the last yielded change, to resume with `from`. It omits the shards that have yielded no change yet. */
+  readonly position: WatchPosition;
   /** Ends the watch. */
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -45,6 +49,7 @@ export interface Watch<Change = WatchChange> extends AsyncIterableIterator<Chang
 export interface WatchOwner {
   readonly clock: Pick<Clock, "nowMs" | "defer">;
   readonly pace: WatchPace;
+  readonly from: WatchPosition;
   readonly onLiveChange?: WatchOptions["onLiveChange"] | undefined;
   onEnd(): void;
 }
@@ -53,6 +58,8 @@ export class WatchReader implements Watch, PacedReader {
   readonly started: Promise<void>;
   readonly #feed: WatchFeed;
   readonly #owner: WatchOwner;
+  /** The revision of the last yielded change, by shard. */
+  readonly #yielded: Record<number, number> = {};
   /** Null once it has ended, lest it keep what is not read. */
   #place: Place | null;
   #waiting: Waiting | null = null;
@@ -80,8 +87,8 @@ export class WatchReader implements Watch, PacedReader {
     return this.#owner.clock.nowMs() - confirmedAtMs <= STALE_MS_MAX;
   }
 
-  get clusterId(): string | null {
-    return this.#feed.clusterId;
+  get position(): WatchPosition {
+    return { clusterId: this.#feed.clusterId, ...this.#owner.from, ...this.#yielded };
   }
 
   /** Calls the program later in the turn, so that an exception cannot stop the flow. */
@@ -139,6 +146,7 @@ export class WatchReader implements Watch, PacedReader {
       const { resolve } = this.#waiting;
       this.#waiting = null;
       this.#place = following.place;
+      this.#yielded[following.change.shard] = following.change.revision;
       resolve({ done: false, value: following.change });
     }
   }

@@ -14,7 +14,7 @@ import { PrefixIndex } from "./prefix-index.ts";
 import type { PrefixSet } from "./prefix-set.ts";
 import { type FeedCursor, type WatchChange, WatchFeed } from "./watch-feed.ts";
 import { WatchPace } from "./watch-pace.ts";
-import { type Watch, type WatchOptions, WatchReader } from "./watch-reader.ts";
+import { type Watch, type WatchOptions, type WatchPosition, WatchReader } from "./watch-reader.ts";
 import { type ChangeSink, isHidden, type Revisions, watchChange } from "./watch-topic.ts";
 
 /** The number of flows, multiplied by the number of shards, may not exceed this. */
@@ -78,25 +78,35 @@ export class Watchers {
   }
 
   /** Returns a watch that has ended already, with `error` or without one. */
-  ended(error: CremaError | null): Watch {
-    const reader = new WatchReader(new WatchFeed(), { clock: this.#clock, pace: this.#pace, onEnd() {} });
+  ended(from: WatchPosition, error: CremaError | null): Watch {
+    const reader = new WatchReader(new WatchFeed(), {
+      clock: this.#clock,
+      pace: this.#pace,
+      from,
+      onEnd() {},
+    });
     if (error === null) void reader.return();
     else reader.fail(error);
     return reader;
   }
 
   /** Begins a watch of `prefix`, which is a binary string. */
-  watch(prefix: string, { from, clusterId, onLiveChange, signal }: WatchOptions): Watch {
+  watch(prefix: string, from: WatchPosition, { onLiveChange, signal }: WatchOptions): Watch {
+    const { clusterId, ...revisions } = from;
     const shardCount = this.#provider?.shardCount ?? 1;
     const present = this.#provider?.clusterId ?? this.#clusterId;
     if (clusterId != null && clusterId !== present)
       return this.ended(
+        from,
         laggedError(`the revisions belong to cluster ${clusterId}, and this is cluster ${present}`),
       );
-    const isResumed = from !== undefined && Object.keys(from).length > 0;
-    const [feed, group] = isResumed ? [new WatchFeed(prefix), newGroup(prefix, from)] : this.#feedOf(prefix);
+    const isResumed = Object.keys(revisions).length > 0;
+    const [feed, group] = isResumed
+      ? [new WatchFeed(prefix), newGroup(prefix, revisions)]
+      : this.#feedOf(prefix);
     if (!this.#groups.has(group) && this.#groups.size * shardCount >= SHARD_SUBSCRIPTIONS_MAX)
       return this.ended(
+        from,
         new CremaError(
           "CREMA_BUSY",
           `too many watches: ${this.#groups.size} follow ${shardCount} shards each`,
@@ -110,7 +120,7 @@ export class Watchers {
       forgetSignal();
       if (feed.readers.size === 0) this.#remove(feed, group);
     };
-    const reader = new WatchReader(feed, { clock: this.#clock, pace: this.#pace, onLiveChange, onEnd });
+    const reader = new WatchReader(feed, { clock: this.#clock, pace: this.#pace, from, onLiveChange, onEnd });
     const forgetSignal = addAbortListener(signal, () => void reader.return());
     this.open++;
     if (group.feeds.has(feed)) return reader;

@@ -48,7 +48,7 @@ import {
   type SourceState,
   sourceStateOf,
 } from "./watch-frames.ts";
-import type { Watch, WatchOptions } from "./watch-reader.ts";
+import type { Watch, WatchOptions, WatchPosition } from "./watch-reader.ts";
 import { canServeWatches, mayBeOutdated } from "./watch-source.ts";
 import {
   type ChangeSink,
@@ -82,7 +82,6 @@ const REPLAY_MAX = 512;
 
 const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({
   from: true,
-  clusterId: true,
   onLiveChange: true,
   signal: true,
 });
@@ -186,15 +185,14 @@ export class Watches implements FlowProvider {
 
   watch(prefix: string, given: WatchOptions = {}): Watch {
     const options = checkOptions(given, WATCH_OPTIONS, SHARED_OPTIONS);
-    const { clusterId, onLiveChange } = options;
-    if (clusterId != null && typeof clusterId !== "string") throw new TypeError("clusterId must be a string");
-    if (onLiveChange != null && typeof onLiveChange !== "function")
+    const from = checkedPosition(options.from ?? {});
+    if (options.onLiveChange != null && typeof options.onLiveChange !== "function")
       throw new TypeError("onLiveChange must be a function");
     const watchers = this.#watchers;
     if (options.signal?.aborted === true || (this.#closed && !this.#isHandingOver))
-      return watchers.ended(null);
-    if (this.#barred !== null) return watchers.ended(barredError(this.#barred, null));
-    return watchers.watch(binaryFromText(prefix), { ...options, from: checkedRevisions(options.from ?? {}) });
+      return watchers.ended(from, null);
+    if (this.#barred !== null) return watchers.ended(from, barredError(this.#barred, null));
+    return watchers.watch(binaryFromText(prefix), from, options);
   }
 
   /** Keeps the program's watches open beyond {@link close}, for the next instance of this node. */
@@ -715,16 +713,18 @@ function isChoosy({ topic, seen, tries }: Follower): boolean {
   return !topic.isRestartable && seen === null && tries < CHOOSY_TRIES;
 }
 
-function checkedRevisions(from: Revisions): Revisions {
+function checkedPosition(from: WatchPosition): WatchPosition {
+  const { clusterId } = from;
+  if (clusterId != null && typeof clusterId !== "string") throw new TypeError("clusterId must be a string");
   const revisions: Record<number, number> = {};
-  for (const [shard, given] of recordEntries<number | null | undefined>("from", from)) {
-    if (given === undefined || given === null) continue;
+  for (const [shard, given] of recordEntries<number | null | undefined>("from", from as Revisions)) {
+    if (given === undefined || given === null || shard === "clusterId") continue;
     const revision = numberArgument(`the revision of shard ${shard}`, given);
     if (!Number.isSafeInteger(revision) || revision < 0)
       throw new RangeError(`the revision of shard ${shard} must be an integer >= 0, got ${revision}`);
     revisions[numberArgument("a shard in from", shard)] = revision;
   }
-  return revisions;
+  return clusterId == null ? revisions : { ...revisions, clusterId };
 }
 
 function closedError(): CremaError {

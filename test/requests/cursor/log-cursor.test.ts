@@ -1,4 +1,4 @@
-/** Live maps, watches and the change stream on nodes that are cut off, paused or dead, in virtual time. */
+/** Live maps, watches, subscriptions and the change stream on nodes that are cut off, paused or dead, in virtual time. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import { STALE_MS_MAX } from "../../../src/requests/cursor/log-cursor.ts";
@@ -148,16 +148,18 @@ test("a watch cannot resume with the revisions of another cluster", async () => 
   const watch = old.client.watch("flag:");
   await old.cluster.settle(watch.started);
   for (const value of ["1", "2"]) await old.cluster.settle(old.writer.put("flag:a", value));
-  const [first, last] = [
-    (await old.cluster.settle(watch.next())).value,
-    (await old.cluster.settle(watch.next())).value,
-  ];
-  const resume = ({ cluster, client }, { shard, revision }, clusterId) =>
-    cluster.settle(client.watch("flag:", { from: { [shard]: revision }, clusterId }).next());
-  expect((await resume(old, first, watch.clusterId)).value).toEqual(last);
-  await expect(resume(next, last)).rejects.toMatchObject({ code: "CREMA_WATCH_LAGGED" });
+  await old.cluster.settle(watch.next());
+  const position = JSON.parse(JSON.stringify(watch.position));
+  const last = (await old.cluster.settle(watch.next())).value;
+  const resume = ({ cluster, client }, from) => cluster.settle(client.watch("flag:", { from }).next());
+  for (const from of [position, { [last.shard]: last.revision - 1 }])
+    expect((await resume(old, from)).value).toEqual(last);
+  const lagged = { code: "CREMA_WATCH_LAGGED" };
+  await expect(resume(next, { [last.shard]: last.revision })).rejects.toMatchObject(lagged);
   // Once the new cluster has passed the revision, only the id tells the two apart.
   for (const value of ["1", "2", "3"]) await next.cluster.settle(next.writer.put("flag:a", value));
-  await expect(resume(next, last, watch.clusterId)).rejects.toMatchObject({ code: "CREMA_WATCH_LAGGED" });
-  expect(() => next.client.watch("", { clusterId: 7 })).toThrow(TypeError);
+  await expect(resume(next, position)).rejects.toMatchObject(lagged);
+  for (const { client } of [old, next])
+    expect(client.watch("flag:", { from: position }).position).toEqual(position);
+  expect(() => next.client.watch("", { from: { clusterId: 7 } })).toThrow(TypeError);
 });

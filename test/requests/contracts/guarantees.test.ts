@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { sleep } from "../../../src/foundation/ports/clock.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { client, embedded, http, redis } from "./interfaces.ts";
@@ -13,6 +14,8 @@ import { PROMISES } from "./promises.ts";
 const CLIENT_MACHINE = 9;
 /** A large request does not fit the byte path or a batch. */
 const SIZES = { small: 8, large: 40_000 };
+/** A long string is staged in pieces. Its cells take a single step, and run on one cluster, because each costs about a second. */
+const LONG = { sizes: { long: VALUE_BYTES_MAX + 1 }, stepsMax: 1 };
 /** The steps of a cell follow each other at once just before and after a fault begins, so that the fault meets a request in flight. */
 const BUSY_MS = 60;
 const THINK_MS = 150;
@@ -69,7 +72,7 @@ async function drive({ clock }, work) {
 }
 
 /** Runs the cells of `promises` through `fault`, and returns a line for each that breaks its promise. */
-async function violations(world, fault, promises) {
+async function violations(world, fault, promises, { sizes = SIZES, stepsMax = Infinity } = {}) {
   const { cluster, members, interfaces, other } = world;
   const pause = (ms) => sleep(cluster.clock, ms);
   const until = async (condition) => {
@@ -79,7 +82,7 @@ async function violations(world, fault, promises) {
   const cells = [];
   for (const promise of promises)
     for (const [name, via] of Object.entries(interfaces))
-      for (const [size, bytes] of Object.entries(SIZES)) {
+      for (const [size, bytes] of Object.entries(sizes)) {
         if (exemption(promise, via, size, fault) !== undefined) continue;
         const run = await promise.begin({
           via,
@@ -99,7 +102,7 @@ async function violations(world, fault, promises) {
   const busyUntilMs = cluster.clock.nowMs() + 2 * BUSY_MS;
   let isOver = false;
   const stepping = cells.map(async ({ step, report }) => {
-    for (let n = 1; !isOver; n++) {
+    for (let n = 1; !isOver && n <= stepsMax; n++) {
       await step(n).catch(report);
       await pause(cluster.clock.nowMs() < busyUntilMs ? 1 : THINK_MS);
     }
@@ -149,4 +152,14 @@ describe.each([
     for (const promises of [shared, ...PROMISES.filter(({ runsAlone }) => runsAlone).map((each) => [each])])
       expect(await drive(cluster, violations(world, fault, promises))).toEqual([]);
   });
+
+  if (options.shards === 1 && !options.readLeases)
+    test.for(["a change of leader", "a split"])(
+      "a long string is written once and whole through %s",
+      { timeout: 240_000 },
+      async (fault) => {
+        const writes = PROMISES.filter(({ calls }) => calls === "create");
+        expect(await drive(cluster, violations(world, fault, writes, LONG))).toEqual([]);
+      },
+    );
 });

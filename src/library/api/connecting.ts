@@ -16,9 +16,11 @@ export interface WaitLimits {
 /** A watch, a subscription or a change feed. */
 export interface StartedIterator<Item> extends AsyncIterableIterator<Item> {
   readonly started: Promise<void>;
+  readonly isLive?: boolean;
 }
 
 export interface DisposableIterator<Item> extends StartedIterator<Item> {
+  readonly isLive: boolean;
   [Symbol.asyncDispose](): Promise<void>;
 }
 

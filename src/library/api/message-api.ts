@@ -13,7 +13,10 @@ import { WatchPace } from "../../streams/changes/watch-pace.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";
 import { type SubscribeOptions, type Subscription, SubscriptionReader } from "./subscription.ts";
 
-const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object.freeze({ signal: true });
+const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object.freeze({
+  onLiveChange: true,
+  signal: true,
+});
 
 /** How messages reach the cluster: directly on a member, or through one. */
 export interface MessageRoute {
@@ -31,7 +34,7 @@ export function directRoute(messages: PubSubApi): MessageRoute {
     publish: (message) => messages.publish(message),
     subscribe(topics, reader) {
       for (const topic of topics) messages.listen(topic, reader);
-      messages.whenKnown(() => reader.begin());
+      messages.whenKnown(() => reader.begin(messages.liveness));
       return () => {
         for (const topic of topics) messages.leave(topic, reader);
       };
@@ -73,10 +76,12 @@ export class MessageApi {
   subscribe(names: string | readonly string[], options: SubscribeOptions): Subscription {
     checkOptions(options, SUBSCRIBE_OPTIONS);
     this.#checkRelease();
-    const { signal } = options;
+    const { signal, onLiveChange } = options;
+    if (onLiveChange != null && typeof onLiveChange !== "function")
+      throw new TypeError("onLiveChange must be a function");
     const topics = (typeof names === "string" ? [names] : names).map(topicOf);
     const entry = { topics, unsubscribe: (): void => {} };
-    const reader = new SubscriptionReader(this.#pace, () => {
+    const reader = new SubscriptionReader(this.#pace, onLiveChange, () => {
       entry.unsubscribe();
       this.#open.delete(reader);
       forgetSignal();

@@ -8,6 +8,7 @@ import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
 import { rejectionForCaller, withCallerStack } from "../../foundation/base/caller-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Listener, Message } from "../../requests/pubsub/listeners.ts";
+import type { Liveness } from "../../requests/pubsub/liveness.ts";
 import { bytesFromBinary, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { PacedReader, WatchPace } from "../../streams/changes/watch-pace.ts";
 
@@ -41,6 +42,8 @@ export class ReceivedMessage {
 
 /** Options of {@link CremaNode.subscribe}. `signal` ends the subscription. */
 export interface SubscribeOptions {
+  /** Is called with {@link Subscription.isLive} at the start, and with each change. After false, messages may be late or lost. */
+  readonly onLiveChange?: ((isLive: boolean) => void) | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
@@ -51,6 +54,8 @@ export interface Subscription extends AsyncIterableIterator<ReceivedMessage> {
    * Also resolves if the subscription ends first.
    */
   readonly started: Promise<void>;
+  /** Whether all shards' leaders have confirmed within 5 seconds that their messages reach the subscription's node. Needs cluster version 7. */
+  readonly isLive: boolean;
   /** Ends the subscription. */
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -78,8 +83,19 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
   /** Not told yet. */
   #error: CremaError | null = null;
   #begin: () => void = () => {};
+  readonly #onLiveChange: SubscribeOptions["onLiveChange"];
+  #liveness: Liveness | null = null;
+  #wasLive: boolean | null = null;
+  /** Calls the program in a microtask, so that an exception cannot stop the other subscriptions. */
+  readonly #reportLiveness = (): void => {
+    const { isLive } = this;
+    if (isLive === this.#wasLive) return;
+    this.#wasLive = isLive;
+    void this.started.then(() => this.#state === "open" && this.#onLiveChange?.(isLive));
+  };
 
-  constructor(pace: WatchPace, onEnd: () => void) {
+  constructor(pace: WatchPace, onLiveChange: SubscribeOptions["onLiveChange"], onEnd: () => void) {
+    this.#onLiveChange = onLiveChange;
     this.#pace = pace;
     this.#onEnd = onEnd;
     this.started = new Promise((resolve) => {
@@ -87,9 +103,17 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     });
   }
 
+  get isLive(): boolean {
+    return this.#state === "open" && (this.#liveness?.remainingMs ?? 0) > 0;
+  }
+
   /** From here on everything is heard. */
-  begin(): void {
+  begin(liveness: Liveness): void {
     this.#begin();
+    this.#liveness = liveness;
+    if (this.#state !== "open" || !this.#onLiveChange) return;
+    liveness.observers.add(this.#reportLiveness);
+    this.#reportLiveness();
   }
 
   hear(message: Message, pattern: string | null): void {
@@ -170,6 +194,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
   #end(): void {
     if (this.#state === "ended") return;
     this.#state = "ended";
+    this.#liveness?.observers.delete(this.#reportLiveness);
     this.#unread.clear();
     this.#begin();
     this.#onEnd();

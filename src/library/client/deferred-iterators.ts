@@ -36,6 +36,10 @@ export class DeferredIterator<Item, Opened extends StartedIterator<Item>> implem
     this.started = this.#wait.then(() => this.opened?.started);
   }
 
+  get isLive(): boolean {
+    return this.opened?.isLive ?? false;
+  }
+
   async next(): Promise<IteratorResult<Item>> {
     if (this.opened === null) await this.#wait;
     const failure = this.#failure;
@@ -70,10 +74,6 @@ export class DeferredWatch extends DeferredIterator<WatchChange, Watch> implemen
   constructor(calls: Connecting, options: WatchOptions | undefined, open: () => Watch) {
     super(calls, options?.signal, open);
     this.#from = options?.from ?? {};
-  }
-
-  get isLive(): boolean {
-    return this.opened?.isLive ?? false;
   }
 
   get position(): WatchPosition {

@@ -15,10 +15,12 @@ import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import { readCremaError } from "../../network/transport/format/rpc-codec.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import { Listeners, type Message } from "../../requests/pubsub/listeners.ts";
+import { Liveness } from "../../requests/pubsub/liveness.ts";
 import {
   CLIENT_TOPIC_BYTES_MAX,
   OP_DONE,
   OP_FAILED,
+  OP_LIVE,
   OP_MESSAGE,
   OP_PUBLISH,
   OP_SUBSCRIBE,
@@ -55,6 +57,7 @@ interface Publication {
 
 export class RemoteMessages implements MessageRoute {
   readonly since = SINCE.clientMessages;
+  readonly #liveness: Liveness;
   readonly #deps: RemoteMessagesDeps;
   readonly #listeners = new Listeners();
   readonly #publications = new Map<number, Publication>();
@@ -72,6 +75,7 @@ export class RemoteMessages implements MessageRoute {
 
   constructor(deps: RemoteMessagesDeps) {
     this.#deps = deps;
+    this.#liveness = new Liveness(deps.clock);
   }
 
   publish(message: Message): Promise<number> {
@@ -135,12 +139,14 @@ export class RemoteMessages implements MessageRoute {
     if (operation === OP_MESSAGE) this.#listeners.deliver(readMessage(reader));
     else if (operation === OP_DONE) this.#succeed(reader.varint(), reader.varint());
     else if (operation === OP_FAILED) this.#fail(reader.varint(), readCremaError(reader));
-    else throw new WireError("unknown pub/sub operation", 0);
+    else if (operation !== OP_LIVE) throw new WireError("unknown pub/sub operation", 0);
+    else if (this.#refusal === null) this.#liveness.confirm(this.#deps.clock.nowMs() + reader.varint());
   }
 
   channelClosed(channel: Channel): void {
     if (channel !== this.#channel) return;
     this.#channel = null;
+    this.#liveness.revoke();
     const error = new CremaError("CREMA_UNREACHABLE", "the connection closed while publishing", {
       retryable: true,
     });
@@ -154,6 +160,7 @@ export class RemoteMessages implements MessageRoute {
   bar(error: CremaError | null): void {
     this.#refusal = error;
     if (error === null) return;
+    this.#liveness.revoke();
     this.#retry?.cancel();
     this.#retry = null;
     for (const id of this.#publications.keys()) this.#abandon(id, error);
@@ -194,7 +201,7 @@ export class RemoteMessages implements MessageRoute {
 
   #succeed(id: number, subscribers: number): void {
     this.#take(id)?.resolve(subscribers);
-    this.#subscriptions.get(id)?.reader.begin();
+    this.#subscriptions.get(id)?.reader.begin(this.#liveness);
   }
 
   #fail(id: number, error: CremaError): void {

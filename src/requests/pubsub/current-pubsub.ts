@@ -1,6 +1,8 @@
 /** The messages of whatever node runs behind the doors now: their clients stay while a node comes back under a new id. */
+
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Listener, Message } from "./listeners.ts";
+import type { Liveness } from "./liveness.ts";
 import type { PubSubApi } from "./pubsub-api.ts";
 import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
 
@@ -9,6 +11,10 @@ export class CurrentPubSub implements PubSubApi {
 
   constructor(current: PubSubApi) {
     this.current = current;
+  }
+
+  get liveness(): Liveness {
+    return this.current.liveness;
   }
 
   publish(message: Message): number {

@@ -39,6 +39,9 @@ export const OP_LOG_RESPONSE = 12;
 export const OP_CONFIRM = 13;
 export const OP_CONFIRMED = 14;
 
+/** A member tells a client for how many milliseconds its subscriptions are live. Both ends must speak `SINCE.logHeads`. */
+export const OP_LIVE = 15;
+
 /** What all subscriptions of one client may take, by {@link topicBytes}. */
 export const CLIENT_TOPIC_BYTES_MAX = 16 * 1024 * 1024;
 const OBJECT_BYTES = 128;

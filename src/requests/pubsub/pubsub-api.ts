@@ -1,6 +1,8 @@
 /** What the doors and programs ask of the messages of a cluster. */
+
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Listener, Message } from "./listeners.ts";
+import type { Liveness } from "./liveness.ts";
 import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
 
 /**
@@ -8,6 +10,7 @@ import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
  * listener in their order, as far as they do.
  */
 export interface PubSubApi {
+  readonly liveness: Liveness;
   /** How often `message` was given to a client, or sent to the node of one. */
   publish(message: Message): number;
   /**

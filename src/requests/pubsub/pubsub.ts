@@ -13,6 +13,7 @@ import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import { Announcer, type MessagePeers } from "./announcer.ts";
 import { Audience } from "./audience.ts";
 import { type Listener, Listeners, type Message } from "./listeners.ts";
+import { Liveness } from "./liveness.ts";
 import { LoggedMessages, type ShardLogs } from "./logged/logged-messages.ts";
 import { OP_KNOWN, OP_LISTENERS, OP_MESSAGE, readMessage, readTopic } from "./message-frames.ts";
 import type { PubSubApi } from "./pubsub-api.ts";
@@ -22,6 +23,7 @@ export class PubSub implements PubSubApi {
   readonly counters = { published: 0, sent: 0, received: 0, lost: 0 };
   /** It is null on a server without shards. */
   readonly logged: LoggedMessages | null;
+  readonly liveness: Liveness;
   readonly #clock: Clock;
   readonly #listeners: Listeners;
   readonly #announcer: Announcer;
@@ -33,7 +35,9 @@ export class PubSub implements PubSubApi {
     this.#clock = node.clock;
     this.#listeners = listeners;
     this.#announcer = new Announcer(node, listeners);
+    this.liveness = new Liveness(node.clock);
     const shared = {
+      liveness: this.liveness,
       listeners,
       announcer: this.#announcer,
       audiences: this.#audiences,

@@ -1,4 +1,5 @@
 /** Publishes and subscribes for one `CremaClient` connection, under the ACL rules of its user if it has one. */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -11,6 +12,7 @@ import {
   CLIENT_TOPIC_BYTES_MAX,
   OP_DONE,
   OP_FAILED,
+  OP_LIVE,
   OP_PUBLISH,
   OP_SUBSCRIBE,
   OP_UNSUBSCRIBE,
@@ -35,6 +37,15 @@ export class ClientMessages {
   readonly #subscriptions = new Map<number, Subscription>();
   /** A message is sent once, however many subscriptions match. The client matches it again. */
   readonly #forwarded = new WeakSet<Message>();
+  /** A frame that a full link drops is not repeated, because the previous confirmation expires by itself. */
+  readonly #sendLiveness = (): void => {
+    if (this.#channel.terms.protocol < SINCE.logHeads) return;
+    const writer = this.#channel.beginFrame(FRAME_MESSAGES, "light");
+    if (writer === null) return;
+    writer.u8(OP_LIVE);
+    writer.varint(this.#messages.liveness.remainingMs);
+    this.#channel.endFrame();
+  };
   #topicBytes = 0;
 
   constructor(messages: PubSubApi, channel: Channel) {
@@ -89,6 +100,8 @@ export class ClientMessages {
     this.#subscriptions.set(id, subscription);
     this.#topicBytes += topicBytes(topics);
     for (const topic of topics) this.#messages.listen(topic, subscription);
+    this.#messages.liveness.observers.add(this.#sendLiveness);
+    if (this.#subscriptions.size === 1) this.#sendLiveness();
     this.#messages.whenKnown(() => this.#respond(id, 0));
   }
 
@@ -96,6 +109,7 @@ export class ClientMessages {
     const subscription = this.#subscriptions.get(id);
     if (subscription === undefined) return;
     this.#subscriptions.delete(id);
+    if (this.#subscriptions.size === 0) this.#messages.liveness.observers.delete(this.#sendLiveness);
     this.#topicBytes -= topicBytes(subscription.topics);
     for (const topic of subscription.topics) this.#messages.leave(topic, subscription);
   }

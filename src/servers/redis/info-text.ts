@@ -290,6 +290,7 @@ function statsFields({
     ["keyspace_misses", counters.cache_misses_total ?? 0],
     ["pubsub_channels", messages.names("channel", null).size],
     ["pubsub_patterns", messages.names("pattern", null).size],
+    ["pubsub_live", Number(messages.liveness.remainingMs > 0)],
     ["tracking_total_keys", trackingTable.keys],
     ["tracking_total_items", trackingTable.items],
     ["tracking_total_prefixes", trackingTable.prefixes],

@@ -4,6 +4,7 @@ import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store
 import { STALE_MS_MAX } from "../../../src/requests/cursor/log-cursor.ts";
 import { ReplicaRoutes } from "../../../src/requests/cursor/replica-routes.ts";
 import { SharedCache } from "../../library/api/shared-cache.ts";
+import { connectTo } from "../../support/simulated-redis.ts";
 import { newClient } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
@@ -162,4 +163,60 @@ test("a watch cannot resume with the revisions of another cluster", async () => 
   for (const { client } of [old, next])
     expect(client.watch("flag:", { from: position }).position).toEqual(position);
   expect(() => next.client.watch("", { from: { clusterId: 7 } })).toThrow(TypeError);
+});
+
+/** Subscribes through a node or a client. `states` lists the calls of `onLiveChange`. */
+async function subscribe(cluster, { messageApi }) {
+  const states = [];
+  const subscription = messageApi.subscribe("room", { onLiveChange: (isLive) => states.push(isLive) });
+  await cluster.settle(subscription.started);
+  return { subscription, states };
+}
+
+test("subscribers on a cut-off node are told, and still get its plain messages", async () => {
+  const { cluster, members, source, cutOff } = await open();
+  const { node } = members[2];
+  const all = [await subscribe(cluster, node), await subscribe(cluster, source)];
+  const redis = connectTo(cluster, members[2]);
+  await cluster.settle(redis.ask("SUBSCRIBE room"));
+  const expectStates = (...expected) => {
+    const isLive = expected.at(-1);
+    for (const { subscription, states } of all)
+      expect([subscription.isLive, states]).toEqual([isLive, expected]);
+  };
+  await cluster.run(2 * STALE_MS_MAX);
+  expectStates(true);
+
+  cutOff();
+  await cluster.run(STALE_MS_MAX + 100);
+  expectStates(true, false);
+  const late = await subscribe(cluster, node);
+  await node.messageApi.publish("room", "plain");
+  for (const { subscription } of all)
+    expect((await cluster.settle(subscription.next())).value.message).toBe("plain");
+  await cluster.run(100);
+  expect([redis.isOpen, redis.received.includes("plain"), late.states]).toEqual([true, true, [false]]);
+
+  cluster.network.heal();
+  await cluster.run(20_000);
+  expectStates(true, false, true);
+});
+
+test.each([
+  ["is paused", ({ members }) => members[2].clock.pause(), [true, false]],
+  ["dies", ({ cluster, members }) => cluster.kill(members[2]), [true, false, true]],
+  ["has lost messages", ({ members }) => members[2].node.messages.logged.reportLoss(""), [true, false, true]],
+])("a client's subscription is told when its member %s", async (_, fault, expected) => {
+  const world = await open();
+  const { states } = await subscribe(world.cluster, world.source);
+  fault(world);
+  await world.cluster.run(STALE_MS_MAX + 100);
+  expect(states.slice(0, expected.length)).toEqual(expected);
+});
+
+test("no subscription is live before cluster version 7, where nothing confirms it", async () => {
+  const { cluster, members, source } = await open({ version: 6 });
+  const all = [await subscribe(cluster, members[2].node), await subscribe(cluster, source)];
+  await cluster.run(2_000);
+  expect(all.map(({ states }) => states)).toEqual([[false], [false]]);
 });

@@ -1,5 +1,6 @@
 /** Publish and subscribe as Redis clients see it. */
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { Liveness } from "../../../src/requests/pubsub/liveness.ts";
 import type { RespTestClient } from "./resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
@@ -16,6 +17,13 @@ afterEach(() => fixture.close());
 function refused(text: string): object {
   return expect.objectContaining({ text: expect.stringContaining(text) });
 }
+
+test("INFO says whether the node's subscriptions are live", async () => {
+  expect(await fixture.ask("INFO", "stats")).toContain("pubsub_live:0");
+  const remaining = vi.spyOn(Liveness.prototype, "remainingMs", "get").mockReturnValue(1_000);
+  onTestFinished(() => remaining.mockRestore());
+  expect(await fixture.ask("INFO", "stats")).toContain("pubsub_live:1");
+});
 
 describe("a script that publishes", () => {
   test("is heard once, when it has written, also if it fails then", async () => {

@@ -119,6 +119,13 @@ export class LogFollower {
     });
   }
 
+  /** Every message that was acknowledged before this time has been delivered or reported as missed, or precedes the subscriptions. */
+  get confirmedAtMs(): number {
+    const cursors = this.#cursors.all();
+    if (cursors.length === 0 || !cursors.every(({ isStarted }) => isStarted)) return Number.NEGATIVE_INFINITY;
+    return Math.max(this.#startedMs, this.#cursors.confirmedAtMs);
+  }
+
   /** Begins to follow all shards from their present positions, unless it does so already. */
   start(): void {
     if (this.#cursors.size === 0) this.#restart();

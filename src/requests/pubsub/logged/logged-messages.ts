@@ -2,6 +2,7 @@
  * Delivers the messages of scripts and transactions. It connects this node's backlog and follower to each other and to those of its peers.
  * @see docs/decisions/0075-logged-messages.md
  */
+
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Message } from "../../../foundation/base/message.ts";
@@ -10,11 +11,13 @@ import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../../network/transport/format/frame-types.ts";
+import { STALE_MS_MAX } from "../../cursor/log-cursor.ts";
 import type { HeadSource } from "../../cursor/log-heads.ts";
 import type { ProgressChecks } from "../../cursor/progress-checks.ts";
 import type { Announcer } from "../announcer.ts";
 import type { Audience } from "../audience.ts";
 import type { Listeners } from "../listeners.ts";
+import type { Liveness } from "../liveness.ts";
 import {
   OP_CONFIRM,
   OP_CONFIRMED,
@@ -47,6 +50,7 @@ export interface ShardLogs extends Pick<FollowerDeps, "clock" | "shards" | "lead
 /** The state that logged messages share with direct ones. */
 export interface Subscriptions {
   readonly listeners: Listeners;
+  readonly liveness: Liveness;
   readonly announcer: Announcer;
   readonly audiences: ReadonlyMap<NodeId, Audience>;
   readonly counters: { received: number };
@@ -113,8 +117,12 @@ export class LoggedMessages {
   /** Calls `done` once the present subscribers will get every later message, or be notified that they have missed one. */
   whenFollowing(done: () => void): void {
     if (!this.#isClosed && !this.#subscriptions.listeners.isEmpty) this.#follower.start();
-    if (this.#isInUse) this.#follower.whenOpen(() => this.#starts.whenKnown(done));
-    else done();
+    if (!this.#isInUse) done();
+    else
+      this.#follower.whenOpen(() => {
+        this.#updateLiveness();
+        this.#starts.whenKnown(done);
+      });
   }
 
   /** @see PubSubApi.whenDelivered */
@@ -187,13 +195,14 @@ export class LoggedMessages {
 
   /** Notifies the subscribers that messages may have been lost. `where` tells the log which ones. */
   reportLoss(where: string): void {
-    const { listeners } = this.#subscriptions;
+    const { listeners, liveness } = this.#subscriptions;
     // After a forced recovery, new messages may have lower sequences than the heads of before.
     this.#starts.forget();
     if (!this.#isInUse || listeners.isEmpty) return;
     this.#node.warn(
       `messages of scripts or transactions ${where} may be lost; disconnecting Redis subscribers`,
     );
+    liveness.revoke();
     listeners.missed();
   }
 
@@ -215,6 +224,7 @@ export class LoggedMessages {
     this.#ownReceipts.sweep();
     this.#starts.sweep();
     for (const { receipts } of audiences.values()) receipts.sweep();
+    this.#updateLiveness();
     if (this.#isClosed || listeners.isEmpty) {
       this.#follower.stop();
       return;
@@ -228,6 +238,12 @@ export class LoggedMessages {
     this.#starts.close();
     this.#follower.stop();
     this.#ownReceipts.giveUp();
+    this.#subscriptions.liveness.revoke();
+  }
+
+  #updateLiveness(): void {
+    if (this.#node.version.allows(SINCE.logHeads))
+      this.#subscriptions.liveness.confirm(this.#follower.confirmedAtMs + STALE_MS_MAX);
   }
 
   #send(peer: NodeId, read: LogRead): boolean {

@@ -19,6 +19,7 @@ export const SUBCOMMANDS = new Map(
     local: { file: "local.ts", summary: "the embedded stores against lru-cache and lmdb-js" },
     locks: { file: "locks.ts", summary: "handovers of a contended lock" },
     memory: { file: "process-memory/main.mjs", summary: "resident memory of a node" },
+    prices: { file: "flat/prices.ts", summary: "what each part of a node adds to a request" },
     profile: { file: "profile-summary.ts", summary: "a summary of a .cpuprofile" },
     queue: { file: "queue.ts", summary: "BullMQ jobs per second" },
     replace: { file: "replace.ts", summary: "the time to replace a node" },

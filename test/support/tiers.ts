@@ -52,7 +52,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
   "main-timing": [
     // Servers and clients on loopback, and short-lived child processes.
     ...entries(`
-      streams/backup/automatic-backups streams/backup/partial-restore bench/bare/ bench/load/resp-load support/ cli/ library/client/
+      streams/backup/automatic-backups streams/backup/partial-restore bench/bare/ bench/flat/ bench/load/resp-load support/ cli/ library/client/
       conformance/package-export network/discovery/local-providers consensus/disk/block-size docs/ servers/http/
       requests/contracts/guarantees library/local/persistence network/net/ library/read-replica/ runtime/run/ servers/redis/ execution/commands/bitmap/
       execution/commands/hash/expiry execution/commands/hash/hgetdel execution/commands/keys/ execution/commands/permission-check execution/commands/server/

@@ -278,3 +278,21 @@ test("a bulk load into a node that has just started loses no write", async () =>
   expect((await client.untilClosed()) === "+OK\r\n".repeat(count)).toBe(true);
   expect(await (await connect(node.respPort)).ask("DBSIZE")).toBe(count);
 });
+
+test("slow requests are logged without leaving the byte path", async () => {
+  const [node] = await new TestCluster().start(1, { shards: "1" });
+  const client = await connect(node.respPort);
+  await client.ask("SET", "opens", "session");
+  await client.ask("CONFIG", "SET", "slowlog-log-slower-than", "0");
+  const before = await onBytePath(client);
+  await client.ask("SET", "slow", "v".repeat(200));
+  client.write(encodeRequest("MULTI") + encodeRequest("INCR", "count") + encodeRequest("exec"));
+  for (const reply of ["+OK\r\n", "+QUEUED\r\n", "*1\r\n:1\r\n"]) expect(await client.rawReply()).toBe(reply);
+  const logged = await client.ask("SLOWLOG", "GET", "3");
+  expect(logged.map((entry) => entry[3])).toEqual([
+    ["exec"],
+    ["MULTI"],
+    ["SET", "slow", `${"v".repeat(128)}... (72 more bytes)`],
+  ]);
+  expect(await onBytePath(client)).toBe(before + 1);
+});

@@ -4,10 +4,11 @@
  */
 import { Buffer } from "node:buffer";
 import {
-  type ArgumentBytes,
+  ArgumentBytes,
   BYTE_ARGUMENTS_MAX,
   BYTE_REQUEST_BYTES_MAX,
 } from "../../foundation/base/argument-bytes.ts";
+import { writeLatin1 } from "../../foundation/base/latin1.ts";
 import type { RespParserLimits } from "./resp-limits.ts";
 
 /** `cut-off`: well-formed and small so far, but its end has not been received. */
@@ -66,19 +67,19 @@ export function scanRequest(args: ArgumentBytes, offset: number): ScanResult {
   return "complete";
 }
 
-/** The arguments of a request that was scanned at `offset` of `text`. They are copies, which do not keep `text` alive. */
+/** Holds the text that {@link rescanRequest} has converted last. A text is no longer than a request, and hashing reads beyond its end. */
+const rescanned = new ArgumentBytes();
+rescanned.attach(Buffer.alloc(BYTE_REQUEST_BYTES_MAX + 4));
+
+/** Returns the request that was scanned at `offset` of `text`, which {@link ArgumentBytes.readText} has made. It is valid until the next call. */
+export function rescanRequest(text: string, offset: number): ArgumentBytes {
+  if (text !== rescanned.text) writeLatin1(rescanned.bytes, 0, text);
+  rescanned.text = text;
+  scanRequest(rescanned, offset);
+  return rescanned;
+}
+
+/** Returns the arguments of such a request. They are copies, which do not keep `text` alive. */
 export function argumentsAt(text: string, offset: number): string[] {
-  let at = offset;
-  const readNumber = (): number => {
-    const lineEnd = text.indexOf("\r", at);
-    const value = Number(text.slice(at + 1, lineEnd));
-    at = lineEnd + 2;
-    return value;
-  };
-  return Array.from({ length: readNumber() }, () => {
-    const length = readNumber();
-    const argument = Buffer.from(text.slice(at, at + length), "latin1").toString("latin1");
-    at += length + 2;
-    return argument;
-  });
+  return rescanRequest(text, offset).strings();
 }

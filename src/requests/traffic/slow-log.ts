@@ -70,7 +70,7 @@ export class SlowLog {
 
   set keptMax(keptMax: number) {
     this.#keptMax = keptMax;
-    this.#forgetOldest();
+    this.#entries.splice(0, Math.max(0, this.#entries.length - keptMax));
   }
 
   get length(): number {
@@ -105,12 +105,7 @@ export class SlowLog {
       address,
       name,
     ]);
-    this.#forgetOldest();
-  }
-
-  #forgetOldest(): void {
-    const excess = this.#entries.length - this.#keptMax;
-    if (excess > 0) this.#entries.splice(0, excess);
+    if (this.#entries.length > this.#keptMax) this.#entries.shift();
   }
 }
 

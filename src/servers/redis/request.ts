@@ -26,6 +26,7 @@ import type { StringValue } from "../../storage/store/value-table.ts";
 import type { Client } from "./client.ts";
 import { scanFilter } from "./cluster/served-slots.ts";
 import type { CommandEntry, ServerCommand } from "./command-table.ts";
+import { describeCommand } from "./late-commands.ts";
 import { EXCLUSIVE, type Footprint, type Path } from "./pipeline/footprint.ts";
 import type { Outcome } from "./resp-stats.ts";
 
@@ -314,14 +315,10 @@ export class Request extends CommandCall implements CommandContext {
     }
     this.errorText = failureText(error);
     this.outcome = "failed";
-    this.client.services.requests.failed(error, this.startedMs, () => this.describe());
+    this.client.services.requests.failed(error, this.startedMs, () =>
+      describeCommand(this.client, this.entry),
+    );
     this.#settle();
-  }
-
-  /** In the words of the log: command and connection, never a key or a value. */
-  describe(): string {
-    const { id, connection } = this.client;
-    return `${this.entry.spec.name} from client ${id} at ${connection.remoteAddress}`;
   }
 
   #raiseReadFloors(): void {

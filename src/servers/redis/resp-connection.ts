@@ -6,7 +6,6 @@
  */
 
 import { SHORT_OF_MEMORY } from "../../execution/commands/replies/error-text.ts";
-import { shardOfCall } from "../../execution/commands/shared/scatter-gather.ts";
 import { fullName } from "../../execution/commands/subcommands.ts";
 import type { LongArguments } from "../../execution/resp/long-arguments.ts";
 import { RespRequestParser, tooLarge } from "../../execution/resp/resp-request-parser.ts";
@@ -19,7 +18,6 @@ import {
   type TransitClaim,
   UNCLAIMED_BYTES_MAX,
 } from "../../foundation/scheduler/transit-budget.ts";
-import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import { isString } from "../../storage/store/value-table.ts";
 import { admit } from "./admission.ts";
@@ -27,6 +25,7 @@ import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
 import { Client, type ClientConnection, type ClientRequest, type ClientServices } from "./client.ts";
 import type { ClientSocket, SocketOpener } from "./client-socket.ts";
 import { isHeldByPause } from "./commands/client-pause.ts";
+import { lateMs, recordLateCommand } from "./late-commands.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
 import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
@@ -288,7 +287,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   }
 
   #write(request: Request): void {
-    const { stats, slowLog, latency, times, clock } = this.#owner.services;
+    const { stats, times, clock } = this.#owner.services;
     this.#pendingBytes -= request.argumentBytes;
     if (request.entry !== PROTOCOL_ERROR && request.form !== queuedForm) {
       const nowMs = clock.nowMs();
@@ -297,8 +296,8 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       this.client.rate.add(1, nowMs);
       if (request.entry.usesData) this.#count(request, tookMs);
       if (request.entry.index >= 0) times.record(request.entry.spec, request.args, tookMs);
-      if (tookMs >= latency.thresholdMs) latency.note("command", tookMs);
-      if (tookMs >= slowLog.slowMs) this.#deliverLate(request, nowMs);
+      if (tookMs >= lateMs(this.#owner.services))
+        recordLateCommand(this.client, request, request.startedMs + request.waitedMs, nowMs);
     }
     if (this.#dead) return;
     this.#owner.flushSoon(this);
@@ -327,26 +326,6 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     const { isFailure } = request;
     if (isFailure) counts.failures++;
     if (isFailure || !request.isRejected) counts.record(request.countsAsWrite, tookMs);
-  }
-
-  /** The answer of `request` is written late. It is not slow if it only waited for those before it, or for its client to read them. */
-  #deliverLate(request: Request, nowMs: number): void {
-    const { shardApi, requests, slowLog } = this.#owner.services;
-    const { entry, sent, answeredMs, startedMs, waitedMs } = request;
-    const tookMs = (answeredMs === 0 ? nowMs : answeredMs) - startedMs - waitedMs;
-    if (tookMs < slowLog.slowMs || entry.index < 0) return;
-    requests.slow(
-      tookMs,
-      () => request.describe(),
-      () => (arityAllows(entry.spec.arity, sent.length) ? shardOfCall(request) : null),
-    );
-    slowLog.keep({
-      atMs: shardApi.wallMs(),
-      tookMs,
-      args: entry.spec.redact?.(sent) ?? sent,
-      address: this.remoteAddress,
-      name: this.client.name,
-    });
   }
 
   /** Writes some more of the long answer. */

@@ -5,6 +5,7 @@
 
 import { backoffMs } from "../../foundation/base/backoff.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
+import { describeCommand } from "./late-commands.ts";
 import type { Request } from "./request.ts";
 
 export const WRONG_PASSWORD = "WRONGPASS invalid username-password pair or user is disabled.";
@@ -24,7 +25,9 @@ export function signIn(request: Request, name: string, password: string, then: (
     return;
   }
   client.noteDenial({ reason: "auth", object: request.entry.spec.name.toUpperCase(), username: name });
-  requests.notLetIn(() => strangerText(users.find(name)?.name ?? null, request.describe()));
+  requests.notLetIn(() =>
+    strangerText(users.find(name)?.name ?? null, describeCommand(request.client, request.entry)),
+  );
   setTimeout(() => request.refuse(WRONG_PASSWORD), wrongPasswordDelayMs(client.wrongPasswords++)).unref();
 }
 

@@ -12,7 +12,7 @@ import type { Query } from "../../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, ShardApi } from "../../../storage/shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
-import { KEYS_AT_ONCE_MAX, keyListOf } from "../command-facts.ts";
+import { KEYS_AT_ONCE_MAX } from "../command-facts.ts";
 import { faultText } from "../replies/error-text.ts";
 import { replyArray } from "../replies/reply-forms.ts";
 
@@ -85,11 +85,6 @@ export function knownShard(shardApi: ShardApi, keys: readonly string[]): ShardId
     // The node is no member yet, which the request itself will be told.
     return null;
   }
-}
-
-/** The same for the keys of a call, whose arity is right. */
-export function shardOfCall({ shardApi, spec, args }: CommandContext): ShardId | null {
-  return knownShard(shardApi, keyListOf(spec, args));
 }
 
 /** null: the node is no member yet, which a request reports when it runs. */

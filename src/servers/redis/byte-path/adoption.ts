@@ -44,9 +44,8 @@ export function adoptSlot(client: Client, queue: RequestQueue, adopter: Adopter,
     add(transaction.multi, args, NO_FOOTPRINT, nowMs).ok();
     for (const each of commands) add(each.entry, each.args, NO_FOOTPRINT, nowMs).answer(queuedForm, null);
     const keys = commands.flatMap((each) => keyListOf(each.entry.spec, each.args));
-    const execArgs = argumentsAt(source, offset + transaction.execOffset);
     const execution = new Execution(
-      add(entry, execArgs, { path: "log", sequence: null, keys }, startedMs),
+      add(entry, slot.sent, { path: "log", sequence: null, keys }, startedMs),
       commands,
     );
     execution.awaitSent(transaction.steps.map(({ form }) => form));

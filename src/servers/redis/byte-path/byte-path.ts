@@ -23,6 +23,7 @@ import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
+import { lateMs, recordLateCommand } from "../late-commands.ts";
 import { conflicts } from "../pipeline/footprint.ts";
 import { LOGGED_REPLY_BYTES_MAX, type RequestQueue } from "../pipeline/request-queue.ts";
 import { type Adopter, adoptSlot } from "./adoption.ts";
@@ -38,7 +39,7 @@ import { RequestRing, type RingOwner, type RingSlot } from "./request-ring.ts";
 
 /** How often one piece of input may wait for a conflict. */
 const CONFLICTS_MAX = 3;
-/** Local reads are not timed one by one, so a lower threshold for slow commands needs the general path. */
+/** Local reads and the commands of a transaction are not timed one by one, so a lower threshold for slow commands needs the general path. */
 const SLOW_MS_MIN = 5;
 const NO_HASHES: readonly number[] = [];
 
@@ -137,6 +138,7 @@ export class BytePath implements RingOwner {
     const ring = this.#ring;
     const { turns, meter, requestTimeoutMs } = client.services;
     const { offset } = args;
+    if (lateMs(client.services) < SLOW_MS_MIN) return "declined";
     const transaction = scanTransaction(client, multi, args);
     if (transaction === null) return "declined";
     const { exec, steps, shard, keyHashes, argumentCount } = transaction;
@@ -169,17 +171,18 @@ export class BytePath implements RingOwner {
     const ring = this.#ring;
     if (ring.first?.isSettled !== true) return;
     const nowMs = this.#client.services.clock.nowMs();
-    const startedMsMin = nowMs - this.#slowMs;
+    const startedMsMin = nowMs - lateMs(this.#client.services);
     const writerBytesMax = this.#owner.writerBytesMax;
     for (let slot: RingSlot | null = ring.first; slot?.isSettled === true; slot = ring.first) {
-      if (slot.startedMs <= startedMsMin || this.#writer.length > writerBytesMax) break;
+      if (this.#writer.length > writerBytesMax) break;
+      if (slot.startedMs <= startedMsMin) recordLateCommand(this.#client, slot, slot.startedMs, nowMs);
       if (slot.transaction === null) slot.form(this.#writer, slot.value);
       else this.#deliverTransaction(slot, slot.transaction, nowMs);
       this.#noteWritten(slot.entry, slot.startedMs, nowMs);
       ring.shift();
     }
     this.#count(nowMs);
-    // The general path logs slow requests and holds replies back.
+    // The general path holds replies back until the client has read.
     if (ring.first?.isSettled === true) ring.handOver();
   }
 
@@ -225,12 +228,6 @@ export class BytePath implements RingOwner {
     this.#conflicts++;
     this.#startedSince = 0;
     return isFrequent && args.end - args.offset <= LOGGED_REPLY_BYTES_MAX ? "declined" : "deferred";
-  }
-
-  /** The shortest time of a request that some log records. */
-  get #slowMs(): number {
-    const { slowLog, latency } = this.#client.services;
-    return Math.min(slowLog.slowMs, latency.thresholdMs);
   }
 
   #send(
@@ -333,7 +330,7 @@ export class BytePath implements RingOwner {
     entry: CommandEntry,
     args: ArgumentBytes,
   ): boolean {
-    if (this.#slowMs < SLOW_MS_MIN || !args.isKeyPadded) return false;
+    if (lateMs(this.#client.services) < SLOW_MS_MIN || !args.isKeyPadded) return false;
     if (!requests.readString(shard, args, this.#localReplies)) return false;
     this.#noteWritten(entry, this.#arrivedMs, this.#arrivedMs);
     return true;

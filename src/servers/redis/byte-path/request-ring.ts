@@ -6,6 +6,7 @@
  */
 
 import { plainForm, type ReplyForm } from "../../../execution/commands/replies/reply-forms.ts";
+import { argumentsAt } from "../../../execution/resp/request-scan.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ErrorReply, type Reply, replyBytes, replyMemoryBytes } from "../../../storage/shard/reply.ts";
@@ -54,6 +55,11 @@ export class RingSlot implements ReplySink {
 
   constructor(ring: RequestRing) {
     this.#ring = ring;
+  }
+
+  /** The arguments of the request, or of the EXEC of a transaction. Each use decodes them. */
+  get sent(): readonly string[] {
+    return argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
   }
 
   reply(value: Reply): void {

@@ -212,9 +212,12 @@ export class ShardLane implements BatchLane, RequestEncoder {
   }
 
   flush(): void {
-    if (this.#batches.all.length !== 0)
+    if (this.#batches.all.length !== 0) {
+      const sealed = this.#seal();
+      const writes = sealed[0]?.kind === "write" ? sealed[0] : null;
       // Sending one batch may make the lane send or fail the later ones too.
-      for (const batch of this.#seal()) if (!batch.wasSent) this.#dispatch(batch, batch.kind === "read");
+      for (const batch of sealed) if (!batch.wasSent) this.#dispatch(batch, batch.kind === "read", writes);
+    }
     if (this.#hasUnsent) this.#sendUnsent();
   }
 
@@ -230,7 +233,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   }
 
   /** Sends a queued batch behind the earlier ones, or leaves it to {@link #resume}. If the leader has changed, all batches go there in order. */
-  #dispatch(batch: RequestBatch, triesReplica = false): void {
+  #dispatch(batch: RequestBatch, triesReplica = false, writes: RequestBatch | null = null): void {
     if (this.#stalled || this.#opening !== null || batch.unanswered === 0) return;
     this.#hasUnsent ||= this.#isSending;
     if (this.#hasUnsent) return;
@@ -239,7 +242,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#resume();
     } else if (triesReplica) {
       this.#target = target;
-      if (this.replicaReads.take(batch, target)) return;
+      if (this.replicaReads.take(batch, target, writes)) return;
       this.replicaReads.forward();
       this.sendToLeader(batch);
     } else {
@@ -323,6 +326,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     } else {
       if (request.kind === "write") this.localReads.floor.acknowledged(index);
       else if (request.kind === "read") this.lastReadIndex = index;
+      if (request.kind === "write" && !(reply instanceof ErrorReply)) batchOf(request).appliedIndex = index;
       this.#finish(request, reply, null);
     }
   }

@@ -109,3 +109,39 @@ test.each([
   expect(await cluster.settle(read(follower, "warm"))).toBe("1");
   expect(replicaReads(follower)).toBe(0);
 });
+
+test("a write of the same turn confirms a read, also with five voters", async () => {
+  const { cluster, leader, follower, other } = await openCluster(9, { size: 5 });
+  for (const reader of [leader, follower]) {
+    for (let round = 0; round < 20; round++) {
+      const written = other.node.cache.put("key", `${round}`);
+      const calls = written.then(() => Promise.all([read(reader, "key"), reader.node.cache.put("own", "1")]));
+      expect((await cluster.settle(calls))[0]).toBe(`${round}`);
+    }
+    expect(replicaReads(reader)).toBe(20);
+  }
+});
+
+test("a write that has timed out confirms no read", async () => {
+  const { cluster, leader, follower, other } = await openCluster(10);
+  for (const { address } of [leader, other]) cluster.network.partition(follower.address, address);
+  await cluster.settle(leader.node.cache.put("warm", "2"));
+  const failed = follower.node.cache.put("own", "1", { timeoutMs: 1 }).catch(({ code }) => code);
+  const value = read(follower, "warm");
+  expect(await cluster.settle(failed)).toBe("CREMA_TIMEOUT");
+  await cluster.run(100);
+  cluster.network.heal();
+  expect(await cluster.settle(value, 60_000)).toBe("2");
+});
+
+test("a read that a write confirms does not see a key that had expired when it arrived", async () => {
+  const { cluster, follower } = await openCluster(11);
+  for (const { node } of cluster.members) node.shards.expiresByItself = false;
+  await cluster.settle(follower.node.cache.put("key", "1", { ttlMs: 50 }));
+  await cluster.run(51);
+  const [value] = await cluster.settle(
+    Promise.all([read(follower, "key"), follower.node.cache.put("own", "1")]),
+  );
+  expect(value).toBeUndefined();
+  expect(replicaReads(follower)).toBe(1);
+});

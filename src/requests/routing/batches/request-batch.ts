@@ -31,6 +31,8 @@ export class RequestBatch implements BatchSink {
   unanswered = 1;
   /** Whether an attempt has been made for any of the requests. */
   wasSent = false;
+  /** The index of a log entry in which one of its writes has succeeded; 0 if none has. */
+  appliedIndex = 0;
   /** Whether a request has finished while an attempt was in flight. That attempt may still read the buffer, which must not be reused. */
   isBufferPinned = false;
   /** The neighbours in the lane's `BatchQueue`. */

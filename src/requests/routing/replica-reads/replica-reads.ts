@@ -1,6 +1,7 @@
 /**
- * The batches of linearizable reads of one lane that the replica on this node answers. A batch needs a confirmation from one other voter,
- * or a lease, instead of a trip to the leader and a heartbeat round. If anything is unusual, it is forwarded to the leader like any other batch.
+ * The batches of linearizable reads of one lane that the replica on this node answers. A batch is confirmed by the writes of its own turn,
+ * by a lease, or by one other voter, instead of a trip to the leader and a heartbeat round. If anything is unusual, it is forwarded to the
+ * leader like any other batch.
  *
  * Invariants, which keep the order of the lane:
  * - A batch is answered only after all earlier requests of the lane, from a state that is at least as new as their replies.
@@ -9,6 +10,7 @@
  */
 
 import type { ReadSink } from "../../../consensus/host/state-machine.ts";
+import type { Raft } from "../../../consensus/raft/raft.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { logIndex, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
@@ -30,10 +32,14 @@ const SLICE_MS = 2;
 
 /** The ticket of a batch that a lease has confirmed. */
 const LEASED = 0;
+/** The ticket of a batch that waits for writes. No response of a voter covers it. */
+const BEHIND_WRITES = Number.POSITIVE_INFINITY;
 
 interface WaitingBatch {
   readonly batch: RequestBatch;
   readonly ticket: number;
+  /** The writes whose log entry confirms the batch, if its ticket is {@link BEHIND_WRITES}. */
+  readonly writes: RequestBatch | null;
   /** The end of the local log when the reads arrived. On a leader, no later entry can have been visible to them. */
   readonly lastIndex: number;
   /** The replica must have applied this entry. */
@@ -76,17 +82,27 @@ export class ReplicaReads implements ReadSink {
     return oldest !== undefined && this.#pending.first === oldest.batch;
   }
 
-  /** Takes a sealed batch of reads and requests its confirmation. Returns false, with no effect, if it has to be sent to `leader`. */
-  take(batch: RequestBatch, leader: NodeId): boolean {
+  /**
+   * Takes a sealed batch of reads and arranges its confirmation. Returns false, with no effect, if it has to be sent to `leader`.
+   *
+   * `writes` must precede it in the lane, and must have been unsent when its last read arrived. Every write that had ended by then has a
+   * lower index than they get, and their entry has a later stamp. The state after that entry is therefore current for the reads.
+   */
+  take(batch: RequestBatch, leader: NodeId, writes: RequestBatch | null): boolean {
     const { self, shards, version } = this.#node;
     const raft = shards.group(this.#shard)?.raft;
     if (raft?.leader !== leader) return false;
     if (this.#pausedUntilMs !== 0 && this.#node.batching.nowMs() < this.#pausedUntilMs) return false;
     this.#pausedUntilMs = 0;
     if (!version.allows(SINCE.replicaReads) || raft.isQuorumWith(self)) return false;
+    const reportsUses = leader !== self && shards.reportsLocalReads();
+    // A request for confirmation reports every used key to the leader. Without leases, eviction and idle times rely on that.
+    if (writes !== null && (shards.usesLeases || !reportsUses) && raft.configuration.voters.includes(self)) {
+      this.#add(batch, raft, BEHIND_WRITES, writes, UNCONFIRMED, 0);
+      return true;
+    }
     if (shards.usesLeases && this.#takeLeased(batch)) return true;
     const ticket = this.#lastTicket + 1;
-    const reportsUses = leader !== self && shards.reportsLocalReads();
     let isRequested = false;
     for (const voter of raft.configuration.voters) {
       if ((leader !== self && voter !== leader) || !raft.isQuorumWith(voter)) continue;
@@ -96,17 +112,7 @@ export class ReplicaReads implements ReadSink {
     }
     if (!isRequested) return false;
     this.#lastTicket = ticket;
-    if (this.#waiting.length === 0) this.#repliedIndex = 0;
-    this.#waiting.push({
-      batch,
-      ticket,
-      lastIndex: raft.lastIndex,
-      index: UNCONFIRMED,
-      term: 0,
-      nowMs: 0,
-      isDue: false,
-      sweepsLeft: SWEEPS_MAX,
-    });
+    this.#add(batch, raft, ticket, null, UNCONFIRMED, 0);
     return true;
   }
 
@@ -120,20 +126,31 @@ export class ReplicaReads implements ReadSink {
       if (replica.needsExactTime(query, cache)) return false;
       index = Math.max(index, replica.indexFor(query, cache));
     }
+    this.#add(batch, replica.group.raft, LEASED, null, index, replica.nowMs);
+    return true;
+  }
+
+  #add(
+    batch: RequestBatch,
+    { lastIndex, term }: Raft,
+    ticket: number,
+    writes: RequestBatch | null,
+    index: number,
+    nowMs: number,
+  ): void {
     if (this.#waiting.length === 0) this.#repliedIndex = 0;
-    const { nowMs, group } = replica;
     this.#waiting.push({
       batch,
-      ticket: LEASED,
-      lastIndex: group.raft.lastIndex,
+      ticket,
+      writes,
+      lastIndex,
       index,
-      term: group.raft.term,
+      term,
       nowMs,
       isDue: false,
       sweepsLeft: SWEEPS_MAX,
     });
     this.advance();
-    return true;
   }
 
   /** A confirmation also holds for older batches, whose own may have been lost. */
@@ -168,7 +185,9 @@ export class ReplicaReads implements ReadSink {
     while (this.#waiting[0]?.batch.unanswered === 0) this.#waiting.shift();
     if (this.#waiting.length === 0) return;
     const oldest = this.#waiting[0] as WaitingBatch;
-    if (oldest.isDue || oldest.index === UNCONFIRMED || this.#pending.first !== oldest.batch) return;
+    if (oldest.isDue || this.#pending.first !== oldest.batch) return;
+    if (oldest.writes !== null) oldest.index = oldest.writes.appliedIndex;
+    else if (oldest.index === UNCONFIRMED) return;
     oldest.isDue = true;
     oldest.index = Math.max(oldest.index, this.#repliedIndex);
     oldest.sweepsLeft = SWEEPS_BEHIND_MAX;
@@ -179,7 +198,11 @@ export class ReplicaReads implements ReadSink {
   granted(): void {
     const oldest = this.#waiting[0];
     if (oldest?.isDue !== true) return;
-    const cache = cacheAt(this.#node.shards.group(this.#shard), oldest.index, oldest.term);
+    const { index, term, writes } = oldest;
+    const group = this.#node.shards.group(this.#shard);
+    // Refused writes confirm nothing. In another term, their index may belong to another history.
+    const isConfirmed = writes === null || (writes.appliedIndex !== UNCONFIRMED && group?.raft.term === term);
+    const cache = isConfirmed ? cacheAt(group, index, term) : undefined;
     if (cache === undefined) this.forward();
     else this.#answer(oldest, cache);
   }
@@ -242,10 +265,10 @@ export class ReplicaReads implements ReadSink {
         this.forward();
         return;
       }
-      if (oldest.ticket === LEASED) {
-        this.#node.counters.leasedReads++;
+      if (oldest.ticket === LEASED || oldest.ticket === BEHIND_WRITES)
         shards.onLocalRead?.(this.#shard, query);
-      } else this.#node.counters.replicaReads++;
+      if (oldest.ticket === LEASED) this.#node.counters.leasedReads++;
+      else this.#node.counters.replicaReads++;
       this.#lane.onReply(request, reply, cache.appliedIndex);
     }
   }

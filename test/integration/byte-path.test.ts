@@ -296,3 +296,29 @@ test("slow requests are logged without leaving the byte path", async () => {
   ]);
   expect(await onBytePath(client)).toBe(before + 1);
 });
+
+test.each(["false", "true"])(
+  "with --read-leases=%s, an MGET that cannot be copied to its end is answered and counted once",
+  async (leases) => {
+    const [, node] = await new TestCluster().start(3, { shards: "1", "read-leases": leases });
+    const client = await connect(node.respPort);
+    const values = { short: "s", medium: "m".repeat(5_000), large: "l".repeat(1_200_000) };
+    for (const [key, value] of Object.entries(values)) await client.ask("SET", key, value);
+    await client.ask("HSET", "hash", "field", "value");
+    const bulk = (key) => (key in values ? `$${values[key].length}\r\n${values[key]}\r\n` : "$-1\r\n");
+    const calls = () => infoNumber(client, "commandstats", /cmdstat_mget:calls=(\d+)/);
+    for (const mode of ["READWRITE", "READONLY"]) {
+      await client.ask(mode);
+      for (const last of ["absent", "hash", "large"]) {
+        const before = await calls();
+        const keys = ["short", "medium", last];
+        const read = encodeRequest("MGET", ...keys);
+        const reply = `*3\r\n${keys.map(bulk).join("")}`;
+        client.write(read + encodeRequest("SET", "short", "s") + encodeRequest("GET", "short") + read);
+        for (const expected of [reply, "+OK\r\n", bulk("short"), reply])
+          expect((await client.rawReply()) === expected, `${mode} ${last}`).toBe(true);
+        expect(await calls()).toBe(before + 2);
+      }
+    }
+  },
+);

@@ -27,8 +27,8 @@ export interface ByteCommand {
   readonly hasOnlyKeys?: true;
   /** Returns the error that `run` would give instead of the large `reply`, or null. */
   readonly refusalOf?: (reply: Reply) => string | null;
-  /** The command is GET, which a local replica can answer from its bytes. */
-  readonly readsString?: true;
+  /** The reply is the string of the key, or with `hasOnlyKeys` an array of them. A local replica can copy it from its bytes. */
+  readonly readsStrings?: true;
   /** The encoding does not apply while lists are compressed. */
   readonly needsPlainLists?: true;
 }

@@ -81,9 +81,9 @@ export class ArgumentBytes {
     return this.lengths[index] as number;
   }
 
-  /** Whether {@link view} has the 4 bytes behind argument 1 that hashing reads. */
-  get isKeyPadded(): boolean {
-    return this.startOf(1) + this.lengthOf(1) + 4 <= this.#viewBytes;
+  /** Whether {@link view} has the 4 bytes behind the last argument that hashing reads. */
+  get isPadded(): boolean {
+    return this.startOf(this.count - 1) + this.lengthOf(this.count - 1) + 4 <= this.#viewBytes;
   }
 
   get name(): string {

@@ -5,9 +5,9 @@ import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import type {
   KeysQuestion,
-  LocalStringSink,
   ReplySink,
   ShardApi,
+  StringSource,
   TransactionCondition,
   TransactionStep,
   WaitingCall,
@@ -50,8 +50,8 @@ export interface EmbeddedApi extends RequestApi {
   readHere(shard: ShardId, query: Query): Reply | undefined;
 }
 
-/** Requests on one shard, taken as the bytes that a client has sent. A method that returns false has had no effect. */
-export interface ByteRequests {
+/** Requests on one shard, taken as the bytes that a client has sent. `readStrings` is a local read. A `send` that returns false has had no effect. */
+export interface ByteRequests extends StringSource {
   /** Whether the other members and {@link ShardApi.shardMap} may be used now. */
   readonly isReady: boolean;
   /** As `write`, or a linearizable `read`, of what `encode` makes of `source`. The sink is never called before this returns. */
@@ -67,15 +67,11 @@ export interface ByteRequests {
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
   /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */
   raiseReadFloor(shard: ShardId): void;
-  /** A local GET, if the replica on this node can answer it at once. */
-  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
   /** Absent while read leases are off. */
   readonly leased?: LeasedByteReads | undefined;
 }
 
 /** As {@link ShardApi.readLeased}, for a connection whose earlier requests all have their replies. */
-export interface LeasedByteReads {
+export interface LeasedByteReads extends StringSource {
   readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined;
-  /** A GET. Returns whether `to` has received the value. */
-  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
 }

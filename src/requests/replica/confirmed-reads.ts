@@ -5,12 +5,14 @@
  */
 
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import { ExpiredFirst } from "../../storage/shard/expired-first.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { querySpec } from "../../storage/shard/query-table.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
+import type { LocalStringSink } from "../../storage/shard/shard-api.ts";
 import { isMisplacedQuery } from "./misplaced-query.ts";
 import { awaitsRepair } from "./repair-gate.ts";
 import { ShardMachine } from "./shard-machine.ts";
@@ -54,9 +56,31 @@ export function cacheAt(
 
 /** The reply to a confirmed read at the leader's time `nowMs`. Returns undefined if the query has to take the general path at the leader. */
 export function answerConfirmed(cache: CacheMachine, query: Query, nowMs: number): Reply | undefined {
-  if (cache.hasToWait(query) || cache.takesLong(query) || isMisplacedQuery(cache, query)) return undefined;
+  if (needsLeader(cache, query)) return undefined;
   const reply = cache.query(query, nowMs);
   return reply instanceof ExpiredFirst ? undefined : reply;
+}
+
+/** As {@link answerConfirmed} for a GET or MGET, whose values it copies to `to`. @see StringSource */
+export function copyConfirmed(
+  cache: CacheMachine,
+  args: ArgumentBytes,
+  nowMs: number,
+  to: LocalStringSink,
+): boolean {
+  if ((cache.hasTransactions || cache.fence !== null) && needsLeader(cache, stringsQuery(args))) return false;
+  return cache.readStrings(args, nowMs, to);
+}
+
+function needsLeader(cache: CacheMachine, query: Query): boolean {
+  return cache.hasToWait(query) || cache.takesLong(query) || isMisplacedQuery(cache, query);
+}
+
+/** Returns a query with the keys of a GET or MGET in database 0, for the checks that need them as strings. */
+export function stringsQuery(args: ArgumentBytes): Query {
+  return args.count === 2
+    ? { type: "get", key: args.stringAt(1) }
+    : { type: "get-many", keys: args.strings().slice(1) };
 }
 
 /** Counts the keys of `queries`, which another replica answers, as used. */

@@ -40,6 +40,7 @@ import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../../storage/sha
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
 import { BatchRead, hasLongCommand, isKeyRead, proposeSingly } from "./batched-requests.ts";
 import type { GrowthGate } from "./capacity/growth-gate.ts";
+import { stringsQuery } from "./confirmed-reads.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
 import { LeasedReplica } from "./leases/leased-replica.ts";
 import type { MissedOwner } from "./long-polls.ts";
@@ -63,7 +64,7 @@ export type Replicas = Pick<
   | "proposeBatch"
   | "read"
   | "readBatch"
-  | "readString"
+  | "readStrings"
   | "readIfHere"
   | "readSoon"
   | "reportsLocalReads"
@@ -286,18 +287,18 @@ export class ShardService {
     return cache?.copyOfKey(key, group.machineClock.nowMs());
   }
 
-  /** As {@link readIfHere} for a GET of the key in argument 1. False, with no effect, unless the key is absent or a string that has not expired. */
-  readString(shard: ShardId, args: ArgumentBytes, floor: number, to: LocalStringSink): boolean {
+  /** As {@link readIfHere} for a GET or MGET, whose values it copies to `to`. @see StringSource */
+  readStrings(shard: ShardId, args: ArgumentBytes, floor: number, to: LocalStringSink): boolean {
     const group = this.group(shard);
     const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
     if (group === undefined || cache === undefined) return false;
-    if (cache.fence?.admits(args.stringAt(1)) === false) return false;
+    if (cache.fence !== null && isMisplacedQuery(cache, stringsQuery(args))) return false;
     const nowMs =
       cache.nextExpiryMs() === null
         ? 0
         : Math.max(group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache) ?? 0);
-    if (!cache.readString(args.view, args.startOf(1), args.lengthOf(1), nowMs, to)) return false;
-    if (this.reportsLocalReads()) this.onLocalRead?.(shard, { type: "get", key: args.stringAt(1) });
+    if (!cache.readStrings(args, nowMs, to)) return false;
+    if (this.reportsLocalReads()) this.onLocalRead?.(shard, stringsQuery(args));
     return true;
   }
 

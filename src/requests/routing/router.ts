@@ -267,9 +267,9 @@ export class Router implements EmbeddedApi, ByteRequests {
     lane?.localReads.floor.admits(lane.lastReadIndex);
   }
 
-  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
+  readStrings(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
     if (this.#sourceOf(shard, null, "local") !== "nearest") return false;
-    if (!this.#node.shards.readString(shard, args, this.floorOf(shard), to)) return false;
+    if (!this.#node.shards.readStrings(shard, args, this.floorOf(shard), to)) return false;
     this.counters.reads++;
     this.counters.localReads++;
     return true;

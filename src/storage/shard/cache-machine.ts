@@ -5,6 +5,7 @@
  * This is the public interface of the module. It knows nothing of Raft, sockets or clients.
  */
 
+import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
 import { assert } from "../../foundation/base/assert.ts";
 import { CLUSTER_VERSION_MAX, SINCE } from "../../foundation/base/cluster-version.ts";
 import type { LogIndex } from "../../foundation/base/ids.ts";
@@ -31,7 +32,7 @@ import { ReadView } from "./execution/read-view.ts";
 import type { ExpiredFirst } from "./expired-first.ts";
 import { dueRemovals, nextRemovalMs } from "./field-expiry.ts";
 import { type Growth, neverGrows } from "./growth.ts";
-import { readString } from "./key-lookup.ts";
+import { readStrings } from "./key-lookup.ts";
 import { EffectRecorder } from "./legacy/effect-recorder.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
@@ -200,9 +201,9 @@ export class CacheMachine {
     return this.#shard.readAt(clockMs, () => this.query(query, nowMs));
   }
 
-  /** @see readString */
-  readString(key: DataView, start: number, length: number, nowMs: number, to: LocalStringSink): boolean {
-    return readString(this.#shard, key, start, length, nowMs, to);
+  /** @see readStrings */
+  readStrings(args: ArgumentBytes, nowMs: number, to: LocalStringSink): boolean {
+    return readStrings(this.#shard, args, nowMs, to);
   }
 
   /** {@link CacheMachine.longAnswer} for a local read. @see queryAt */

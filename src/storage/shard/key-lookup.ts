@@ -2,6 +2,7 @@
  * How a query sees a key: present, absent, or present only until its expiry is committed.
  */
 
+import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
 import {
   dueHashOf,
@@ -72,32 +73,43 @@ export function lookUp(
   return found;
 }
 
-/** Receives the value of a local read by bytes. Exactly one method is called, before the read returns. */
+/** The output to which a read by bytes appends one value for each key. */
 export interface LocalStringSink extends StringSink {
-  absent(): void;
+  /** The size of the output in bytes. */
+  readonly length: number;
+  null(): void;
 }
 
+/** The most that a read of several keys may append. A larger reply needs the limits and the backpressure of a query. */
+const COPIED_REPLY_BYTES_MAX = 256 * 1024;
+
 /**
- * Reads a string by the bytes of its key, and counts a hit or a miss. Returns false, with no effect, for a collection and for a key that has
- * expired by `nowMs` or by machine time.
+ * Copies the strings whose keys are the arguments of `args` to `to`, and counts hits and misses. Returns false for a collection, for a key that
+ * has expired by `nowMs` or by machine time, and for too many bytes. Nothing is counted then, and the caller must discard what was copied.
  */
-export function readString(
+export function readStrings(
   shard: ShardState,
-  key: DataView,
-  start: number,
-  length: number,
+  args: ArgumentBytes,
   nowMs: number,
   to: LocalStringSink,
 ): boolean {
+  const { view, starts, lengths, count } = args;
   const record = shard.keyspace.byBytes;
-  if (!record.select(record.hashOf(key, start, length), key, start, length)) {
-    shard.misses++;
-    to.absent();
-    return true;
+  const timeMs = askedAtMs(shard, nowMs);
+  const lengthMax = count === 2 ? Number.POSITIVE_INFINITY : to.length + COPIED_REPLY_BYTES_MAX;
+  let hits = 0;
+  for (let index = 1; index < count; index++) {
+    const start = starts[index] as number;
+    const length = lengths[index] as number;
+    if (!record.select(record.hashOf(view, start, length), view, start, length)) to.null();
+    else if (record.expiresAtMs <= timeMs || !record.readString(to) || to.length > lengthMax) return false;
+    else {
+      hits++;
+      shard.touch(record);
+    }
   }
-  if (record.expiresAtMs <= askedAtMs(shard, nowMs) || !record.readString(to)) return false;
-  shard.hits++;
-  shard.touch(record);
+  shard.hits += hits;
+  shard.misses += count - 1 - hits;
   return true;
 }
 

@@ -1,5 +1,6 @@
 /** How commands reach shards. Results go to sinks, so a request allocates no promise. */
 
+import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
 import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
@@ -34,8 +35,19 @@ export interface ReplySink {
   readonly onAttempt?: ((number: CommandNumber) => void) | undefined;
   /** Called before the reply to a read across shards if a retry has found other values. Reads that were sent later may have older ones. */
   onLateRead?(): void;
+  /**
+   * For a linearizable read that the local replica is about to answer: lets the sink copy the values to its own output. If this returns true,
+   * the query is not run, and `reply` follows at once with null.
+   */
+  copyFrom?(source: StringSource, shard: ShardId): boolean;
   /** For a blocking call: its caller sends nothing else until the reply, so later requests of this process may overtake it. */
   readonly runsAlone?: true;
+}
+
+/** Answers GET and MGET from the bytes of the request and of the local replica. */
+export interface StringSource {
+  /** Returns false if the read needs a query. The caller must then discard what `to` has received. */
+  readStrings(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
 }
 
 /** Returns the {@link ReplySink.overdue} of `sink`, if it has one, for a sink that wraps it. */

@@ -97,8 +97,8 @@ export interface KeyspaceSnapshot {
 
 /** Receives a string value: as bytes that are valid during the call, or as a binary string. */
 export interface StringSink {
-  bytes(view: DataView, start: number, length: number): void;
-  text(value: string): void;
+  bulkBytes(view: DataView, start: number, length: number): void;
+  bulk(value: string): void;
 }
 
 /**

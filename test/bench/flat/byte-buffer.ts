@@ -51,13 +51,13 @@ export class ByteBuffer {
     this.view.setUint32(at, value);
   }
 
-  /** Appends a RESP bulk string. This method and {@link text} make the buffer a `StringSink`. */
-  bytes(from: DataView, start: number, length: number): void {
+  /** Appends a RESP bulk string. This method and {@link bulk} make the buffer a `StringSink`. */
+  bulkBytes(from: DataView, start: number, length: number): void {
     const at = this.#frameBulk(length);
     copyBytes(from, start, this.view, at, length);
   }
 
-  text(value: string): void {
+  bulk(value: string): void {
     const at = this.#frameBulk(value.length);
     writeLatin1(this.buffer, at, value);
   }

@@ -46,7 +46,7 @@ export class PlainStore implements Store {
     const record = this.#slots[this.#slotOf(args, quickHash(args)) + 1];
     const { view } = this.#records;
     if (record < 0 || view.getFloat64(record + EXPIRY) <= nowMs) return false;
-    to.bytes(view, record + KEY + args.lengths[1], view.getUint16(record + VALUE_BYTES));
+    to.bulkBytes(view, record + KEY + args.lengths[1], view.getUint16(record + VALUE_BYTES));
     return true;
   }
 

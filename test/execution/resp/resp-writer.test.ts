@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { RespWriter } from "../../../src/execution/resp/resp-writer.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 
 function written(write: (writer: RespWriter) => void, version: 2 | 3 = 2): string {
   const writer = new RespWriter();
@@ -72,4 +73,28 @@ test("many strings at once are written as one by one, whatever their lengths", (
   });
   expect(written((writer) => writer.bulks(values)) === singly).toBe(true);
   expect(written((writer) => writer.bulks([]))).toBe("");
+});
+
+test("writers that alternate and truncate keep their own output", () => {
+  const random = new Random(7, 1);
+  const sides = [0, 1, 2].map(() => ({ writer: new RespWriter(), expected: "" }));
+  const lengths = [0, 1, 9, 10, 99, 100, 990, 999, 999, 1_000, 20_000];
+  let side = sides[0];
+  for (let step = 0; step < 3_000; step++) {
+    if (random.nextBelow(100) === 0) side = sides[random.nextBelow(sides.length)];
+    const { writer, expected: before } = side;
+    const length =
+      step % 400 === 0 ? 1_100_000 : lengths[random.nextBelow(lengths.length - (step % 50 === 0 ? 0 : 2))];
+    const value = String.fromCharCode(random.nextBelow(256)).repeat(length);
+    const number = [0, -1, 2 ** 31 - 1, 2 ** 31, step][step % 40 < 4 ? step % 40 : 4];
+    const stored = Buffer.from(`..${value}.`, "latin1");
+    writer.integer(number);
+    if (step % 2 === 0) writer.bulk(value);
+    else writer.bulkBytes(new DataView(stored.buffer, stored.byteOffset + 1), 1, length);
+    writer.simple("OK");
+    if (step % 800 === 0 || random.nextBelow(60) === 0) writer.truncate(before.length);
+    else side.expected += `:${number}\r\n$${length}\r\n${value}\r\n+OK\r\n`;
+    expect(writer.length).toBe(side.expected.length);
+  }
+  for (const { writer, expected } of sides) expect(writer.take().join("") === expected).toBe(true);
 });

@@ -57,6 +57,16 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant(
+    "copied-reply-overtakes",
+    "A value is copied to the output although an earlier request of its connection, on another shard, is unanswered.",
+    "redis",
+    {
+      file: "src/servers/redis/byte-path/byte-path.ts",
+      find: "this.#ring.nextToWrite !== slot",
+      replace: "this.#ring.nextToWrite === null",
+    },
+  ),
+  mutant(
     "pipelined-transaction-spans-shards",
     "A transaction on several shards runs beside the later requests of its connection, which overtake it.",
     "redis",

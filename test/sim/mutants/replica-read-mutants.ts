@@ -29,6 +29,19 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     caughtBy: ["joint-configuration-safety"],
   },
   {
+    name: "earlier-write-confirms-read",
+    what: "A write that was sent before a read arrived counts as the confirmation of that read.",
+    edits: [
+      {
+        file: "src/requests/routing/shard-lane.ts",
+        find: 'sealed[0]?.kind === "write" ? sealed[0] : null',
+        replace: 'this.#pending.first?.kind === "write" ? this.#pending.first : null',
+      },
+    ],
+    world: "partitions",
+    caughtBy: ["linearizability"],
+  },
+  {
     name: "replica-read-before-apply",
     what: "A follower answers a confirmed read before it has applied the leader's commit index.",
     edits: [
@@ -65,8 +78,8 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: "src/requests/replica/confirmed-reads.ts",
-        find: "if (cache.hasToWait(query) || ",
-        replace: "if (",
+        find: "return cache.hasToWait(query) || ",
+        replace: "return ",
       },
     ],
     world: "transactions",

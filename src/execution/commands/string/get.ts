@@ -29,7 +29,7 @@ export const GET = defineCommand({
   },
   bytes: {
     form: bulkForm,
-    readsString: true,
+    readsStrings: true,
     encode(args, to) {
       to.u8(getQuery.tag);
       args.write(1, to);

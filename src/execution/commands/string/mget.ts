@@ -28,6 +28,7 @@ export const MGET = defineCommand({
   bytes: {
     form: plainForm,
     hasOnlyKeys: true,
+    readsStrings: true,
     refusalOf(reply) {
       let bytes = 0;
       if (Array.isArray(reply))

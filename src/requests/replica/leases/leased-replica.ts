@@ -19,8 +19,7 @@ import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { LocalStringSink } from "../../../storage/shard/shard-api.ts";
 import { decodeBatch } from "../../../storage/shard-codec/log-op-codec.ts";
-import { answerConfirmed, cacheAt } from "../confirmed-reads.ts";
-import { isMisplacedQuery } from "../misplaced-query.ts";
+import { answerConfirmed, cacheAt, copyConfirmed, stringsQuery } from "../confirmed-reads.ts";
 import { keysReadBy, WrittenKeys } from "./written-keys.ts";
 
 /** If the unapplied entries exceed this size, they are not searched for keys, and reads wait until all of them are applied. */
@@ -109,17 +108,10 @@ export class LeasedReplica {
     return [reply[0], reply[1], reply[2] + nowMs - Math.max(raft.leaderMsAtMost(1), cache.machineTimeMs)];
   }
 
-  /** As {@link answer} for a GET of the key in argument 1, which copies the value to `to`. Returns whether it has. */
-  readString(query: Query, args: ArgumentBytes, cache: CacheMachine, to: LocalStringSink): boolean {
-    if (this.indexFor(query, cache) > this.group.raft.applied) return false;
-    if (cache.hasToWait(query) || isMisplacedQuery(cache, query)) return false;
-    return cache.readString(
-      args.view,
-      args.startOf(1),
-      args.lengthOf(1),
-      cache.nextExpiryMs() === null ? 0 : this.nowMs,
-      to,
-    );
+  /** As {@link answer} for a GET or MGET, whose values it copies to `to`. @see StringSource */
+  readStrings(args: ArgumentBytes, cache: CacheMachine, to: LocalStringSink): boolean {
+    if (!this.isCurrent && this.indexFor(stringsQuery(args), cache) > this.group.raft.applied) return false;
+    return copyConfirmed(cache, args, cache.nextExpiryMs() === null ? 0 : this.nowMs, to);
   }
 
   #search(cache: CacheMachine): void {

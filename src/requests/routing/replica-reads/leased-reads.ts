@@ -14,6 +14,7 @@ import type { LocalStringSink } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { LeasedByteReads } from "../../contracts/request-api.ts";
 import { isKeyRead } from "../../replica/batched-requests.ts";
+import { stringsQuery } from "../../replica/confirmed-reads.ts";
 import type { LeasedReplica } from "../../replica/leases/leased-replica.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
 import type { Lanes } from "../lanes.ts";
@@ -63,13 +64,13 @@ export class LeasedReads implements LeasedByteReads {
       : undefined;
   }
 
-  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
+  readStrings(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
     const replica = this.#shards.leased(shard);
     const cache = replica && this.#open(shard, replica);
     if (replica === undefined || cache === undefined) return false;
-    const query = { type: "get", key: args.stringAt(1) } as const;
-    if (!replica.readString(query, args, cache, to)) return false;
-    this.#count(shard, query);
+    if (!replica.readStrings(args, cache, to)) return false;
+    const needsKeys = this.#shards.sample !== null || this.#shards.reportsLocalReads();
+    this.#count(shard, needsKeys ? stringsQuery(args) : null);
     return true;
   }
 
@@ -87,9 +88,10 @@ export class LeasedReads implements LeasedByteReads {
     return this.#recentReads > READS_PER_TURN_MAX;
   }
 
-  #count(shard: ShardId, query: Query): void {
+  #count(shard: ShardId, query: Query | null): void {
     this.#counters.reads++;
     this.#counters.leasedReads++;
+    if (query === null) return;
     this.#shards.sample?.noteQuery(query);
     this.#shards.onLocalRead?.(shard, query);
   }

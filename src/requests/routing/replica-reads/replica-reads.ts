@@ -15,7 +15,15 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { logIndex, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Query } from "../../../storage/shard/query.ts";
-import { answerConfirmed, cacheAt, confirmRead, UNCONFIRMED } from "../../replica/confirmed-reads.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
+import type { StringSource } from "../../../storage/shard/shard-api.ts";
+import {
+  answerConfirmed,
+  cacheAt,
+  confirmRead,
+  copyConfirmed,
+  UNCONFIRMED,
+} from "../../replica/confirmed-reads.ts";
 import type { BatchQueue } from "../batches/batch-queue.ts";
 import type { RequestBatch } from "../batches/request-batch.ts";
 import type { LaneDeps } from "../lane-deps.ts";
@@ -244,31 +252,37 @@ export class ReplicaReads implements ReadSink {
 
   /** A reply may make its caller add requests to the lane, and so forward the batch. */
   #answer(oldest: WaitingBatch, cache: CacheMachine): void {
-    const { shards, batching } = this.#node;
-    const { batch, nowMs } = oldest;
+    const { shards, batching, counters } = this.#node;
+    const { batch, nowMs, ticket } = oldest;
+    const source: StringSource = { readStrings: (_, args, to) => copyConfirmed(cache, args, nowMs, to) };
+    const reportsUses = (ticket === LEASED || ticket === BEHIND_WRITES) && shards.reportsLocalReads();
     let sliceEndMs = 0;
     while (this.#waiting[0] === oldest) {
       const request = batch.oldest;
-      const query = request.query as Query;
-      if (query.type === "call") {
-        const clockMs = batching.nowMs();
-        sliceEndMs ||= clockMs + SLICE_MS;
-        if (clockMs > sliceEndMs) {
-          oldest.sweepsLeft = SWEEPS_BEHIND_MAX;
-          this.#awaitReplica(oldest);
-          return;
+      let reply: Reply | undefined = null;
+      if (request.sink.copyFrom?.(source, this.#shard) === true)
+        shards.sample?.noteQuery(request.query as Query);
+      else {
+        const query = request.query as Query;
+        if (query.type === "call") {
+          const clockMs = batching.nowMs();
+          sliceEndMs ||= clockMs + SLICE_MS;
+          if (clockMs > sliceEndMs) {
+            oldest.sweepsLeft = SWEEPS_BEHIND_MAX;
+            this.#awaitReplica(oldest);
+            return;
+          }
         }
+        shards.answers(query);
+        reply = answerConfirmed(cache, query, nowMs);
       }
-      shards.answers(query);
-      const reply = answerConfirmed(cache, query, nowMs);
       if (reply === undefined) {
         this.forward();
         return;
       }
-      if (oldest.ticket === LEASED || oldest.ticket === BEHIND_WRITES)
-        shards.onLocalRead?.(this.#shard, query);
-      if (oldest.ticket === LEASED) this.#node.counters.leasedReads++;
-      else this.#node.counters.replicaReads++;
+      if (reportsUses) shards.onLocalRead?.(this.#shard, request.query as Query);
+      if (ticket === LEASED) counters.leasedReads++;
+      else counters.replicaReads++;
       this.#lane.onReply(request, reply, cache.appliedIndex);
     }
   }

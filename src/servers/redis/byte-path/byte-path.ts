@@ -1,6 +1,6 @@
 /**
  * The byte path of one connection. A frequent command or a transaction on one shard is encoded from the received bytes into that shard's
- * batch, and waits in a ring. A local GET is copied from the store to the output. Their arguments never become strings.
+ * batch, and waits in a ring. GET and MGET are copied from the local replica to the output. Their arguments never become strings.
  *
  * A request that is invalid, may lack a permission, or comes from a connection in any special state takes the general path, which alone
  * produces errors. One that conflicts with a request in the ring is left unparsed until some of these are answered.
@@ -10,7 +10,7 @@
 import { keyListOf } from "../../../execution/commands/command-facts.ts";
 import type { ByteCommand } from "../../../execution/commands/command-spec.ts";
 import { replyArray } from "../../../execution/commands/replies/reply-forms.ts";
-import { argumentsAt, scanRequest } from "../../../execution/resp/request-scan.ts";
+import { argumentsAt, rescanRequest, scanRequest } from "../../../execution/resp/request-scan.ts";
 import type { ByteVerdict } from "../../../execution/resp/resp-request-parser.ts";
 import type { RespWriter } from "../../../execution/resp/resp-writer.ts";
 import type { ArgumentBytes } from "../../../foundation/base/argument-bytes.ts";
@@ -19,7 +19,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { ByteRequests } from "../../../requests/contracts/request-api.ts";
-import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -34,7 +34,6 @@ import {
   writeReplies,
 } from "./byte-transaction.ts";
 import { admittedShard, isPlain, keyHashesOf } from "./command-check.ts";
-import { LocalReplies } from "./local-replies.ts";
 import { RequestRing, type RingOwner, type RingSlot } from "./request-ring.ts";
 
 /** How often one piece of input may wait for a conflict. */
@@ -61,7 +60,6 @@ export class BytePath implements RingOwner {
   readonly #writer: RespWriter;
   readonly #owner: BytePathOwner;
   readonly #ring = new RequestRing(this);
-  readonly #localReplies: LocalReplies;
   /** The arrival time of the bytes that are being parsed. */
   #arrivedMs = 0;
   #writerBytesMax = 0;
@@ -78,7 +76,6 @@ export class BytePath implements RingOwner {
     this.queue = queue;
     this.#writer = writer;
     this.#owner = owner;
-    this.#localReplies = new LocalReplies(writer);
   }
 
   /** Received bytes are about to be parsed. `isResumed`: they begin with a deferred request. */
@@ -88,10 +85,9 @@ export class BytePath implements RingOwner {
     this.#writerBytesMax = this.#owner.writerBytesMax;
   }
 
-  /** Passes on and counts the replies that were written while the received bytes were parsed. */
+  /** Counts the replies that were written while the received bytes were parsed. */
   endInput(): void {
     if (this.#uncounted === 0) return;
-    this.#localReplies.flush();
     this.#count(this.#client.services.clock.nowMs());
     this.#owner.advanceLater();
   }
@@ -166,24 +162,35 @@ export class BytePath implements RingOwner {
     this.#ring.handOver();
   }
 
-  /** Writes the replies that are due. */
+  /** Writes the replies that are due, and counts their requests. */
   deliver(): void {
     const ring = this.#ring;
     if (ring.first?.isSettled !== true) return;
+    this.#writeSettled();
+    this.retireWritten();
+    // The general path holds replies back until the client has read.
+    if (ring.first?.isSettled === true) ring.handOver();
+  }
+
+  copyReply(slot: RingSlot, source: StringSource, shard: ShardId): number {
+    if (this.#client.database !== 0 || !this.#writeSettled() || this.#ring.nextToWrite !== slot) return 0;
+    const start = this.#writer.length;
+    this.#copyStrings(source, shard, slot.entry, rescanRequest(slot.source, slot.offset));
+    return this.#writer.length - start;
+  }
+
+  retireWritten(): void {
+    const ring = this.#ring;
     const nowMs = this.#client.services.clock.nowMs();
     const startedMsMin = nowMs - lateMs(this.#client.services);
-    const writerBytesMax = this.#owner.writerBytesMax;
-    for (let slot: RingSlot | null = ring.first; slot?.isSettled === true; slot = ring.first) {
-      if (this.#writer.length > writerBytesMax) break;
+    while (ring.written > 0) {
+      const slot = ring.first as RingSlot;
       if (slot.startedMs <= startedMsMin) recordLateCommand(this.#client, slot, slot.startedMs, nowMs);
-      if (slot.transaction === null) slot.form(this.#writer, slot.value);
-      else this.#deliverTransaction(slot, slot.transaction, nowMs);
+      if (slot.transaction !== null) this.#countTransaction(slot.transaction, slot.startedMs, nowMs);
       this.#noteWritten(slot.entry, slot.startedMs, nowMs);
       ring.shift();
     }
     this.#count(nowMs);
-    // The general path holds replies back until the client has read.
-    if (ring.first?.isSettled === true) ring.handOver();
   }
 
   onHeadSettled(): void {
@@ -198,10 +205,23 @@ export class BytePath implements RingOwner {
     return adoptSlot(this.#client, this.queue, this.#owner, slot);
   }
 
-  /** Writes the replies, and counts MULTI and the queued commands as the general path does. The caller counts EXEC. */
-  #deliverTransaction({ value, startedMs }: RingSlot, transaction: ByteTransaction, nowMs: number): void {
+  /** Writes the replies that are due while the output has room. Returns whether it has room for another. */
+  #writeSettled(): boolean {
+    const ring = this.#ring;
+    const writer = this.#writer;
+    const { writerBytesMax } = this.#owner;
+    for (; writer.length <= writerBytesMax; ring.written++) {
+      const slot = ring.nextToWrite;
+      if (slot?.isSettled !== true) return true;
+      if (slot.transaction === null) slot.form(writer, slot.value);
+      else writeReplies(writer, slot.transaction, replyArray(slot.value));
+    }
+    return false;
+  }
+
+  /** Counts MULTI and the queued commands as the general path does. The caller counts EXEC. */
+  #countTransaction(transaction: ByteTransaction, startedMs: number, nowMs: number): void {
     const { stats, times } = this.#client.services;
-    writeReplies(this.#writer, transaction, replyArray(value));
     stats.recordBytePath(transaction.multi, 0, 1);
     times.recordMany(transaction.multi.name, 0, 1);
     this.#client.rate.add(1, nowMs);
@@ -243,8 +263,8 @@ export class BytePath implements RingOwner {
     // A read behind an unanswered request joins the batch, which keeps their order without stopping the pipeline.
     const leased = entry.writes || ring.unsettled !== 0 ? undefined : requests.leased;
     const isCopied =
-      leased !== undefined && ring.size === 0 && command.readsString === true && args.database === 0;
-    if (isCopied && this.#copyString(leased, shard, entry, args)) return true;
+      leased !== undefined && ring.size === 0 && command.readsStrings === true && args.database === 0;
+    if (isCopied && this.#answerAtOnce(leased, shard, entry, args)) return true;
     const reply = leased?.readEncoded(shard, command.encode, args);
     const slot = ring.free;
     if (
@@ -253,11 +273,7 @@ export class BytePath implements RingOwner {
     )
       return false;
     this.#push(slot, entry, args, keyHashes, null);
-    if (reply !== undefined) {
-      // A large reply or an error moves to the queue, which may write it at once.
-      this.#localReplies.flush();
-      slot.reply(reply);
-    }
+    if (reply !== undefined) slot.reply(reply);
     return true;
   }
 
@@ -273,13 +289,13 @@ export class BytePath implements RingOwner {
     args: ArgumentBytes,
   ): boolean {
     const ring = this.#ring;
-    if (ring.unsettled === 0 && command.readsString === true && args.database === 0) {
+    if (ring.unsettled === 0 && command.readsStrings === true && args.database === 0) {
       // Writing the replies that are ready lets the value go straight to the output. That may hand the ring over to the queue.
       if (ring.size !== 0) {
         this.deliver();
         if (this.queue.size !== 0) return false;
       }
-      if (this.#copyString(requests, shard, entry, args)) return true;
+      if (this.#answerAtOnce(requests, shard, entry, args)) return true;
     }
     const { shardApi, requestTimeoutMs } = this.#client.services;
     const keyHashes = keyHashesOf(command, args);
@@ -293,8 +309,6 @@ export class BytePath implements RingOwner {
     encodedQuery.reset();
     if (!command.encode(args, encodedQuery)) return false;
     this.#push(slot, entry, args, keyHashes, null);
-    // A large reply or an error moves to the queue, which may write it at once.
-    this.#localReplies.flush();
     try {
       shardApi.read(shard, readQuery(encodedQuery.reader(0)), "local", requestTimeoutMs, slot);
     } catch (error) {
@@ -323,17 +337,22 @@ export class BytePath implements RingOwner {
     this.#ring.push();
   }
 
-  /** Answers a GET by copying its value from the local replica to the output. Returns false, with no effect, if that is not possible now. */
-  #copyString(
-    requests: Pick<ByteRequests, "readString">,
-    shard: ShardId,
-    entry: CommandEntry,
-    args: ArgumentBytes,
-  ): boolean {
-    if (lateMs(this.#client.services) < SLOW_MS_MIN || !args.isKeyPadded) return false;
-    if (!requests.readString(shard, args, this.#localReplies)) return false;
+  /** Answers a GET or MGET that has just arrived, and follows no other request. Returns false, with no effect, if that is not possible now. */
+  #answerAtOnce(source: StringSource, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
+    if (lateMs(this.#client.services) < SLOW_MS_MIN || !this.#copyStrings(source, shard, entry, args))
+      return false;
     this.#noteWritten(entry, this.#arrivedMs, this.#arrivedMs);
     return true;
+  }
+
+  /** Copies the reply to a GET or MGET from the local replica to the output. Returns false, with no effect, if the read needs a query. */
+  #copyStrings(source: StringSource, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
+    const writer = this.#writer;
+    const start = writer.length;
+    if (entry.bytes?.hasOnlyKeys === true) writer.array(args.count - 1);
+    const isCopied = args.isPadded && source.readStrings(shard, args, writer);
+    if (!isCopied) writer.truncate(start);
+    return isCopied;
   }
 
   #noteWritten(entry: CommandEntry, startedMs: number, nowMs: number): void {

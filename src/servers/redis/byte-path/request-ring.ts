@@ -10,7 +10,7 @@ import { argumentsAt } from "../../../execution/resp/request-scan.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ErrorReply, type Reply, replyBytes, replyMemoryBytes } from "../../../storage/shard/reply.ts";
-import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
 import { PagedString } from "../../../storage/store/collections/paged-string.ts";
 import type { CommandEntry } from "../command-table.ts";
 import type { Footprint, KeySet } from "../pipeline/footprint.ts";
@@ -24,6 +24,10 @@ export interface RingOwner {
   readonly queue: Pick<RequestQueue, "noteAnswerSize" | "turnTimeMs">;
   /** The oldest request has its reply. */
   onHeadSettled(): void;
+  /** Copies the reply of `slot` to the output, if all earlier ones can be written. Returns its size, or 0 if it was not copied. */
+  copyReply(slot: RingSlot, source: StringSource, shard: ShardId): number;
+  /** Counts the requests whose replies are in the output, and removes them from the ring. */
+  retireWritten(): void;
   /** @see ByteRequests.raiseReadFloor */
   raiseReadFloor(shard: ShardId): void;
   /** Creates the request of `slot` and adds it to the queue as a running one. Returns the sink for its outcome. */
@@ -50,6 +54,8 @@ export class RingSlot implements ReplySink {
   keyHashes: readonly number[] = [];
   isSettled = false;
   value: Reply = null;
+  /** The size of the reply if it was copied to the output instead of being kept in `value`; otherwise 0. */
+  copiedBytes = 0;
   /** Set by a hand-over, after which the slot only passes its outcome on. */
   successor: ReplySink | null = null;
 
@@ -62,11 +68,20 @@ export class RingSlot implements ReplySink {
     return argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
   }
 
+  /** Whether the queue must check the order of this read and later ones. @see RequestRing.wasOvertaken */
+  get #mayBeLate(): boolean {
+    return this.keyHashes.length > 1 && !this.writes && this.#ring.wasOvertaken(this);
+  }
+
+  copyFrom(source: StringSource, shard: ShardId): boolean {
+    if (this.successor !== null || this.entry.bytes?.readsStrings !== true || this.#mayBeLate) return false;
+    this.copiedBytes = this.#ring.owner.copyReply(this, source, shard);
+    return this.copiedBytes > 0;
+  }
+
   reply(value: Reply): void {
-    if (this.successor === null) {
-      const mayBeLate = this.keyHashes.length > 1 && !this.writes && this.#ring.wasOvertaken(this);
-      if (mayBeLate || !isSmallValue(value)) this.#ring.handOver();
-    }
+    if (this.successor === null && this.copiedBytes === 0 && (this.#mayBeLate || !isSmallValue(value)))
+      this.#ring.handOver();
     if (this.successor === null) this.#ring.settle(this, value);
     else this.successor.reply(value);
   }
@@ -86,22 +101,29 @@ export class RequestRing {
   size = 0;
   /** How many of its requests have no reply yet. */
   unsettled = 0;
+  /** How many of its oldest requests have their replies in the output. */
+  written = 0;
   /** How many of its requests are reads. */
   reads = 0;
   /** The footprint of all reads in the ring, with hashes in place of keys. */
   readonly readFootprint: Footprint<KeySet<number>> = { path: "read", sequence: null, keys: this };
-  readonly #owner: RingOwner;
+  readonly owner: RingOwner;
   /** The number of slots is 0 or a power of two. */
   #slots: RingSlot[] = [];
   #head = 0;
 
   constructor(owner: RingOwner) {
-    this.#owner = owner;
+    this.owner = owner;
   }
 
   /** The oldest request; null if there is none. */
   get first(): RingSlot | null {
     return this.size === 0 ? null : this.#at(0);
+  }
+
+  /** The oldest request whose reply is not in the output; null if there is none. */
+  get nextToWrite(): RingSlot | null {
+    return this.written === this.size ? null : this.#at(this.written);
   }
 
   /** The slot that {@link push} will add. */
@@ -121,9 +143,11 @@ export class RequestRing {
     if (!slot.writes) this.reads--;
     slot.isSettled = false;
     slot.value = null;
+    slot.copiedBytes = 0;
     slot.source = "";
     this.#head = (this.#head + 1) & (this.#slots.length - 1);
     this.size--;
+    this.written--;
   }
 
   /** Whether an unanswered read may concern the key with this hash. */
@@ -164,15 +188,17 @@ export class RequestRing {
     slot.value = value;
     slot.isSettled = true;
     this.unsettled--;
-    if (slot.followsWriteOn !== null) this.#owner.raiseReadFloor(slot.followsWriteOn);
-    this.#owner.queue.noteAnswerSize(typeof value === "number" ? 0 : replyBytes(value));
+    if (slot.copiedBytes > 0) this.written++;
+    if (slot.followsWriteOn !== null) this.owner.raiseReadFloor(slot.followsWriteOn);
+    this.owner.queue.noteAnswerSize(slot.copiedBytes || (typeof value === "number" ? 0 : replyBytes(value)));
     const isHead = slot === this.#at(0);
-    slot.answeredMs = isHead ? 0 : this.#owner.queue.turnTimeMs();
-    if (isHead) this.#owner.onHeadSettled();
+    slot.answeredMs = isHead ? 0 : this.owner.queue.turnTimeMs();
+    if (isHead) this.owner.onHeadSettled();
   }
 
   /** Moves all requests to the queue. */
   handOver(): void {
+    if (this.written > 0) this.owner.retireWritten();
     if (this.size === 0) return;
     const slots = Array.from({ length: this.size }, (_, position) => this.#at(position));
     this.#slots = [];
@@ -180,7 +206,7 @@ export class RequestRing {
     this.size = 0;
     this.unsettled = 0;
     this.reads = 0;
-    for (const slot of slots) slot.successor = this.#owner.adopt(slot);
+    for (const slot of slots) slot.successor = this.owner.adopt(slot);
     for (const { successor, isSettled, value } of slots) if (isSettled) successor?.reply(value);
   }
 

@@ -75,8 +75,8 @@ export class ByteAccess implements ByteKeyspace {
     const { view } = segment;
     const at = offsetOf(this.#address);
     if (isCollectionAt(view, at) || placeAt(view, at) === OBJECT) return false;
-    if (placeAt(view, at) === INLINE) to.bytes(view, valueAt(view, at), inlineBytesAt(view, at));
-    else to.text(this.#parts.values.read(segment, at) as string);
+    if (placeAt(view, at) === INLINE) to.bulkBytes(view, valueAt(view, at), inlineBytesAt(view, at));
+    else to.bulk(this.#parts.values.read(segment, at) as string);
     return true;
   }
 

@@ -116,7 +116,7 @@ export interface ByteKeyspace {
   heat: number;
   /** Returns false if the value is a collection or a paged string. */
   readString(to: StringSink): boolean;
-  /** As {@link Keyspace.replace} if a string can be overwritten in place; otherwise returns false and changes nothing. */
+  /** As {@link Keyspace.replace} if a short string can be replaced without resizing its record; otherwise returns false and changes nothing. */
   overwrite(value: DataView, start: number, length: number, version: number): boolean;
   /** As {@link Keyspace.setExpiry}. Allowed only after a successful {@link ByteKeyspace.overwrite}. */
   setExpiry(expiresAtMs: number, momentMs: number): void;

@@ -1,6 +1,8 @@
-/** Reads and overwrites short strings by the bytes of their keys, without creating a string or an object. */
+/** Reads and overwrites short strings by the bytes of their keys. The record of the key stays where it is. */
 import { copyBytes } from "../../../foundation/base/argument-bytes.ts";
+import { COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { type ByteKeyspace, NEVER_MS, type StringSink } from "../keyspace.ts";
+import { ValueBytes } from "../value-bytes.ts";
 import type { ExpiryHeap } from "./expiry-heap.ts";
 import type { HashIndex } from "./hash-index.ts";
 import type { KeyHasher } from "./key-hasher.ts";
@@ -13,6 +15,7 @@ import {
   isCollectionAt,
   NOT_EXPIRING,
   OBJECT,
+  OVERFLOW,
   placeAt,
   recordBytesAt,
   setHeat,
@@ -83,7 +86,20 @@ export class ByteAccess implements ByteKeyspace {
   overwrite(value: DataView, start: number, length: number, version: number): boolean {
     const { view } = this.#segment;
     const at = offsetOf(this.#address);
-    if (placeAt(view, at) !== INLINE || isCollectionAt(view, at) || this.#parts.hasSnapshots()) return false;
+    if (isCollectionAt(view, at) || this.#parts.hasSnapshots()) return false;
+    if (placeAt(view, at) === OVERFLOW && length <= COPIED_BYTES_MAX) {
+      const { values, totals } = this.#parts;
+      totals.valueBytes += length - values.bytesOf(this.#segment, at);
+      values.write(
+        this.#segment,
+        at,
+        new ValueBytes(new Uint8Array(value.buffer), value.byteOffset + start, length),
+      );
+      values.compact();
+      setVersion(view, at, version);
+      return true;
+    }
+    if (placeAt(view, at) !== INLINE) return false;
     const target = valueAt(view, at);
     const unusedBytes = at + recordBytesAt(view, at) - target - length;
     if (length > INLINE_BYTES_MAX || unusedBytes < 0 || unusedBytes > SLACK_BYTES) return false;

@@ -20,7 +20,7 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "Queries that this node sent to shards, its own and the parts of cross-shard reads included.",
     local_reads_total: "Reads served from a local replica without contacting the leader.",
     replica_reads_total:
-      "Linearizable reads served from a local replica, after one other voter has confirmed them.",
+      "Linearizable reads served from a local replica, after one other voter or a write has confirmed them.",
     leased_reads_total: "Linearizable reads served from a local replica under a read lease.",
     lease_clock_faults_total:
       "Times that this node suspended its read leases because a clock jumped or drifted.",

@@ -39,6 +39,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
       },
     ],
     world: "partitions",
+    options: { nodes: 3, clients: 64, chaosMs: 10_000, faults: ["heavy-tail"] },
     caughtBy: ["linearizability"],
   },
   {

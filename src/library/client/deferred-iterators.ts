@@ -69,14 +69,14 @@ export class DeferredIterator<Item, Opened extends StartedIterator<Item>> implem
 
 /** A watch that is opened later. */
 export class DeferredWatch extends DeferredIterator<WatchChange, Watch> implements Watch {
-  readonly #from: WatchPosition;
+  readonly #from: WatchPosition | undefined;
 
   constructor(calls: Connecting, options: WatchOptions | undefined, open: () => Watch) {
     super(calls, options?.signal, open);
-    this.#from = options?.from ?? {};
+    this.#from = options?.from;
   }
 
-  get position(): WatchPosition {
+  get position(): WatchPosition | undefined {
     return this.opened?.position ?? this.#from;
   }
 }

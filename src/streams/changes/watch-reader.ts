@@ -10,6 +10,7 @@ import type { Clock } from "../../foundation/ports/clock.ts";
 import { STALE_MS_MAX } from "../../requests/cursor/log-cursor.ts";
 import type { Place, WatchChange, WatchFeed } from "./watch-feed.ts";
 import type { PacedReader, WatchPace } from "./watch-pace.ts";
+import type { Revisions } from "./watch-topic.ts";
 
 interface Waiting {
   resolve(result: IteratorResult<WatchChange> | PromiseLike<never>): void;
@@ -39,8 +40,8 @@ export interface Watch<Change = WatchChange> extends AsyncIterableIterator<Chang
   readonly started: Promise<void>;
   /** Whether the watch has yielded every write that was acknowledged more than 5 seconds ago. */
   readonly isLive: boolean;
-  /** The position after the last yielded change, to resume with `from`. It omits the shards that have yielded no change yet. */
-  readonly position: WatchPosition;
+  /** The position after the last yielded change, to resume with `from`. It is undefined until the watch has started, and may be during a merge. */
+  readonly position: WatchPosition | undefined;
   /** Ends the watch. */
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -50,6 +51,8 @@ export interface WatchOwner {
   readonly clock: Pick<Clock, "nowMs" | "defer">;
   readonly pace: WatchPace;
   readonly from: WatchPosition;
+  /** Returns the revisions up to which the feed has all changes, or null if they are not known at present. */
+  reached(): Revisions | null;
   readonly onLiveChange?: WatchOptions["onLiveChange"] | undefined;
   onEnd(): void;
 }
@@ -58,8 +61,9 @@ export class WatchReader implements Watch, PacedReader {
   readonly started: Promise<void>;
   readonly #feed: WatchFeed;
   readonly #owner: WatchOwner;
-  /** The revision of the last yielded change, by shard. */
-  readonly #yielded: Record<number, number> = {};
+  /** The revision of each shard up to which all changes were yielded or precede the watch; null while they are unknown. */
+  #revisions: Record<number, number> | null;
+  #isStarted = false;
   /** Null once it has ended, lest it keep what is not read. */
   #place: Place | null;
   #waiting: Waiting | null = null;
@@ -73,7 +77,13 @@ export class WatchReader implements Watch, PacedReader {
     this.started = new Promise((resolve) => {
       this.#resolveStarted = resolve;
     });
-    void feed.started.then(this.#resolveStarted);
+    const { clusterId: _, ...revisions } = owner.from;
+    this.#revisions = Object.keys(revisions).length > 0 ? revisions : null;
+    void feed.started.then(() => {
+      this.#isStarted = true;
+      if (this.#place !== null) this.#revisions ??= owner.reached();
+      this.#resolveStarted();
+    });
     this.#feed = feed;
     this.#owner = owner;
     this.#place = feed.end;
@@ -87,8 +97,10 @@ export class WatchReader implements Watch, PacedReader {
     return this.#owner.clock.nowMs() - confirmedAtMs <= STALE_MS_MAX;
   }
 
-  get position(): WatchPosition {
-    return { clusterId: this.#feed.clusterId, ...this.#owner.from, ...this.#yielded };
+  get position(): WatchPosition | undefined {
+    this.#catchUp();
+    if (this.#revisions === null) return undefined;
+    return { ...this.#revisions, clusterId: this.#owner.from.clusterId ?? this.#feed.clusterId };
   }
 
   /** Calls the program later in the turn, so that an exception cannot stop the flow. */
@@ -146,12 +158,13 @@ export class WatchReader implements Watch, PacedReader {
       const { resolve } = this.#waiting;
       this.#waiting = null;
       this.#place = following.place;
-      this.#yielded[following.change.shard] = following.change.revision;
+      if (this.#revisions !== null) this.#revisions[following.change.shard] = following.change.revision;
       resolve({ done: false, value: following.change });
     }
   }
 
   return(): Promise<IteratorResult<WatchChange>> {
+    this.#catchUp();
     this.#error = null;
     this.#waiting?.resolve({ done: true, value: undefined });
     this.#waiting = null;
@@ -165,6 +178,12 @@ export class WatchReader implements Watch, PacedReader {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.return();
+  }
+
+  /** Skips the changes of other keys if nothing is unread. An older position would soon lie before the history of a busy shard. */
+  #catchUp(): void {
+    if (this.#isStarted && this.#place?.following === null)
+      this.#revisions = this.#owner.reached() ?? this.#revisions;
   }
 
   #end(): void {

@@ -26,7 +26,7 @@ export interface ResumableFlow {
   connect(): void;
   /** Returns whether a watch that joins now would get no replay of earlier changes. */
   isCurrent(): boolean;
-  /** Returns the revisions up to which all changes were delivered, or null while a merge holds some back. */
+  /** Returns the revisions up to which all changes were delivered, or null while a merge holds some back and after the end. */
   position(): Revisions | null;
   end(): void;
 }
@@ -83,6 +83,7 @@ export class Watchers {
       clock: this.#clock,
       pace: this.#pace,
       from,
+      reached: () => null,
       onEnd() {},
     });
     if (error === null) void reader.return();
@@ -120,7 +121,15 @@ export class Watchers {
       forgetSignal();
       if (feed.readers.size === 0) this.#remove(feed, group);
     };
-    const reader = new WatchReader(feed, { clock: this.#clock, pace: this.#pace, from, onLiveChange, onEnd });
+    const reached = (): Revisions | null => group.flow?.position() ?? null;
+    const reader = new WatchReader(feed, {
+      clock: this.#clock,
+      pace: this.#pace,
+      from,
+      reached,
+      onLiveChange,
+      onEnd,
+    });
     const forgetSignal = addAbortListener(signal, () => void reader.return());
     this.open++;
     if (group.feeds.has(feed)) return reader;

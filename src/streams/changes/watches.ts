@@ -247,7 +247,8 @@ export class Watches implements FlowProvider {
     };
   }
 
-  #positionOf({ followers, from }: Topic): Revisions | null {
+  #positionOf({ followers, from, isEnded }: Topic): Revisions | null {
+    if (isEnded) return null;
     const position: Record<number, number> = {};
     for (const { shard, seen, source, merges, tries } of followers.all()) {
       if (merges.length > 0) return null;

@@ -220,3 +220,39 @@ test("no subscription is live before cluster version 7, where nothing confirms i
   await cluster.run(2_000);
   expect(all.map(({ states }) => states)).toEqual([[false], [false]]);
 });
+
+test.each(["client", "embedded"])(
+  "a position of %s covers the shards that have yielded nothing",
+  async (kind) => {
+    const { cluster, writer, [kind]: cache } = await open();
+    const keys = Array.from({ length: 16 }, (_, at) => `flag:${at}`);
+    const [idle, behind] = [cache.watch("flag:"), cache.watch("flag:")];
+    expect(idle.position).toBeUndefined();
+    await cluster.settle(Promise.all([idle.started, behind.started]));
+    await idle.return();
+    for (const key of keys) await cluster.settle(writer.put(key, "1"));
+    await cluster.run(1_000);
+    const { value: first } = await cluster.settle(behind.next());
+    for (const [{ position }, seen] of [
+      [idle, []],
+      [behind, [first.key]],
+    ]) {
+      const resumed = cache.watch("flag:", { from: position });
+      while (seen.length < keys.length) seen.push((await cluster.settle(resumed.next())).value.key);
+      expect(seen.toSorted()).toEqual(keys.toSorted());
+    }
+  },
+);
+
+test("a position keeps up with the writes of other keys, which shorten the history", async () => {
+  const { cluster, writer, client } = await open();
+  const watch = client.watch("flag:");
+  await cluster.settle(watch.started);
+  await cluster.settle(Promise.all(Array.from({ length: 5_000 }, (_, at) => writer.put("other", `${at}`))));
+  await cluster.run(2_000);
+  await watch.return();
+  await cluster.settle(writer.put("flag:a", "off"));
+  const resumed = client.watch("flag:", { from: watch.position });
+  await cluster.run(10_000);
+  expect((await cluster.settle(resumed.next())).value.value).toBe("off");
+});

@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 
 function open(): WatchReader {
-  return new WatchReader(feed, { pace, onEnd() {} });
+  return new WatchReader(feed, { pace, from: {}, reached: () => null, onEnd() {} });
 }
 
 function change(revision: number): WatchChange {

@@ -3,6 +3,7 @@
  * so a container of the recommended size would be killed although the live memory fits.
  */
 import { getHeapStatistics } from "node:v8";
+import { processMemory } from "../../src/servers/redis/process-memory.ts";
 
 const MEBIBYTE = 1_024 ** 2;
 const LOOK_INTERVAL_MS = 50;
@@ -18,7 +19,7 @@ export interface ProcessSizes {
 
 const OWN_PROCESS: ProcessSizes = {
   externalBytes: () => getHeapStatistics().external_memory,
-  residentBytes: () => process.memoryUsage.rss(),
+  residentBytes: () => processMemory().rss,
 };
 
 export class TransitGarbage {

@@ -73,7 +73,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      status/activity/activity-tables.ts status/events/event-subject.ts status/health/status-problems.ts status/machine-status.ts
      status/node-labels.ts admin/reshard-progress.ts admin/status.ts import buckets backup changes/format/change-frame.ts
      disk/worker-folders.ts net/secret/key-ring.ts net/server-trust.ts shard-codec/binary-text.ts shard/transactions/extra-time.ts
-     net/data-memory.ts http/packed-text.ts rdb/rdb-records.ts config sharding/key-hash.ts encoding base`,
+     net/data-memory.ts http/packed-text.ts redis/process-memory.ts rdb/rdb-records.ts config sharding/key-hash.ts encoding base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
 

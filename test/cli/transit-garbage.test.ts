@@ -27,3 +27,17 @@ test("garbage of large requests is collected when it has grown, and the process 
   garbage.stop();
   expect(collectsAt(900, 1_000)).toBe(0);
 });
+
+test("a process that can open no file survives the check of its size", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
+  const fail = () => {
+    throw Object.assign(new Error("EMFILE: uv_resident_set_memory"), { code: "EMFILE" });
+  };
+  const read = vi.spyOn(process, "memoryUsage").mockImplementation(fail);
+  Object.assign(read, { rss: read });
+  const grown = Buffer.allocUnsafeSlow(64 * MIB);
+  new TransitGarbage(() => {}).watch(grown.length);
+  expect(() => vi.advanceTimersByTime(1_000)).not.toThrow();
+  expect(read).toHaveBeenCalled();
+});

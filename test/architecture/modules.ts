@@ -226,7 +226,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "raft-codec": deterministic("raft encoding base"),
   raft: pure("base"),
 
-  discovery: system("config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
+  discovery: system("net/own-interfaces.ts config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
   net: system("transport/name-cache.ts transport/network.ts swim-codec ports encoding base"),
   transport: deterministic("scheduler ports encoding base", "node:buffer"),
   "swim-codec": deterministic("swim encoding base"),

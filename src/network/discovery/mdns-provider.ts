@@ -7,7 +7,6 @@
 import { randomBytes } from "node:crypto";
 import type { RemoteInfo } from "node:dgram";
 import { isIPv4, isIPv6 } from "node:net";
-import { networkInterfaces } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type { MulticastDNS, QueryPacket, ResponsePacket } from "multicast-dns";
 import {
@@ -18,6 +17,7 @@ import {
   parseAddress,
 } from "../../foundation/base/address.ts";
 import type { SeedProvider, SeedRequest } from "../../foundation/config/seed-provider.ts";
+import { ownInterfaces } from "../net/own-interfaces.ts";
 import { loadPackage } from "./load-package.ts";
 
 const SERVICE = "_crema._tcp.local";
@@ -33,13 +33,15 @@ const ADDRESS_KEY = "address=";
 
 export class MdnsProvider implements SeedProvider {
   readonly name: string;
-  readonly #open = loadPackage<() => MulticastDNS>("multicast-dns", "mdns: seeds");
+  readonly #open = loadPackage<() => MulticastDNS & { update(): void }>("multicast-dns", "mdns: seeds");
   readonly #subtype: string;
   readonly #label = `crema-${randomBytes(8).toString("hex")}`;
   /** By address, the number of the query after which it was last heard. */
   readonly #heard = new Map<string, number>();
   #queries = 0;
   #socket: MulticastDNS | null = null;
+  /** The reason why the interfaces could not be listed. The next query fails with it. */
+  #updateFailure: unknown = null;
   #own: Address | null = null;
   #respondedAtMs = Number.NEGATIVE_INFINITY;
   #response: NodeJS.Timeout | null = null;
@@ -54,6 +56,9 @@ export class MdnsProvider implements SeedProvider {
   }
 
   async list({ signal }: SeedRequest): Promise<readonly string[]> {
+    const failure = this.#updateFailure;
+    this.#updateFailure = null;
+    if (failure !== null) throw failure;
     this.#queries++;
     this.#socket ??= this.#listen();
     const socket = this.#socket;
@@ -81,7 +86,18 @@ export class MdnsProvider implements SeedProvider {
   }
 
   #listen(): MulticastDNS {
+    // Only the first listing can throw. Here it fails the query, whereas in the handler of a response it would end the process.
+    ownInterfaces();
     const socket = this.#open();
+    // The package lists the interfaces every five seconds to join new ones, which throws while the process has no free descriptor.
+    const { update } = socket;
+    socket.update = () => {
+      try {
+        update();
+      } catch (error) {
+        this.#updateFailure = error;
+      }
+    };
     // A failure to bind also fails the query, which reports it.
     socket.on("error", () => {});
     socket.on("query", (packet) => this.#onQuery(packet));
@@ -143,7 +159,7 @@ export class MdnsProvider implements SeedProvider {
 }
 
 function isThisMachine(host: string): boolean {
-  return Object.values(networkInterfaces()).some((entries) =>
+  return Object.values(ownInterfaces()).some((entries) =>
     entries?.some(({ address }) => address === host),
   );
 }

@@ -1,8 +1,12 @@
 /**
  * One real node of ours, started as a user starts it.
  */
+import { once } from "node:events";
 import { createWriteStream, mkdirSync } from "node:fs";
+import http from "node:http";
+import https from "node:https";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import type { ClusterStatus, RebalanceStatus } from "../../../src/index.ts";
 import { waitUntil } from "../wait-until.ts";
 import { COLLECTED_LINE } from "./collected-line.ts";
@@ -10,7 +14,7 @@ import { ServerProcess } from "./server-process.ts";
 
 const READY_WITHIN_MS = 30_000;
 const COLLECTED_WITHIN_MS = 60_000;
-const ANSWERED_WITHIN_MS = 5_000;
+const ANSWERED_WITHIN_MS = 30_000;
 
 interface ReadyLine {
   readonly nodeId: string;
@@ -28,12 +32,17 @@ export interface ProcessOptions {
   readonly countsCalls?: boolean;
   /** The built checkout whose program runs. Default: this one. */
   readonly checkout?: string;
+  /** The folder of the control group in which the node starts. */
+  readonly controlGroup?: string;
+  /** The PEM certificate of the authority that signed the node's `--server-cert`. */
+  readonly serverCa?: string;
   /** Receives each line of its log. */
   readonly onLine?: (line: string) => void;
 }
 
 export class CremaProcess {
   readonly server: ServerProcess;
+  readonly #serverCa: string | undefined;
   #ready: ReadyLine | null = null;
   #collections = 0;
   readonly #callCounts: Record<string, number>[] = [];
@@ -47,9 +56,12 @@ export class CremaProcess {
       collects = false,
       countsCalls = false,
       checkout = ".",
+      controlGroup,
+      serverCa,
       onLine,
     }: ProcessOptions = {},
   ) {
+    this.#serverCa = serverCa;
     if (profileDirectory !== null) mkdirSync(profileDirectory, { recursive: true });
     const log =
       profileDirectory === null
@@ -61,7 +73,11 @@ export class CremaProcess {
       "http-port": "0",
       "log-format": "json",
     };
-    const argv = [
+    const [program, ...argv] = [
+      ...(controlGroup === undefined
+        ? []
+        : ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', controlGroup]),
+      process.execPath,
       ...(profileDirectory === null
         ? []
         : ["--cpu-prof", `--cpu-prof-dir=${profileDirectory}`, "--trace-gc"]),
@@ -73,7 +89,7 @@ export class CremaProcess {
       ...Object.entries({ ...defaults, ...flags }).flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",
     ];
-    this.server = new ServerProcess(label, process.execPath, argv, {
+    this.server = new ServerProcess(label, program, argv, {
       channel: true,
       onLine: (line) => {
         onLine?.(line);
@@ -104,16 +120,16 @@ export class CremaProcess {
   }
 
   async status(): Promise<ClusterStatus> {
-    return (await (await this.#ask("/status")).json()) as ClusterStatus;
+    return JSON.parse(await this.#ask("/status")) as ClusterStatus;
   }
 
   async rebalanceStatus(): Promise<RebalanceStatus> {
-    return (await (await this.#ask("/rebalance")).json()) as RebalanceStatus;
+    return JSON.parse(await this.#ask("/rebalance")) as RebalanceStatus;
   }
 
   /** What its metrics page says now, by the full name of the sample. The reader throws for a name that is not there, unless it is given `ifAbsent`. */
   async metrics(): Promise<(name: string, ifAbsent?: number) => number> {
-    const page = await (await this.#ask("/metrics")).text();
+    const page = await this.#ask("/metrics");
     return (name, ifAbsent) => {
       const line = page.split("\n").find((candidate) => candidate.startsWith(`${name} `));
       if (line === undefined && ifAbsent !== undefined) return ifAbsent;
@@ -124,11 +140,7 @@ export class CremaProcess {
 
   /** Orders something of the node; `path` with what the HTTP door takes there. */
   async order(path: string, body: Readonly<Record<string, unknown>> = {}): Promise<void> {
-    await this.#ask(path, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify(body),
-    });
+    await this.#ask(path, JSON.stringify(body));
   }
 
   /** Resolves when all garbage is collected. */
@@ -151,10 +163,19 @@ export class CremaProcess {
     return this.#callCounts.shift();
   }
 
-  async #ask(path: string, init: RequestInit = {}): Promise<Response> {
-    const signal = AbortSignal.timeout(ANSWERED_WITHIN_MS);
-    const response = await fetch(`http://${this.ready.http}${path}`, { ...init, signal });
-    if (!response.ok) throw new Error(`${this.server.label}: ${path}: ${await response.text()}`);
-    return response;
+  /** Gets `path`, or posts `json` to it, and returns the body of the response. */
+  async #ask(path: string, json?: string): Promise<string> {
+    const ca = this.#serverCa;
+    const [scheme, { request }] = ca === undefined ? ["http", http] : ["https", https];
+    const sent = request(`${scheme}://${this.ready.http}${path}`, {
+      ...(json === undefined ? {} : { method: "POST", headers: { "content-type": "application/json" } }),
+      ca,
+      signal: AbortSignal.timeout(ANSWERED_WITHIN_MS),
+    });
+    const [response] = await once(sent.end(json), "response");
+    sent.on("error", (error) => response.destroy(error));
+    const body = await text(response);
+    if (response.statusCode >= 300) throw new Error(`${this.server.label}: ${path}: ${body}`);
+    return body;
   }
 }

@@ -26,6 +26,10 @@ export interface CremaOptions {
   readonly collects?: boolean;
   /** The built checkout whose program runs. Default: this one. */
   readonly checkout?: string;
+  /** The folder of the control group in which the first node starts. */
+  readonly controlGroup?: string;
+  /** @see ProcessOptions.serverCa */
+  readonly serverCa?: string;
 }
 
 export interface CremaCluster extends Cluster {
@@ -44,6 +48,7 @@ export async function startCrema({
   profileDirectory,
   flags = {},
   nodeFlags = [],
+  controlGroup,
   ...processOptions
 }: CremaOptions): Promise<CremaCluster> {
   const flagsOf = (number: number): Readonly<Record<string, string>> => ({
@@ -57,7 +62,11 @@ export async function startCrema({
     await Promise.all(nodes.map(({ server }) => server.stop()));
   };
   try {
-    const first = new CremaProcess("node 1", flagsOf(1), { ...processOptions, profileDirectory });
+    const first = new CremaProcess("node 1", flagsOf(1), {
+      ...processOptions,
+      profileDirectory,
+      controlGroup,
+    });
     nodes.push(first);
     const { cluster } = await first.untilReady();
     for (let number = 2; number <= count; number++)

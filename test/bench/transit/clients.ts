@@ -1,6 +1,8 @@
 /** One thread of `bench transit`: the quick or the slow clients of one interface. It reports how often each outcome occurred. */
 import { once } from "node:events";
-import { request } from "node:http";
+import { readFileSync } from "node:fs";
+import http from "node:http";
+import https from "node:https";
 import { createConnection } from "node:net";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,9 +17,13 @@ const KEYS = 12;
 const SLOW_PAUSE_MS = 30;
 const PIECE = Buffer.alloc(64 * 1024, "x");
 const OPTIONS = { timeoutMs: 30_000 };
-let longPuts = 0;
 
-const { name, isSlow, ready, number, clients, seconds } = workerData;
+const { name, isSlow, putsLong, ready, caFile, number, clients, seconds } = workerData;
+const { request } = caFile === undefined ? http : https;
+const ca = caFile && readFileSync(caFile);
+const login = caFile && { user: "app", password: "transit", serverCa: caFile, serverName: "127.0.0.1" };
+/** A `CremaClient` writes at most this buffer. `put` copies its value at once, so all clients of the thread can use it. */
+const source = Buffer.alloc((putsLong ? 512 : 17) * MIB);
 const endpoint = (address: string) => ({ host: "127.0.0.1", port: Number(address.split(":").at(-1)) });
 const pace = () => (isSlow ? sleep(SLOW_PAUSE_MS) : null);
 
@@ -65,6 +71,7 @@ const OPENERS = {
         headers,
         auth: "app:transit",
         agent: false,
+        ca,
       });
       const [[response]] = await Promise.all([
         once(sent, "response"),
@@ -79,17 +86,12 @@ const OPENERS = {
   },
   async client() {
     const { CremaClient } = await import(pathToFileURL(resolve("lib/client.js")).href);
-    const client = await CremaClient.connect({ nodes: [ready.cluster], requestTimeoutMs: 30_000 });
+    const client = await CremaClient.connect({ nodes: [ready.cluster], requestTimeoutMs: 30_000, ...login });
     return async (key: string, bytes: number) => {
       try {
         if (bytes === 0) return (await client.getBytes(key, OPTIONS)) === null ? "absent" : "read";
-        // `put` copies its value at once. These clients share a thread, so only one at a time writes a long value.
-        const isLong = bytes > 16 * MIB && longPuts === 0;
-        longPuts += Number(isLong);
-        const value = Buffer.alloc(isLong ? bytes : Math.min(bytes, 16 * MIB), `${performance.now()}`);
-        await client.put(key, value, OPTIONS).finally(() => {
-          longPuts -= Number(isLong);
-        });
+        source.write(`${performance.now()}`);
+        await client.put(key, source.subarray(0, bytes), OPTIONS);
         return "written";
       } catch (error) {
         return error.code;
@@ -99,11 +101,17 @@ const OPENERS = {
 };
 
 const outcomes: Record<string, number> = {};
+// All clients log in before the load begins, so that a refused login fails the benchmark.
+const opened = [];
+while (opened.length < clients) opened.push(await OPENERS[name]());
+parentPort.postMessage("connected");
+await once(parentPort, "message");
 const endMs = performance.now() + 1_000 * seconds;
 
 async function work(random: Random): Promise<void> {
-  for (let ask = null; performance.now() < endMs; await sleep(100)) {
-    const bytes = random.nextBelow(2) === 0 ? 0 : SIZES_MIB[random.nextBelow(SIZES_MIB.length)] * MIB;
+  for (let ask = opened.pop(); performance.now() < endMs; await sleep(100)) {
+    const sizes = SIZES_MIB.filter((mib) => !putsLong || mib > 17);
+    const bytes = random.nextBelow(2) === 0 ? 0 : sizes[random.nextBelow(sizes.length)] * MIB;
     let outcome = "disconnected";
     try {
       ask ??= await OPENERS[name]();

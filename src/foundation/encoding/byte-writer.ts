@@ -16,6 +16,8 @@ const INITIAL_BYTES_DEFAULT = 256;
 const NOTHING = Buffer.alloc(0);
 /** Smaller pieces are copied, because that is cheaper than another write to the socket. */
 const LENT_BYTES_MIN = 64 * 1024;
+/** A buffer that grows to fit one large value gets this share more. The short fields behind the value would otherwise double it. */
+const SLACK_SHARE = 1 / 128;
 
 /** Borrowed bytes that belong after the first `at` bytes of the buffer. */
 interface Lent {
@@ -326,7 +328,8 @@ export class ByteWriter {
   #reserve(count: number): Buffer {
     const needed = this.#length + count;
     if (needed > this.#buffer.length) {
-      const larger = Buffer.allocUnsafeSlow(Math.max(needed, this.#initialBytes, this.#buffer.length * 2));
+      const wanted = needed + Math.floor(count * SLACK_SHARE);
+      const larger = Buffer.allocUnsafeSlow(Math.max(wanted, this.#initialBytes, this.#buffer.length * 2));
       this.#buffer.copy(larger, 0, 0, this.#length);
       this.#buffer = larger;
       this.#dataView = null;

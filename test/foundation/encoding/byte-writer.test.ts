@@ -189,3 +189,12 @@ describe("a ByteReader", () => {
     expect(() => new ByteReader(huge).varint()).toThrow(/2\^53/);
   });
 });
+
+test("short fields behind a large value do not make a writer copy that value", () => {
+  const writer = new ByteWriter();
+  writer.raw(new Uint8Array(2 ** 20));
+  const { roomBytes } = writer;
+  writer.varint(Number.MAX_SAFE_INTEGER);
+  writer.latin1("k".repeat(1_000));
+  expect(writer.roomBytes).toBe(roomBytes);
+});

@@ -71,6 +71,7 @@ export interface HeldReply<Value> {
 interface SharedReply {
   readonly value: unknown;
   readonly bytes: number;
+  readonly isStored: (() => boolean) | undefined;
   /** The time since which each reader has held the reply, by the function that disconnects that reader. */
   readonly readers: Map<() => void, number>;
 }
@@ -93,6 +94,8 @@ export class TransitBudget {
   /** The unsent replies, by their identity. */
   readonly #replies = new Map<unknown, SharedReply>();
   #replyBytes = 0;
+  /** By the identity of a long string, a function that returns whether the store still holds that string. */
+  readonly #isStored = new WeakMap<object, () => boolean>();
   #check: Timer | null = null;
   #isGrantScheduled = false;
 
@@ -141,12 +144,23 @@ export class TransitBudget {
     return true;
   }
 
+  /** Notes that replies with `identity` share their memory with the store for as long as `isStored` returns true. */
+  noteStored(identity: object, isStored: () => boolean): void {
+    this.#isStored.set(identity, isStored);
+  }
+
   /**
    * Counts `bytes` until the reply is released. Replies with the same `identity` share their memory, and count once. `onTooSlow` must
    * close the connection of the reader, and release the reply.
    */
-  holdReply<Value>(value: Value, identity: unknown, bytes: number, onTooSlow: () => void): HeldReply<Value> {
-    const shared = this.#replies.get(identity) ?? { value, bytes, readers: new Map() };
+  holdReply<Value>(
+    value: Value,
+    identity: object | string,
+    bytes: number,
+    onTooSlow: () => void,
+  ): HeldReply<Value> {
+    const isStored = typeof identity === "string" ? undefined : this.#isStored.get(identity);
+    const shared = this.#replies.get(identity) ?? { value, bytes, isStored, readers: new Map() };
     const disconnect = (): void => onTooSlow();
     if (shared.readers.size === 0) {
       this.#replies.set(identity, shared);
@@ -216,7 +230,7 @@ export class TransitBudget {
       this.#check = null;
       this.#disconnectSlowClaimants();
       this.#disconnectSlowReaders();
-      if (this.#waiting.size > 0 || this.#excessReplyBytes > 0) this.#scheduleCheck();
+      if (this.#waiting.size > 0 || this.freeReplyBytes < 0) this.#scheduleCheck();
     });
   }
 
@@ -232,11 +246,18 @@ export class TransitBudget {
     }
   }
 
-  /** One reply of any size is always allowed. */
+  /**
+   * One reply may exceed the share of replies. Unless it is still stored, it gets only what a request larger than the pool leaves of
+   * {@link requestBytesMax}: a node has memory for one value of the largest size beside its data, but not for two.
+   */
   get #excessReplyBytes(): number {
-    let largestBytes = 0;
-    for (const { bytes } of this.#replies.values()) largestBytes = Math.max(largestBytes, bytes);
-    return -this.freeReplyBytes - largestBytes;
+    const requestBytes = this.#beyondPool?.grantedBytes ?? 0;
+    const leftBytes =
+      requestBytes > this.#poolBytes ? this.requestBytesMax - requestBytes : Number.POSITIVE_INFINITY;
+    let exemptBytes = 0;
+    for (const { bytes, isStored } of this.#replies.values())
+      exemptBytes = Math.max(exemptBytes, bytes <= leftBytes || isStored?.() ? bytes : leftBytes);
+    return -this.freeReplyBytes - exemptBytes;
   }
 
   /** Disconnects the readers of the oldest replies. A reply that a new reader has just joined is still stored, and so takes no extra memory. */

@@ -122,3 +122,22 @@ test("requests of several parts all finish, within the pool and one request more
     { numRuns: 60 },
   );
 });
+
+test.for([
+  { requestMib: 100, isStored: false, closed: [] },
+  { requestMib: 200, isStored: true, closed: [] },
+  { requestMib: 200, isStored: false, closed: ["reader closed"] },
+])("the largest reply shares the limit with the largest request, unless it is stored: %j", async (row) => {
+  const { clock, budget, events, claim, read } = budgetOf();
+  const value = {};
+  let isStored = true;
+  budget.noteStored(value, () => isStored);
+  read("reader", value, 200);
+  await clock.runFor(5_000);
+  claim("writer").set(row.requestMib * MIB, true);
+  await clock.runFor(5_000);
+  expect(events).toEqual([]);
+  isStored = row.isStored;
+  await clock.runFor(1_000);
+  expect(events).toEqual(row.closed);
+});

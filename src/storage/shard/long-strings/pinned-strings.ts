@@ -46,6 +46,11 @@ export class PinnedStrings {
     return this.#use(range)?.value;
   }
 
+  /** Returns whether the key still has that version. */
+  isStored({ key, version }: Pick<StringRange, "key" | "version">): boolean {
+    return this.#shard.keyspace.get(key)?.version === version;
+  }
+
   /** Notes that a reader has finished. */
   release(range: StringRange): void {
     const pin = this.#pins.get(nameOf(range));
@@ -74,7 +79,7 @@ export class PinnedStrings {
     if (this.#pins.size === 0) return freeBytes;
     let leftBytes = freeBytes;
     for (const [name, pin] of [...this.#pins].reverse()) {
-      const isOutdated = this.#shard.keyspace.get(pin.key)?.version !== pin.version;
+      const isOutdated = !this.isStored(pin);
       if (++pin.idleSweeps > IDLE_SWEEPS_MAX || (isOutdated && pin.value.length > leftBytes))
         this.#pins.delete(name);
       else if (isOutdated) leftBytes -= pin.value.length;

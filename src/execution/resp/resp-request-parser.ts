@@ -10,10 +10,10 @@
 
 import { Buffer } from "node:buffer";
 import { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
+import { FREED_BYTES_MIN, freeBuffer } from "../../foundation/base/free-buffer.ts";
 import { readLatin1, readName } from "../../foundation/base/latin1.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
-import { SpareBuffer } from "../../foundation/encoding/spare-buffer.ts";
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import { splitInlineArguments } from "./inline-arguments.ts";
 import { type LongArguments, standInFor } from "./long-arguments.ts";
@@ -35,8 +35,6 @@ const DEFERRED = -3;
 
 /** First allocation for an argument that spans chunks. */
 const BODY_BYTES_MIN = 4_096;
-/** Buffers of at least this size are reused for the next long argument. */
-const SPARE_BYTES_MIN = 256 * 1024;
 /** A length with more digits than this is too large in any case. */
 const DIGITS_MAX = 15;
 
@@ -81,7 +79,6 @@ export class RespRequestParser {
   /** The argument being gathered, with its line end, if it spans chunks. */
   #body: Buffer | null = null;
   #bodyBytes = 0;
-  readonly #spare = new SpareBuffer();
   readonly #large: LargeRequestHandler | null;
   /** The long arguments of this request, including one that is being read, and their announced bytes. */
   #long: Map<number, PagedString> | null = null;
@@ -203,7 +200,7 @@ export class RespRequestParser {
       this.#skip(tooLarge(`a request of ${this.#requestBytes} bytes or more`, bytesMax));
     } else this.#skip(this.#large?.refusalOf?.(bytes, this.#requestBytes) ?? null);
     if (isLong && this.#skipReason === null)
-      this.#long = (this.#long ?? new Map()).set(this.#argsRead, new PagedString());
+      this.#long = (this.#long ?? new Map()).set(this.#argsRead, new PagedString(bytes));
     this.#bulkBytes = bytes;
     return end + 2;
   }
@@ -254,10 +251,9 @@ export class RespRequestParser {
     const needed = this.#bodyBytes + take;
     let body = this.#body;
     if (body === null || body.length < needed) {
-      const larger =
-        this.#spare.take(wanted) ??
-        Buffer.allocUnsafeSlow(Math.min(wanted, Math.max(needed * 4, BODY_BYTES_MIN)));
+      const larger = Buffer.allocUnsafeSlow(Math.min(wanted, Math.max(needed * 4, BODY_BYTES_MIN)));
       if (body !== null) body.copy(larger, 0, 0, this.#bodyBytes);
+      if (body !== null && body.length >= FREED_BYTES_MIN) freeBuffer(body.buffer);
       this.#body = body = larger;
     }
     input.copy(body, this.#bodyBytes, at, at + take);
@@ -267,7 +263,7 @@ export class RespRequestParser {
     this.#bodyBytes = 0;
     if (body[wanted - 2] !== CR || body[wanted - 1] !== LF) return this.#fail("expected CRLF after bulk");
     const value = body.toString("latin1", 0, wanted - 2);
-    if (body.length >= SPARE_BYTES_MIN) this.#spare.give(body);
+    if (body.length >= FREED_BYTES_MIN) freeBuffer(body.buffer);
     return this.#argument(value, at + take);
   }
 

@@ -14,6 +14,9 @@ declare const MessageChannel: new () => { readonly port1: ClosedPort };
 /** Node.js 21 and newer. */
 const { transfer } = ArrayBuffer.prototype as { transfer?(this: ArrayBufferLike, bytes: number): unknown };
 
+/** A temporary buffer of this size is worth freeing. Smaller ones are left to the collector. */
+export const FREED_BYTES_MIN = 256 * 1024;
+
 let closedPort: ClosedPort | null = null;
 
 /** Detaches `buffer`, which the caller must own whole. All its views become empty. */

@@ -157,6 +157,7 @@ export class FrameStream {
   /** Makes large frames in both directions wait for their turn in `transit`. `onTooSlow` must close the connection. */
   limitBy(transit: TransitBudget, onTooSlow: () => void): void {
     this.#reader.upfrontBytesMax = UNCLAIMED_BYTES_MAX;
+    this.#reader.freesLargeFrames = true;
     this.#claims = {
       incoming: transit.claim({ onGranted: () => this.#claimIncoming(false), onTooSlow }),
       outgoing: transit.claim({ onGranted: () => this.#offerOutgoing(), onTooSlow }),

@@ -1,4 +1,5 @@
 import type { ShardId } from "../../foundation/base/ids.ts";
+import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { HashModulo } from "../../foundation/sharding/shard-map.ts";
 import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import type { LaneDeps } from "./lane-deps.ts";
@@ -20,6 +21,6 @@ export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "fi
   undecided(shard: ShardId): void;
   /** A shard refused a key, has split or has merged, so {@link layout} may be outdated. */
   misplaced?(): void;
-  /** The memory that is left for replies in transit. A client has no such budget. */
-  freeReplyBytes?(): number;
+  /** The budget for replies in transit. A client has none. */
+  readonly transit?: Pick<TransitBudget, "freeReplyBytes" | "noteStored">;
 }

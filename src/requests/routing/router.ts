@@ -131,7 +131,8 @@ export class Router implements EmbeddedApi, ByteRequests {
       router: this,
       clock,
       pinsOf: (shard) => node.shards.machine(shard)?.cache.pinned,
-      freeBytes: () => node.freeReplyBytes?.() ?? Number.POSITIVE_INFINITY,
+      noteStored: (identity, isStored) => node.transit?.noteStored(identity, isStored),
+      freeBytes: () => node.transit?.freeReplyBytes ?? Number.POSITIVE_INFINITY,
     });
     this.#layout = new RoutingLayout(
       () => node.layout(),
@@ -159,6 +160,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       send: (shard, command, deadlineMs, sink, number) =>
         this.#send(shard, command, deadlineMs, sink, false, number),
       sendInOrder: (shard, command, deadlineMs, sink) => this.#send(shard, command, deadlineMs, sink, true),
+      stagedHere: (shard, id, slot) => node.shards.machine(shard)?.cache.transactions.stagedValue(id, slot),
       reserve: (shard) => this.#lanes.of(shard).reserve(),
       shardOf: (key) => this.shardOf(key),
       giveBack: (shard, number) => this.#lanes.of(shard).giveBack(number),

@@ -12,6 +12,7 @@
 
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { FREED_BYTES_MIN, freeBuffer } from "../../foundation/base/free-buffer.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
@@ -79,8 +80,11 @@ function attemptLocally(
   }
   writer.reset();
   encoder.encode(request, writer);
-  // A copy, because a callback may send another request, and so reuse the writer, before the shard has taken this one.
-  shards.propose(shard, writer.copy(), request);
+  // A callback may send another request, and so reuse the writer, before the shard has copied this one.
+  const isLarge = writer.length >= FREED_BYTES_MIN;
+  const command = isLarge ? writer.take() : writer.copy();
+  shards.propose(shard, command, request);
+  if (isLarge) freeBuffer(command.buffer);
 }
 
 /** A longer lane is not searched for the keys of its writes. */

@@ -243,7 +243,7 @@ async function sendInPieces(
   });
   for (let start = 0; start < value.length; start += UNCLAIMED_BYTES_MAX) {
     if (response.destroyed) return;
-    await sink.write(Buffer.from(value.slice(start, start + UNCLAIMED_BYTES_MAX), "latin1"));
+    await sink.write(value.slice(start, start + UNCLAIMED_BYTES_MAX));
     // A socket that takes a piece at once reports its drain within the same turn.
     await nextTurn();
   }

@@ -2,7 +2,11 @@
 import type { IncomingMessage } from "node:http";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
-import type { TransitBudget, TransitClaim } from "../../foundation/scheduler/transit-budget.ts";
+import {
+  type TransitBudget,
+  type TransitClaim,
+  UNCLAIMED_BYTES_MAX,
+} from "../../foundation/scheduler/transit-budget.ts";
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import { HttpFailure } from "./http-failure.ts";
 
@@ -27,8 +31,10 @@ export class RequestBody {
     const announced = Number(message.headers["content-length"] ?? 0);
     const refused = this.#refusalOf(announced, bytesMax, `${announced}`);
     if (refused !== null) throw refused;
-    const paged = new PagedString();
+    const paged = new PagedString(announced);
     const chunks: Buffer[] = [];
+    // A large body of a known length moves into one buffer, because thousands of retained chunks would fragment the allocator's heap.
+    let whole: Buffer | null = null;
     let bytes = 0;
     await new Promise<void>((resolve, reject) => {
       const onData = (chunk: Buffer): void => {
@@ -41,9 +47,12 @@ export class RequestBody {
           return;
         }
         const expected = Math.max(announced, bytes);
-        chunks.push(chunk);
+        if (whole === null) chunks.push(chunk);
+        else chunk.copy(whole, bytes - chunk.length);
         if (takesLongValue && expected > VALUE_BYTES_MAX)
           for (const each of chunks.splice(0)) paged.setBytes(paged.length, each);
+        else if (announced > 0 && announced <= VALUE_BYTES_MAX && bytes > UNCLAIMED_BYTES_MAX)
+          whole ??= Buffer.concat(chunks.splice(0), announced);
         if (!this.#claim.set(expected, true)) message.pause();
       };
       message.on("data", onData).on("end", resolve).on("error", reject);
@@ -51,7 +60,7 @@ export class RequestBody {
       if (message.destroyed) reject(message.errored ?? new Error("the client has closed the connection"));
     });
     this.#claim.set(this.#claim.grantedBytes, false);
-    return paged.length > 0 ? paged : Buffer.concat(chunks.splice(0), bytes);
+    return paged.length > 0 ? paged : (whole ?? Buffer.concat(chunks.splice(0), bytes));
   }
 
   /** Ends the claim, when the body is no longer needed. */

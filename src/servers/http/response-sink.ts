@@ -36,7 +36,8 @@ export class ResponseSink implements BackupSink {
     return this.#response.headersSent;
   }
 
-  write(chunk: Uint8Array): void | Promise<void> {
+  /** Sends a copy of `chunk`. A string has one byte for each character. */
+  write(chunk: Uint8Array | string): void | Promise<void> {
     if (this.#gone) throw readerGone();
     if (!this.begun) {
       this.#response.writeHead(200, {
@@ -44,7 +45,7 @@ export class ResponseSink implements BackupSink {
         "cache-control": "no-store",
       });
     }
-    if (this.#response.write(Buffer.from(chunk))) return;
+    if (this.#response.write(typeof chunk === "string" ? chunk : Buffer.from(chunk), "latin1")) return;
     this.#stallTimer ??= setTimeout(() => this.#response.destroy(), this.#stallMs);
     return new Promise((resolve, reject) => void this.#waiting.push({ resolve, reject }));
   }

@@ -1,10 +1,12 @@
 /** The budget for requests and replies in transit, on a real node in this process and through each interface. */
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { request } from "node:http";
 import { connect } from "node:net";
-import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { CremaClient } from "../../../src/client-index.ts";
 import { CremaNode } from "../../../src/index.ts";
+import { PagedString } from "../../../src/storage/store/collections/paged-string.ts";
 import { RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
 
@@ -122,3 +124,51 @@ test.for(["proto-max-bulk-len", "client-query-buffer-limit"])(
     expect(await redis.ask("SET", "k", VALUE)).toBe("OK");
   },
 );
+
+/** Returns the MiB of large buffers that are allocated during `work`, and are not freed without a garbage collection. */
+async function unfreedMib(work) {
+  const spies = ["allocUnsafeSlow", "allocUnsafe"].map((name) => vi.spyOn(Buffer, name));
+  onTestFinished(() => void vi.restoreAllMocks());
+  await work();
+  const sizes = spies.flatMap(({ mock }) => mock.results.map(({ value }) => value.length));
+  return Math.round(sizes.filter((bytes) => bytes >= MIB / 4).reduce((sum, bytes) => sum + bytes, 0) / MIB);
+}
+
+test("a large Redis write leaves no buffer but its log entry", async () => {
+  const write = () => announce(VALUE.length).end(`${VALUE}\r\n`).toArray();
+  expect(await unfreedMib(write)).toBe(8);
+});
+
+test("a large HTTP read leaves no buffer", async () => {
+  await node.put("large", VALUE);
+  const head = "GET /kv/large HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n";
+  const from = vi.spyOn(Buffer, "from");
+  expect(await unfreedMib(() => sendTo(node.httpAddress, head).toArray())).toBe(0);
+  expect(from.mock.results.filter(({ value }) => value.length >= MIB / 4).length).toBe(0);
+});
+
+test("a slow reader of a long value makes way for a long request only when that value is deleted", async () => {
+  await node.put("long", Buffer.alloc(50 * MIB));
+  await once(sendTo(node.respAddress, "GET long\r\n"), "readable");
+  announce(60 * MIB);
+  await untilMetric("transit_bytes", (bytes) => bytes >= 110 * MIB);
+  // The expiry of this key marks the end of the reader's grace period.
+  await redis.ask("SET", "grace", "1", "PX", "1500");
+  await waitUntil("the grace period is over", 30_000, async () => !(await node.contains("grace")));
+  expect(metric("transit_bytes")).toBeGreaterThanOrEqual(110 * MIB);
+  await node.delete("long");
+  await untilMetric("transit_bytes", (bytes) => bytes < 61 * MIB);
+});
+
+test("a long request shares its pages with the replica that stages it, and stays intact", async () => {
+  const bytes = randomBytes(17 * MIB + 5);
+  const slices = vi.spyOn(PagedString.prototype, "slices");
+  const set = vi.spyOn(PagedString.prototype, "set");
+  onTestFinished(() => void vi.restoreAllMocks());
+  await fetch(urlOf("long"), { method: "PUT", body: bytes });
+  const [sent, staged] = [slices.mock.contexts[0], set.mock.contexts[0]];
+  const [own, shared] = [sent, staged].map((value) => [...value.storedBytes(0, 17 * MIB)]);
+  expect(own.every(({ buffer }, at) => buffer === shared[at].buffer)).toBe(true);
+  staged.set(0, "changed");
+  expect(bytes.equals(sent.toBytes())).toBe(true);
+});

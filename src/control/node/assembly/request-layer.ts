@@ -169,7 +169,7 @@ export function createRequestLayer({
         quorumLoss: (shard) => quorumLoss(node, groupOfShard(shard)),
         beforeSending: (work) => node.groups.beforeTurn(work),
         undecided: (shard) => above.listener.requestUndecided(shard),
-        freeReplyBytes: () => transit.freeReplyBytes,
+        transit,
       },
       clock,
       random,

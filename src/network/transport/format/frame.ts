@@ -6,6 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { assert } from "../../../foundation/base/assert.ts";
+import { freeBuffer } from "../../../foundation/base/free-buffer.ts";
 import { FRAME_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { ByteViews } from "../../../foundation/encoding/byte-views.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
@@ -62,6 +63,8 @@ export type FrameHandler = (type: number, body: Uint8Array) => void;
 export class FrameReader {
   /** The whole of a longer frame is allocated only when this much of it has arrived, because its connection may be paused before. */
   upfrontBytesMax = Number.POSITIVE_INFINITY;
+  /** Whether a large assembly buffer is freed instead of being reused. A spare buffer for each of many clients would add up. */
+  freesLargeFrames = false;
   readonly #onFrame: FrameHandler;
   #frameBytesMax: number;
   #stopped = false;
@@ -146,7 +149,8 @@ export class FrameReader {
       const isLarge = frame.length > ASSEMBLY_BYTES_KEPT_MAX;
       if (isLarge) this.#assembly = NOTHING;
       this.#onFrame(frame[0] as number, frame.subarray(1, this.#assemblyLength));
-      if (isLarge) this.#spare.give(frame);
+      if (isLarge && this.freesLargeFrames) freeBuffer(frame.buffer);
+      else if (isLarge) this.#spare.give(frame);
     }
     return end;
   }

@@ -66,10 +66,17 @@ export class Staging {
     if (values.length === 0) return part;
     const growth = { bytes: values.reduce((sum, { value }) => sum + value.length, 0), entries: 0 };
     const contents = piecesOfValues(values, this.#pieceBytes);
+    // The request keeps its strings for a retry. It shares them with the local replica, so that the node does not hold them twice.
+    const sharePages = (id: number): void => {
+      for (const { slot, value } of values) {
+        const staged = this.#writes.stagedHere(part.shard, id, slot);
+        if (staged !== undefined) value.sharePagesOf(staged);
+      }
+    };
     return {
       ...part,
       steps,
-      stagedValues: await this.#send(part.shard, contents, growth, deadlineMs, timeoutMs),
+      stagedValues: await this.#send(part.shard, contents, growth, deadlineMs, timeoutMs, sharePages),
     };
   }
 
@@ -83,6 +90,7 @@ export class Staging {
     growth: Growth,
     deadlineMs: number,
     timeoutMs = Number.POSITIVE_INFINITY,
+    onPieceStored?: (id: number) => void,
   ): Promise<StagedRef> {
     const { random } = this.#deps;
     const id = random.nextU32() * 2 ** 16 + (random.nextU32() >>> 16);
@@ -101,6 +109,7 @@ export class Staging {
       );
       if (isLimitReply(reply)) throw new LimitExceeded(reply as ErrorReply);
       if (reply !== 1) throw new Restart("changed");
+      onPieceStored?.(id);
     }
     return { id, pieces };
   }

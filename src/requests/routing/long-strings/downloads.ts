@@ -32,6 +32,8 @@ export interface DownloadDeps {
   readonly clock: Pick<Clock, "defer" | "nowMs">;
   /** Returns the pinned strings of the replica in this process, if there is one. */
   pinsOf(shard: ShardId): PinnedStrings | undefined;
+  /** @see TransitBudget.noteStored */
+  noteStored(identity: object, isStored: () => boolean): void;
   /** Returns the bytes that concurrent downloads may take. One download of any size is always allowed. */
   freeBytes(): number;
 }
@@ -105,10 +107,11 @@ export class Downloads {
   /** Resolves with null if the version is gone: the key has changed, and the replica that pinned it is no longer asked. */
   async #stringOf(reference: ErrorReply, timeoutMs: number, mayRefuse: boolean): Promise<PagedString | null> {
     const range = rangeOf(reference);
-    const pins = this.#deps.pinsOf(this.#deps.router.shardOf(range.key));
+    const pins = this.#pinsOf(range);
     const whole = pins?.find(range);
     if (whole?.length === range.length) {
       pins?.release(range);
+      this.#deps.noteStored(whole.identity, () => this.#pinsOf(range)?.isStored(range) === true);
       return whole;
     }
     const shared = this.#running.get(reference.text);
@@ -124,6 +127,10 @@ export class Downloads {
       this.#running.delete(reference.text);
       this.#runningBytes -= range.length;
     }
+  }
+
+  #pinsOf({ key }: StringRange): PinnedStrings | undefined {
+    return this.#deps.pinsOf(this.#deps.router.shardOf(key));
   }
 
   /** The reply of a write never waits, because it cannot be repeated once its version is no longer pinned. */
@@ -154,7 +161,7 @@ export class Downloads {
   /** Downloads a string from the nearest replica or from the leader. One of these two has created the reference, and pinned that version. */
   async #fetch(range: StringRange, timeoutMs: number): Promise<PagedString | null> {
     const { router, clock } = this.#deps;
-    const fetched = new PagedString();
+    const fetched = new PagedString(range.length);
     let consistency: Consistency = "local";
     while (fetched.length < range.length) {
       const rest = { start: range.start + fetched.length, length: range.length - fetched.length };

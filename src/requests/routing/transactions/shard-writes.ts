@@ -8,10 +8,13 @@ import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";
+import type { PagedString } from "../../../storage/store/collections/paged-string.ts";
 import type { CommandNumber } from "../pending-request.ts";
 import type { ShardPart } from "./shard-parts.ts";
 
 export interface ShardWrites {
+  /** Returns what the replica in this process, if there is one, has staged of a long string. */
+  stagedHere(shard: ShardId, id: number, slot: number): PagedString | undefined;
   readonly nowMs: number;
   readonly shardMap: ShardMap;
   shardOf(key: string): ShardId;

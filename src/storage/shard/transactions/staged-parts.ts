@@ -48,6 +48,11 @@ export class StagedParts {
     return { arrived, announced };
   }
 
+  /** Returns as much as has arrived of the long string in `slot` of part `id`. The caller must not change it. */
+  valueAt(id: number, slot: number): PagedString | undefined {
+    return this.#parts.get(id)?.values.get(slot)?.value;
+  }
+
   apply(shard: ShardState, op: StageOp): Reply {
     if (op.keepMs === 0) {
       const part = this.#parts.get(op.id);
@@ -130,10 +135,11 @@ export class StagedParts {
 function addContent(part: StagedPart, op: StageOp): boolean {
   const { target, members } = op;
   if (target === undefined) return members === "" || addMembers(part.steps, members);
-  const staged = part.values.get(target.slot) ?? { ...target, value: new PagedString() };
+  const leftBytes = (part.pieces[0] ?? op).growth.bytes - part.valueBytes;
+  const staged = part.values.get(target.slot) ?? { ...target, value: new PagedString(leftBytes) };
   const { key, value } = staged;
   // Clients stage values too, so a part must keep to the size for which its first piece was admitted.
-  const isAdmitted = part.valueBytes + members.length <= (part.pieces[0] ?? op).growth.bytes;
+  const isAdmitted = members.length <= leftBytes;
   if (!isAdmitted || key !== target.key || value.length + members.length > STRING_BYTES_MAX) return false;
   value.set(value.length, members);
   part.values.set(target.slot, staged);

@@ -43,6 +43,7 @@ export type PendingTransactions = Pick<
   | "decidedSince"
   | "abandonedPieces"
   | "stagedBeside"
+  | "stagedValue"
 >;
 
 export class TwoPhaseParticipant implements WaitingCalls {
@@ -173,6 +174,11 @@ export class TwoPhaseParticipant implements WaitingCalls {
   /** Transactions that were committed here at `machineMs` or before, and that somebody has not done yet. */
   decidedSince(machineMs: number): DecisionRecord[] {
     return [...this.#decisions.values()].filter(({ sinceMs }) => sinceMs <= machineMs);
+  }
+
+  /** @see StagedParts.valueAt */
+  stagedValue(id: number, slot: number): ReturnType<StagedParts["valueAt"]> {
+    return this.#staged.valueAt(id, slot);
   }
 
   /** @see StagedParts.valueBytesBeside */

@@ -16,17 +16,33 @@ export const PAGE_BYTES = 1 << PAGE_SHIFT;
 const OFFSET_MASK = PAGE_BYTES - 1;
 /** A page grows in steps of this size, so that the last one wastes little. */
 const GROWTH_BYTES = 2_048;
+/** The bounds of a {@link Slab}, which is never larger than the part of its string before it. */
+const SLAB_PAGES = Object.freeze({ min: 32, max: 512 });
+/** A string stops using a slab when this share of the slab's pages has been replaced, which bounds the unused memory. */
+const REPLACED_SHARE_MAX = 1 / 4;
+
+/**
+ * One allocation for consecutive pages. Thousands of single pages would scatter over the allocator's heap, which then has no gap for a
+ * large buffer and grows, although half of it is free.
+ */
+interface Slab {
+  readonly bytes: Uint8Array;
+  readonly firstPage: number;
+  readonly pages: number;
+  replacedPages: number;
+}
 
 interface Page {
   /** The array may be shorter than a page. The missing bytes are zero. */
   readonly bytes: Uint8Array;
   /** The token of the only string that may write to `bytes`. */
   readonly owner: object | null;
+  readonly slab: Slab | null;
 }
 
-const ZERO_PAGE: Page = { bytes: new Uint8Array(0), owner: null };
-/** A scratch buffer in which short slices are assembled. All strings share it. */
-const staging = new Uint8Array(PAGE_BYTES);
+const ZERO_PAGE: Page = { bytes: new Uint8Array(0), owner: null, slab: null };
+/** A scratch buffer in which slices are assembled, up to the size of the pieces in which long strings travel. All strings share it. */
+const staging = new Uint8Array(1024 * 1024);
 
 /** `length`, `charCodeAt` and `slice` work as those of a binary string, for positions that are not negative. */
 export class PagedString {
@@ -36,6 +52,14 @@ export class PagedString {
   #token: object = {};
   /** The last result of {@link toString}, so that repeated reads share one copy until the garbage collector frees it. */
   #flat: WeakRef<{ readonly text: string }> | null = null;
+  readonly #expectedPages: number;
+  /** The slab that is being filled. */
+  #slab: Slab | null = null;
+
+  /** `expectedLength` announces that the string will be filled from its start up to about that length. */
+  constructor(expectedLength = 0) {
+    this.#expectedPages = Math.floor(expectedLength / PAGE_BYTES);
+  }
 
   static from(text: string): PagedString {
     const paged = new PagedString();
@@ -63,7 +87,7 @@ export class PagedString {
     const pages = this.#pages.items;
     const first = (pages[start >>> PAGE_SHIFT] as Page).bytes;
     if ((start & OFFSET_MASK) + length <= first.length) return readLatin1(first, start & OFFSET_MASK, length);
-    const joined = length <= PAGE_BYTES ? staging.fill(0, 0, length) : new Uint8Array(length);
+    const joined = length <= staging.length ? staging.fill(0, 0, length) : new Uint8Array(length);
     for (let done = 0; done < length; ) {
       const offset = (start + done) & OFFSET_MASK;
       const count = Math.min(PAGE_BYTES - offset, length - done);
@@ -147,6 +171,15 @@ export class PagedString {
       this.set(start + done, source.slice(done, done + PAGE_BYTES));
   }
 
+  /** Gives up pages of this string for the complete pages of `prefix`, which must equal its beginning. The content does not change. */
+  sharePagesOf(prefix: PagedString): void {
+    prefix.#token = {};
+    const pages = prefix.#pages.items;
+    // The loop ends at the pages that an earlier call has shared.
+    for (let at = (prefix.#length >>> PAGE_SHIFT) - 1; at >= 0 && this.#pages.items[at] !== pages[at]; at--)
+      this.#pages.set(at, pages[at] as Page);
+  }
+
   /** A copy of all bytes. */
   toBytes(): Uint8Array {
     const all = new Uint8Array(this.#length);
@@ -212,10 +245,36 @@ export class PagedString {
   #writable(index: number, bytesMin: number): Uint8Array {
     const page = this.#pages.items[index] as Page;
     if (page.owner === this.#token && page.bytes.length >= bytesMin) return page.bytes;
+    if (page === ZERO_PAGE && index >= SLAB_PAGES.min && index < this.#expectedPages)
+      return this.#placeInSlab(index);
+    const bytes = this.#copyPage(index, bytesMin);
+    const { slab } = page;
+    if (slab !== null && ++slab.replacedPages >= slab.pages * REPLACED_SHARE_MAX) {
+      for (let at = Math.max(0, index - slab.pages); at < index + slab.pages; at++)
+        if (this.#pages.items[at]?.slab === slab) this.#copyPage(at, 0);
+    }
+    return bytes;
+  }
+
+  #placeInSlab(index: number): Uint8Array {
+    let slab = this.#slab;
+    if (slab === null || index < slab.firstPage || index >= slab.firstPage + slab.pages) {
+      const pages = Math.min(SLAB_PAGES.max, index, this.#expectedPages - index);
+      slab = { bytes: new Uint8Array(pages * PAGE_BYTES), firstPage: index, pages, replacedPages: 0 };
+    }
+    this.#slab = index + 1 < slab.firstPage + slab.pages ? slab : null;
+    const start = (index - slab.firstPage) * PAGE_BYTES;
+    const bytes = slab.bytes.subarray(start, start + PAGE_BYTES);
+    this.#pages.set(index, { bytes, owner: this.#token, slab });
+    return bytes;
+  }
+
+  #copyPage(index: number, bytesMin: number): Uint8Array {
+    const page = this.#pages.items[index] as Page;
     const capacity = Math.max(page.bytes.length, Math.ceil(bytesMin / GROWTH_BYTES) * GROWTH_BYTES);
     const bytes = new Uint8Array(capacity);
     bytes.set(page.bytes);
-    this.#pages.set(index, { bytes, owner: this.#token });
+    this.#pages.set(index, { bytes, owner: this.#token, slab: null });
     return bytes;
   }
 }

@@ -204,3 +204,12 @@ test("a frame that has only begun takes little memory, and arrives whole", () =>
   reader.push(bytes.subarray(5_000));
   expect(bodies.map((body) => body.equals(sent.body))).toEqual([true]);
 });
+
+test.for([true, false])("a reader with freesLargeFrames %s treats a delivered frame accordingly", (frees) => {
+  const bodies = [];
+  const reader = new FrameReader((_, body) => bodies.push({ body, length: body.length }));
+  reader.freesLargeFrames = frees;
+  reader.push(Uint8Array.of(0, 0x10, 0, 1, 7));
+  reader.push(new Uint8Array(2 ** 20));
+  expect(bodies.map(({ body, length }) => [length, body.length])).toEqual([[2 ** 20, frees ? 0 : 2 ** 20]]);
+});

@@ -87,6 +87,8 @@ const OPENERS = {
   async client() {
     const { CremaClient } = await import(pathToFileURL(resolve("lib/client.js")).href);
     const client = await CremaClient.connect({ nodes: [ready.cluster], requestTimeoutMs: 30_000, ...login });
+    // A client opens its lasting connection with its first request.
+    await client.contains("small:0");
     return async (key: string, bytes: number) => {
       try {
         if (bytes === 0) return (await client.getBytes(key, OPTIONS)) === null ? "absent" : "read";

@@ -7,6 +7,7 @@ const NUMERAL = new RegExp(
   `^${SPACE}([+-]?)(?:(0[xX][0-9a-fA-F]+)|([0-9]+(?:\\.[0-9]*)?(?:[eE][+-]?[0-9]+)?|\\.[0-9]+(?:[eE][+-]?[0-9]+)?)|(inf(?:inity)?)|(nan))${SPACE}$`,
   "i",
 );
+const DIGITS = /^[0-9]+$/;
 
 /** No number needs more, and reading a long text takes time. */
 const TEXT_LENGTH_MAX = 1_000;
@@ -17,6 +18,7 @@ const PLACES_MAX = 100;
 /** Undefined: `text` is not a number. */
 export function readNumber(text: string): number | undefined {
   if (text.length > TEXT_LENGTH_MAX) return undefined;
+  if (DIGITS.test(text)) return Number(text);
   const match = NUMERAL.exec(text);
   if (match === null) return undefined;
   const [, sign, hexadecimal, decimal, infinite] = match;

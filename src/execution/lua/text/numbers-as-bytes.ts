@@ -23,6 +23,7 @@ export function readInteger(
   littleEndian: boolean,
   hasSign: boolean,
 ): number {
+  if (size === 1 && !hasSign) return bytes.charCodeAt(at);
   let value = 0n;
   for (let step = 0; step < size; step++) {
     const place = littleEndian ? at + size - 1 - step : at + step;

@@ -6,6 +6,7 @@
  */
 
 import { compileFunction } from "./compile/functions.ts";
+import { COLD_CALLS, Tiering } from "./generate/tiering.ts";
 import { baseFunctions, nextInList } from "./libraries/base-library.ts";
 import { bitFunctions } from "./libraries/bit-library.ts";
 import { jsonLibrary } from "./libraries/json-library.ts";
@@ -34,9 +35,16 @@ const COROUTINES = ["create", "resume", "running", "status", "wrap", "yield"];
 
 export class LuaEngine {
   readonly interpreter = new Interpreter();
+  readonly #tiering: Tiering | null;
 
-  /** `extensions`: libraries beside those of Lua, by their names. */
-  constructor(extensions: Readonly<Record<string, Readonly<Record<string, Native | LuaValue>>>> = {}) {
+  /**
+   * `extensions`: libraries beside those of Lua, by their names. A function is compiled to JavaScript after `coldCalls` calls, or never if
+   * that is null.
+   */
+  constructor(
+    extensions: Readonly<Record<string, Readonly<Record<string, Native | LuaValue>>>> = {},
+    coldCalls: number | null = COLD_CALLS,
+  ) {
     const { interpreter } = this;
     const { globals } = interpreter;
     const functions = { ...baseFunctions, ...protectedCalls, ...loading };
@@ -64,12 +72,14 @@ export class LuaEngine {
     globals.metatable = library(interpreter, { __index: noSuchGlobal });
     protect(globals);
     if (interpreter.stringMetatable !== null) protect(interpreter.stringMetatable);
+    this.#tiering = coldCalls === null ? null : new Tiering(interpreter, coldCalls);
   }
 
   /** Throws a {@link LuaSyntaxError}. `chunk` names the text in errors. */
   compile(text: string, chunk: string): Script {
     const { interpreter } = this;
-    return new Closure(compileFunction(interpreter, parse(text, chunk)), [], interpreter);
+    const code = this.#tiering?.compile(text, chunk) ?? compileFunction(interpreter, parse(text, chunk));
+    return new Closure(code, [], interpreter);
   }
 
   /**

@@ -15,7 +15,7 @@ export class ResumableEngine extends LuaEngine {
     extensions: ConstructorParameters<typeof LuaEngine>[0],
     resumable: Readonly<Record<string, Functions>>,
   ) {
-    super(extensions);
+    super(extensions, null);
     const { globals } = this.interpreter;
     this.#register(globals, resumableProtectedCalls);
     for (const [name, functions] of Object.entries(resumable))

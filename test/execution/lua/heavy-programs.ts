@@ -198,6 +198,10 @@ const RECURSIONS = [
   "return m + 1",
   "return m .. 1",
   "m.x = 1",
+  // The next three have the largest frames in generated code.
+  `local ${names(195)} f()`,
+  `local ${names(195)} return string.gsub('a', 'a', f)`,
+  `return ${nest(28, (inner) => `type(1, 2, 3, 4, 5, 6, ${inner}, 8)`, "f()")}`,
   "for k in f do end",
   `return ${nest(40, (inner) => `{a = ${inner}}`, "f()")}`,
   `return ${nest(40, (inner) => `type(1, 2, 3, ${inner})`, "f()")}`,

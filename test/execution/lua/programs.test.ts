@@ -3,7 +3,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { LIMITS, runProgram } from "./run-program.ts";
+import { ENGINES, LIMITS, runProgram } from "./run-program.ts";
 
 const folder = new URL("./programs/", import.meta.url);
 
@@ -14,9 +14,7 @@ describe.each(readdirSync(folder))("%s", (file) => {
 
   it.each(lines)("%s", (line) => {
     const at = line.lastIndexOf("-->");
-    for (const isResumable of [false, true])
-      expect(runProgram(line.slice(0, at), LIMITS, isResumable)).toBe(
-        line.slice(at + "-->".length).trimStart(),
-      );
+    for (const engine of Object.values(ENGINES))
+      expect(runProgram(line.slice(0, at), LIMITS, engine)).toBe(line.slice(at + "-->".length).trimStart());
   });
 });

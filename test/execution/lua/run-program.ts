@@ -14,17 +14,20 @@ const PRELUDE = [
   "return table.concat(t, ' | ') end return list(pcall(function(...) ",
 ].join(" ");
 
-const ordinary = new LuaEngine();
-const resumable = new ResumableEngine({}, {});
+/** The forms in which a program can run. */
+export const ENGINES = {
+  closures: new LuaEngine({}, null),
+  generated: new LuaEngine({}, 0),
+  resumable: new ResumableEngine({}, {}),
+};
 
 /** What a program returns when it is given 1, 2, 3; behind "false |" its error, and for what is no program what is wrong. */
-export function runProgram(program: string, limits = LIMITS, isResumable = false): string {
-  const engine = isResumable ? resumable : ordinary;
+export function runProgram(program: string, limits = LIMITS, engine = ENGINES.closures): string {
   try {
     const script = engine.compile(`${PRELUDE}${program}\nend, 1, 2, 3))`, "user_script");
     const text = String(
-      isResumable
-        ? resumable.runResumably(script, {}, limits, 1).next().value
+      engine instanceof ResumableEngine
+        ? engine.runResumably(script, {}, limits, 1).next().value
         : engine.run(script, {}, limits, 1),
     );
     return printable(text.replace(/^true( \| |$)/, ""));

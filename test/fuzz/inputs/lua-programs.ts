@@ -90,6 +90,55 @@ export function wildProgram(dice: Dice, builtins: readonly string[]): string {
   return `local a, b, t, u, f = 1, 'b', {}, {1, 2}, type\n${statements.join(";\n")};\n${end}`;
 }
 
+/** E: expressions, C: calls, L: lists, T: targets, X: statements, Y: blocks. `@` is a line break, and `m` has all metamethods. */
+const STRUCTURED: Grammar = {
+  v: rules("a | b | c"),
+  e: rules("<v> | <v> | m | m | m | t | 0 | 1 | 2 | 0.5 | '3' | 'x' | long | ... | nil | false | input"),
+  E: rules(`<C> | <C> | (<C>) | (<E> @ <o> <E>) | (<e> <o> <e>) | (<E> and <E> or <E>) | (not <E>) | (- <E>) | (#<e>) | @ <E>
+    (<E> .. <E> .. @ <E>) | t[<E>] | m[ @ <E>] | <v>.x | {<L>} | {x = <E>, @ [<E>] = <E>} | {<E>, [1] = <E>, y = <E>, <L>}
+    {<E>, x = <C>} | function(a, ...) <Y> end | _G.input | math.pi | math.none | string.len`),
+  c: rules("note() | note(<e>, <e>) | f(<e>) | m(<e>) | bump()"),
+  C: rules(`note(<L>) | note('x', <L>) | f(<L>) | m(<L>) | t:note(<L>) | <v>:len(<L>) | <v>('x') | select('#', <L>) | pcall(note, <L>)
+    pcall(function(b, c, ...) <Y> end, <L>) | unpack(t) | math.max(1, <E>) | pcall(error, 'e', 2) | bump()`),
+  l: rules("<e> | <e>, <e>"),
+  L: rules("<E> | <E>, @ <L> | <E>, <L> | 1, 2, 3, 4, 5, 6, 7, 8, <L>"),
+  T: rules("<v> | <v> | t[<E>] | m[<E>] | t.x"),
+  x: rules("<c> | <v> = <e> | local <v> | local <v> = <e> | note(a, b, c)"),
+  X: rules(`<C> | note(<L>) | <T> = <E> | <T>, <T> = <L> | <T> = <L> | a, b, <T>, c, <T> = <L> | local <v> = <L> | local a, b
+    local a, b, c, d, a = <L> | local function f(c, ...) <Y> end | f = function(...) <Y> end | do <Y> end | if <E> then <z> end
+    if <E> then <Y> elseif <E> then <Y> else <Y> end | while bump() % 4 > 0 and (<E>) do <Z> end
+    repeat local a = bump(); <Z> until a == m or bump() % 5 < 2 or <E> | for <v> = 1, 3 do <Z> end | for <v> = <n>, <n>, @ <n> do <Z> end
+    for a in <I> do <Z> end | for a, b in @ <I> do <Z> end | for a, b, c, d, e in <I> do <Z> end`),
+  y: rules("<x> | <x>; return <l>"),
+  Y: rules("<X>; @ <Y> | <X>; @ <Y> | <X>; note(a, b, c) | <X>; return <L> | return @ <C> | <X>; return"),
+  z: rules("<x> | <x> | unknown = <e> | a = unknown | error(<e>) | error('e', 2)"),
+  Z: rules(
+    "<Y> | <X>; if <E> then break end; <X> | <X>; break | note(f()); f = function() return a end; <X>",
+  ),
+  n: rules("1 | 3 | (-1) | '2' | 0.5 | <e>"),
+  I: rules(
+    "pairs(t) | ipairs(t) | next, t, 1 | pairs({<L>}) | pairs(sparse) | ('abcdef'):gmatch('(.)(.)(.)') | <L>",
+  ),
+  o: rules("+ | - | * | / | % | ^ | .. | == | ~= | < | <= | > | >= | and | or"),
+};
+
+const STRUCTURED_PRELUDE = `local note, long, count, events = probe.note, ('x'):rep(300), 0, {}
+  for name in ('index newindex call add sub mul div mod pow unm concat eq lt le'):gmatch('%a+') do
+    events['__' .. name] = function(x, ...) note(name, x, ...) return x, 2 end
+  end
+  local a, b, c, f, m = 1, '2', setmetatable({}, events), note, setmetatable({}, events)
+  local t, sparse = {1, 2, 3, note = note}, {${"nil, ".repeat(20)}1}
+  local function bump() count = count + 1 a = count return count end`;
+
+/** A program with every kind of statement and expression. It passes its values to `probe.note`, which must return them. */
+export function structuredProgram(dice: Dice): string {
+  const parts = Array.from({ length: 6 }, () => {
+    const parameters = dice.pick(["", "a, b, c, "]);
+    return expand(dice, STRUCTURED, `note(pcall(function(${parameters}...) <X>; <Y> end, 1, m, <l>))`, 4);
+  });
+  return [STRUCTURED_PRELUDE, ...parts].join(";\n").replaceAll("@", "\n");
+}
+
 /** Returns the names of all library functions, separated by spaces. */
 export const LIST_BUILTINS = `local names = {}
   for name, value in pairs(_G) do

@@ -6,7 +6,7 @@ import type { Frame, FunctionCode } from "../runtime/closure.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import type { LuaResults, LuaValue } from "../runtime/value.ts";
 import { LuaSyntaxError } from "../syntax/syntax-error.ts";
-import type { Expression, FunctionTree } from "../syntax/tree.ts";
+import type { Expression, FunctionTree, Statement } from "../syntax/tree.ts";
 
 /** Answers one value. */
 export type Evaluate = (frame: Frame) => LuaValue;
@@ -29,13 +29,25 @@ const LEVELS_MAX = 500;
 /** The same, counted through all functions that enclose each other. It bounds the recursion of the compiler. */
 const TOTAL_LEVELS_MAX = 750;
 /** Lists of up to this many variables or values have no price of their own. */
-const SHORT_LIST = 4;
+export const SHORT_LIST = 4;
+
+/** What the compiler records about a script for the code generator, so that prices are computed in one place. */
+export interface ChunkListing {
+  readonly functions: Map<FunctionTree, { readonly code: FunctionCode; readonly levels: number }>;
+  /** The steps of one turn of each loop. */
+  readonly turnSteps: Map<Statement, number>;
+}
 
 export class Compilation {
   readonly interpreter: Interpreter;
   readonly chunk: string;
   /** Compiles an inner function. */
-  readonly functionCode: (interpreter: Interpreter, tree: FunctionTree, outerLevels: number) => FunctionCode;
+  readonly functionCode: (
+    interpreter: Interpreter,
+    tree: FunctionTree,
+    outerLevels: number,
+    listing: ChunkListing | null,
+  ) => FunctionCode;
   /** Steps of what was compiled so far, without what loops repeat. */
   cost = 0;
   /** The most levels that stood in each other. */
@@ -48,13 +60,16 @@ export class Compilation {
   evaluated: ReadonlyMap<Expression, EvaluateMany> | null = null;
   #level = 0;
   readonly #outerLevels: number;
+  readonly #listing: ChunkListing | null;
 
   constructor(
     interpreter: Interpreter,
     chunk: string,
     functionCode: Compilation["functionCode"],
     outerLevels: number,
+    listing: ChunkListing | null = null,
   ) {
+    this.#listing = listing;
     this.#outerLevels = outerLevels;
     this.interpreter = interpreter;
     this.chunk = chunk;
@@ -74,9 +89,15 @@ export class Compilation {
   }
 
   innerFunction(tree: FunctionTree): FunctionCode {
-    const code = this.functionCode(this.interpreter, tree, this.#outerLevels + this.#level);
+    const code = this.functionCode(this.interpreter, tree, this.#outerLevels + this.#level, this.#listing);
     this.nodes += code.nodes;
     return code;
+  }
+
+  /** Records and returns the steps of one turn of `loop`. */
+  turn(loop: Statement, steps: number): number {
+    this.#listing?.turnSteps.set(loop, steps);
+    return steps;
   }
 
   /** Notes a list of `count` values that are evaluated one after the other. */

@@ -4,8 +4,9 @@
  */
 
 import { isTrue } from "../runtime/arithmetic.ts";
-import { type Cell, Closure } from "../runtime/closure.ts";
+import { type Cell, Closure, type Frame, type FunctionCode } from "../runtime/closure.ts";
 import { indexValue } from "../runtime/indexing.ts";
+import type { Interpreter } from "../runtime/interpreter.ts";
 import { SMALL_VALUE_BYTES } from "../runtime/prices.ts";
 import { firstOf, isMany, LuaTable, type LuaValue } from "../runtime/value.ts";
 import type { Capture, Expression, FunctionTree, TableField } from "../syntax/tree.ts";
@@ -55,7 +56,8 @@ export function compileArguments(compilation: Compilation, list: readonly Expres
 
 type ManyExpression = Extract<Expression, { type: "call" | "method" | "varargs" }>;
 
-function hasMany(expression: Expression): expression is ManyExpression {
+/** Whether `expression` may have any number of values. */
+export function hasMany(expression: Expression): expression is ManyExpression {
   return expression.type === "call" || expression.type === "method" || expression.type === "varargs";
 }
 
@@ -63,12 +65,7 @@ function buildMany(compilation: Compilation, expression: ManyExpression, isState
   const { interpreter } = compilation;
   switch (expression.type) {
     case "varargs":
-      return (frame) => {
-        const { varargs } = frame;
-        // Whoever gets them copies them.
-        if (varargs.length > 8) interpreter.spend(varargs.length >>> 2);
-        return varargs;
-      };
+      return (frame) => readVarargs(interpreter, frame);
     case "call": {
       const callee = compileOperand(compilation, expression.callee);
       const args = compileArguments(compilation, expression.args);
@@ -91,6 +88,12 @@ function buildMany(compilation: Compilation, expression: ManyExpression, isState
       return callMethod(interpreter, object, name, args, site);
     }
   }
+}
+
+/** Returns the values of `...`, and pays for the copy that the caller makes. */
+export function readVarargs(interpreter: Interpreter, { varargs }: Frame): readonly LuaValue[] {
+  if (varargs.length > 8) interpreter.spend(varargs.length >>> 2);
+  return varargs;
 }
 
 function build(compilation: Compilation, expression: Expression): Evaluate {
@@ -191,18 +194,21 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
 export function compileClosure(compilation: Compilation, tree: FunctionTree): Evaluate {
   const { interpreter } = compilation;
   const code = compilation.innerFunction(tree);
-  const bytes = 64 + 8 * tree.captures.length;
   const { captures } = tree;
-  // Each captured variable is a cell, and its value may be a small object.
-  const extraBytes = 32 + (32 + SMALL_VALUE_BYTES) * captures.length;
   return (frame) => {
-    interpreter.allocate(bytes);
-    if (interpreter.isMetered) interpreter.allocate(extraBytes);
     const cells = captures.map(({ variable, index }: Capture) =>
       variable === null ? (frame.closure.captures[index] as Cell) : (frame.slots[variable.slot] as Cell),
     );
-    return new Closure(code, cells, interpreter);
+    return createClosure(interpreter, code, cells);
   };
+}
+
+/** Pays for a closure, and creates it. */
+export function createClosure(interpreter: Interpreter, code: FunctionCode, cells: readonly Cell[]): Closure {
+  interpreter.allocate(64 + 8 * cells.length);
+  // Each captured variable is a cell, and its value may be a small object.
+  if (interpreter.isMetered) interpreter.allocate(32 + (32 + SMALL_VALUE_BYTES) * cells.length);
+  return new Closure(code, cells, interpreter);
 }
 
 function compileTable(compilation: Compilation, fields: readonly TableField[], line: number): Evaluate {

@@ -3,7 +3,7 @@ import { Cell, type Closure, Frame, type FunctionCode, TAIL_CALL } from "../runt
 import { DEPTH_MAX, type Interpreter } from "../runtime/interpreter.ts";
 import { type LuaResults, type LuaValue, NOTHING } from "../runtime/value.ts";
 import type { FunctionTree } from "../syntax/tree.ts";
-import { Compilation, REPLACE, RETURN } from "./compilation.ts";
+import { type ChunkListing, Compilation, REPLACE, RETURN } from "./compilation.ts";
 import { compileBlock } from "./statements.ts";
 
 /** Levels of the stack that a call takes beside its expressions. */
@@ -11,10 +11,15 @@ const CALL_DEPTH = 4;
 /** In a metered run, levels of a function beyond these count twice: nested expressions take the most of V8's stack. */
 const USUAL_LEVELS = 12;
 
-export function compileFunction(interpreter: Interpreter, tree: FunctionTree, outerLevels = 0): FunctionCode {
+export function compileFunction(
+  interpreter: Interpreter,
+  tree: FunctionTree,
+  outerLevels = 0,
+  listing: ChunkListing | null = null,
+): FunctionCode {
   const known = interpreter.compiled?.get(tree);
   if (known !== undefined) return known;
-  const compilation = new Compilation(interpreter, tree.chunk, compileFunction, outerLevels);
+  const compilation = new Compilation(interpreter, tree.chunk, compileFunction, outerLevels, listing);
   const body = compileBlock(compilation, tree.body);
   const { parameters, hasVarargs, slotCount, chunk } = tree;
   const count = parameters.length;
@@ -24,7 +29,8 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
   const cost = compilation.cost + CALL_DEPTH;
   const width = compilation.width + slotCount;
   const slotSteps = (slotCount >>> 1) + (shared.length >>> 1);
-  const code = { chunk, nodes: compilation.nodes + CALL_DEPTH, run };
+  const code: FunctionCode = { chunk, nodes: compilation.nodes + CALL_DEPTH, run, selectBody: null };
+  listing?.functions.set(tree, { code, levels: compilation.deepest });
   if (interpreter.compiled === null) return code;
   const resumable = { ...code, source: { tree, enter } };
   interpreter.compiled.set(tree, resumable);
@@ -32,6 +38,12 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
 
   function run(closure: Closure, args: LuaValue[]): LuaResults {
     const caller = interpreter.frame;
+    const generated = code.selectBody === null ? null : code.selectBody();
+    if (generated !== null) {
+      const results = generated(pushFrame(closure, args), closure.captures, args);
+      interpreter.frame = caller;
+      return results;
+    }
     const frame = enter(closure, args);
     const signal = body(frame);
     interpreter.frame = caller;
@@ -40,6 +52,14 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
   }
 
   function enter(closure: Closure, args: LuaValue[]): Frame {
+    const frame = pushFrame(closure, args);
+    const { slots } = frame;
+    for (let at = args.length; at < slotCount; at++) slots.push(undefined);
+    for (const slot of shared) slots[slot] = new Cell(args[slot]);
+    return frame;
+  }
+
+  function pushFrame(closure: Closure, args: LuaValue[]): Frame {
     const caller = interpreter.frame;
     const reached = caller.depth + (interpreter.isMetered ? meteredDepth : depth);
     if (reached > DEPTH_MAX) throw interpreter.overflow();
@@ -49,10 +69,7 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
     const values = caller.values + width + args.length;
     if (values > interpreter.stackValuesPaid) interpreter.growStack(values);
     const varargs = hasVarargs && args.length > count ? args.slice(count) : NOTHING;
-    const slots: (LuaValue | Cell)[] = args;
-    for (let at = args.length; at < slotCount; at++) slots.push(undefined);
-    for (const slot of shared) slots[slot] = new Cell(args[slot]);
-    const frame = new Frame(closure, slots, varargs, caller, interpreter.line, reached, values);
+    const frame = new Frame(closure, args, varargs, caller, interpreter.line, reached, values);
     interpreter.frame = frame;
     return frame;
   }

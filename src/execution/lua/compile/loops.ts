@@ -80,7 +80,7 @@ export function forNumber(
     const step = numberOf(change, "step");
     const { slots } = frame;
     for (let at = start; step > 0 ? at <= limit : at >= limit; at += step) {
-      interpreter.steps -= cost + 1;
+      interpreter.steps -= cost;
       if (interpreter.steps < interpreter.checkAtSteps) interpreter.checkSteps();
       slots[slot] = captured ? new Cell(at) : at;
       const signal = body(frame);

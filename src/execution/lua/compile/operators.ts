@@ -103,13 +103,15 @@ export function unary(
         return typeof value === "number" ? -value : negate(interpreter, value, site);
       };
     case "#":
-      return (frame) => {
-        const value = operand(frame);
-        if (typeof value === "string" || value instanceof LuaTable) return value.length;
-        interpreter.line = site.line;
-        throw interpreter.error(`attempt to get length of ${described(value, site.subject)}`);
-      };
+      return (frame) => lengthOf(interpreter, operand(frame), site);
   }
+}
+
+/** The operator `#`. */
+export function lengthOf(interpreter: Interpreter, value: LuaValue, site: Site): number {
+  if (typeof value === "string" || value instanceof LuaTable) return value.length;
+  interpreter.line = site.line;
+  throw interpreter.error(`attempt to get length of ${described(value, site.subject)}`);
 }
 
 /** `a .. b .. c`: text is joined at once; metatables are asked from the right, pair by pair. */
@@ -125,18 +127,28 @@ export function joined(
       const part = parts[at] as Operand;
       values[at] = typeof part === "function" ? part(frame) : readLeaf(part, frame);
     }
-    let result = values.pop();
-    for (let at = values.length - 1; at >= 0; at--) {
-      const left = values[at];
-      if (typeof left === "string" && typeof result === "string") {
-        interpreter.line = line;
-        interpreter.allocate(left.length + result.length);
-        result = left + result;
-      } else {
-        const site = { line, left: subjects[at] ?? "", right: subjects[at + 1] ?? "" };
-        result = concatenate(interpreter, left, result, site);
-      }
-    }
-    return result;
+    return joinValues(interpreter, values, subjects, line);
   };
+}
+
+/** Concatenates `values`, and may change that array. `subjects` name them in errors. */
+export function joinValues(
+  interpreter: Interpreter,
+  values: LuaValue[],
+  subjects: readonly string[],
+  line: number,
+): LuaValue {
+  let result = values.pop();
+  for (let at = values.length - 1; at >= 0; at--) {
+    const left = values[at];
+    if (typeof left === "string" && typeof result === "string") {
+      interpreter.line = line;
+      interpreter.allocate(left.length + result.length);
+      result = left + result;
+    } else {
+      const site = { line, left: subjects[at] ?? "", right: subjects[at + 1] ?? "" };
+      result = concatenate(interpreter, left, result, site);
+    }
+  }
+  return result;
 }

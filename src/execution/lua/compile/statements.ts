@@ -70,14 +70,14 @@ function compileStatement(compilation: Compilation, statement: Statement): Execu
         condition: compileExpression(compilation, statement.condition),
         body: compileBlock(compilation, statement.body),
       }));
-      return whileLoop(interpreter, code.condition, code.body, cost);
+      return whileLoop(interpreter, code.condition, code.body, compilation.turn(statement, cost));
     }
     case "repeat": {
       const { code, cost } = compilation.apart(() => ({
         body: compileBlock(compilation, statement.body),
         condition: compileExpression(compilation, statement.condition),
       }));
-      return repeatUntil(interpreter, code.body, code.condition, cost);
+      return repeatUntil(interpreter, code.body, code.condition, compilation.turn(statement, cost));
     }
     case "for-number": {
       const { variable, line } = statement;
@@ -85,7 +85,8 @@ function compileStatement(compilation: Compilation, statement: Statement): Execu
       const limit = compileExpression(compilation, statement.limit);
       const step = statement.step === null ? () => 1 : compileExpression(compilation, statement.step);
       const { code, cost } = compilation.apart(() => compileBlock(compilation, statement.body));
-      return forNumber(interpreter, variable, { start, limit, step }, { body: code, cost, line });
+      const body = { body: code, cost: compilation.turn(statement, cost + 1), line };
+      return forNumber(interpreter, variable, { start, limit, step }, body);
     }
     case "for-each": {
       const { variables, line } = statement;
@@ -93,7 +94,7 @@ function compileStatement(compilation: Compilation, statement: Statement): Execu
       const { code, cost } = compilation.apart(() => compileBlock(compilation, statement.body));
       return forEach(interpreter, variables, values, {
         body: compilation.setting(variables.length, code),
-        cost: cost + 1,
+        cost: compilation.turn(statement, cost + 1),
         line,
       });
     }

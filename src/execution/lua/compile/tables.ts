@@ -18,26 +18,10 @@ export function tableOf(
   rest: EvaluateMany | null,
   line: number,
 ): Evaluate {
-  const create = (list: LuaValue[]): LuaTable => {
-    interpreter.line = line;
-    return createTable(interpreter, list);
-  };
   if (fields.every(({ key }) => key === null)) {
     const list = listOfArguments({ interpreter, single: fields.map(({ value }) => value), rest });
-    return (frame) => create(list(frame));
+    return (frame) => listTable(interpreter, list(frame), line);
   }
-  /** `named`: key, value, key, value, ... */
-  const createNamed = (list: LuaValue[], named: readonly LuaValue[]): LuaTable => {
-    const listed = list.length;
-    const table = create(list);
-    for (let at = 0; at < named.length; at += 2) {
-      const key = named[at];
-      // What stands in the list wins over the same place in brackets.
-      if (typeof key === "number" && key >= 1 && key <= listed) continue;
-      setRaw(interpreter, table, key, named[at + 1], line);
-    }
-    return table;
-  };
   return (frame) => {
     const list: LuaValue[] = [];
     const named: LuaValue[] = [];
@@ -47,6 +31,30 @@ export function tableOf(
       else named.push(key(frame), value(frame));
     }
     if (rest !== null) append(interpreter, list, rest(frame));
-    return createNamed(list, named);
+    return namedTable(interpreter, list, named, line);
   };
+}
+
+/** Creates the table of a constructor without keys. */
+export function listTable(interpreter: Interpreter, list: LuaValue[], line: number): LuaTable {
+  interpreter.line = line;
+  return createTable(interpreter, list);
+}
+
+/** Creates the table of a constructor with keys. Keys and values alternate in `named`. */
+export function namedTable(
+  interpreter: Interpreter,
+  list: LuaValue[],
+  named: readonly LuaValue[],
+  line: number,
+): LuaTable {
+  const listed = list.length;
+  const table = listTable(interpreter, list, line);
+  for (let at = 0; at < named.length; at += 2) {
+    const key = named[at];
+    // What stands in the list wins over the same place in brackets.
+    if (typeof key === "number" && key >= 1 && key <= listed) continue;
+    setRaw(interpreter, table, key, named[at + 1], line);
+  }
+  return table;
 }

@@ -7,7 +7,11 @@ import { callStepsOf } from "../runtime/prices.ts";
 import type { Resumable } from "../runtime/resumable.ts";
 import { LuaFunction, type LuaResults, LuaTable, type LuaValue, typeName } from "../runtime/value.ts";
 
-export type Native = (args: LuaValue[], check: Arguments) => LuaResults;
+export interface Native {
+  (args: LuaValue[], check: Arguments): LuaResults;
+  /** See {@link NativeFunction.specialize}. */
+  readonly specialize?: (first: string) => Native;
+}
 
 /** The form of a library function that can suspend the script. */
 export type ResumableNative = (args: LuaValue[], check: Arguments) => Resumable<LuaResults>;
@@ -66,10 +70,16 @@ export class Arguments {
 export function native(interpreter: Interpreter, name: string, run: Native): NativeFunction {
   const check = new Arguments(interpreter, name);
   const steps = callStepsOf(name);
-  return new NativeFunction(name, (args) => {
+  const { specialize } = run;
+  const invoke = (args: LuaValue[]): LuaResults => {
     interpreter.charge(steps);
     return run(args, check);
-  });
+  };
+  return new NativeFunction(
+    name,
+    invoke,
+    specialize && ((first) => native(interpreter, name, specialize(first))),
+  );
 }
 
 /** A table of functions by their names. */

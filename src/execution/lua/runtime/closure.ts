@@ -22,9 +22,18 @@ export interface FunctionCode {
   readonly nodes: number;
   /** Runs the body. Answers {@link TAIL_CALL} when another function is to be called in its place. */
   readonly run: (closure: Closure, args: LuaValue[]) => LuaResults;
+  /** Counts a call, and returns the generated code for it, if any. It is null for a function that always runs as closures. */
+  selectBody: (() => GeneratedBody | null) | null;
   /** Only in a resumable engine. */
   readonly source?: FunctionSource;
 }
+
+/** The body of a function as generated JavaScript. It keeps its variables itself, and returns as {@link FunctionCode.run} does. */
+export type GeneratedBody = (
+  frame: Frame,
+  captures: readonly Cell[],
+  args: readonly LuaValue[],
+) => LuaResults;
 
 export interface FunctionSource {
   readonly tree: FunctionTree;

@@ -25,7 +25,7 @@ export const DEPTH_MAX = 2_400;
 const NATIVE_DEPTH_MAX = 200;
 
 /** Characters that are read as quickly as none, since cluster version 3 and before. */
-const SHORT_TEXT = 32;
+export const SHORT_TEXT = 32;
 const LONG_TEXT = 256;
 
 /** Arguments and local variables of all running calls that are free of charge, and the price of each further one. */
@@ -90,7 +90,7 @@ export class Interpreter implements TailCall {
   readonly #outermost: Frame;
 
   constructor() {
-    const nobody = new Closure({ chunk: "", nodes: 0, run: () => NOTHING }, [], this);
+    const nobody = new Closure({ chunk: "", nodes: 0, run: () => NOTHING, selectBody: null }, [], this);
     this.#outermost = new Frame(nobody, [], NOTHING, null, 0, 0, 0);
     this.frame = this.#outermost;
   }

@@ -30,6 +30,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     ...entries(`
       conformance/eventual-storage conformance/keyspace conformance/log-store consensus/disk/damage consensus/disk/level-log-store
       consensus/disk/power-cut consensus/disk/store-size consensus/disk/tidying consensus/log-store/store-record
+      execution/lua/generate/tiering execution/scripts/call-sites
       consensus/raft/schedule execution/scripts/replicas fleet/cluster/controller fleet/cluster/founding/founding
       fleet/cluster/partial-names fleet/cluster/rebalancing/leadership-ramp fleet/placement/plan fleet/placement/planner
       fleet/placement/planner-properties foundation/encoding/packed-values library/local/interruption library/local/store

@@ -18,6 +18,7 @@ interface Open {
   count: number;
   readonly kind: "list" | "map" | "set";
   key: LuaValue;
+  readonly outer: Open | null;
 }
 
 export class LuaReplyWriter implements ReplyWriter {
@@ -29,7 +30,8 @@ export class LuaReplyWriter implements ReplyWriter {
   meteredBytes = 0;
   readonly version: 2 | 3;
   readonly #isResp3: boolean;
-  readonly #open: Open[] = [];
+  /** The innermost collection that is incomplete. */
+  #open: Open | null = null;
 
   constructor(isResp3: boolean) {
     this.version = isResp3 ? 3 : 2;
@@ -124,7 +126,7 @@ export class LuaReplyWriter implements ReplyWriter {
   }
 
   #begin(table: LuaTable, size: number, kind: Open["kind"]): void {
-    this.#open.push({ table, size, count: 0, kind, key: undefined });
+    this.#open = { table, size, count: 0, kind, key: undefined, outer: this.#open };
     this.#close();
   }
 
@@ -138,8 +140,8 @@ export class LuaReplyWriter implements ReplyWriter {
     if (typeof value === "string")
       this.meteredBytes += VALUE_BYTES + Math.max(0, value.length - TEXT_BYTES_MAX);
     else if (value instanceof LuaTable) this.meteredBytes += RECORD_BYTES;
-    const open = this.#open.at(-1);
-    if (open === undefined) {
+    const open = this.#open;
+    if (open === null) {
       this.value = value;
       return;
     }
@@ -152,13 +154,7 @@ export class LuaReplyWriter implements ReplyWriter {
 
   /** Ends what is complete now. */
   #close(): void {
-    for (
-      let open = this.#open.at(-1);
-      open?.count === open?.size && open !== undefined;
-      open = this.#open.at(-1)
-    ) {
-      this.#open.pop();
-    }
+    while (this.#open !== null && this.#open.count === this.#open.size) this.#open = this.#open.outer;
   }
 }
 

@@ -1,13 +1,13 @@
 /** The library `redis`, by which scripts reach the data. */
 
 import { sha1 } from "../../foundation/base/sha1.ts";
-import { listFor } from "../../foundation/base/short-list.ts";
 import { FORMER_REDIS_VERSION, REDIS_VERSION } from "../commands/server/redis-version.ts";
 import type { Arguments, Native, ResumableNative } from "../lua/libraries/library.ts";
 import { toNumber, toText } from "../lua/runtime/arithmetic.ts";
 import { RECORD_BYTES } from "../lua/runtime/prices.ts";
 import { type LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
 import { tableWith } from "./lua-reply-writer.ts";
+import { type ScriptCommand, scriptCommand } from "./script-commands.ts";
 import { ScriptFailure, type ScriptRun } from "./script-run.ts";
 
 const REPL_ALL = 3;
@@ -44,23 +44,10 @@ export function reportVersion(globals: LuaTable, isCurrent: boolean): void {
 
 /** `current`: the script that runs. */
 export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, Native | LuaValue>> {
-  const call = (args: readonly LuaValue[], check: Arguments): LuaValue | ScriptFailure => {
-    const texts = commandOf(args, check);
-    return texts instanceof ScriptFailure
-      ? texts
-      : current().call(texts, check.interpreter, args === check.interpreter.statementArgs);
-  };
   return Object.freeze({
     ...sharedFields,
-    call(args, check) {
-      const result = call(args, check);
-      if (result instanceof ScriptFailure) throw check.interpreter.thrown(commandError(check, result));
-      return result;
-    },
-    pcall(args, check) {
-      const result = call(args, check);
-      return result instanceof ScriptFailure ? commandError(check, result) : result;
-    },
+    call: commandCaller(current, false),
+    pcall: commandCaller(current, true),
     error_reply(args, { interpreter }) {
       interpreter.chargeBytes(RECORD_BYTES);
       const [text] = args;
@@ -119,6 +106,27 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
   } satisfies Record<string, Native | LuaValue>);
 }
 
+/** Returns `redis.call` or `redis.pcall`. A call site in generated code looks up a constant command name only once. */
+function commandCaller(current: () => ScriptRun, isProtected: boolean): Native {
+  const callerOf =
+    (known: ScriptCommand | undefined): Native =>
+    (args, check) => {
+      const { interpreter } = check;
+      const texts = commandOf(args, check);
+      const result =
+        texts instanceof ScriptFailure
+          ? texts
+          : current().call(
+              known ?? scriptCommand(texts[0] as string),
+              texts,
+              interpreter,
+              args === interpreter.statementArgs,
+            );
+      return result instanceof ScriptFailure ? reportFailure(check, result, isProtected) : result;
+    };
+  return Object.assign(callerOf(undefined), { specialize: (name: string) => callerOf(scriptCommand(name)) });
+}
+
 /** The forms of `call` and `pcall` that suspend the script while their command waits. */
 export function resumableRedisCalls(current: () => ScriptRun): Readonly<Record<string, ResumableNative>> {
   const calling = (isProtected: boolean): ResumableNative =>
@@ -126,27 +134,25 @@ export function resumableRedisCalls(current: () => ScriptRun): Readonly<Record<s
       const texts = commandOf(args, check);
       const result =
         texts instanceof ScriptFailure ? texts : yield* current().callResumably(texts, check.interpreter);
-      if (!(result instanceof ScriptFailure)) return result;
-      if (isProtected) return commandError(check, result);
-      throw check.interpreter.thrown(commandError(check, result));
+      return result instanceof ScriptFailure ? reportFailure(check, result, isProtected) : result;
     };
   return { call: calling(false), pcall: calling(true) };
 }
 
-function commandOf(args: readonly LuaValue[], check: Arguments): string[] | ScriptFailure {
+/** Converts `args` to strings in place. */
+function commandOf(args: LuaValue[], check: Arguments): string[] | ScriptFailure {
   if (args.length === 0) {
     return new ScriptFailure("ERR Please specify at least one argument for this redis lib call");
   }
   check.interpreter.charge(args.length * ARGUMENT_STEPS);
-  const texts = listFor<string>(args.length);
   for (let at = 0; at < args.length; at++) {
     const arg = args[at];
-    if (typeof arg === "number") texts[at] = argumentText(arg);
-    else if (typeof arg === "string") texts[at] = arg;
-    else return new ScriptFailure("ERR Lua redis lib command arguments must be strings or integers");
+    if (typeof arg === "number") args[at] = argumentText(arg);
+    else if (typeof arg !== "string")
+      return new ScriptFailure("ERR Lua redis lib command arguments must be strings or integers");
   }
-  check.interpreter.charge((texts[0] as string).length >>> 3);
-  return texts;
+  check.interpreter.charge((args[0] as string).length >>> 3);
+  return args as string[];
 }
 
 /** An error of the script. */
@@ -155,10 +161,13 @@ export function failure({ interpreter }: Arguments, text: string): object {
   return interpreter.thrown(errorTable(`ERR ${text}`));
 }
 
-function commandError({ interpreter }: Arguments, { text }: ScriptFailure): LuaTable {
+/** Returns the error of a command if the call is protected, and throws it otherwise. */
+function reportFailure({ interpreter }: Arguments, { text }: ScriptFailure, isProtected: boolean): LuaTable {
   interpreter.charge(FAILURE_STEPS);
   interpreter.chargeBytes(RECORD_BYTES + text.length);
-  return errorTable(text, true);
+  const error = errorTable(text, true);
+  if (isProtected) return error;
+  throw interpreter.thrown(error);
 }
 
 function errorTable(text: string, isOfCommand = false): LuaTable {

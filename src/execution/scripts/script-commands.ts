@@ -12,6 +12,14 @@ import { passesUnchanged } from "../commands/forwarding.ts";
 /** A command, and what has to be known of it for every call: worked out once, because a script calls again and again. */
 export interface ScriptCommand {
   readonly spec: CommandSpec;
+  /** Specs have many different shapes, which makes reading them slow. These fields are copied from `spec`. */
+  readonly name: string;
+  readonly arity: number;
+  readonly since: number | undefined;
+  /** The command reads a stream, and has the option BLOCK. */
+  readonly mayBlock: boolean;
+  readonly concernsAllShards: boolean;
+  readonly isTimed: boolean;
   readonly isForbidden: boolean;
   readonly isFast: boolean;
   readonly writes: boolean;
@@ -25,6 +33,12 @@ export interface ScriptCommand {
 const commands = new CommandIndex<ScriptCommand>(
   DATA_COMMANDS.map((spec) => ({
     spec,
+    name: spec.name,
+    arity: spec.arity,
+    since: spec.since,
+    mayBlock: spec.group === "stream" && spec.mayWait !== undefined,
+    concernsAllShards: spec.family === "keyspace",
+    isTimed: spec.inShard?.isTimed === true,
     isForbidden: spec.flags.includes("noscript"),
     isFast: spec.flags.includes("fast"),
     writes: spec.flags.includes("write"),
@@ -67,12 +81,14 @@ export function scriptCommand(name: string): ScriptCommand | undefined {
 }
 
 /**
- * As {@link scriptCommand}, for a running script. A command that the cluster version does not allow yet is unknown, as it is to replicas of the
+ * Returns `command` if a running script may know it. A command that the cluster version does not allow yet is unknown, as it is to replicas of the
  * older release, which run the same script and must get the same result.
  */
-export function availableCommand(name: string, gate: VersionGate): ScriptCommand | undefined {
-  const command = commands.find(name);
-  const since = command?.spec.since;
+export function availableCommand(
+  command: ScriptCommand | undefined,
+  gate: VersionGate,
+): ScriptCommand | undefined {
+  const since = command?.since;
   return since === undefined || gate.allows(since) ? command : undefined;
 }
 

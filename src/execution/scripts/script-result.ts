@@ -80,6 +80,10 @@ export class ScriptResult {
       this.#put("-", "ERR reached lua stack limit");
       return;
     }
+    if (table.fields === null) {
+      this.#addCollection(table, depth + 1);
+      return;
+    }
     const error = table.get("err");
     const status = table.get("ok");
     const double = table.get("double");

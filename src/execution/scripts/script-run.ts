@@ -43,6 +43,7 @@ import {
   BUILT_IN_COMMANDS,
   isRedisCommand,
   type ScriptCommand,
+  scriptCommand,
 } from "./script-commands.ts";
 import type { ScriptRights } from "./script-rights.ts";
 import { OtherShardsNeeded, type ScriptShardApi } from "./script-shard-api.ts";
@@ -126,10 +127,15 @@ export class ScriptRun {
       this.#isRationed && command.execute === undefined ? new ScriptRation(shardApi.shard) : null;
   }
 
-  /** Carries out a command, and answers a value or an error. `ignoresReply`: the script cannot see the value. */
-  call(args: readonly string[], interpreter: Interpreter, ignoresReply: boolean): LuaValue | ScriptFailure {
+  /** Runs `named`, the data command that `args` name, if any. Returns a value or an error. `ignoresReply`: the script cannot see the value. */
+  call(
+    named: ScriptCommand | undefined,
+    args: readonly string[],
+    interpreter: Interpreter,
+    ignoresReply: boolean,
+  ): LuaValue | ScriptFailure {
     this.#ignoresReply = ignoresReply;
-    const command = availableCommand(args[0] as string, this.#shardApi);
+    const command = availableCommand(named, this.#shardApi);
     const begun = this.#begin(command, args, interpreter);
     if (begun instanceof ScriptCall) begun.advance(FURTHER_STEPS, false);
     return this.#end(command, args, begun, interpreter);
@@ -140,7 +146,7 @@ export class ScriptRun {
     args: readonly string[],
     interpreter: Interpreter,
   ): Generator<undefined, LuaValue | ScriptFailure> {
-    const command = availableCommand(args[0] as string, this.#shardApi);
+    const command = availableCommand(scriptCommand(args[0] as string), this.#shardApi);
     const begun = this.#begin(command, args, interpreter);
     while (begun instanceof ScriptCall && !begun.advance(FURTHER_STEPS, true)) yield;
     return this.#end(command, args, begun, interpreter);
@@ -173,7 +179,7 @@ export class ScriptRun {
       entryMeter.charge(COMMAND_STEPS);
     }
     if (this.report !== null) {
-      const known = command?.spec.name ?? (isRedisCommand(name.toLowerCase()) ? name.toLowerCase() : null);
+      const known = command?.name ?? (isRedisCommand(name.toLowerCase()) ? name.toLowerCase() : null);
       if (result instanceof ScriptFailure) this.report.note(known, args, result.outcome, result.text);
       else this.report.note(known, args, "ok", null);
     }
@@ -182,7 +188,7 @@ export class ScriptRun {
 
   #start(command: ScriptCommand, args: readonly string[], bytes: number, interpreter: Interpreter): Begun {
     const { spec } = command;
-    if (!arityAllows(spec.arity, args.length)) return new ScriptFailure(WRONG_NUMBER);
+    if (!arityAllows(command.arity, args.length)) return new ScriptFailure(WRONG_NUMBER);
     const database = this.#database;
     const named = database === 0 ? args : argumentsIn(database, spec, args);
     const tooLarge = sizeRefusalOf(command, args, bytes, database, this.#shardApi);
@@ -190,7 +196,7 @@ export class ScriptRun {
     if (refusal !== null) return new ScriptFailure(refusal);
     this.#ration?.limit(command);
     interpreter.spend(COMMAND_STEPS);
-    for (const arg of args) interpreter.allocate(arg.length);
+    for (let at = 0; at < args.length; at++) interpreter.allocate((args[at] as string).length);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
     interpreter.spend(searched);
     this.#shardApi.shard.entryMeter.prepay(searched);
@@ -204,16 +210,15 @@ export class ScriptRun {
 
   /** Runs a command whose key is known to be on this shard. Only an error needs a {@link ScriptCall}, which classifies it. */
   #runDirectly(
-    { spec, writes }: ScriptCommand,
+    { spec, writes, isTimed }: ScriptCommand,
     direct: ShardCommand,
     args: readonly string[],
     interpreter: Interpreter,
   ): Begun {
     const api = this.#shardApi;
-    const op: CallOp =
-      direct.isTimed === true
-        ? { type: "call", args, resolved: direct, atMs: Math.floor(api.wallMs()) }
-        : { type: "call", args, resolved: direct };
+    const op: CallOp = isTimed
+      ? { type: "call", args, resolved: direct, atMs: Math.floor(api.wallMs()) }
+      : { type: "call", args, resolved: direct };
     const reply = writes ? api.apply(op) : api.answer(op);
     if (reply instanceof ErrorReply) {
       const failed = new ScriptCall(spec, args, api, this.#database);
@@ -227,14 +232,15 @@ export class ScriptRun {
   /** Returns `args` in a form that keeps no larger string of the script alive once it is stored. A declared key needs no copy. */
   #storable(args: readonly string[]): readonly string[] {
     const { keys } = this.#command;
-    const stored = args.slice();
+    let stored: string[] | null = null;
     for (let at = 0; at < args.length; at++) {
       const text = args[at] as string;
       if (text.length < SHARED_LENGTH_MIN) continue;
       const declared = at === 1 && keys.length <= SEARCHED_KEYS_MAX ? keys.indexOf(text) : -1;
+      stored ??= args.slice();
       stored[at] = declared < 0 ? detached(text) : (keys[declared] as string);
     }
-    return stored;
+    return stored ?? args;
   }
 
   #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
@@ -382,7 +388,7 @@ export class ScriptRun {
   /** Whether the caller may run a command with these arguments; null: there is no such command. */
   mayRun(args: readonly string[]): boolean | null {
     const name = (args[0] as string).toLowerCase();
-    const command = availableCommand(name, this.#shardApi);
+    const command = availableCommand(scriptCommand(name), this.#shardApi);
     if (name === "publish" || name === "spublish" || name === "wait" || this.#isInspection(name))
       return this.#denialOf(BUILT_IN_COMMANDS[name], [name, args[1] ?? ""]) === null;
     if (command === undefined) return isRedisCommand(name) ? this.#rights.mayAll : null;
@@ -393,14 +399,14 @@ export class ScriptRun {
   #refusalOf(command: ScriptCommand, args: readonly string[], named: readonly string[]): string | null {
     const { spec } = command;
     if (command.isForbidden) return NOT_ALLOWED;
-    if (spec.group === "stream" && spec.mayWait?.(args) === true)
+    if (command.mayBlock && spec.mayWait?.(args) === true)
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
     // Redis refuses a command for lack of memory only before the first write.
     if (!this.#limits.mayGrow && command.needsMemory && !this.#isRationed)
       return this.#hasWritten ? this.#limit(SHORT_OF_MEMORY) : SHORT_OF_MEMORY;
     if (this.#command.execute !== undefined) return this.#denialOf(spec, args);
-    if (spec.family === "keyspace" && this.#shardApi.shardMap.count > 1) {
+    if (command.concernsAllShards && this.#shardApi.shardMap.count > 1) {
       if (this.#shardApi.allows(SINCE.crossShardExecution)) throw new OtherShardsNeeded();
       return `ERR ${spec.name} concerns all shards, and a script works on one`;
     }
@@ -438,7 +444,7 @@ export class ScriptRun {
 
 function totalLength(args: readonly string[]): number {
   let bytes = 0;
-  for (const { length } of args) bytes += length;
+  for (let at = 0; at < args.length; at++) bytes += (args[at] as string).length;
   return bytes;
 }
 

@@ -81,11 +81,6 @@ export class RespWriter {
     this.#bulkPiece(value.copy());
   }
 
-  /** Strings of bytes, one after the other. */
-  bulks(values: readonly string[]): void {
-    for (const value of values) this.bulk(value);
-  }
-
   /** As {@link bulk}, for `length` bytes at `start` of `from`. */
   bulkBytes(from: DataView, start: number, length: number): void {
     if (length > GATHERED_BYTES_MAX)

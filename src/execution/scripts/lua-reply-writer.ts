@@ -58,10 +58,6 @@ export class LuaReplyWriter implements ReplyWriter {
     throw new InvariantError("invariant broken: a script gets no long string");
   }
 
-  bulks(values: readonly string[]): void {
-    for (const value of values) this.#put(value);
-  }
-
   null(): void {
     this.#put(this.#isResp3 ? undefined : false);
   }

@@ -65,14 +65,13 @@ test("taking leaves nothing behind", () => {
   expect(writer.take()).toEqual([]);
 });
 
-test("many strings at once are written as one by one, whatever their lengths", () => {
+test("consecutive strings are framed correctly, whatever their lengths", () => {
   const lengths = [...Array.from({ length: 1_100 }, (_, length) => length), 2_000_000, 0, 5];
   const values = lengths.map((length) => "a\xff\r\n".repeat(length).slice(0, length));
   const singly = written((writer) => {
     for (const value of values) writer.bulk(value);
   });
-  expect(written((writer) => writer.bulks(values)) === singly).toBe(true);
-  expect(written((writer) => writer.bulks([]))).toBe("");
+  expect(singly === values.map((value) => `$${value.length}\r\n${value}\r\n`).join("")).toBe(true);
 });
 
 test("writers that alternate and truncate keep their own output", () => {

@@ -63,14 +63,9 @@ export const plainForm: ReplyForm = (writer, value) => {
   else {
     const items = replyArray(value);
     writer.array(items.length);
-    if (areTexts(items)) writer.bulks(items);
-    else for (const item of items) plainForm(writer, item);
+    for (const item of items) plainForm(writer, item);
   }
 };
-
-function areTexts(items: readonly Reply[]): items is readonly string[] {
-  return items.every((item) => typeof item === "string");
-}
 
 /** As {@link plainForm}, but null stands for an array. */
 export const listForm: ReplyForm = (writer, value) => {
@@ -88,8 +83,7 @@ function listed({ begin, item }: ListForm): ReplyForm {
   return (writer, value) => {
     const items = replyArray(value);
     begin(writer, items.length);
-    if (item === plainForm && areTexts(items)) writer.bulks(items);
-    else for (let at = 0; at < items.length; at++) item(writer, items[at] as Reply, at);
+    for (let at = 0; at < items.length; at++) item(writer, items[at] as Reply, at);
   };
 }
 

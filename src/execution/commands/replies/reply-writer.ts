@@ -12,8 +12,6 @@ export interface ReplyWriter {
   bulk(value: string): void;
   /** A string of more than 16 MiB. */
   longBulk(value: PagedString): void;
-  /** Several strings, one after the other. */
-  bulks(values: readonly string[]): void;
   /** No value. */
   null(): void;
   /** No array: what was asked for did not happen. */

@@ -13,6 +13,8 @@ import { sampleCpu } from "./machine.ts";
 const GROWTH_MAX = 3;
 /** A pipeline that takes less processor time than this is too short to be judged. */
 const JUDGED_MS_MIN = 500;
+/** `POSITION` opens a change stream on every shard, so its pipelines have only this share of the length. */
+const POSITION_SHARE = 1 / 100;
 const END = "end-of-pipeline";
 const SCRIPT = '"return 1"';
 const SHA = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
@@ -85,13 +87,15 @@ try {
     `| pipeline | µs each, ${count} | µs each, ${10 * count} | seconds, ${10 * count} |\n|---|---:|---:|---:|`,
   );
   for (const lines of PIPELINES.filter((each) => only.test(each.join()))) {
+    const times = lines[0] === "POSITION" ? Math.ceil(count * POSITION_SHARE) : count;
+    const label = lines.join(", ") + (times === count ? "" : ` (${times} and ${10 * times})`);
     // The first run lets V8 compile.
-    await measure(lines, count);
-    const [short, long] = [await measure(lines, count), await measure(lines, 10 * count)];
-    const [shortUs, longUs] = [short.cpuMs / count, long.cpuMs / (10 * count)].map((ms) =>
+    await measure(lines, times);
+    const [short, long] = [await measure(lines, times), await measure(lines, 10 * times)];
+    const [shortUs, longUs] = [short.cpuMs / times, long.cpuMs / (10 * times)].map((ms) =>
       Math.round(1_000 * ms),
     );
-    console.log(`| ${lines.join(", ")} | ${shortUs} | ${longUs} | ${(long.wallMs / 1_000).toFixed(1)} |`);
+    console.log(`| ${label} | ${shortUs} | ${longUs} | ${(long.wallMs / 1_000).toFixed(1)} |`);
     if (long.cpuMs > JUDGED_MS_MIN && longUs > GROWTH_MAX * shortUs) process.exitCode = 1;
   }
 } finally {

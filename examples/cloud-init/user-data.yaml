@@ -81,6 +81,8 @@ write_files:
       NotifyAccess=all
       # A timeout would end a node that is still receiving its data, and let the next machine go ahead.
       TimeoutStartSec=infinity
+      # glibc then returns freed buffers of 2 MiB or more to the system. Otherwise it keeps hundreds of MiB after large requests.
+      Environment=MALLOC_MMAP_THRESHOLD_=2097152
       EnvironmentFile=/etc/crema/crema-node.env
       # Root reads the secret, and hands it to this service alone.
       LoadCredential=cluster.key:/etc/crema/cluster.key

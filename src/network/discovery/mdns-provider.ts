@@ -159,7 +159,5 @@ export class MdnsProvider implements SeedProvider {
 }
 
 function isThisMachine(host: string): boolean {
-  return Object.values(ownInterfaces()).some((entries) =>
-    entries?.some(({ address }) => address === host),
-  );
+  return Object.values(ownInterfaces()).some((entries) => entries?.some(({ address }) => address === host));
 }

@@ -1,5 +1,4 @@
 import type { ShardId } from "../../foundation/base/ids.ts";
-import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { HashModulo } from "../../foundation/sharding/shard-map.ts";
 import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import type { LaneDeps } from "./lane-deps.ts";
@@ -21,6 +20,9 @@ export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "fi
   undecided(shard: ShardId): void;
   /** A shard refused a key, has split or has merged, so {@link layout} may be outdated. */
   misplaced?(): void;
-  /** The budget for replies in transit. A client has none. */
-  readonly transit?: Pick<TransitBudget, "freeReplyBytes" | "noteStored">;
+  /** The budget for replies in transit. A client has none. @see TransitBudget */
+  readonly transit?: {
+    readonly freeReplyBytes: number;
+    noteStored(identity: object, isStored: () => boolean): void;
+  };
 }

@@ -61,8 +61,8 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: "src/requests/replica/confirmed-reads.ts",
-        find: " || isMisplacedQuery(cache, query)) return undefined;",
-        replace: ") return undefined;",
+        find: " || isMisplacedQuery(cache, query);",
+        replace: ";",
       },
       {
         file: "src/control/node/assembly/shard-machines.ts",

@@ -10,9 +10,11 @@
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import { LONG_COMPUTATION, SHORT_LIFE } from "../../support/short-life.ts";
 import { ALL_MUTANTS } from "./all-mutants.ts";
-import type { Mutant } from "./mutant.ts";
-import { type Finding, type Run, withSimulator } from "./simulator.ts";
+import { editedFiles, type Mutant } from "./mutant.ts";
+import { schemataOf } from "./schemata.ts";
+import { type Finding, type Run, Simulator } from "./simulator.ts";
 import { readCatches, storeCatch } from "./stored-catches.ts";
 import { WORLDS } from "./worlds.ts";
 
@@ -37,6 +39,7 @@ for (const name of flags.mutant)
   if (!ALL_MUTANTS.some((mutant) => mutant.name === name)) throw new RangeError(`there is no mutant ${name}`);
 
 const mutants = ALL_MUTANTS.filter(({ name }) => flags.mutant.length === 0 || flags.mutant.includes(name));
+const schemata = schemataOf(mutants);
 const stored = readCatches();
 const uncaught: string[] = [];
 /** The runs that have exposed a mutant, without duplicates, and the name of one such mutant. */
@@ -44,7 +47,9 @@ const controls = new Map<string, string>();
 let failedControls = 0;
 
 await onAllProcessors(mutants, async (queue) => {
-  for (const mutant of queue) await judge(mutant);
+  const shared = new Simulator(schemata.files, LONG_COMPUTATION);
+  for (const mutant of queue) await judge(mutant, shared);
+  await shared.close();
 });
 if (!flags["no-control"]) await onAllProcessors([...controls], runControls);
 
@@ -70,12 +75,18 @@ async function onAllProcessors<Item>(
   );
 }
 
-async function judge(mutant: Mutant): Promise<void> {
+async function judge(mutant: Mutant, shared: Simulator): Promise<void> {
   const startedMs = performance.now();
-  const verdict = await withSimulator(mutant.edits, async (execute) => {
-    const replayed = await replay(mutant, execute);
-    return "problem" in replayed && flags.find ? search(mutant, execute) : replayed;
-  }).catch((error: Error): Verdict => ({ problem: error.message }));
+  let verdict = schemata.names.has(mutant.name)
+    ? await verdictOf(mutant, (run) => shared.execute(run, mutant.name))
+    : null;
+  // A switch misses code that runs while its module loads, so a mutant counts as uncaught only after it has run in a bundle of its own.
+  const isAlone = verdict === null || "problem" in verdict;
+  if (isAlone) {
+    const own = new Simulator(editedFiles(mutant.edits), SHORT_LIFE);
+    verdict = await verdictOf(mutant, (run) => own.execute(run));
+    await own.close();
+  }
   const label = `${mutant.name.padEnd(52)} ${((performance.now() - startedMs) / 1_000).toFixed(1).padStart(5)} s`;
   if ("problem" in verdict) {
     uncaught.push(mutant.name);
@@ -83,8 +94,16 @@ async function judge(mutant: Mutant): Promise<void> {
     return;
   }
   controls.set(JSON.stringify(runOf(mutant, verdict.seed)), mutant.name);
-  console.log(`${label}  ${verdict.finding.checker}, seed ${verdict.seed}`);
+  console.log(
+    `${label}  ${verdict.finding.checker}, seed ${verdict.seed}${isAlone ? ", in its own bundle" : ""}`,
+  );
   if (flags.explain) console.log(verdict.finding.message.replace(/^/gm, "    "));
+}
+
+function verdictOf(mutant: Mutant, execute: Execute): Promise<Verdict> {
+  return replay(mutant, execute)
+    .then((replayed) => ("problem" in replayed && flags.find ? search(mutant, execute) : replayed))
+    .catch((error: Error) => ({ problem: error.message }));
 }
 
 async function replay(mutant: Mutant, execute: Execute): Promise<Verdict> {
@@ -115,16 +134,16 @@ async function search(mutant: Mutant, execute: Execute): Promise<Verdict> {
   };
 }
 
-function runControls(queue: Iterable<readonly [run: string, mutant: string]>): Promise<void> {
-  return withSimulator([], async (execute) => {
-    for (const [run, mutant] of queue) {
-      const finding = await execute(JSON.parse(run));
-      if (finding === null) continue;
-      failedControls++;
-      console.log(`CONTROL FAILED: ${finding.checker} reports the unmodified code: ${finding.message}`);
-      console.log(`    to repeat it: npm run sim:mutants -- --mutant ${mutant}`);
-    }
-  });
+async function runControls(queue: Iterable<readonly [run: string, mutant: string]>): Promise<void> {
+  const simulator = new Simulator(new Map(), LONG_COMPUTATION);
+  for (const [run, mutant] of queue) {
+    const finding = await simulator.execute(JSON.parse(run));
+    if (finding === null) continue;
+    failedControls++;
+    console.log(`CONTROL FAILED: ${finding.checker} reports the unmodified code: ${finding.message}`);
+    console.log(`    to repeat it: npm run sim:mutants -- --mutant ${mutant}`);
+  }
+  await simulator.close();
 }
 
 function runOf({ world, options }: Mutant, seed: number): Run {

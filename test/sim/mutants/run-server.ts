@@ -4,7 +4,8 @@ import { runSeed } from "../../../src/sim/run-seed.ts";
 import { runScenario } from "../../../src/sim/scenarios/scenario-run.ts";
 import type { Finding, Run } from "./simulator.ts";
 
-process.on("message", async ({ scenario, options, seed }: Run) => {
+process.on("message", async ({ scenario, options, seed, mutant }: Run & { mutant?: string }) => {
+  globalThis.activeMutant = mutant;
   const { failure } = await (scenario === undefined
     ? runSeed(resolveRunOptions({ ...options, seed: BigInt(seed) }))
     : runScenario({ scenario, seed: BigInt(seed) }));

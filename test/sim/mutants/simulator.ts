@@ -1,5 +1,5 @@
 /**
- * The product and the simulator in a child process, with a mutant's edits applied as the bundler loads the sources. Nothing is
+ * The product and the simulator in a child process, with edited files substituted as the bundler loads the sources. Nothing is
  * copied or type-checked, so this takes about a second.
  */
 import { type ChildProcess, fork } from "node:child_process";
@@ -9,8 +9,6 @@ import { existsSync, readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { relative, resolve } from "node:path";
 import { build } from "rolldown";
-import { SHORT_LIFE } from "../../support/short-life.ts";
-import { type Edit, editedFiles } from "./mutant.ts";
 import type { WorldOptions } from "./worlds.ts";
 
 /** Inside `node_modules`, so that a bundle finds the packages that it imports. */
@@ -32,33 +30,47 @@ export interface Finding {
   readonly message: string;
 }
 
-/** Calls `use` with a function that executes one run at a time. That function rejects if the process ends or hangs. */
-export async function withSimulator<Result>(
-  edits: readonly Edit[],
-  use: (execute: (run: Run) => Promise<Finding | null>) => Promise<Result>,
-): Promise<Result> {
-  const file = resolve(BUNDLES, `${randomUUID()}.mjs`);
-  await bundle(edits, file);
-  const child = fork(file, { execArgv: [...SHORT_LIFE], stdio: ["ignore", "ignore", "pipe", "ipc"] });
-  const ended = endOf(child);
-  try {
-    return await use(async (run) => {
-      const startedAtMs = ownTimeMs(child);
-      const watchdog = setInterval(() => {
-        if (ownTimeMs(child) - startedAtMs > RUN_LIMIT_MS) child.kill("SIGKILL");
-      }, WATCHDOG_INTERVAL_MS);
-      child.send(run);
-      const response = await Promise.race([once(child, "message"), ended]).finally(() =>
-        clearInterval(watchdog),
-      );
-      if (typeof response === "string")
-        throw new Error(`the simulator ended in seed ${run.seed}: ${response}`);
-      return response[0].finding;
-    });
-  } finally {
-    child.kill("SIGKILL");
-    await ended;
-    await rm(file);
+/** Executes one run at a time. The process starts with the first run, and again after it has ended or hung. */
+export class Simulator {
+  readonly #edited: ReadonlyMap<string, string>;
+  readonly #flags: readonly string[];
+  readonly #file = resolve(BUNDLES, `${randomUUID()}.mjs`);
+  #process: { readonly child: ChildProcess; readonly ended: Promise<string> } | null = null;
+
+  /** `edited` has the texts that replace source files, and `flags` are passed to Node.js. */
+  constructor(edited: ReadonlyMap<string, string>, flags: readonly string[]) {
+    this.#edited = edited;
+    this.#flags = flags;
+  }
+
+  /** Rejects if the process ends or hangs. `mutant` selects one of the mutants in edited files that come from `schemataOf`. */
+  async execute(run: Run, mutant?: string): Promise<Finding | null> {
+    if (this.#process === null) {
+      await bundle(this.#edited, this.#file);
+      const child = fork(this.#file, {
+        execArgv: [...this.#flags],
+        stdio: ["ignore", "ignore", "pipe", "ipc"],
+      });
+      this.#process = { child, ended: endOf(child) };
+    }
+    const { child, ended } = this.#process;
+    const startedAtMs = ownTimeMs(child);
+    const watchdog = setInterval(() => {
+      if (ownTimeMs(child) - startedAtMs > RUN_LIMIT_MS) child.kill("SIGKILL");
+    }, WATCHDOG_INTERVAL_MS);
+    // A failure to send means that the process has ended, which `ended` reports with its output.
+    child.send({ ...run, mutant }, () => {});
+    const response = await Promise.race([once(child, "message"), ended]);
+    clearInterval(watchdog);
+    if (typeof response !== "string") return response[0].finding;
+    this.#process = null;
+    throw new Error(`the simulator ended in seed ${run.seed}: ${response}`);
+  }
+
+  async close(): Promise<void> {
+    this.#process?.child.kill("SIGKILL");
+    await this.#process?.ended;
+    await rm(this.#file, { force: true });
   }
 }
 
@@ -69,8 +81,7 @@ function ownTimeMs({ pid }: ChildProcess): number {
   return performance.now() - waitedNs / 1e6;
 }
 
-async function bundle(edits: readonly Edit[], file: string): Promise<void> {
-  const edited = editedFiles(edits);
+async function bundle(edited: ReadonlyMap<string, string>, file: string): Promise<void> {
   const unloaded = new Set(edited.keys());
   const load = (id: string): string | undefined => {
     const path = relative(".", id);

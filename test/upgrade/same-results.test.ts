@@ -119,6 +119,8 @@ it.for(releasesSince("0.3.0"))(
         ["INCR", "outer"],
         ["EVAL", `redis.call('incr', 'count') ${source}`, "0"],
         ["EXEC"],
+        // Each later comparison would otherwise hash the 128 MiB of this key again.
+        ["DEL", "bits"],
       ]),
     );
   },

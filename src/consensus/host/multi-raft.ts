@@ -437,7 +437,7 @@ export class MultiRaft {
       if (group === undefined) return;
     }
     group.messagesStepped++;
-    if (message.type === "timeout-now" && (this.#standing !== "leads" || group.isHalted)) return;
+    if (message.type === "timeout-now" && (this.#standing !== "leads" || !group.canTakeOver)) return;
     try {
       group.raft.step(message);
     } catch (error) {

@@ -35,6 +35,9 @@ import { isShortOfSpace, type Standing } from "./standing.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
 import { Succession } from "./succession.ts";
 
+/** A restarted replica declines a leadership transfer while it has more committed entries than this left to replay. */
+const UNREPLAYED_ENTRIES_MAX = 16;
+
 /** A replayed log is queued whole, and its applied entries must not stay in memory until the last one is applied. */
 const DROPPED_MAX = 64;
 
@@ -175,6 +178,12 @@ export class RaftGroup<Result> {
   /** Leads, but is still applying the log that it found on disk. With gigabytes of log that takes longer than requests wait. */
   get isReplayingLeader(): boolean {
     return this.isLeader && !this.isReadyLeader && !this.isHalted && this.raft.applied < this.heldAtStart;
+  }
+
+  /** Whether this replica could serve soon after an election. Its log is complete long before a restarted machine has applied that log. */
+  get canTakeOver(): boolean {
+    const { applied, commit } = this.raft;
+    return !this.isHalted && Math.min(this.heldAtStart, commit) - applied <= UNREPLAYED_ENTRIES_MAX;
   }
 
   /** The machine cannot pass an entry. It serves nothing, although the replica may lead. */

@@ -4,9 +4,9 @@
  * twice, nobody votes twice in a term over two lives, and there is one cluster for ever.
  * `RESTART_SEEDS=100 RESTART_FIRST=5000` runs more of them.
  */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { HostOptions } from "../../../../src/consensus/host/options.ts";
-import type { RaftGroup } from "../../../../src/consensus/host/raft-group.ts";
+import { RaftGroup } from "../../../../src/consensus/host/raft-group.ts";
 import { CremaError } from "../../../../src/foundation/base/errors.ts";
 import { groupId, type NodeId } from "../../../../src/foundation/base/ids.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
@@ -208,3 +208,32 @@ for (const seed of SEEDS) {
     await restarts.finish();
   });
 }
+
+test("a restarted node takes its leadership back only when it has replayed its log", async () => {
+  const cluster = new VirtualCluster(1);
+  const shard = groupId(1);
+  const start = (machine) => cluster.startDurable(machine, SEED_MACHINES, { shards: 1, deadGraceMs: 60_000 });
+  const members = [await start(1), await start(2), await start(3)];
+  expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
+  await cluster.run(15_000);
+  const preferred = cluster.leaderOf(shard);
+  const at = members.findIndex(({ node }) => node.nodeId === preferred);
+  const write = () => cluster.settle(members[(at + 1) % 3].node.cache.put("key", "value"));
+  for (let count = 0; count < 100; count++) await write();
+  cluster.kill(members[at]);
+  await write();
+
+  const { applyUntil } = RaftGroup.prototype;
+  const slowReplay = vi.spyOn(RaftGroup.prototype, "applyUntil").mockImplementation(function (deadlineMs) {
+    return (this.id === shard && this.raft.self === preferred) || applyUntil.call(this, deadlineMs);
+  });
+  onTestFinished(() => slowReplay.mockRestore());
+  await start(at + 1);
+  for (let second = 0; second < 15; second++) {
+    await cluster.run(1_000);
+    await write();
+  }
+  slowReplay.mockRestore();
+  await write();
+  expect(await cluster.until(() => cluster.leaderOf(shard) === preferred, 60_000)).toBe(true);
+});

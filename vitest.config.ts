@@ -25,10 +25,10 @@ const COMPUTE = {
   maxWorkers: availableParallelism(),
   execArgv: [...LONG_COMPUTATION],
 };
-/** These tests wait for half of their time. */
+/** These tests often wait, but each runs several nodes. More workers would starve those on a slow machine. */
 const TIMING = {
   sequence: { groupOrder: 1 },
-  maxWorkers: 2 * availableParallelism(),
+  maxWorkers: Math.ceil(1.5 * availableParallelism()),
   execArgv: [...SHORT_LIFE],
 };
 

@@ -84,7 +84,10 @@ export class NodeProcess {
     // The IPC channel ends with this process, and the node with the channel: nothing is left behind.
     this.#child = spawn(program, argv, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
-      env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("CREMA_"))),
+      // Nodes reach only loopback, and loading the machine's extra certificates would take a tenth of their start.
+      env: Object.fromEntries(
+        Object.entries(process.env).filter(([name]) => !/^(CREMA_|NODE_EXTRA_CA_CERTS$)/.test(name)),
+      ),
     });
     living.add(this.#child);
     const allRead = [this.#child.stdout, this.#child.stderr].map(async (stream) => {

@@ -222,6 +222,12 @@ export class ByteWriter {
     this.#buffer.set(bytes, offset);
   }
 
+  /** Removes `count` bytes at `offset`. Nothing may be borrowed. */
+  remove(offset: number, count: number): void {
+    this.#buffer.copyWithin(offset, offset + count, this.#length);
+    this.#length -= count;
+  }
+
   /** What was written from `start` on, as a view that stays valid until the next call on this writer. */
   view(start = 0): Uint8Array {
     assert(this.#lentBytes === 0, "what is borrowed is taken in pieces");

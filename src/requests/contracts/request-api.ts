@@ -63,6 +63,11 @@ export interface ByteRequests extends StringSource {
     timeoutMs: number,
     sink: ReplySink,
   ): boolean;
+  /**
+   * Gives the read that was sent for `sink` in this turn a place in the log, so that it cannot see the writes that follow. It becomes a
+   * transaction of one step, and gets the reply of that. Returns false, with no effect, if the read has left or may take long.
+   */
+  moveToLog(shard: ShardId, sink: ReplySink): boolean;
   /** Answers `sink` with `reply` and the long strings that it refers to, or calls `repeat` if one is gone. `repeat` is null for a transaction. */
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
   /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */

@@ -35,15 +35,14 @@ export function takeAppliedReplies(pending: BatchQueue, session: number, entry: 
     if (batch?.unanswered === 0) batch = pending.first;
     while (batch !== null && batch.kind !== "write") batch = batch.next;
     if (batch === null) return;
-    const request = batch.oldest;
+    const position = batch.oldestAt;
     const reply = replies[at];
-    if (request.session !== session || request.sequence !== sent.sequence) return;
-    if (request.inFlight !== 1 || request.uncertain !== 1) return;
+    if (!batch.awaitsOnlyAttempt(position, session, sent.sequence)) return;
     if (reply instanceof LateResult || reply instanceof ErrorReply) return;
     if (
       !(sent instanceof EncodedSet || changesNamedKeys(sent.command) || SELF_CONTAINED.has(sent.command.type))
     )
       return;
-    request.answered(reply as Reply, index);
+    batch.answerAt(position, reply as Reply, index);
   }
 }

@@ -29,7 +29,7 @@ import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
 import { commandBytes } from "../replica/request-limits.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { BatchResponder } from "./batches/batch-responder.ts";
-import { BATCH_REQUESTS_MAX, type RequestBatch } from "./batches/request-batch.ts";
+import { BATCH_REQUESTS_MAX, RequestBatch } from "./batches/request-batch.ts";
 import { OutstandingRequests } from "./outstanding-requests.ts";
 import type { PendingRequest, RequestKind } from "./pending-request.ts";
 import { NOT_TOLD } from "./read-floor.ts";
@@ -80,11 +80,14 @@ export interface RequestEncoder {
 /** Where received requests go: the replicas, or a filter in front of them. */
 export type RequestTarget = Pick<Replicas, "answerHere" | "propose" | "proposeBatch" | "read" | "readBatch">;
 
+/** A batch stands for each of its requests. */
+type Sent = PendingRequest | RequestBatch;
+
 export class Forwarding {
   readonly #shards: Replicas;
   readonly #leaders: LeaderTable;
   readonly #clock: Pick<Clock, "nowMs" | "defer">;
-  readonly #outstanding = new Map<Channel, OutstandingRequests>();
+  readonly #outstanding = new Map<Channel, OutstandingRequests<Sent>>();
   /** Of links that could not take all answers at once. */
   readonly #lines = new Map<Channel, ResponseQueue>();
   readonly fences = new RoundFences();
@@ -150,7 +153,8 @@ export class Forwarding {
     writer.varint(batch.count);
     writer.raw(batch.bytes);
     channel.endFrame();
-    for (const request of batch.requests) outstanding.add(request);
+    batch.firstNumber = outstanding.nextNumber;
+    for (let left = batch.count; left > 0; left--) outstanding.add(batch);
     this.counters.sent += batch.count;
     return true;
   }
@@ -162,7 +166,7 @@ export class Forwarding {
     const outstanding = this.#outstanding.get(channel);
     if (outstanding === undefined) return;
     this.#outstanding.delete(channel);
-    for (const request of outstanding.takeAll()) request.dropped("unknown");
+    for (const [number, sent] of outstanding.takeAll()) requestOf(sent, number)?.dropped("unknown");
   }
 
   /** A request from another node. Throws `WireError` on damage. */
@@ -243,23 +247,25 @@ export class Forwarding {
       const index = reader.varint();
       const end = number + reader.count(1, BATCH_REQUESTS_MAX);
       for (let next = number; next < end; next++) {
-        const reply = decodeReply(reader);
-        outstanding.take(next)?.answered(reply, index);
+        const sent = outstanding.take(next);
+        // The frame answers one batch, which usually has all its replies from the local follower already.
+        if (sent instanceof RequestBatch && sent.unanswered === 0) continue;
+        deliver(sent, next, decodeReply(reader), index);
       }
       return;
     }
-    const request = outstanding.take(number);
-    if (request === null) return;
+    const sent = outstanding.take(number);
+    if (sent === null) return;
     if (status === REPLIED) {
       const reply = outstanding.arriving.whole(number, decodeReply(reader));
-      request.answered(reply, reader.remaining > 0 ? reader.varint() : NOT_TOLD);
+      deliver(sent, number, reply, reader.remaining > 0 ? reader.varint() : NOT_TOLD);
       return;
     }
     outstanding.arriving.forget(number);
     const failure = FAILURES[status - 1];
     if (failure === undefined) throw new WireError("unknown response status", reader.offset);
-    if (failure === "not-leader") this.#learnHint(request.shard, channel.remote.node, reader);
-    request.dropped(failure, channel.remote.node);
+    if (failure === "not-leader") this.#learnHint(sent.shard, channel.remote.node, reader);
+    requestOf(sent, number)?.dropped(failure, channel.remote.node);
   }
 
   /** Sends one answer, a large one when its turn has come. */
@@ -331,7 +337,7 @@ export class Forwarding {
     if (tellsLayout) writer.varint(protocol < SINCE.shardMerges ? shardCountIn(newestLayout) : newestLayout);
   }
 
-  #outstandingOn(channel: Channel): OutstandingRequests {
+  #outstandingOn(channel: Channel): OutstandingRequests<Sent> {
     let outstanding = this.#outstanding.get(channel);
     if (outstanding === undefined) {
       outstanding = new OutstandingRequests();
@@ -393,6 +399,19 @@ export class Forwarding {
     const leader = reader.bool() ? reader.nodeId() : null;
     this.#leaders.refused(group, from, leader, term);
   }
+}
+
+function positionIn(batch: RequestBatch, number: number): number {
+  return batch.firstSent + number - batch.firstNumber;
+}
+
+function requestOf(sent: Sent, number: number): PendingRequest | null {
+  return sent instanceof RequestBatch ? sent.requestAt(positionIn(sent, number)) : sent;
+}
+
+function deliver(sent: Sent | null, number: number, reply: Reply, index: number): void {
+  if (sent instanceof RequestBatch) sent.answerAt(positionIn(sent, number), reply, index);
+  else sent?.answered(reply, index);
 }
 
 /** Passes the outcomes of a batch to `sinks`, one each. */

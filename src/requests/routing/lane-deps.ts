@@ -4,6 +4,7 @@ import type { CremaError } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId, ShardId } from "../../foundation/base/ids.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
+import type { ReplySink } from "../../storage/shard/shard-api.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import type { BatchContext } from "./batches/open-batches.ts";
 import type { Forwarding } from "./forwarding.ts";
@@ -33,6 +34,8 @@ export interface LaneDeps {
   quorumLoss(shard: ShardId): QuorumLoss | null;
   /** `request` leaves the lane: with a reply, or with an error. */
   finish(request: PendingRequest, reply: Reply, error: CremaError | null): void;
+  /** As {@link finish}, for a batched request that has succeeded without becoming an object. */
+  reply(sink: ReplySink, reply: Reply): void;
   readonly counters: {
     retries: number;
     busy: number;

@@ -75,6 +75,11 @@ export class Lanes {
       leaderSilent: (shard, leader) => node.leaderSilent(shard, leader),
       quorumLoss: (shard) => node.quorumLoss(shard),
       finish: this.#finish.bind(this),
+      reply: (sink, reply) => {
+        this.#inLanes--;
+        this.handover.onFinished();
+        sink.reply(reply);
+      },
       counters: deps.counters,
     };
   }
@@ -170,6 +175,7 @@ export class Lanes {
     const error = isRefused ? misplacedError(request.shard) : failure;
     this.#inLanes--;
     request.span?.ended(error);
+    this.handover.onFinished();
     if (this.handover.retries(request, reply)) {
       counters.retries++;
     } else if (error === null) {

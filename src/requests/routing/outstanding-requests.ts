@@ -4,15 +4,14 @@
  * only what is still unanswered when its place is needed goes to a table.
  */
 
-import type { PendingRequest } from "./pending-request.ts";
 import { ResponseAssembler } from "./response-parts.ts";
 
 const RING_SIZE = 1_024;
 
-export class OutstandingRequests {
-  readonly #ring: (PendingRequest | null)[] = Array.from({ length: RING_SIZE }, () => null);
+export class OutstandingRequests<Sent> {
+  readonly #ring: (Sent | null)[] = Array.from({ length: RING_SIZE }, () => null);
   /** Those that were sent more than a ring ago. */
-  readonly #late = new Map<number, PendingRequest>();
+  readonly #late = new Map<number, Sent>();
   #next = 1;
   /** Of answers that come in parts. */
   readonly arriving = new ResponseAssembler();
@@ -22,7 +21,7 @@ export class OutstandingRequests {
     return this.#next;
   }
 
-  add(request: PendingRequest): void {
+  add(request: Sent): void {
     const place = this.#next % RING_SIZE;
     const before = this.#ring[place];
     if (before !== null && before !== undefined) this.#late.set(this.#next - RING_SIZE, before);
@@ -31,7 +30,7 @@ export class OutstandingRequests {
   }
 
   /** Takes out who was sent under `number`; null: nobody waits for it. */
-  take(number: number): PendingRequest | null {
+  take(number: number): Sent | null {
     if (number >= this.#next) return null;
     if (number >= this.#next - RING_SIZE) {
       const place = number % RING_SIZE;
@@ -44,13 +43,13 @@ export class OutstandingRequests {
     return late;
   }
 
-  /** Takes out all, in the order in which they were sent. */
-  takeAll(): readonly PendingRequest[] {
-    const all = [...this.#late].sort(([one], [other]) => one - other).map(([, request]) => request);
+  /** Takes out all with their numbers, in the order in which they were sent. */
+  takeAll(): readonly (readonly [number, Sent])[] {
+    const all = [...this.#late].sort(([one], [other]) => one - other);
     this.#late.clear();
     for (let number = Math.max(1, this.#next - RING_SIZE); number < this.#next; number++) {
       const request = this.take(number);
-      if (request !== null) all.push(request);
+      if (request !== null) all.push([number, request]);
     }
     return all;
   }

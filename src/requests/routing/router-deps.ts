@@ -5,7 +5,7 @@ import type { LaneDeps } from "./lane-deps.ts";
 import type { KnownLayout } from "./splits/routing-layout.ts";
 
 /** What the router asks of the rest of the node. */
-export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish"> {
+export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish" | "reply"> {
   /** Runs `work` once at the end of this turn, if possible before the turn's messages leave. */
   beforeSending(work: () => void): void;
   /** Marks the router of a `CremaClient`. */

@@ -260,6 +260,15 @@ export class Router implements EmbeddedApi, ByteRequests {
     return true;
   }
 
+  moveToLog(shard: ShardId, sink: ReplySink): boolean {
+    const { shards, self } = this.#node;
+    // A single voter has no round trip to save, and its ordinary reads may be larger than a reply in the log.
+    if (shards.group(shard)?.raft.isQuorumWith(self) === true) return false;
+    const cache = shards.machine(shard)?.cache;
+    const isShort = (query: Query): boolean => query.type !== "call" || cache?.takesLong(query) === false;
+    return this.#batchesOf(shard)?.moveToLog(sink, isShort) === true;
+  }
+
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void {
     this.#downloads.complete(reply, timeoutMs, sink, repeat);
   }

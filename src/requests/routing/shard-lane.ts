@@ -159,7 +159,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#node.finish(request, null, busyError(this.shard));
       return;
     }
-    this.#pending.append(new RequestBatch(request));
+    this.#pending.append(RequestBatch.of(this, request));
     if (request.kind === "write" && !this.#session.isOpen) {
       this.#openSession();
       return;
@@ -289,11 +289,10 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.zoneReads.sweep(nowMs);
     for (const request of this.localReads.takeLate()) this.#dispatch(batchOf(request));
     const leader = this.#target;
+    const { first } = this.#pending;
     if (this.#stalled) this.#tryAgain();
-    else if (this.#pending.size > 0 && leader !== null && !this.replicaReads.holdsOldest)
-      this.#search.onSilence(leader, this.#pending.first?.oldest.command ?? null, () =>
-        this.#askBeside(leader),
-      );
+    else if (first !== null && leader !== null && !this.replicaReads.holdsOldest)
+      this.#search.onSilence(leader, first.commandAt(first.oldestAt), () => this.#askBeside(leader));
   }
 
   /** One that was never sent because others filled the link has not missed a leader. */
@@ -328,11 +327,29 @@ export class ShardLane implements BatchLane, RequestEncoder {
     } else if (request.kind === "local-read" && !this.localReads.admits(request, index)) {
       this.#askLeader(request);
     } else {
-      if (request.kind === "write") this.localReads.floor.acknowledged(index);
-      else if (request.kind === "read") this.lastReadIndex = index;
-      if (request.kind === "write" && !(reply instanceof ErrorReply)) batchOf(request).appliedIndex = index;
+      this.#noteIndex(batchOf(request), index, !(reply instanceof ErrorReply));
       this.#finish(request, reply, null);
     }
+  }
+
+  onPlainReply(batch: RequestBatch, position: number, reply: Reply, index: number): void {
+    const { buffer, session } = batch;
+    const sink = batch.release(position);
+    this.#search.onReply();
+    this.replicaReads.noteReply(index);
+    this.#noteIndex(batch, index, true);
+    if (session !== 0) this.#session.answered(session, buffer.sequences[position] as number);
+    const isLast = --batch.unanswered === 0;
+    if (isLast) this.#remove(batch);
+    this.#node.reply(sink, reply);
+    if (isLast && !batch.isBufferPinned) this.#batches.recycle(buffer);
+  }
+
+  /** Records the log index of a reply that its caller is about to get. */
+  #noteIndex(batch: RequestBatch, index: number, hasSucceeded: boolean): void {
+    if (batch.kind === "write") this.localReads.floor.acknowledged(index);
+    else if (batch.kind === "read") this.lastReadIndex = index;
+    if (batch.kind === "write" && hasSucceeded) batch.appliedIndex = index;
   }
 
   /** The replica that answered lacks what callers of this node were told. A leader with a majority behind it does not. */
@@ -509,7 +526,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       if (!this.#sendBuffer(batch, target)) this.#stallForRoom();
       return;
     }
-    for (const request of batch.requests) {
+    for (const request of batch.requests()) {
       if (this.#stalled) return;
       if (request.finished || (request.inFlight > 0 && request.round === skippedRound)) continue;
       if (!this.#send(request, target)) this.#stallForRoom();
@@ -524,8 +541,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       if (channel === null || !forwarding.sendBatch(channel, batch, this.#round)) return false;
     }
     this.#target = target;
-    batch.wasSent = true;
-    for (const request of batch.requests) request.beginAttempt(this.#round);
+    batch.beginAttempt(this.#round);
     if (target !== self) return true;
     if (batch.kind === "write") shards.proposeBatch(this.shard, batch, batch);
     else shards.readBatch(this.shard, readQueries(new ByteReader(batch.bytes), batch.count), batch);
@@ -604,7 +620,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     if (request.session !== 0) this.#session.answered(request.session, request.sequence);
     if (isLast) this.#remove(batch);
     this.#node.finish(request, reply, error);
-    if (isLast && batch.writer !== null && !batch.isBufferPinned) this.#batches.recycle(batch.writer);
+    if (isLast && batch.writer !== null && !batch.isBufferPinned) this.#batches.recycle(batch.buffer);
   }
 
   /** Removes a finished batch. If the lane is then empty, the next request begins a new round. */

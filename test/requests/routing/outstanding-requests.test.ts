@@ -52,9 +52,11 @@ test("an answer finds who asked, once, however many were sent meanwhile", () => 
         }
       }
       const rest = outstanding.takeAll();
-      const expected = [...model.values()];
+      const expected = [...model];
       expect(rest.length).toBe(expected.length);
-      expect(rest.every((request, at) => request === expected[at])).toBe(true);
+      expect(
+        rest.every(([number, request], at) => number === expected[at][0] && request === expected[at][1]),
+      ).toBe(true);
       expect(outstanding.takeAll()).toEqual([]);
     }),
     { numRuns: 100 },

@@ -154,6 +154,7 @@ function leadingLane(onProposal: (key: string, sink: AttemptSink) => void) {
       if (error === null) request.sink.reply(reply);
       else request.sink.fail(error);
     },
+    reply: (sink, reply) => sink.reply(reply),
     counters: { retries: 0, busy: 0, sessionsOpened: 0 },
   });
   lane.prepare();

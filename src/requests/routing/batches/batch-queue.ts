@@ -42,9 +42,7 @@ export class BatchQueue {
   /** Returns the unanswered requests in order. With `dueByMs`, it returns only those whose deadline has passed by then. */
   requests(dueByMs = Number.POSITIVE_INFINITY): readonly PendingRequest[] {
     const found: PendingRequest[] = [];
-    for (let batch = this.first; batch !== null; batch = batch.next)
-      for (const request of batch.requests)
-        if (!request.finished && request.deadlineMs <= dueByMs) found.push(request);
+    for (let batch = this.first; batch !== null; batch = batch.next) found.push(...batch.requests(dueByMs));
     return found;
   }
 }

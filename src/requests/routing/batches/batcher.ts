@@ -10,12 +10,13 @@ import { encodeQuery } from "../../../storage/shard-codec/query-codec.ts";
 import { isKeyRead } from "../../replica/batched-requests.ts";
 import { commandBytes, queryBytes } from "../../replica/request-limits.ts";
 import type { BatchContext, BatchLane, OpenBatches } from "./open-batches.ts";
+import type { BatchBuffer } from "./request-batch.ts";
 
 /** A request that carries more keys and values gains nothing from a batch. */
 const REQUEST_BYTES_MAX = 32 * 1024;
 
 export class Batcher implements BatchContext {
-  readonly spareWriters: ByteWriter[] = [];
+  readonly spareBuffers: BatchBuffer[] = [];
   readonly #clock: Clock;
   readonly #beforeSending: (work: () => void) => void;
   #unflushed: BatchLane[] = [];

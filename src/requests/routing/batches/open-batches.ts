@@ -2,32 +2,33 @@
  * The batches that one lane fills during the current turn. The lane seals them at the end of the turn, or before it takes a request that
  * cannot join them. The writes are queued before the reads, because a read may see later writes but must see earlier ones.
  */
-import type { ShardId } from "../../../foundation/base/ids.ts";
-import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
-import { encodeSessionHeader } from "../../../storage/shard-codec/log-op-codec.ts";
-import { PendingRequest, type RequestOwner } from "../pending-request.ts";
+import {
+  encodeSessionHeader,
+  encodeStepHeader,
+  encodeTransactionHeader,
+} from "../../../storage/shard-codec/log-op-codec.ts";
+import { encodeQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { SenderSession } from "../sender-session.ts";
-import { BATCH_REQUESTS_MAX, RequestBatch } from "./request-batch.ts";
+import { BATCH_REQUESTS_MAX, BatchBuffer, type BatchOwner, RequestBatch } from "./request-batch.ts";
 
 /** With this many open batches the next request is added singly, which seals them. A long loop of calls therefore meets backpressure. */
 const OPEN_BATCHES_MAX = 8;
 /** A batch of this size takes no further request. */
 const BATCH_BYTES_TARGET = 24 * 1024;
-const INITIAL_BYTES = 1_024;
 /** The number of unused buffers that a node keeps. */
-const SPARE_WRITERS_MAX = 256;
+const SPARE_BUFFERS_MAX = 256;
 
-export interface BatchLane extends RequestOwner {
-  readonly shard: ShardId;
+export interface BatchLane extends BatchOwner {
   /** Seals and sends the open batches. */
   flush(): void;
 }
 
 /** The state that all lanes of a node share for batching. */
 export interface BatchContext {
-  readonly spareWriters: ByteWriter[];
+  readonly spareBuffers: BatchBuffer[];
   nowMs(): number;
   /** Calls `lane.flush` before the messages of this turn leave. */
   flushSoon(lane: BatchLane): void;
@@ -64,44 +65,47 @@ export class OpenBatches {
     const session = this.#session;
     let batch = isWrite ? this.#writes : this.#reads;
     if (isWrite && (!session.isOpen || session.isFull)) return false;
-    if (batch === null && this.all.length === OPEN_BATCHES_MAX) return false;
-    const writer = batch?.writer ?? this.#context.spareWriters.pop() ?? new ByteWriter(INITIAL_BYTES);
+    if (batch === null ? this.all.length === OPEN_BATCHES_MAX : isWrite && batch.session !== session.id)
+      return false;
+    const buffer = batch?.buffer ?? this.#context.spareBuffers.pop() ?? new BatchBuffer();
+    const { writer } = buffer;
     if (batch === null) writer.reset();
     let isEncoded = false;
     try {
       if (isWrite) encodeSessionHeader(writer, session.id, session.next, session.lowWater);
       isEncoded = encode(source, writer);
     } finally {
-      if (!isEncoded && batch === null) this.recycle(writer);
-      else if (!isEncoded) writer.reset(batch?.ends.at(-1));
+      if (!isEncoded && batch === null) this.recycle(buffer);
+      else if (!isEncoded) writer.reset(batch?.startOf(batch.size));
     }
     if (!isEncoded) return false;
 
-    const lane = this.#lane;
-    // The deadline is relative until the batch is sealed, so that the clock is read only once for all requests.
-    const request = new PendingRequest(
-      lane,
-      isWrite ? "write" : "read",
-      lane.shard,
-      null,
-      query,
-      timeoutMs,
-      sink,
-    );
-    if (isWrite) {
-      request.session = session.id;
-      request.sequence = session.take();
+    if (batch === null) {
+      batch = new RequestBatch(this.#lane, isWrite ? "write" : "read", buffer, isWrite ? session.id : 0);
+      if (this.all.push(batch) === 1) this.#context.flushSoon(this.#lane);
     }
     const end = writer.length;
-    if (batch !== null) batch.add(request, end);
-    else {
-      batch = new RequestBatch(request, writer, end);
-      if (this.all.push(batch) === 1) this.#context.flushSoon(lane);
-    }
-    const withRoom = batch.count < BATCH_REQUESTS_MAX && end < BATCH_BYTES_TARGET ? batch : null;
+    batch.add(sink, end, isWrite ? session.take() : 0, Math.ceil(timeoutMs), query);
+    const withRoom = batch.size < BATCH_REQUESTS_MAX && end < BATCH_BYTES_TARGET ? batch : null;
     if (isWrite) this.#writes = withRoom;
     else this.#reads = withRoom;
     return true;
+  }
+
+  /** Moves the read of `sink` behind the writes, if it is in an open batch and `isShort` accepts it. @see ByteRequests.moveToLog */
+  moveToLog(sink: ReplySink, isShort: (query: Query) => boolean): boolean {
+    for (const batch of this.all) {
+      const { sinks, timeoutsMs } = batch.buffer;
+      const position = batch.kind === "read" ? sinks.lastIndexOf(sink, batch.size - 1) : -1;
+      if (position < 0) continue;
+      const query = batch.queryAt(position);
+      if (!isShort(query) || !this.add(true, encodeLoggedRead, query, timeoutsMs[position] as number, sink))
+        return false;
+      batch.removeAt(position);
+      if (batch.size === 0) this.#discard(batch);
+      return true;
+    }
+    return false;
   }
 
   /** Closes all batches, starts their timeouts, and returns them in the order in which they must be sent. */
@@ -111,14 +115,27 @@ export class OpenBatches {
     this.#writes = null;
     this.#reads = null;
     const nowMs = Math.ceil(this.#context.nowMs());
-    for (const { requests } of all) for (const request of requests) request.deadlineMs += nowMs;
+    for (const batch of all) batch.sealedMs = nowMs;
     const ofKind = (wanted: string): RequestBatch[] => all.filter(({ kind }) => kind === wanted);
     return all.length === 1 ? all : [...ofKind("write"), ...ofKind("read")];
   }
 
   /** Keeps a buffer that is no longer used for a later batch. */
-  recycle(writer: ByteWriter): void {
-    const { spareWriters } = this.#context;
-    if (spareWriters.length < SPARE_WRITERS_MAX) spareWriters.push(writer);
+  recycle(buffer: BatchBuffer): void {
+    const { spareBuffers } = this.#context;
+    if (spareBuffers.length < SPARE_BUFFERS_MAX) spareBuffers.push(buffer);
   }
+
+  #discard(reads: RequestBatch): void {
+    this.all.splice(this.all.indexOf(reads), 1);
+    if (reads === this.#reads) this.#reads = null;
+    this.recycle(reads.buffer);
+  }
+}
+
+function encodeLoggedRead(query: Query, to: ByteWriter): true {
+  encodeTransactionHeader(to, 1);
+  encodeStepHeader(to, false);
+  encodeQuery(to, query);
+  return true;
 }

@@ -14,7 +14,6 @@ import type { Raft } from "../../../consensus/raft/raft.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { logIndex, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
-import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { StringSource } from "../../../storage/shard/shard-api.ts";
 import {
@@ -27,7 +26,6 @@ import {
 import type { BatchQueue } from "../batches/batch-queue.ts";
 import type { RequestBatch } from "../batches/request-batch.ts";
 import type { LaneDeps } from "../lane-deps.ts";
-import type { RequestOwner } from "../pending-request.ts";
 import { type ConfirmationResponse, requestConfirmation } from "./confirmation-frames.ts";
 
 /** Sweeps of the lane for which the oldest batch may wait in all, and for a replica that is behind. */
@@ -60,7 +58,7 @@ interface WaitingBatch {
   sweepsLeft: number;
 }
 
-export interface ReplicaReadOwner extends Pick<RequestOwner, "onReply"> {
+export interface ReplicaReadOwner {
   /** Sends `batch` to the leader, unless the lane has already sent it. */
   sendToLeader(batch: RequestBatch): void;
 }
@@ -129,8 +127,8 @@ export class ReplicaReads implements ReadSink {
     const cache = replica?.open();
     if (replica === undefined || cache === undefined) return false;
     let index = 0;
-    for (const request of batch.requests) {
-      const query = request.query as Query;
+    for (let position = 0; position < batch.size; position++) {
+      const query = batch.queryAt(position);
       if (replica.needsExactTime(query, cache)) return false;
       index = Math.max(index, replica.indexFor(query, cache));
     }
@@ -258,12 +256,12 @@ export class ReplicaReads implements ReadSink {
     const reportsUses = (ticket === LEASED || ticket === BEHIND_WRITES) && shards.reportsLocalReads();
     let sliceEndMs = 0;
     while (this.#waiting[0] === oldest) {
-      const request = batch.oldest;
+      const position = batch.oldestAt;
       let reply: Reply | undefined = null;
-      if (request.sink.copyFrom?.(source, this.#shard) === true)
-        shards.sample?.noteQuery(request.query as Query);
+      if (batch.sinkAt(position).copyFrom?.(source, this.#shard) === true)
+        shards.sample?.noteQuery(batch.queryAt(position));
       else {
-        const query = request.query as Query;
+        const query = batch.queryAt(position);
         if (query.type === "call") {
           const clockMs = batching.nowMs();
           sliceEndMs ||= clockMs + SLICE_MS;
@@ -280,10 +278,10 @@ export class ReplicaReads implements ReadSink {
         this.forward();
         return;
       }
-      if (reportsUses) shards.onLocalRead?.(this.#shard, request.query as Query);
+      if (reportsUses) shards.onLocalRead?.(this.#shard, batch.queryAt(position));
       if (ticket === LEASED) counters.leasedReads++;
       else counters.replicaReads++;
-      this.#lane.onReply(request, reply, cache.appliedIndex);
+      batch.answerAt(position, reply, cache.appliedIndex, false);
     }
   }
 }

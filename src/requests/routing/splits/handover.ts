@@ -152,7 +152,6 @@ export class Handover {
 
   /** `pending` has left its lane with `reply`. Returns whether it will be sent again, so that its caller must not be answered. */
   retries(pending: PendingRequest, reply: Reply): boolean {
-    if (this.#awaitsLanes) this.#drainSoon();
     const held = this.#sent.size === 0 ? undefined : this.#sent.get(pending);
     if (held === undefined) return isMisplaced(reply) && this.#followsKeys(pending);
     this.#sent.delete(pending);
@@ -162,6 +161,11 @@ export class Handover {
     held.request = pending.asRouted();
     held.state = isRefused ? "waiting" : "done";
     return isRefused;
+  }
+
+  /** Must be called when a request has left its lane, because held requests may wait for that. */
+  onFinished(): void {
+    if (this.#awaitsLanes) this.#drainSoon();
   }
 
   /** Fails the requests whose deadline has passed. `lateMs` is the time for which a client's event loop was blocked. */

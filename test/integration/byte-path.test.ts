@@ -4,13 +4,27 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
+import { sha1 } from "../../src/foundation/base/sha1.ts";
 import { pick } from "../fuzz/commands/generator.ts";
 import { encodeRequest, RespTestClient } from "../servers/redis/resp-client.ts";
 import { sharedCluster, TestCluster } from "./harness.ts";
 
 const loneNode = sharedCluster(1, { "slow-request": "0" });
 
+const SCRIPTS = {
+  COUNT: "return {redis.call('INCR', KEYS[1]), #ARGV[1]}",
+  SWAP: "local old = redis.call('GET', KEYS[1]) redis.call('SET', KEYS[2], ARGV[1]) return old",
+  TRY: "return type(redis.pcall('INCR', KEYS[1]))",
+};
+const loadScripts = async (client) => {
+  for (const source of Object.values(SCRIPTS)) await client.ask("SCRIPT", "LOAD", source);
+};
+
 const USUAL = [
+  "EVALSHA COUNT 1 N V",
+  "evalsha SWAP 2 K K V",
+  "GET K;SET K V",
+  "HGETALL H;DEL H",
   "GET K",
   "GET K",
   "get K",
@@ -42,6 +56,13 @@ const USUAL = [
   "MULTI;HSET H g V;HDEL H g;HGETALL H;EXEC",
 ];
 const UNUSUAL = [
+  "EVALSHA COUNT 1 H V",
+  "EVALSHA COUNT 1 N",
+  "EVALSHA COUNT 2 N",
+  "EVALSHA COUNT 0 N",
+  "EVALSHA SWAP 2 N K V",
+  "EVALSHA TRY 1 K",
+  "GET H;HSET H f V",
   "INCR K",
   "GET H",
   "HGET K f",
@@ -86,7 +107,9 @@ async function play(client: RespTestClient, prefix: string, pipeline: ReturnType
     line.split(";").map((command) => {
       const argumentOf = (word: string) =>
         word === "V" ? value : /^[KNHLZ]$/.test(word) ? `${prefix}${word}${key}` : word;
-      return encodeRequest(...command.split(" ").map(argumentOf));
+      return encodeRequest(
+        ...command.split(" ").map((word) => (word in SCRIPTS ? sha1(SCRIPTS[word]) : argumentOf(word))),
+      );
     }),
   );
   client.write(requests.join("") + encodeRequest("ECHO", "end"));
@@ -112,6 +135,7 @@ test("both paths give the same replies, and count and log their commands alike",
   const [, node] = await cluster.start(3, { shards: "4", "slow-request": "0" });
   const [bytes, general] = [await connect(node.respPort), await connect(node.respPort)];
   await general.ask("CLIENT", "ORDER", "STRICT");
+  await loadScripts(bytes);
   const random = new Random(0, 48);
   const setCalls = () => infoNumber(bytes, "commandstats", /cmdstat_set:calls=(\d+)/);
   for (let round = 0; round < 150; round++) {
@@ -227,6 +251,15 @@ test("a restricted user takes the byte path for what its current rules allow", a
   const transact = (line) => play(user, "", [{ line: `MULTI;SET app:{1} v;${line};EXEC` }]);
   for (const line of ["SET read:{1} v", "INCR app:{1}", "MGET app:{1} other{1}"])
     expect((await transact(line))[3], line).toMatch(/^-EXECABORT/);
+  await loadScripts(admin);
+  const run = (script, rest) => send(user, `EVALSHA ${sha1(SCRIPTS[script])} ${rest}`);
+  for (let repeat = 0; repeat < 2; repeat++) {
+    expect(await run("SWAP", "2 app:{1} app:{1} v")).not.toMatch(/^-/);
+    expect(await run("SWAP", "2 app:{1} read:{1} v")).toMatch(/^-NOPERM/);
+    expect(await run("COUNT", "1 app:{1}n v")).toMatch(/^-ERR The user executing the script/);
+  }
+  await setRules("app", "-evalsha");
+  expect(await run("SWAP", "2 app:{1} app:{1} v")).toMatch(/^-NOPERM/);
   await setRules("app", "-exec");
   expect((await transact("GET app:{1}"))[3]).toMatch(/^-EXECABORT.*NOPERM/);
   await setRules("app", "+exec -multi");
@@ -322,3 +355,22 @@ test.each(["false", "true"])(
     }
   },
 );
+
+test("a pipeline that alternates reads and writes of one key stays on the byte path, and a flushed script is reported", async () => {
+  const [other, node] = await new TestCluster().start(3, { shards: "1" });
+  const [client, observer] = [await connect(node.respPort), await connect(node.respPort)];
+  await loadScripts(client);
+  const increment = encodeRequest("EVALSHA", sha1(SCRIPTS.COUNT), "1", "n", "");
+  client.write(increment);
+  await client.reply();
+  const before = await onBytePath(observer);
+  client.write((encodeRequest("GET", "n") + increment).repeat(50));
+  for (let count = 1; count <= 50; count++)
+    expect([await client.reply(), await client.reply()]).toEqual([`${count}`, [count + 1, 0]]);
+  expect(await onBytePath(observer)).toBe(before + 100);
+  expect(await infoNumber(observer, "commandstats", /cmdstat_incr:calls=(\d+)/)).toBe(51);
+
+  await (await connect(other.respPort)).ask("SCRIPT", "FLUSH");
+  client.write(increment);
+  expect(await client.rawReply()).toMatch(/^-NOSCRIPT/);
+});

@@ -87,7 +87,12 @@ export class ArgumentBytes {
   }
 
   get name(): string {
-    return readName(this.bytes, this.startOf(0), this.lengthOf(0));
+    return this.nameAt(0);
+  }
+
+  /** As {@link stringAt} for an argument that recurs. It usually returns the same string as last time. */
+  nameAt(index: number): string {
+    return readName(this.bytes, this.starts[index] as number, this.lengths[index] as number);
   }
 
   stringAt(index: number): string {

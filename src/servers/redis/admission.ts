@@ -19,14 +19,13 @@ import {
 import { findSubcommand } from "../../execution/commands/subcommands.ts";
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../foundation/base/databases.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
 import { isCheckpointKey } from "../../foundation/base/import-keys.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { AdminApi } from "../admin/admin-api.ts";
 import { refusalOfAccess } from "./access-check.ts";
 import type { ServerCommand } from "./command-table.ts";
+import { runLoggedRead } from "./pipeline/logged-read.ts";
 import type { Request } from "./request.ts";
-import { RecordedSteps } from "./transactions/recorded-steps.ts";
 
 /** A client that has asked for another database may believe to have it, for libraries send on without looking at the answer. */
 const IN_DATABASE =
@@ -172,25 +171,4 @@ function refusalOnReplica({ name, flags, group }: ServerCommand, args: readonly 
  */
 function setsImportCheckpoint([name, key = ""]: readonly string[]): boolean {
   return name === "SET" && isCheckpointKey(key);
-}
-
-/**
- * A read as a transaction of its own. It then has a place in the log, and its session stores the reply, so it cannot see a later write of its
- * connection even if it is sent again to a new leader.
- */
-function runLoggedRead(request: Request): void {
-  const { shardApi } = request.client;
-  const recorded = new RecordedSteps(shardApi);
-  request.steps = recorded;
-  request.run();
-  if (recorded.steps.length === 0) return;
-  shardApi.transact(recorded.steps, [], request.timeoutMs, {
-    reply: (replies) => (Array.isArray(replies) ? recorded.answer(replies) : request.reply(replies)),
-    fail: (error) =>
-      request.fail(
-        error.ambiguous
-          ? new CremaError(error.code, "the read was not answered in time", { retryable: true, cause: error })
-          : error,
-      ),
-  });
 }

@@ -43,8 +43,8 @@ const LINGER_MS = 1_000;
 const DEFERRED_BYTES_MAX = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** More than that a client need not wait for while its transaction is carried out. */
-const WITHHELD_BYTES_MAX = 4 * 1024;
+/** Output of this size is sent although further replies are about to follow. */
+const WITHHELD_BYTES_MAX = 32 * 1024;
 
 /** A request that is this large has to come from somebody known, as in Redis: strangers could fill the memory. */
 const UNAUTHENTICATED_ARGUMENTS_MAX = 10;
@@ -59,6 +59,8 @@ export interface ConnectionOwner {
   readonly allowance: TurnAllowance;
   /** Calls {@link RespConnection.flush} at the end of this turn of the event loop. */
   flushSoon(connection: RespConnection): void;
+  /** Calls {@link RespConnection.releaseOutput} within a few milliseconds. */
+  limitWithholding(connection: RespConnection): void;
   closed(connection: RespConnection): void;
 }
 
@@ -89,6 +91,8 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   #pendingBytes = 0;
   #arrivedMs = 0;
   #reading = true;
+  /** `due`: the output has been withheld for as long as it may be. */
+  #withholding: "none" | "timed" | "due" = "none";
   /** @see ClientConnection.awaitSubscriptions */
   #subscriptions: "known" | "new" | "announced" = "known";
   #announcements = 0;
@@ -393,7 +397,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#owner.services.turns.begins("reply to", this.client.lastCommand);
     this.#bytePath.deliver();
     if (this.#subscriptions === "new") this.#announceSubscriptions();
-    if (this.#subscriptions === "known" && !this.#answersSoon) this.#send();
+    if (this.#subscriptions === "known" && !this.#withholdOutput()) this.#send();
     if (this.#longAnswer !== null && !this.#socketFull) this.#goOn();
     if (!this.outputFull) this.#queue.beginTurn();
     if (this.#hasDeferred) this.#parse(NO_BYTES);
@@ -403,9 +407,27 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     if (this.#finishing && this.#queue.size === 0 && this.#writer.length === 0 && !this.#hasMore) this.#end();
   }
 
-  /** A transaction is being carried out: that its commands were queued can be told with their answers, which saves half of the writes. */
-  get #answersSoon(): boolean {
-    return this.#queue.oldestRunning?.entry.name === "exec" && this.#writer.length < WITHHELD_BYTES_MAX;
+  /** Sends the output that is being withheld, if there is any. */
+  releaseOutput(): void {
+    if (this.#withholding !== "timed") return;
+    this.#withholding = "due";
+    this.#owner.flushSoon(this);
+  }
+
+  /** Returns whether the output waits for the rest of its pipeline or transaction. A write to the socket costs more than several requests. */
+  #withholdOutput(): boolean {
+    if (this.#withholding === "due" || this.#hasMore) return false;
+    const expectsMore = this.#bytePath.isWithinPipeline || this.#queue.oldestRunning?.entry.name === "exec";
+    if (
+      !expectsMore ||
+      this.#writer.length === 0 ||
+      this.#writer.length >= WITHHELD_BYTES_MAX ||
+      this.#socketFull
+    )
+      return false;
+    this.#withholding = "timed";
+    this.#owner.limitWithholding(this);
+    return true;
   }
 
   /** Some of what is answered is not given to the socket yet. */
@@ -414,6 +436,9 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   }
 
   #send(): void {
+    if (this.#writer.length === 0 && this.#unsent.bytes === 0) return;
+    this.#withholding = "none";
+    this.#bytePath.onSent();
     const sentBytes = this.#unsent.send(this.#writer.take());
     if (sentBytes === 0) return;
     const { stats } = this.#owner.services;

@@ -55,6 +55,9 @@ import { TrackingTable } from "./tracking/tracking-table.ts";
 import { TurnAllowance, WRITE_STEPS } from "./turn-allowance.ts";
 import { WorkerCallHandlers } from "./workers/worker-calls.ts";
 
+/** The longest time for which a reply waits for the later replies of its pipeline. */
+const WITHHELD_MS_MAX = 25;
+
 const SUBSCRIBE_COMMANDS = {
   channel: "subscribe",
   pattern: "psubscribe",
@@ -218,6 +221,8 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   readonly #connections = new Set<RespConnection>();
   #toFlush: RespConnection[] = [];
   #flushScheduled = false;
+  /** The connections that have withheld output since their shared timer was set. */
+  readonly #withholding = new Set<RespConnection>();
   #address: Address = { host: "", port: 0 };
   #sampler: NodeJS.Timeout | undefined;
   #nextClientId: number;
@@ -366,6 +371,15 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     connection.flushPending = true;
     this.#toFlush.push(connection);
     this.#scheduleFlush();
+  }
+
+  limitWithholding(connection: RespConnection): void {
+    if (this.#withholding.size === 0)
+      this.services.clock.setTimer(WITHHELD_MS_MAX, () => {
+        for (const each of this.#withholding) each.releaseOutput();
+        this.#withholding.clear();
+      });
+    this.#withholding.add(connection);
   }
 
   #scheduleFlush(): void {

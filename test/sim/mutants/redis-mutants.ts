@@ -42,8 +42,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "keys: keyHashes }",
-      replace: "keys: [] }",
+      find: "if (this.#ring.reads === 0) return true;",
+      replace: "if (this.#ring.reads >= 0) return true;",
     },
   ),
   mutant(
@@ -52,8 +52,34 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "ring.hasOrdered(keyHashes)",
-      replace: "ring.hasOrdered([])",
+      find: "isLocal && !ring.hasOrdered(slot.keys)",
+      replace: "isLocal",
+    },
+  ),
+  mutant(
+    "reply-written-early",
+    "A reply is written when its entry is applied, although an earlier request of its connection is unanswered.",
+    "redis",
+    {
+      file: "src/servers/redis/byte-path/request-ring.ts",
+      find: "    if (isNext) owner.onNextSettled();\n",
+      replace:
+        "    if (!isNext && slot.form === this.#at(this.written).form) {\n" +
+        "      const next = this.#at(this.written);\n" +
+        "      const [early, late] = [this.#slots.indexOf(slot), this.#slots.indexOf(next)];\n" +
+        "      [this.#slots[late], this.#slots[early]] = [slot, next];\n" +
+        "    }\n" +
+        "    owner.onNextSettled();\n",
+    },
+  ),
+  mutant(
+    "read-is-not-moved-to-the-log",
+    "A read that precedes a write of its key stays among the reads of its turn, which run after the writes.",
+    "redis",
+    {
+      file: "src/servers/redis/byte-path/byte-path.ts",
+      find: "if (!mayLog || !requests.moveToLog(read.shard, read)) return false;",
+      replace: "if (!mayLog) return false;\n      if (requests.isReady) continue;",
     },
   ),
   mutant(

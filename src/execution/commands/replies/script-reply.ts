@@ -101,6 +101,19 @@ export function newsOf(value: Reply): ScriptNews {
   };
 }
 
+/** Whether `value` is a result other than an error, and asks nothing of its node but to count its commands. */
+export function isPlainResult(value: Reply): boolean {
+  if (!Array.isArray(value)) return false;
+  const letter: Reply = value[value[0] === COUNTS ? 2 : 0];
+  return typeof letter === "string" && VALUE_LETTERS.includes(letter);
+}
+
+/** Returns {@link ScriptNews.counts} of a result. */
+export function countsTextOf(value: Reply): string {
+  const parts = replyArray(value);
+  return parts[0] === COUNTS ? String(parts[1]) : "";
+}
+
 /** Reads the text in which `CallCounts` tells them. */
 export function countsOf(text: string): readonly CommandCount[] {
   const words = text === "" ? [] : text.split(" ");
@@ -127,6 +140,7 @@ export const scriptForm: ReplyForm = (writer, value) => {
   for (let at = 0; at < parts.length; at += 2) writePart(writer, parts[at], parts[at + 1] ?? null);
 };
 
+const VALUE_LETTERS = "$:_+*%~,(=#";
 const COUNTS: ReplyLetter = "!";
 const ERRORS: ReplyLetter = "?";
 const CALLS: ReplyLetter = "&";

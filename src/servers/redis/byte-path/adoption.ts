@@ -8,9 +8,11 @@ import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { type Footprint, NO_FOOTPRINT } from "../pipeline/footprint.ts";
+import { loggedReadSink } from "../pipeline/logged-read.ts";
 import { commandFootprint } from "../pipeline/request-footprint.ts";
 import type { RequestQueue } from "../pipeline/request-queue.ts";
 import { Request } from "../request.ts";
+import { awaitSentScript } from "../scripts/script-orders.ts";
 import { Execution } from "../transactions/execution.ts";
 import { queuedForm } from "../transactions/transaction.ts";
 import { queuedCommands } from "./byte-transaction.ts";
@@ -51,19 +53,28 @@ export function adoptSlot(client: Client, queue: RequestQueue, adopter: Adopter,
     execution.awaitSent(transaction.steps.map(({ form }) => form));
     return withLongStrings(client, execution, null);
   }
-  const followsWrite = slot.followsWriteOn !== null;
-  const footprint = commandFootprint(client, entry, args, entry.writes);
-  const request = add(entry, args, followsWrite ? { ...footprint, path: "read" } : footprint, startedMs);
+  const { kind } = slot;
+  const footprint: Footprint =
+    kind === "read"
+      ? commandFootprint(client, entry, args, false)
+      : {
+          path: kind === "following-read" ? "read" : "log",
+          sequence: null,
+          keys: keyListOf(entry.spec, args),
+        };
+  const request = add(entry, args, footprint, startedMs);
   request.enter(client.database);
-  request.followsWrite = followsWrite;
+  request.followsWrite = kind === "following-read";
   request.form = slot.form;
-  const completing = withLongStrings(client, request, () => request.repeat());
+  if (kind === "script") return withLongStrings(client, awaitSentScript(request, slot.shard), null);
+  const isLogged = kind === "logged-read";
+  const completing = withLongStrings(client, request, isLogged ? null : () => request.repeat());
   const reply = (value: Reply): void => {
     const refusal = entry.bytes?.refusalOf?.(value) ?? null;
     if (refusal === null) completing.reply(value);
     else request.refuse(refusal);
   };
-  return { ...completing, reply };
+  return isLogged ? loggedReadSink(request, ([value = null]) => reply(value)) : { ...completing, reply };
 }
 
 /** Returns a sink that fetches the long strings to which a reply refers before it passes the reply to `sink`. */

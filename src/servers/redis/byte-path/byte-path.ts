@@ -1,15 +1,18 @@
 /**
- * The byte path of one connection. A frequent command or a transaction on one shard is encoded from the received bytes into that shard's
- * batch, and waits in a ring. GET and MGET are copied from the local replica to the output. Their arguments never become strings.
+ * The byte path of one connection. A frequent command, script or transaction on one shard is encoded from the received bytes into that
+ * shard's batch, and waits in a ring. Its reply is written as soon as the replica has produced it and the earlier replies are written. GET
+ * and MGET are copied from the local replica to the output.
  *
  * A request that is invalid, may lack a permission, or comes from a connection in any special state takes the general path, which alone
- * produces errors. One that conflicts with a request in the ring is left unparsed until some of these are answered.
+ * produces errors. A write moves the unanswered reads of its keys into the log, ahead of itself. If that is not possible, it is left
+ * unparsed until they are answered.
  * @see docs/decisions/0001-request-lanes.md
  */
 
 import { keyListOf } from "../../../execution/commands/command-facts.ts";
 import type { ByteCommand } from "../../../execution/commands/command-spec.ts";
 import { replyArray } from "../../../execution/commands/replies/reply-forms.ts";
+import { countsTextOf, scriptForm } from "../../../execution/commands/replies/script-reply.ts";
 import { argumentsAt, rescanRequest, scanRequest } from "../../../execution/resp/request-scan.ts";
 import type { ByteVerdict } from "../../../execution/resp/resp-request-parser.ts";
 import type { RespWriter } from "../../../execution/resp/resp-writer.ts";
@@ -24,23 +27,25 @@ import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { lateMs, recordLateCommand } from "../late-commands.ts";
-import { conflicts } from "../pipeline/footprint.ts";
-import { LOGGED_REPLY_BYTES_MAX, type RequestQueue } from "../pipeline/request-queue.ts";
+import { LOGGED_REPLY_BYTES_MAX } from "../pipeline/logged-read.ts";
+import type { RequestQueue } from "../pipeline/request-queue.ts";
+import { countCommands, FIRST_KEY } from "../scripts/script-orders.ts";
 import { type Adopter, adoptSlot } from "./adoption.ts";
+import { encodeScript, scanScript } from "./byte-script.ts";
 import {
   type ByteTransaction,
   encodeTransaction,
   scanTransaction,
   writeReplies,
 } from "./byte-transaction.ts";
-import { admittedShard, isPlain, keyHashesOf } from "./command-check.ts";
-import { RequestRing, type RingOwner, type RingSlot } from "./request-ring.ts";
+import { admittedShard, isPlain, lastKeyOf } from "./command-check.ts";
+import { RequestRing, type RingOwner, type RingSlot, type SlotKind } from "./request-ring.ts";
 
-/** How often one piece of input may wait for a conflict. */
-const CONFLICTS_MAX = 3;
+/** A piece of input with small requests takes the general path after it has waited for reads this often. */
+const WAITS_MAX = 2;
+const SMALL_REQUEST_BYTES_MAX = 4 * 1024;
 /** Local reads and the commands of a transaction are not timed one by one, so a lower threshold for slow commands needs the general path. */
 const SLOW_MS_MIN = 5;
-const NO_HASHES: readonly number[] = [];
 
 /** Holds the query of a local read until it is decoded. All connections share it. */
 const encodedQuery = new ByteWriter();
@@ -63,9 +68,10 @@ export class BytePath implements RingOwner {
   /** The arrival time of the bytes that are being parsed. */
   #arrivedMs = 0;
   #writerBytesMax = 0;
-  /** Conflicts that have deferred these bytes, and the requests that have started since the last one. */
-  #conflicts = 0;
-  #startedSince = 0;
+  /** How often a write has deferred these bytes. */
+  #waits = 0;
+  /** The arrival time of the oldest request whose reply is in the output and has not been sent; -1 if there is none. */
+  #unsentSinceMs = -1;
   /** Replies that are written and not yet counted. They are all to one command, and their requests arrived together. */
   #uncounted = 0;
   #uncountedEntry: CommandEntry | null = null;
@@ -80,7 +86,7 @@ export class BytePath implements RingOwner {
 
   /** Received bytes are about to be parsed. `isResumed`: they begin with a deferred request. */
   beginInput(arrivedMs: number, isResumed: boolean): void {
-    if (!isResumed) this.#conflicts = 0;
+    if (!isResumed) this.#waits = 0;
     this.#arrivedMs = arrivedMs;
     this.#writerBytesMax = this.#owner.writerBytesMax;
   }
@@ -92,68 +98,135 @@ export class BytePath implements RingOwner {
     this.#owner.advanceLater();
   }
 
-  /** Starts the request in `args`; any other verdict has no effect. A request is deferred only while the ring has others. */
+  /** Whether all unsent replies belong to one pipeline, whose other replies are still to come. */
+  get isWithinPipeline(): boolean {
+    return this.#ring.first?.startedMs === this.#unsentSinceMs;
+  }
+
+  /** The output has been given to the socket. */
+  onSent(): void {
+    this.#unsentSinceMs = -1;
+  }
+
+  /** Starts the request in `args`; with any other verdict it has not started. A request is deferred only while the ring has others. */
   take(args: ArgumentBytes): ByteVerdict {
     const client = this.#client;
-    const ring = this.#ring;
     if (this.queue.size !== 0 || !isPlain(client)) return "declined";
-    const { commands, shardApi, turns, meter } = client.services;
+    const { commands, shardApi } = client.services;
     const entry = commands.find(args.name);
-    if (entry === undefined || (entry.bytes === null && entry.name !== "multi")) return "declined";
     const requests = shardApi.byBytes;
-    if (requests?.isReady !== true || this.#writer.length > this.#writerBytesMax) return "declined";
-    const command = entry.bytes;
-    if (command === null) {
-      const { offset } = args;
-      const verdict = this.#takeTransaction(requests, entry, args);
-      if (verdict !== "taken") scanRequest(args, offset);
-      return verdict;
-    }
-    const shard = admittedShard(client, entry, command, args);
+    if (entry === undefined || requests?.isReady !== true || this.#writer.length > this.#writerBytesMax)
+      return "declined";
+    if (entry.bytes !== null) return this.#takeCommand(requests, entry, entry.bytes, args);
+    if (entry.name === "evalsha") return this.#takeScript(requests, entry, args);
+    if (entry.name !== "multi") return "declined";
+    const { offset } = args;
+    const verdict = this.#takeTransaction(requests, entry, args);
+    if (verdict !== "taken") scanRequest(args, offset);
+    return verdict;
+  }
+
+  #takeCommand(
+    requests: ByteRequests,
+    entry: CommandEntry,
+    command: ByteCommand,
+    args: ArgumentBytes,
+  ): ByteVerdict {
+    const client = this.#client;
+    const lastKey = lastKeyOf(client, command, args);
+    const shard = admittedShard(client, entry, args, 1, lastKey);
     if (shard === null) return "declined";
-    const readsLocally = client.consistency === "local";
-    const needsHashes = entry.writes ? readsLocally || ring.reads !== 0 : !readsLocally;
-    const keyHashes = needsHashes ? keyHashesOf(command, args) : NO_HASHES;
-    if (entry.writes && ring.reads !== 0 && this.#followsRead(keyHashes)) return this.#wait(args);
-    if (!this.queue.admitsBeside(ring.size, args.count)) return ring.size === 0 ? "declined" : "deferred";
-    turns.begins("command", entry.name);
-    const isTaken =
-      readsLocally && !entry.writes
-        ? this.#readLocally(requests, shard, entry, command, args)
-        : this.#send(requests, shard, entry, command, args, keyHashes);
-    if (!isTaken) return "declined";
-    if (meter.sampler.isDue()) this.#sample(entry, args.strings());
-    client.lastCommand = entry.name;
-    this.#startedSince++;
-    return "taken";
+    if (!this.#admits(entry, args.count)) return this.#whenFull;
+    if (entry.writes) {
+      const slot = this.#prepareWrite(args, 1, lastKey);
+      if (!this.#orderReadsBefore(requests, slot)) return this.#wait(args);
+      if (!requests.send(shard, true, command.encode, args, client.services.requestTimeoutMs, slot))
+        return "declined";
+      this.#push(slot, "write", shard, entry, args);
+    } else if (!this.#read(requests, shard, entry, command, args, lastKey)) return "declined";
+    return this.#noteTaken(entry, args);
+  }
+
+  #takeScript(requests: ByteRequests, entry: CommandEntry, args: ArgumentBytes): ByteVerdict {
+    const script = scanScript(this.#client, entry, args);
+    if (script === null) return "declined";
+    if (!this.#admits(entry, args.count)) return this.#whenFull;
+    const { shard, lastKey } = script;
+    const slot = this.#prepareWrite(args, FIRST_KEY, lastKey);
+    if (!this.#orderReadsBefore(requests, slot)) return this.#wait(args);
+    if (!requests.send(shard, true, encodeScript, script, this.#client.services.requestTimeoutMs, slot))
+      return "declined";
+    slot.form = scriptForm;
+    this.#push(slot, "script", shard, entry, args);
+    return this.#noteTaken(entry, args);
   }
 
   /** Starts the transaction that begins with the MULTI in `args`. If it is taken, `args` ends behind its EXEC. */
   #takeTransaction(requests: ByteRequests, multi: CommandEntry, args: ArgumentBytes): ByteVerdict {
     const client = this.#client;
-    const ring = this.#ring;
-    const { turns, meter, requestTimeoutMs } = client.services;
+    const { meter, requestTimeoutMs } = client.services;
     const { offset } = args;
     if (lateMs(client.services) < SLOW_MS_MIN) return "declined";
-    const transaction = scanTransaction(client, multi, args);
+    const slot = this.#ring.prepare();
+    const transaction = scanTransaction(client, multi, args, slot.keys);
     if (transaction === null) return "declined";
-    const { exec, steps, shard, keyHashes, argumentCount } = transaction;
+    const { exec, steps, shard, argumentCount } = transaction;
     args.offset = offset;
-    if (ring.reads !== 0 && this.#followsRead(keyHashes)) return this.#wait(args);
-    if (!this.queue.admitsBeside(ring.size, argumentCount)) return ring.size === 0 ? "declined" : "deferred";
-    turns.begins("command", exec.name);
-    const slot = ring.free;
+    if (!this.#admits(exec, argumentCount)) return this.#whenFull;
+    if (!this.#orderReadsBefore(requests, slot)) return this.#wait(args);
     if (!requests.send(shard, true, encodeTransaction, transaction, requestTimeoutMs, slot))
       return "declined";
-    args.readText();
-    this.#push(slot, exec, args, keyHashes, transaction);
+    slot.transaction = transaction;
+    this.#push(slot, "write", shard, exec, args);
     for (const step of steps)
       if (meter.sampler.isDue())
         this.#sample(step.entry, argumentsAt(slot.source, slot.offset + step.offset));
     if (meter.sampler.isDue()) meter.sampler.sample([], true);
     client.lastCommand = exec.name;
-    this.#startedSince++;
     return "taken";
+  }
+
+  /** Returns whether the limits of the connection and of the turn allow another request, and if so charges it. */
+  #admits({ name }: CommandEntry, argumentCount: number): boolean {
+    const { size, unsettled } = this.#ring;
+    if (!this.queue.admitsBeside(size, argumentCount)) return false;
+    // A request behind an unanswered one is only encoded, which takes less time than reading the clock for it.
+    if (unsettled === 0 || this.#client.consistency === "local")
+      this.#client.services.turns.begins("command", name);
+    return true;
+  }
+
+  get #whenFull(): ByteVerdict {
+    return this.#ring.size === 0 ? "declined" : "deferred";
+  }
+
+  #noteTaken(entry: CommandEntry, args: ArgumentBytes): "taken" {
+    if (this.#client.services.meter.sampler.isDue()) this.#sample(entry, args.strings());
+    this.#client.lastCommand = entry.name;
+    return "taken";
+  }
+
+  #prepareWrite(args: ArgumentBytes, firstKey: number, lastKey: number): RingSlot {
+    const slot = this.#ring.prepare();
+    if (this.#ring.reads !== 0 || this.#client.consistency === "local")
+      slot.keys.add(args, firstKey, lastKey);
+    return slot;
+  }
+
+  /** Moves the reads that must not see `write` into the log. Returns false if `write` has to wait for one of them instead. */
+  #orderReadsBefore(requests: ByteRequests, write: RingSlot): boolean {
+    if (this.#ring.reads === 0) return true;
+    const mayLog = this.#client.consistency !== "local" && this.queue.readBytes <= LOGGED_REPLY_BYTES_MAX;
+    for (const read of this.#ring.readsBefore(write.keys)) {
+      if (!mayLog || !requests.moveToLog(read.shard, read)) return false;
+      this.#ring.noteLogged(read);
+    }
+    return true;
+  }
+
+  /** An occasional wait is cheaper than the general path, which can also log the reads whose cost this node cannot check. */
+  #wait({ offset, end }: ArgumentBytes): ByteVerdict {
+    return this.#waits++ >= WAITS_MAX && end - offset <= SMALL_REQUEST_BYTES_MAX ? "declined" : "deferred";
   }
 
   /** Must be called before the queue takes a request, and before the connection ends. */
@@ -173,8 +246,9 @@ export class BytePath implements RingOwner {
   }
 
   copyReply(slot: RingSlot, source: StringSource, shard: ShardId): number {
-    if (this.#client.database !== 0 || !this.#writeSettled() || this.#ring.nextToWrite !== slot) return 0;
+    if (this.#client.database !== 0 || this.#ring.nextToWrite !== slot) return 0;
     const start = this.#writer.length;
+    if (start > this.#owner.writerBytesMax) return 0;
     this.#copyStrings(source, shard, slot.entry, rescanRequest(slot.source, slot.offset));
     return this.#writer.length - start;
   }
@@ -187,13 +261,15 @@ export class BytePath implements RingOwner {
       const slot = ring.first as RingSlot;
       if (slot.startedMs <= startedMsMin) recordLateCommand(this.#client, slot, slot.startedMs, nowMs);
       if (slot.transaction !== null) this.#countTransaction(slot.transaction, slot.startedMs, nowMs);
+      if (slot.kind === "script") countCommands(this.#client, countsTextOf(slot.value));
       this.#noteWritten(slot.entry, slot.startedMs, nowMs);
       ring.shift();
     }
     this.#count(nowMs);
   }
 
-  onHeadSettled(): void {
+  onNextSettled(): void {
+    this.#writeSettled();
     this.#owner.advanceLater();
   }
 
@@ -205,18 +281,17 @@ export class BytePath implements RingOwner {
     return adoptSlot(this.#client, this.queue, this.#owner, slot);
   }
 
-  /** Writes the replies that are due while the output has room. Returns whether it has room for another. */
-  #writeSettled(): boolean {
+  /** Writes the replies that are due while the output has room. */
+  #writeSettled(): void {
     const ring = this.#ring;
     const writer = this.#writer;
-    const { writerBytesMax } = this.#owner;
-    for (; writer.length <= writerBytesMax; ring.written++) {
-      const slot = ring.nextToWrite;
-      if (slot?.isSettled !== true) return true;
-      if (slot.transaction === null) slot.form(writer, slot.value);
-      else writeReplies(writer, slot.transaction, replyArray(slot.value));
+    for (let slot = ring.nextToWrite; slot?.isSettled === true; slot = ring.nextToWrite) {
+      if (writer.length > this.#owner.writerBytesMax) return;
+      const { transaction, value } = slot;
+      if (transaction !== null) writeReplies(writer, transaction, replyArray(value));
+      else slot.form(writer, slot.kind === "logged-read" ? (replyArray(value)[0] ?? null) : value);
+      ring.written++;
     }
-    return false;
   }
 
   /** Counts MULTI and the queued commands as the general path does. The caller counts EXEC. */
@@ -228,11 +303,6 @@ export class BytePath implements RingOwner {
     for (const { entry } of transaction.steps) stats.recordBytePath(entry, nowMs - startedMs, 1);
   }
 
-  /** Whether a write of these keys has to wait for an unanswered read. */
-  #followsRead(keyHashes: readonly number[]): boolean {
-    return conflicts(this.#ring.readFootprint, { path: "log", sequence: null, keys: keyHashes });
-  }
-
   #sample({ spec, writes }: CommandEntry, args: readonly string[]): void {
     const { database, services } = this.#client;
     services.meter.sampler.sample(
@@ -241,74 +311,50 @@ export class BytePath implements RingOwner {
     );
   }
 
-  /** An occasional wait is cheaper than the general path. Frequent ones are left to the queue, which avoids them unless values are large. */
-  #wait(args: ArgumentBytes): ByteVerdict {
-    if (this.#conflicts > 0 && this.#startedSince === 0) return "deferred";
-    const isFrequent = this.#conflicts >= CONFLICTS_MAX || (this.#conflicts > 0 && this.#startedSince <= 2);
-    this.#conflicts++;
-    this.#startedSince = 0;
-    return isFrequent && args.end - args.offset <= LOGGED_REPLY_BYTES_MAX ? "declined" : "deferred";
-  }
-
-  #send(
+  /** Starts a read. Returns false if it needs the general path. */
+  #read(
     requests: ByteRequests,
     shard: ShardId,
     entry: CommandEntry,
     command: ByteCommand,
     args: ArgumentBytes,
-    keyHashes: readonly number[],
+    lastKey: number,
   ): boolean {
     const ring = this.#ring;
-    const { services } = this.#client;
-    // A read behind an unanswered request joins the batch, which keeps their order without stopping the pipeline.
-    const leased = entry.writes || ring.unsettled !== 0 ? undefined : requests.leased;
-    const isCopied =
-      leased !== undefined && ring.size === 0 && command.readsStrings === true && args.database === 0;
-    if (isCopied && this.#answerAtOnce(leased, shard, entry, args)) return true;
+    const isLocal = this.#client.consistency === "local";
+    // A linearizable read behind an unanswered request joins the batch, which keeps their order without stopping the pipeline.
+    const leased = isLocal || ring.unsettled !== 0 ? undefined : requests.leased;
+    const source = isLocal ? requests : leased;
+    const isCopied = source !== undefined && ring.written === ring.size && command.readsStrings === true;
+    if (isCopied && args.database === 0 && this.#answerAtOnce(source, shard, entry, args)) return true;
+    const slot = ring.prepare();
     const reply = leased?.readEncoded(shard, command.encode, args);
-    const slot = ring.free;
-    if (
-      reply === undefined &&
-      !requests.send(shard, entry.writes, command.encode, args, services.requestTimeoutMs, slot)
-    )
+    if (reply !== undefined) {
+      this.#push(slot, "read", shard, entry, args);
+      slot.reply(reply);
+      return true;
+    }
+    slot.keys.add(args, 1, lastKey);
+    // A local read of a key with an unanswered write follows that write through the lane, so it does not stop the pipeline either.
+    if (isLocal && !ring.hasOrdered(slot.keys)) return this.#readNearest(slot, shard, entry, command, args);
+    if (!requests.send(shard, false, command.encode, args, this.#client.services.requestTimeoutMs, slot))
       return false;
-    this.#push(slot, entry, args, keyHashes, null);
-    if (reply !== undefined) slot.reply(reply);
+    this.#push(slot, isLocal ? "following-read" : "read", shard, entry, args);
     return true;
   }
 
-  /**
-   * Starts a read after READONLY, which never stops the pipeline. The nearest replica answers it, and the reply waits in the ring for the
-   * earlier ones. If its key has an unanswered write, the read follows that write through the lane, as a linearizable read does.
-   */
-  #readLocally(
-    requests: ByteRequests,
+  /** Starts a read after READONLY at the nearest replica. Its reply waits in the ring for the earlier ones. */
+  #readNearest(
+    slot: RingSlot,
     shard: ShardId,
     entry: CommandEntry,
     command: ByteCommand,
     args: ArgumentBytes,
   ): boolean {
-    const ring = this.#ring;
-    if (ring.unsettled === 0 && command.readsStrings === true && args.database === 0) {
-      // Writing the replies that are ready lets the value go straight to the output. That may hand the ring over to the queue.
-      if (ring.size !== 0) {
-        this.deliver();
-        if (this.queue.size !== 0) return false;
-      }
-      if (this.#answerAtOnce(requests, shard, entry, args)) return true;
-    }
     const { shardApi, requestTimeoutMs } = this.#client.services;
-    const keyHashes = keyHashesOf(command, args);
-    const slot = ring.free;
-    if (ring.unsettled !== 0 && ring.hasOrdered(keyHashes)) {
-      if (!requests.send(shard, false, command.encode, args, requestTimeoutMs, slot)) return false;
-      this.#push(slot, entry, args, keyHashes, null);
-      slot.followsWriteOn = shard;
-      return true;
-    }
     encodedQuery.reset();
     if (!command.encode(args, encodedQuery)) return false;
-    this.#push(slot, entry, args, keyHashes, null);
+    this.#push(slot, "read", shard, entry, args);
     try {
       shardApi.read(shard, readQuery(encodedQuery.reader(0)), "local", requestTimeoutMs, slot);
     } catch (error) {
@@ -317,27 +363,20 @@ export class BytePath implements RingOwner {
     return true;
   }
 
-  /** Fills the free slot with the request in `args`, and adds it to the ring. */
-  #push(
-    slot: RingSlot,
-    entry: CommandEntry,
-    args: ArgumentBytes,
-    keyHashes: readonly number[],
-    transaction: ByteTransaction | null,
-  ): void {
+  /** Fills the prepared slot with the request in `args`, and adds it to the ring. */
+  #push(slot: RingSlot, kind: SlotKind, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): void {
+    slot.kind = kind;
+    slot.shard = shard;
     slot.entry = entry;
-    slot.transaction = transaction;
-    slot.writes = entry.writes || transaction !== null;
-    slot.followsWriteOn = null;
     if (entry.bytes !== null) slot.form = entry.bytes.formFor?.(args.strings()) ?? entry.bytes.form;
+    args.readText();
     slot.source = args.text;
     slot.offset = args.offset - args.textStart;
     slot.startedMs = this.#arrivedMs;
-    slot.keyHashes = keyHashes;
     this.#ring.push();
   }
 
-  /** Answers a GET or MGET that has just arrived, and follows no other request. Returns false, with no effect, if that is not possible now. */
+  /** Answers a GET or MGET that has just arrived, and follows no unwritten reply. Returns false, with no effect, if that is not possible now. */
   #answerAtOnce(source: StringSource, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
     if (lateMs(this.#client.services) < SLOW_MS_MIN || !this.#copyStrings(source, shard, entry, args))
       return false;
@@ -356,6 +395,7 @@ export class BytePath implements RingOwner {
   }
 
   #noteWritten(entry: CommandEntry, startedMs: number, nowMs: number): void {
+    if (this.#unsentSinceMs < 0) this.#unsentSinceMs = startedMs;
     if (entry !== this.#uncountedEntry || startedMs !== this.#uncountedSinceMs) {
       this.#count(nowMs);
       this.#uncountedEntry = entry;

@@ -17,7 +17,8 @@ import { encodeStepHeader, encodeTransactionHeader } from "../../../storage/shar
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { type QueuedCommand, queuedForm } from "../transactions/transaction.ts";
-import { admittedShard, keyHashesOf, mayRun } from "./command-check.ts";
+import { admittedShard, lastKeyOf, mayRun } from "./command-check.ts";
+import type { KeyHashes } from "./key-hashes.ts";
 
 /** A longer transaction takes the general path, which can spread its parsing over several turns. */
 const STEPS_MAX = 64;
@@ -37,7 +38,6 @@ export interface ByteTransaction {
   /** The offset of EXEC from the start of MULTI. */
   readonly execOffset: number;
   readonly shard: ShardId;
-  readonly keyHashes: readonly number[];
   readonly argumentCount: number;
 }
 
@@ -45,20 +45,20 @@ export interface ByteTransaction {
 const encodedSteps = new ByteWriter();
 
 /**
- * Scans the requests behind the MULTI in `args`, up to EXEC. Returns null if the transaction needs the general path. In both cases `args`
- * is left at the last request that was scanned.
+ * Scans the requests behind the MULTI in `args`, up to EXEC, and adds their keys to `keys`. Returns null if the transaction needs the
+ * general path. In both cases `args` is left at the last request that was scanned.
  */
 export function scanTransaction(
   client: Client,
   multi: CommandEntry,
   args: ArgumentBytes,
+  keys: KeyHashes,
 ): ByteTransaction | null {
   const { commands, tuning } = client.services;
   // A full node refuses commands while they are queued.
   if (args.count !== 1 || client.watched.size !== 0 || tuning.isFull || !mayRun(client, multi)) return null;
   const start = args.offset;
   const steps: ByteStep[] = [];
-  const keyHashes: number[] = [];
   let shard: ShardId | null = null;
   let argumentCount = 0;
   args.readText();
@@ -72,15 +72,17 @@ export function scanTransaction(
     const offset = args.offset - start;
     if (entry === undefined || args.end - start > BYTE_REQUEST_BYTES_MAX) return null;
     if (entry.name === "exec" && args.count === 1 && shard !== null && mayRun(client, entry))
-      return { multi, steps, exec: entry, execOffset: offset, shard, keyHashes, argumentCount };
+      return { multi, steps, exec: entry, execOffset: offset, shard, argumentCount };
     const command = entry.bytes;
-    const own = command === null ? null : admittedShard(client, entry, command, args);
-    if (command === null || own === null || (shard !== null && own !== shard)) return null;
+    if (command === null) return null;
+    const lastKey = lastKeyOf(client, command, args);
+    const own = admittedShard(client, entry, args, 1, lastKey);
+    if (own === null || (shard !== null && own !== shard)) return null;
     shard = own;
     encodeStepHeader(encodedSteps, entry.writes);
     if (!command.encode(args, encodedSteps)) return null;
     steps.push({ entry, form: command.formFor?.(args.strings()) ?? command.form, offset });
-    keyHashes.push(...keyHashesOf(command, args));
+    keys.add(args, 1, lastKey);
     argumentCount += args.count;
   }
   return null;

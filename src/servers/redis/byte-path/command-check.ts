@@ -4,7 +4,6 @@ import type { ArgumentBytes } from "../../../foundation/base/argument-bytes.ts";
 import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import { DATABASE_MARK_START } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import { listFor } from "../../../foundation/base/short-list.ts";
 import { arityAllows } from "../../../storage/shard/execution/command-metadata.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -26,32 +25,34 @@ export function isPlain(client: Client): boolean {
 
 /**
  * Returns the shard of the command in `args`, and prepares `args` for its encoder. Returns null if the command is invalid, may lack a
- * permission, or has keys on several shards.
+ * permission, has no key, or has keys on several shards.
  */
 export function admittedShard(
   client: Client,
   entry: CommandEntry,
-  command: ByteCommand,
   args: ArgumentBytes,
+  firstKey: number,
+  lastKey: number,
 ): ShardId | null {
-  const { shardApi, settings } = client.services;
+  const { shardApi } = client.services;
   const { isUnrestricted } = client.user;
-  if (!arityAllows(entry.arity, args.count) || args.count < 2) return null;
+  if (!arityAllows(entry.arity, args.count)) return null;
   if (entry.since > CLUSTER_VERSION_MIN && !shardApi.allows(entry.since)) return null;
-  if (command.needsPlainLists === true && settings.encodings.compressDepth !== 0) return null;
   if (!isUnrestricted && !mayRun(client, entry)) return null;
-  args.readText();
   args.database = client.database;
   const { shardMap } = shardApi;
+  const hasOneShard = shardMap.count === 1;
+  if (!hasOneShard) args.readText();
   let shard: ShardId | null = null;
-  for (let index = command.hasOnlyKeys === true ? args.count - 1 : 1; index > 0; index--) {
+  for (let index = firstKey; index <= lastKey; index++) {
     const start = args.starts[index] as number;
     const length = args.lengths[index] as number;
     if (length === 0 || args.bytes[start] === DATABASE_MARK_START) return null;
     // This demands the most access that a read or a write can need.
     if (!isUnrestricted && !client.user.mayUse(args.stringAt(index), entry.writes ? "read-write" : "read"))
       return null;
-    const own = shardMap.shardOfKeyIn(args.text, start - args.textStart, start - args.textStart + length);
+    const at = start - args.textStart;
+    const own = hasOneShard ? shardMap.first : shardMap.shardOfKeyIn(args.text, at, at + length);
     if (shard !== null && own !== shard) return null;
     shard = own;
   }
@@ -62,18 +63,8 @@ export function mayRun(client: Client, { name }: CommandEntry): boolean {
   return client.user.isUnrestricted || (client.isAuthenticated && client.user.mayRun(name));
 }
 
-/** Returns the FNV-1a hash of each key, as a small integer. A collision only makes a request wait or take a slower way. */
-export function keyHashesOf(
-  command: ByteCommand,
-  { bytes, starts, lengths, count }: ArgumentBytes,
-): number[] {
-  const hashes = command.hasOnlyKeys === true ? listFor<number>(count - 1) : [0];
-  for (let index = command.hasOnlyKeys === true ? count - 1 : 1; index > 0; index--) {
-    const start = starts[index] as number;
-    const end = start + (lengths[index] as number);
-    let hash = 0x811c9dc5 | 0;
-    for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193);
-    hashes[index - 1] = hash >> 2;
-  }
-  return hashes;
+/** Returns the position of the last key of the command in `args`, or 0 if its byte encoding does not apply. */
+export function lastKeyOf({ services }: Client, command: ByteCommand, { count }: ArgumentBytes): number {
+  if (command.needsPlainLists === true && services.settings.encodings.compressDepth !== 0) return 0;
+  return command.hasOnlyKeys === true ? count - 1 : Math.min(1, count - 1);
 }

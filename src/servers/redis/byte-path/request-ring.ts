@@ -6,24 +6,35 @@
  */
 
 import { plainForm, type ReplyForm } from "../../../execution/commands/replies/reply-forms.ts";
+import { isPlainResult } from "../../../execution/commands/replies/script-reply.ts";
 import { argumentsAt } from "../../../execution/resp/request-scan.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
-import type { ShardId } from "../../../foundation/base/ids.ts";
-import { ErrorReply, type Reply, replyBytes, replyMemoryBytes } from "../../../storage/shard/reply.ts";
+import { NO_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
-import { PagedString } from "../../../storage/store/collections/paged-string.ts";
 import type { CommandEntry } from "../command-table.ts";
-import type { Footprint, KeySet } from "../pipeline/footprint.ts";
 import type { RequestQueue } from "../pipeline/request-queue.ts";
 import { UNKNOWN_COMMAND } from "../stand-in-commands.ts";
 import type { ByteTransaction } from "./byte-transaction.ts";
+import { KeyHashes } from "./key-hashes.ts";
 
 const REPLY_BYTES_MAX = 32 * 1024;
+/** The memory that each element of a reply takes beside its text. */
+const ELEMENT_BYTES = 32;
+const NO_SLOTS: readonly RingSlot[] = [];
+
+/**
+ * - `read`: a query that has no place in the log.
+ * - `following-read`: a read after READONLY that runs as a linearizable one. @see Request.followsWrite
+ * - `logged-read`: a read that precedes a write of its key. Its reply is that of a transaction. @see pipeline/logged-read.ts
+ * - `write`: a command or a transaction.
+ */
+export type SlotKind = "read" | "following-read" | "logged-read" | "write" | "script";
 
 export interface RingOwner {
-  readonly queue: Pick<RequestQueue, "noteAnswerSize" | "turnTimeMs">;
-  /** The oldest request has its reply. */
-  onHeadSettled(): void;
+  readonly queue: Pick<RequestQueue, "noteAnswerSize" | "readBytes" | "turnTimeMs">;
+  /** The oldest request without a reply in the output has got its reply. */
+  onNextSettled(): void;
   /** Copies the reply of `slot` to the output, if all earlier ones can be written. Returns its size, or 0 if it was not copied. */
   copyReply(slot: RingSlot, source: StringSource, shard: ShardId): number;
   /** Counts the requests whose replies are in the output, and removes them from the ring. */
@@ -40,18 +51,16 @@ export class RingSlot implements ReplySink {
   form: ReplyForm = plainForm;
   /** Set if the slot stands for all requests from MULTI to EXEC. Its entry is then that of EXEC. */
   transaction: ByteTransaction | null = null;
-  /** Whether the request goes through the log. */
-  writes = false;
-  /** The shard of a local read that follows a write, and otherwise null. @see Request.followsWrite */
-  followsWriteOn: ShardId | null = null;
+  kind: SlotKind = "read";
+  shard: ShardId = NO_SHARD;
   /** The request as it was received lies at `offset` of `source`. */
   source = "";
   offset = 0;
   /** Monotonic time of arrival, and of the reply if it had to wait for earlier ones; else 0. */
   startedMs = 0;
   answeredMs = 0;
-  /** The hashes of its keys. A write may leave them out unless its connection reads locally. */
-  keyHashes: readonly number[] = [];
+  /** A write leaves its keys out if no read precedes it, unless its connection reads locally. */
+  readonly keys = new KeyHashes();
   isSettled = false;
   value: Reply = null;
   /** The size of the reply if it was copied to the output instead of being kept in `value`; otherwise 0. */
@@ -68,9 +77,14 @@ export class RingSlot implements ReplySink {
     return argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
   }
 
+  /** Whether this is a read without a place in the log, which may see later writes. */
+  get isUnordered(): boolean {
+    return this.kind === "read" || this.kind === "following-read";
+  }
+
   /** Whether the queue must check the order of this read and later ones. @see RequestRing.wasOvertaken */
   get #mayBeLate(): boolean {
-    return this.keyHashes.length > 1 && !this.writes && this.#ring.wasOvertaken(this);
+    return this.keys.count > 1 && this.isUnordered && this.#ring.wasOvertaken(this);
   }
 
   copyFrom(source: StringSource, shard: ShardId): boolean {
@@ -80,10 +94,18 @@ export class RingSlot implements ReplySink {
   }
 
   reply(value: Reply): void {
-    if (this.successor === null && this.copiedBytes === 0 && (this.#mayBeLate || !isSmallValue(value)))
+    if (this.successor === null) {
+      const bytes = this.copiedBytes || sizeOf(value);
+      const isUsual =
+        this.copiedBytes > 0 ||
+        (bytes <= REPLY_BYTES_MAX && (this.kind === "script" ? isPlainResult(value) : !this.#mayBeLate));
+      if (isUsual) {
+        this.#ring.settle(this, value, bytes);
+        return;
+      }
       this.#ring.handOver();
-    if (this.successor === null) this.#ring.settle(this, value);
-    else this.successor.reply(value);
+    }
+    this.successor?.reply(value);
   }
 
   fail(error: CremaError): void {
@@ -103,10 +125,8 @@ export class RequestRing {
   unsettled = 0;
   /** How many of its oldest requests have their replies in the output. */
   written = 0;
-  /** How many of its requests are reads. */
+  /** How many of its unanswered requests are reads without a place in the log. */
   reads = 0;
-  /** The footprint of all reads in the ring, with hashes in place of keys. */
-  readonly readFootprint: Footprint<KeySet<number>> = { path: "read", sequence: null, keys: this };
   readonly owner: RingOwner;
   /** The number of slots is 0 or a power of two. */
   #slots: RingSlot[] = [];
@@ -126,46 +146,58 @@ export class RequestRing {
     return this.written === this.size ? null : this.#at(this.written);
   }
 
-  /** The slot that {@link push} will add. */
-  get free(): RingSlot {
+  /** Returns the slot that {@link push} will add, without keys. */
+  prepare(): RingSlot {
     if (this.size === this.#slots.length) this.#grow();
-    return this.#at(this.size);
+    const slot = this.#at(this.size);
+    slot.keys.count = 0;
+    return slot;
   }
 
   push(): void {
     this.unsettled++;
-    if (!this.#at(this.size++).writes) this.reads++;
+    if (this.#at(this.size++).isUnordered) this.reads++;
   }
 
   /** Removes the oldest request, whose reply has been written. */
   shift(): void {
     const slot = this.#at(0);
-    if (!slot.writes) this.reads--;
     slot.isSettled = false;
     slot.value = null;
     slot.copiedBytes = 0;
     slot.source = "";
+    slot.transaction = null;
     this.#head = (this.#head + 1) & (this.#slots.length - 1);
     this.size--;
     this.written--;
   }
 
-  /** Whether an unanswered read may concern the key with this hash. */
-  includes(keyHash: number): boolean {
-    for (let position = 0; position < this.size; position++) {
+  /**
+   * Returns the unanswered reads that must be decided before a write of `keys`, oldest first: those that have one of the keys, and the
+   * earlier reads that share a key with one of them, which could otherwise show a newer value.
+   */
+  readsBefore(keys: KeyHashes): readonly RingSlot[] {
+    let found = NO_SLOTS;
+    for (let position = this.size - 1, left = this.reads; left > 0; position--) {
       const slot = this.#at(position);
-      if (!slot.writes && !slot.isSettled && slot.keyHashes.includes(keyHash)) return true;
+      if (slot.isSettled || !slot.isUnordered) continue;
+      left--;
+      if (slot.keys.intersects(keys) || sharesKey(slot, found)) found = [slot, ...found];
     }
-    return false;
+    return found;
+  }
+
+  /** Records that `read` has got a place in the log. */
+  noteLogged(read: RingSlot): void {
+    read.kind = "logged-read";
+    this.reads--;
   }
 
   /** Whether one of these keys may have an unanswered write, or an unanswered read that follows a write. A local read would overtake it. */
-  hasOrdered(keyHashes: readonly number[]): boolean {
-    const slots = this.#slots;
-    for (let position = 0; position < this.size; position++) {
-      const slot = slots[(this.#head + position) & (slots.length - 1)] as RingSlot;
-      if ((slot.writes || slot.followsWriteOn !== null) && !slot.isSettled && sharesKey(slot, keyHashes))
-        return true;
+  hasOrdered(keys: KeyHashes): boolean {
+    for (let position = this.written; position < this.size; position++) {
+      const slot = this.#at(position);
+      if (slot.kind !== "read" && !slot.isSettled && slot.keys.intersects(keys)) return true;
     }
     return false;
   }
@@ -179,21 +211,24 @@ export class RequestRing {
     for (let position = this.size - 1; position >= 0; position--) {
       const slot = slots[(this.#head + position) & (slots.length - 1)] as RingSlot;
       if (slot === read) break;
-      if (slot.isSettled && !slot.writes && sharesKey(slot, read.keyHashes)) return true;
+      if (slot.isSettled && slot.isUnordered && slot.keys.intersects(read.keys)) return true;
     }
     return false;
   }
 
-  settle(slot: RingSlot, value: Reply): void {
+  settle(slot: RingSlot, value: Reply, bytes: number): void {
+    const { owner } = this;
+    const isNext = slot === this.#at(this.written);
     slot.value = value;
     slot.isSettled = true;
+    slot.answeredMs = isNext && this.written === 0 ? 0 : owner.queue.turnTimeMs();
     this.unsettled--;
+    if (slot.isUnordered) this.reads--;
+    if (slot.isUnordered || slot.kind === "logged-read") owner.queue.readBytes = bytes;
+    if (slot.kind === "following-read") owner.raiseReadFloor(slot.shard);
+    owner.queue.noteAnswerSize(bytes);
     if (slot.copiedBytes > 0) this.written++;
-    if (slot.followsWriteOn !== null) this.owner.raiseReadFloor(slot.followsWriteOn);
-    this.owner.queue.noteAnswerSize(slot.copiedBytes || (typeof value === "number" ? 0 : replyBytes(value)));
-    const isHead = slot === this.#at(0);
-    slot.answeredMs = isHead ? 0 : this.owner.queue.turnTimeMs();
-    if (isHead) this.owner.onHeadSettled();
+    if (isNext) owner.onNextSettled();
   }
 
   /** Moves all requests to the queue. */
@@ -223,20 +258,20 @@ export class RequestRing {
   }
 }
 
-function sharesKey(slot: RingSlot, keyHashes: readonly number[]): boolean {
-  for (const hash of keyHashes) if (slot.keyHashes.includes(hash)) return true;
+function sharesKey({ keys }: RingSlot, others: readonly RingSlot[]): boolean {
+  for (const other of others) if (keys.intersects(other.keys)) return true;
   return false;
 }
 
-function isSmallValue(value: Reply): boolean {
-  if (typeof value === "number") return true;
-  return replyMemoryBytes(value) <= REPLY_BYTES_MAX && (typeof value !== "object" || isPlainValue(value));
-}
-
-/** Whether `value` contains neither an error nor a long string. A reference to a long string is an `ErrorReply`. */
-function isPlainValue(value: Reply): boolean {
-  if (!Array.isArray(value)) return !(value instanceof ErrorReply || value instanceof PagedString);
-  for (const each of value)
-    if (typeof each === "object" && each !== null && !isPlainValue(each)) return false;
-  return true;
+/** Returns the memory that `value` takes. It is infinite if the value contains an error, a long string or a reference to one. */
+function sizeOf(value: Reply): number {
+  if (typeof value === "string") return value.length;
+  if (typeof value !== "object" || value === null) return 0;
+  if (!Array.isArray(value)) return Number.POSITIVE_INFINITY;
+  let bytes = value.length * ELEMENT_BYTES;
+  for (let at = 0; at < value.length && bytes <= REPLY_BYTES_MAX; at++) {
+    const each: Reply = value[at];
+    bytes += typeof each === "string" ? each.length : sizeOf(each);
+  }
+  return bytes;
 }

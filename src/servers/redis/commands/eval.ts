@@ -7,10 +7,15 @@ import { CROSS_SLOT, NOT_AN_INTEGER } from "../../../execution/commands/replies/
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { NO_SHARD } from "../../../foundation/base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import { ErrorReply } from "../../../storage/shard/reply.ts";
 import type { Request } from "../request.ts";
 import { storeScript, withScripts } from "../scripts/script-lookup.ts";
-import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../scripts/script-orders.ts";
+import {
+  orderOf,
+  refusalOfKeyCount,
+  scriptSending,
+  scriptSpec,
+  sendScript,
+} from "../scripts/script-orders.ts";
 
 export const EVAL = evalSpec("eval", false, "Executes a server-side Lua script.");
 export const EVAL_RO = evalSpec("eval_ro", true, "Executes a read-only server-side Lua script.");
@@ -57,16 +62,7 @@ function evaluate(request: Request, isNamed: boolean, isReadOnly: boolean): void
     !isNamed && order.shard !== NO_SHARD && (request.steps !== null || request.footprint.path === "executor");
   if (maySkipShard && scripts.markStored(name))
     void storeScript(request.client.services, order.shard, name, text);
-  sendScript(request, {
-    order,
-    commandOf: (placed, shard) => ({
-      type: "run-script",
-      source: isNamed ? scripts.textFor(name, shard) : text,
-      order: placed,
-    }),
-    heard: (shard, value) =>
-      scripts.note(name, shard, !(value instanceof ErrorReply && value.text.startsWith("NOSCRIPT "))),
-  });
+  sendScript(request, scriptSending(request.client, order, isNamed ? null : text));
 }
 
 function refusalOfSize(bytes: number): string | null {

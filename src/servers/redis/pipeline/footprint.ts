@@ -35,15 +35,15 @@ export interface Footprint<Keys = readonly string[]> {
   readonly keys: Keys | null;
 }
 
-export interface KeySet<Key> {
-  includes(key: Key): boolean;
+export interface KeySet {
+  includes(key: string): boolean;
 }
 
 export const NO_FOOTPRINT: Footprint = Object.freeze({ path: "none", sequence: null, keys: [] });
 export const EXCLUSIVE: Footprint = Object.freeze({ path: "exclusive", sequence: null, keys: null });
 
 /** Whether `later` must wait for the reply to `earlier`, which may also be the union of footprints with one path and sequence. */
-export function conflicts<Key>(earlier: Footprint<KeySet<Key>>, later: Footprint<readonly Key[]>): boolean {
+export function conflicts(earlier: Footprint<KeySet>, later: Footprint): boolean {
   if (earlier.path === "exclusive" || later.path === "exclusive") return true;
   if (earlier.path === "none" || later.path === "none") return false;
   const isSameSequence = earlier.sequence === null || earlier.sequence === later.sequence;

@@ -5,7 +5,7 @@ import { conflicts, type Footprint, type KeySet } from "./footprint.ts";
 const SEARCHES_MAX = 8;
 
 /** The union of the running footprints with one path and sequence. */
-class Union implements Footprint<KeySet<string>>, KeySet<string> {
+class Union implements Footprint<KeySet>, KeySet {
   readonly path: Footprint["path"];
   readonly sequence: Footprint["sequence"];
   size = 0;
@@ -21,7 +21,7 @@ class Union implements Footprint<KeySet<string>>, KeySet<string> {
     this.#running = running;
   }
 
-  get keys(): KeySet<string> | null {
+  get keys(): KeySet | null {
     return this.#unknown === 0 ? this : null;
   }
 

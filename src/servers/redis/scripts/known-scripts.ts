@@ -12,6 +12,7 @@ import { sha1 } from "../../../foundation/base/sha1.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 
 const SHA1_DIGITS = 40;
+const PARSED_COUNTS_MAX = 256;
 
 interface KnownScript {
   readonly name: string;
@@ -36,8 +37,7 @@ export class KnownScripts {
   /** The one that was found last. */
   #latest: KnownScript | undefined;
   #bytes = 0;
-  #countsText = "";
-  #counts: readonly CommandCount[] = [];
+  readonly #counts = new Map<string, readonly CommandCount[]>();
 
   get count(): number {
     return this.#byName.size;
@@ -120,13 +120,15 @@ export class KnownScripts {
     }
   }
 
-  /** What a script tells of its commands. Most runs tell the same as the one before. */
+  /** Parses the counts of a script's commands. Most scripts have few paths, so the results are kept. */
   countsIn(text: string): readonly CommandCount[] {
-    if (text !== this.#countsText) {
-      this.#counts = countsOf(text);
-      this.#countsText = text;
+    let counts = this.#counts.get(text);
+    if (counts === undefined) {
+      if (this.#counts.size === PARSED_COUNTS_MAX) this.#counts.clear();
+      counts = countsOf(text);
+      this.#counts.set(text, counts);
     }
-    return this.#counts;
+    return counts;
   }
 
   clear(): void {

@@ -17,7 +17,8 @@ import {
   type Reply,
   refusal,
 } from "../../../storage/shard/reply.ts";
-import type { CommandNumber } from "../../../storage/shard/shard-api.ts";
+import type { RunOptions } from "../../../storage/shard/scripts/invocation-codec.ts";
+import type { CommandNumber, ReplySink, ShardApi } from "../../../storage/shard/shard-api.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { infoText, wantedSections } from "../info-text.ts";
@@ -30,24 +31,24 @@ type Order = Extract<LogOp, { readonly type: "call-function" }>["order"];
 type PlacedOrder = Order & { readonly shard: ShardId };
 
 /** Behind the script or function, and the number of keys. */
-const KEYS_AT = 3;
+export const FIRST_KEY = 3;
 
 /** Of most scripts. Not frozen: V8 walks frozen lists slowly. */
-const ONE_KEY: readonly number[] = [KEYS_AT];
+const ONE_KEY: readonly number[] = [FIRST_KEY];
 
 /** Where the keys stand; none when their number is wrong, which the command itself will say. */
 function scriptKeyPositions(args: readonly string[]): readonly number[] {
   const count = parseInteger(args[2] ?? "");
-  if (count === null || count < 1 || count > args.length - KEYS_AT) return [];
+  if (count === null || count < 1 || count > args.length - FIRST_KEY) return [];
   if (count === 1) return ONE_KEY;
-  return Array.from({ length: Number(count) }, (_, at) => KEYS_AT + at);
+  return Array.from({ length: Number(count) }, (_, at) => FIRST_KEY + at);
 }
 
 /** What is wrong with the number of keys, in Redis' words; null: nothing. */
 export function refusalOfKeyCount({ args }: Request, notANumber: string): string | null {
   const count = parseInteger(args[2] ?? "");
   if (count === null) return notANumber;
-  if (count > args.length - KEYS_AT) return "ERR Number of keys can't be greater than number of args";
+  if (count > args.length - FIRST_KEY) return "ERR Number of keys can't be greater than number of args";
   return count < 0 ? "ERR Number of keys can't be negative" : null;
 }
 
@@ -61,31 +62,59 @@ export function orderOf(
   isReadOnly: boolean,
   args = request.args,
 ): PlacedOrder | null {
-  const { database, shardApi, client } = request;
-  const keys = args.slice(KEYS_AT, KEYS_AT + Number(args[2]));
+  const { shardApi } = request;
+  const keys = args.slice(FIRST_KEY, FIRST_KEY + Number(args[2]));
   // A name is no key: whatever the shardApi says of keys that begin like it does not concern it.
   const target =
     keys.length === 0 ? shardApi.shardMap.shardOfKeylessScript(name) : targetShard(shardApi, keys);
   if (target === null) return null;
   const shard = target === ANY_SHARD ? shardApi.shardOf(keys[0] as string) : target;
-  const rights = rightsInScripts(client.user, shardApi);
+  return orderOn(request, shard, name, isReadOnly, args);
+}
+
+function orderOn(
+  request: Request,
+  shard: ShardId,
+  name: string,
+  isReadOnly: boolean,
+  args: readonly string[],
+): PlacedOrder {
+  const { database, shardApi, client } = request;
+  const firstArgument = FIRST_KEY + Number(args[2]);
   return {
+    ...runOptionsOf(client, shardApi, shard, database),
+    ...shardApi.shardMap.layout,
+    shard,
     name,
-    keys,
-    args: args.slice(KEYS_AT + keys.length),
-    database,
+    keys: args.slice(FIRST_KEY, firstArgument),
+    args: args.slice(firstArgument),
     isReadOnly,
+    inspect: inspectorFor(client),
+    tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",
+  };
+}
+
+/** Returns the options of a script that may write, and of whose commands only the counts are wanted. */
+export function runOptionsOf(
+  { user, services }: Client,
+  shardApi: ShardApi,
+  shard: ShardId,
+  database: number,
+): RunOptions {
+  const rights = rightsInScripts(user, shardApi);
+  const mayDebug = services.scripts.mayDebug && someRules(user, (rules) => rules.mayRun("debug"));
+  const { shardCount, keyHash } = shardApi.shardMap.layout;
+  return {
+    database,
+    isReadOnly: false,
     seed: shardApi.randomU32(),
     atMs: Math.floor(shardApi.wallMs()),
     shard,
-    ...shardApi.shardMap.layout,
-    rights:
-      client.services.scripts.mayDebug && someRules(client.user, (rules) => rules.mayRun("debug"))
-        ? withDebug(rights)
-        : rights,
-    inspect: inspectorFor(client),
-    isShortOfMemory: client.services.tuning.isFull ? true : undefined,
-    tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",
+    shardCount,
+    keyHash,
+    rights: mayDebug ? withDebug(rights) : rights,
+    isShortOfMemory: services.tuning.isFull ? true : undefined,
+    tells: "counts",
   };
 }
 
@@ -95,6 +124,35 @@ export interface ScriptSending {
   readonly commandOf: (order: PlacedOrder, shard: ShardId) => LogOp;
   /** Hears what each shard has answered. */
   readonly heard?: (shard: ShardId, value: Reply) => void;
+}
+
+/** Returns how EVAL sends its `source`, or with null how EVALSHA sends the name in `order`. */
+export function scriptSending(
+  { services: { scripts } }: Client,
+  order: PlacedOrder,
+  source: string | null,
+): ScriptSending {
+  const { name } = order;
+  return {
+    order,
+    commandOf: (placed, shard) => ({
+      type: "run-script",
+      source: source ?? scripts.textFor(name, shard),
+      order: placed,
+    }),
+    heard: (shard, value) =>
+      scripts.note(name, shard, !(value instanceof ErrorReply && value.text.startsWith("NOSCRIPT "))),
+  };
+}
+
+/** Returns the sink for an EVALSHA that the byte path has sent to `shard`. */
+export function awaitSentScript(request: Request, shard: ShardId): ReplySink {
+  const sending = (): ScriptSending =>
+    scriptSending(request.client, orderOn(request, shard, request.arg(1), false, request.args), null);
+  return {
+    reply: (value) => request.attempt(() => onReply(request, sending(), shard, true, value)),
+    fail: (error) => request.fail(error),
+  };
 }
 
 /**
@@ -207,13 +265,18 @@ function answerScript(request: Request, value: Reply, news: ScriptNews): void {
 
 /** Its commands were carried out by all replicas, and count at the node that was asked. */
 function noteCommands({ client, database }: Request, { counts, errors, calls }: ScriptNews): void {
-  const { commands, stats, monitors, scripts, shardApi } = client.services;
+  const { stats, monitors, shardApi } = client.services;
+  countCommands(client, counts);
+  for (const word of errors) stats.recordError(word);
+  for (const args of calls) monitors.tellScripted(args, database, shardApi.wallMs());
+}
+
+/** Adds the commands that a script has run to the statistics. @see ScriptNews.counts */
+export function countCommands({ services: { commands, stats, scripts } }: Client, counts: string): void {
   for (const count of scripts.countsIn(counts)) {
     const entry = commands.find(count.name);
     if (entry !== undefined) stats.recordScripted(entry, count);
   }
-  for (const word of errors) stats.recordError(word);
-  for (const args of calls) monitors.tellScripted(args, database, shardApi.wallMs());
 }
 
 /** Replies when the script's logged messages are delivered. Publishes its messages if no shard has logged them. */

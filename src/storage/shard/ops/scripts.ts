@@ -1,5 +1,6 @@
 /** Log operations that load, run and flush Lua scripts. */
 
+import type { ArgumentBytes, SpanWriter } from "../../../foundation/base/argument-bytes.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
@@ -8,7 +9,14 @@ import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { compileSteps } from "../metering/prices.ts";
 import { OUT_OF_TURN, refusal } from "../reply.ts";
-import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
+import {
+  carryOrder,
+  growthOfOrder,
+  type RunOptions,
+  readOrder,
+  writeOrder,
+  writeRunOptions,
+} from "../scripts/invocation-codec.ts";
 import { isInTurn } from "../scripts/predecessor.ts";
 import { publishMessages } from "../scripts/script-messages.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
@@ -98,6 +106,24 @@ export const runScriptOp: LogOpSpec<RunScriptOp> = {
     return publishMessages(shard, order.shard, runner.run(shard, order, source, index));
   },
 };
+
+/** As `runScriptOp.write` for an EVALSHA whose shard has the script. */
+export function encodeRunScript(
+  to: SpanWriter,
+  args: ArgumentBytes,
+  firstKey: number,
+  lastKey: number,
+  options: RunOptions,
+): void {
+  to.u8(RUN_SCRIPT);
+  args.write(1, to, false);
+  to.bool(false);
+  to.varint(lastKey - firstKey + 1);
+  for (let index = firstKey; index <= lastKey; index++) args.write(index, to, true);
+  to.varint(args.count - lastKey - 1);
+  for (let index = lastKey + 1; index < args.count; index++) args.write(index, to, false);
+  writeRunOptions(to, options);
+}
 
 /** Forgets all scripts. Reply: null. Needs `SINCE.scripts`. */
 export interface ForgetScriptsOp {

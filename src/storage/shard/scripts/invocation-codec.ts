@@ -21,11 +21,19 @@ const TOLD = ["counts", "calls"] as const;
 const HAS_PREDECESSOR = 0x80;
 const IS_CONFINED = 0x40;
 
+/** The part of an order that does not come from the arguments of its request. */
+export type RunOptions = Omit<ScriptOrder, "name" | "keys" | "args">;
+
 export function writeOrder(writer: FieldWriter, order: ScriptOrder): void {
-  const { keys, args, database, isReadOnly, seed, atMs, shard, shardCount, keyHash, rights } = order;
+  const { keys, args } = order;
   writeKeys(writer, keys);
   writer.varint(args.length);
   for (const arg of args) writeValue(writer, arg);
+  writeRunOptions(writer, order);
+}
+
+export function writeRunOptions(writer: FieldWriter, order: RunOptions): void {
+  const { database, isReadOnly, seed, atMs, shard, shardCount, keyHash, rights } = order;
   writer.u8(database);
   writer.bool(isReadOnly);
   writer.varint(seed);

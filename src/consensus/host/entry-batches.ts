@@ -35,9 +35,23 @@ export class EntryBatches {
     this.#open.append(command);
   }
 
-  /** Appends `count` commands that rewrite nothing, all to one entry. */
-  appendMany(commands: Uint8Array, count: number): void {
-    this.#open.append(commands, count);
+  /** As {@link append} for each of the commands that end at `ends`. `rewrittenBytes` is empty if none rewrites anything. */
+  appendMany(commands: Uint8Array, ends: readonly number[], rewrittenBytes: readonly number[]): void {
+    let first = 0;
+    let start = 0;
+    for (let at = 0; at < rewrittenBytes.length; at++) {
+      const bytes = rewrittenBytes[at] as number;
+      if (bytes === 0) continue;
+      const open = this.#open;
+      this.#chooseEntry(bytes);
+      if (this.#open === open || at === first) continue;
+      const end = ends[at - 1] as number;
+      open.append(commands.subarray(start, end), at - first);
+      this.#fullBytes += end - start;
+      first = at;
+      start = end;
+    }
+    this.#open.append(first === 0 ? commands : commands.subarray(start), ends.length - first);
   }
 
   /** The data of each entry, stamped, and how many commands it has. Nothing is held any more. `expected`: the commands that the caller has sinks for. */

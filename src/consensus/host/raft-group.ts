@@ -244,12 +244,17 @@ export class RaftGroup<Result> {
     this.#observer.onDirty();
   }
 
-  /** As {@link submit} for `count` short commands whose outcomes go to `sink` in order. False, with no effect, if any might be refused. */
-  submitMany(commands: Uint8Array, count: number, sink: OutcomeSink<Result>): boolean {
+  /** As {@link submit} for short commands whose outcomes go to `sink` in order. False, with no effect, if any might be refused. */
+  submitMany(
+    commands: Uint8Array,
+    ends: readonly number[],
+    rewrittenBytes: readonly number[],
+    sink: OutcomeSink<Result>,
+  ): boolean {
     if (!this.isLeader || this.isHalted || isShortOfSpace(this.#observer.standing())) return false;
     if (this.#batches.heldBytes + commands.length > this.#options.heldBytesMax) return false;
-    this.#batches.appendMany(commands, count);
-    for (let left = count; left > 0; left--) this.#batchSinks.push(sink);
+    this.#batches.appendMany(commands, ends, rewrittenBytes);
+    for (let left = ends.length; left > 0; left--) this.#batchSinks.push(sink);
     this.#observer.onDirty();
     return true;
   }

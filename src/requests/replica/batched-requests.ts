@@ -3,11 +3,13 @@
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { ReadSink } from "../../consensus/host/state-machine.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteViews } from "../../foundation/encoding/byte-views.ts";
 import type { AttemptSink, BatchSink, EncodedCommands } from "../../requests/contracts/attempt.ts";
+import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
-import { mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
+import { decodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
 import { answerConfirmed } from "./confirmed-reads.ts";
 import type { ShardMachine } from "./shard-machine.ts";
 
@@ -19,11 +21,26 @@ export interface SingleRequests {
   answers(query: Query): void;
 }
 
-/** Whether the leader has to estimate the work of any of the commands. */
-export function hasLongCommand(bytes: Uint8Array, { ends, count }: EncodedCommands): boolean {
-  for (let at = 0; at < count; at++)
-    if (mayTakeLong(bytes, at === 0 ? 0 : (ends[at - 1] as number))) return true;
-  return false;
+const NO_SHARES: readonly number[] = [];
+
+/**
+ * Returns the share of a log entry that each command takes, or an empty list if their sizes say all. Returns null if one of them needs more
+ * of the leader than this estimate, so that they must be proposed singly.
+ */
+export function entrySharesOf(
+  cache: CacheMachine,
+  bytes: Uint8Array,
+  ends: readonly number[],
+): readonly number[] | null {
+  let shares: number[] | null = null;
+  for (let at = 0, start = 0; at < ends.length; start = ends[at++] as number) {
+    if (!mayTakeLong(bytes, start)) continue;
+    const { command } = decodeSessionOp(new ByteReader(bytes, start));
+    if (command.type === "acquire-lock" || cache.amplifiedBytesOf(command) > 0) return null;
+    shares ??= ends.map(() => 0);
+    shares[at] = cache.entryShareOf(command);
+  }
+  return shares ?? NO_SHARES;
 }
 
 export function proposeSingly(

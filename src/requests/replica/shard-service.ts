@@ -38,7 +38,7 @@ import type { SplitOp } from "../../storage/shard/split/split-ops.ts";
 import { isRefusedWhenRetired } from "../../storage/shard/split/split-routing.ts";
 import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
-import { BatchRead, hasLongCommand, isKeyRead, proposeSingly } from "./batched-requests.ts";
+import { BatchRead, entrySharesOf, isKeyRead, proposeSingly } from "./batched-requests.ts";
 import type { GrowthGate } from "./capacity/growth-gate.ts";
 import { stringsQuery } from "./confirmed-reads.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
@@ -193,16 +193,18 @@ export class ShardService {
   /** As {@link propose} for each of `commands`. */
   proposeBatch(shard: ShardId, commands: EncodedCommands, sink: BatchSink): void {
     const group = this.group(shard);
-    const { bytes, count } = commands;
-    const isSubmitted =
-      group !== undefined &&
+    const { bytes, ends } = commands;
+    const machine = group?.machine;
+    const isAdmitted =
+      group?.isLeader === true &&
+      machine instanceof ShardMachine &&
       !this.#awaitsEra(group) &&
-      !isClosed(group.machine) &&
+      !isClosed(machine) &&
       !this.slowed.has(shard) &&
-      this.gate?.admitsAll(shard) !== false &&
-      !hasLongCommand(bytes, commands) &&
-      group.submitMany(bytes, count, sink);
-    if (!isSubmitted) proposeSingly(this, shard, commands, sink);
+      this.gate?.admitsAll(shard) !== false;
+    const shares = isAdmitted ? entrySharesOf(machine.cache, bytes, ends) : null;
+    if (shares === null || group?.submitMany(bytes, ends, shares, sink) !== true)
+      proposeSingly(this, shard, commands, sink);
   }
 
   /** As {@link read} for each of `queries`. */

@@ -31,7 +31,7 @@ export interface ReplySink {
    * error, and the write stays in line until `reply` or `fail` reports the outcome.
    */
   overdue?(error: CremaError): void;
-  /** Called for each attempt of a write. Such a write joins no batch. */
+  /** Called with the number of a write when it joins a batch or is sent, and again for each retry. */
   readonly onAttempt?: ((number: CommandNumber) => void) | undefined;
   /** Called before the reply to a read across shards if a retry has found other values. Reads that were sent later may have older ones. */
   onLateRead?(): void;

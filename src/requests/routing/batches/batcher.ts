@@ -37,8 +37,8 @@ export class Batcher implements BatchContext {
 
   /** Adds `command` to an open batch. Returns false, with no effect, if it has to be added singly. */
   write(batches: OpenBatches, command: LogOp, timeoutMs: number, sink: ReplySink): boolean {
-    const isPlain = sink.overdue === undefined && sink.onAttempt === undefined;
-    return isPlain && isSmall(command) && batches.add(true, writeCommand, command, timeoutMs, sink);
+    const isPlain = sink.overdue === undefined && isSmall(command);
+    return isPlain && batches.add(true, writeCommand, command, timeoutMs, sink, command);
   }
 
   /** As {@link write}, for a linearizable read. */

@@ -3,6 +3,7 @@
  * cannot join them. The writes are queued before the reads, because a read may see later writes but must see earlier ones.
  */
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import type { LogOp } from "../../../storage/shard/log-op.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import {
@@ -52,7 +53,7 @@ export class OpenBatches {
 
   /**
    * Adds the log operation or query that `encode` writes for `source`. Returns false, with no effect, if `encode` declines or the request
-   * has to be added singly. This method never calls `sink`. Passing the `query` of a read saves decoding it on this node.
+   * has to be added singly. This method never answers `sink`. Passing the request as `decoded` saves decoding it on this node.
    */
   add<Source>(
     isWrite: boolean,
@@ -60,7 +61,7 @@ export class OpenBatches {
     source: Source,
     timeoutMs: number,
     sink: ReplySink,
-    query: Query | null = null,
+    decoded: LogOp | Query | null = null,
   ): boolean {
     const session = this.#session;
     let batch = isWrite ? this.#writes : this.#reads;
@@ -85,7 +86,9 @@ export class OpenBatches {
       if (this.all.push(batch) === 1) this.#context.flushSoon(this.#lane);
     }
     const end = writer.length;
-    batch.add(sink, end, isWrite ? session.take() : 0, Math.ceil(timeoutMs), query);
+    const sequence = isWrite ? session.take() : 0;
+    batch.add(sink, end, sequence, Math.ceil(timeoutMs), decoded);
+    sink.onAttempt?.({ session: batch.session, sequence });
     const withRoom = batch.size < BATCH_REQUESTS_MAX && end < BATCH_BYTES_TARGET ? batch : null;
     if (isWrite) this.#writes = withRoom;
     else this.#reads = withRoom;

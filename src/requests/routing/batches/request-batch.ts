@@ -43,8 +43,8 @@ export class BatchBuffer {
   readonly timeoutsMs: number[] = [];
   /** A sink is null once its request has finished or has become an object. */
   readonly sinks: (ReplySink | null)[] = [];
-  /** The queries of the reads that were passed as objects, or have been decoded. */
-  readonly queries: (Query | null)[] = [];
+  /** The operations or queries that were passed as objects, or have been decoded. A script's order has fields that are not encoded. */
+  readonly decoded: (LogOp | Query | null)[] = [];
 }
 
 const NO_BUFFER = new BatchBuffer();
@@ -133,20 +133,26 @@ export class RequestBatch implements BatchSink {
   }
 
   /** Adds a request whose encoding has been appended to the buffer, and ends at `end`. */
-  add(sink: ReplySink, end: number, sequence: number, timeoutMs: number, query: Query | null): void {
+  add(
+    sink: ReplySink,
+    end: number,
+    sequence: number,
+    timeoutMs: number,
+    decoded: LogOp | Query | null,
+  ): void {
     const { buffer } = this;
     const position = this.size++;
     buffer.sinks[position] = sink;
     buffer.ends[position] = end;
     buffer.sequences[position] = sequence;
     buffer.timeoutsMs[position] = timeoutMs;
-    buffer.queries[position] = query;
+    buffer.decoded[position] = decoded;
     this.unanswered++;
   }
 
   /** Removes a read from a batch that is still open. */
   removeAt(position: number): void {
-    const { writer, ends, timeoutsMs, sinks, queries } = this.buffer;
+    const { writer, ends, timeoutsMs, sinks, decoded } = this.buffer;
     const start = this.startOf(position);
     const bytes = (ends[position] as number) - start;
     writer.remove(start, bytes);
@@ -156,7 +162,7 @@ export class RequestBatch implements BatchSink {
       ends[at] = (ends[at + 1] as number) - bytes;
       timeoutsMs[at] = timeoutsMs[at + 1] as number;
       sinks[at] = sinks[at + 1] as ReplySink;
-      queries[at] = queries[at + 1] as Query | null;
+      decoded[at] = decoded[at + 1] ?? null;
     }
     this.release(this.size);
   }
@@ -173,25 +179,28 @@ export class RequestBatch implements BatchSink {
 
   /** Returns the query of an unanswered read in the buffer. */
   queryAt(position: number): Query {
-    const { writer, queries } = this.buffer;
-    queries[position] ??= readQuery(writer.reader(this.startOf(position)));
-    return queries[position];
+    const { writer, decoded } = this.buffer;
+    decoded[position] ??= readQuery(writer.reader(this.startOf(position)));
+    return decoded[position] as Query;
   }
 
-  /** Decodes the operation of a write. Returns null for a read. */
+  /** Returns the operation of a write, and null for a read. */
   commandAt(position: number): LogOp | null {
     if (this.writer === null) return (this.requestAt(position) as PendingRequest).command;
-    return this.kind === "write" ? decodeSessionOp(this.writer.reader(this.startOf(position))).command : null;
+    if (this.kind !== "write") return null;
+    const known = this.buffer.decoded[position] as LogOp | null;
+    return known ?? decodeSessionOp(this.writer.reader(this.startOf(position))).command;
   }
 
   /** Returns the request as an object, which it then stays. Returns null if it has finished without becoming one. */
   requestAt(position: number): PendingRequest | null {
-    const { sinks, sequences, timeoutsMs, queries } = this.buffer;
+    const { sinks, sequences, timeoutsMs, decoded } = this.buffer;
     const sink = this.unanswered === 0 ? null : sinks[position];
     if (sink == null) return this.#objects?.[position] ?? null;
     const deadlineMs = this.sealedMs + (timeoutsMs[position] as number);
-    const query = queries[position] ?? null;
-    const request = new PendingRequest(this.#owner, this.kind, this.shard, null, query, deadlineMs, sink);
+    const command = this.kind === "write" ? (decoded[position] as LogOp | null) : null;
+    const query = this.kind === "read" ? (decoded[position] as Query | null) : null;
+    const request = new PendingRequest(this.#owner, this.kind, this.shard, command, query, deadlineMs, sink);
     request.batch = this;
     request.offset = this.startOf(position);
     request.session = this.session;
@@ -217,10 +226,10 @@ export class RequestBatch implements BatchSink {
 
   /** Removes the references of a request from the buffer, and returns its sink. */
   release(position: number): ReplySink {
-    const { sinks, queries } = this.buffer;
+    const { sinks, decoded } = this.buffer;
     const sink = sinks[position] as ReplySink;
     sinks[position] = null;
-    queries[position] = null;
+    decoded[position] = null;
     return sink;
   }
 

@@ -1,0 +1,33 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { EntryBatches } from "../../../src/consensus/host/entry-batches.ts";
+import { ByteSlab } from "../../../src/foundation/encoding/byte-slab.ts";
+
+test("commands form the same entries whether they are appended singly or in batches", () => {
+  const command = fc.record({
+    bytes: fc.uint8Array({ minLength: 1, maxLength: 9 }),
+    rewritten: fc.constantFrom(0, 1, 1_500_000, 5_000_000),
+  });
+  fc.assert(
+    fc.property(fc.array(fc.array(command, { minLength: 1 }), { maxLength: 4 }), (batches) => {
+      const [singly, together] = [new EntryBatches(new ByteSlab()), new EntryBatches(new ByteSlab())];
+      for (const batch of batches) {
+        const ends = [];
+        for (const { bytes, rewritten } of batch) {
+          singly.append(bytes, rewritten);
+          ends.push((ends.at(-1) ?? 0) + bytes.length);
+        }
+        together.appendMany(
+          Buffer.concat(batch.map(({ bytes }) => bytes)),
+          ends,
+          batch.map(({ rewritten }) => rewritten),
+        );
+      }
+      const count = batches.flat().length;
+      expect([together.heldBytes, together.take(1, null, count)]).toEqual([
+        singly.heldBytes,
+        singly.take(1, null, count),
+      ]);
+    }),
+  );
+});

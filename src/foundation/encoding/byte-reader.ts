@@ -55,7 +55,8 @@ export class ByteReader {
   }
 
   u8(): number {
-    return this.#buffer[this.#take(1)] as number;
+    if (this.#offset === this.#end) this.#failShort(1);
+    return this.#buffer[this.#offset++] as number;
   }
 
   u16(): number {
@@ -87,7 +88,8 @@ export class ByteReader {
     let value = 0;
     let scale = 1;
     for (let count = 0; count < 8; count++) {
-      const byte = buffer[this.#take(1)] as number;
+      if (this.#offset === this.#end) this.#failShort(1);
+      const byte = buffer[this.#offset++] as number;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         if (value > Number.MAX_SAFE_INTEGER) throw new WireError("number above 2^53-1", this.#offset);
@@ -127,7 +129,7 @@ export class ByteReader {
    */
   count(elementBytesMin: number, countMax: number = Number.MAX_SAFE_INTEGER): number {
     const count = this.varint();
-    if (count > countMax || count * elementBytesMin > this.remaining) {
+    if (count > countMax || count * elementBytesMin > this.#end - this.#offset) {
       throw new WireError(`count ${count} is too large`, this.#offset);
     }
     return count;
@@ -135,21 +137,24 @@ export class ByteReader {
 
   latin1(bytesMax: number = Number.MAX_SAFE_INTEGER): string {
     const length = this.count(1, bytesMax);
-    const at = this.#take(length);
+    const at = this.#offset;
+    this.#offset = at + length;
     return this.#makesText ? readLatin1(this.#buffer, at, length) : "";
   }
 
   /** As `latin1`, for a text that recurs: it is the same string as last time, which V8 has hashed already. */
   name(bytesMax: number = Number.MAX_SAFE_INTEGER): string {
     const length = this.count(1, bytesMax);
-    const at = this.#take(length);
+    const at = this.#offset;
+    this.#offset = at + length;
     return this.#makesText ? readName(this.#buffer, at, length) : "";
   }
 
   /** Malformed UTF-8 becomes U+FFFD. */
   utf8(bytesMax: number = Number.MAX_SAFE_INTEGER): string {
     const length = this.count(1, bytesMax);
-    const at = this.#take(length);
+    const at = this.#offset;
+    this.#offset = at + length;
     return this.#buffer.toString("utf8", at, at + length);
   }
 
@@ -211,9 +216,12 @@ export class ByteReader {
 
   #take(count: number): number {
     const at = this.#offset;
-    if (count > this.#end - at)
-      throw new WireError(`unexpected end of input: ${count} more bytes needed`, at);
+    if (count > this.#end - at) this.#failShort(count);
     this.#offset = at + count;
     return at;
+  }
+
+  #failShort(count: number): never {
+    throw new WireError(`unexpected end of input: ${count} more bytes needed`, this.#offset);
   }
 }

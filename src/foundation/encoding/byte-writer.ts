@@ -13,6 +13,7 @@ import { ByteReader } from "./byte-reader.ts";
 import { ByteViews } from "./byte-views.ts";
 
 const INITIAL_BYTES_DEFAULT = 256;
+const VARINT_BYTES_MAX = 8;
 const NOTHING = Buffer.alloc(0);
 /** Smaller pieces are copied, because that is cheaper than another write to the socket. */
 const LENT_BYTES_MIN = 64 * 1024;
@@ -61,8 +62,8 @@ export class ByteWriter {
 
   /** 0 .. 255. */
   u8(value: number): void {
-    const at = this.#grow(1);
-    this.#buffer[at] = value;
+    if (this.#length === this.#buffer.length) this.#enlarge(1);
+    this.#buffer[this.#length++] = value;
   }
 
   /** 0 .. 65,535. */
@@ -79,25 +80,22 @@ export class ByteWriter {
 
   /** A safe integer >= 0: seven bits per byte, lowest first, 1 to 8 bytes. Small numbers stay small. */
   varint(value: number): void {
-    if (value === (value & 0x7f)) this.u8(value);
-    else this.#longVarint(value);
+    if (this.#length + VARINT_BYTES_MAX > this.#buffer.length) this.#enlarge(VARINT_BYTES_MAX);
+    let rest = value === (value & 0x7fff_ffff) ? value : this.#beginLargeVarint(value);
+    const buffer = this.#buffer;
+    let at = this.#length;
+    for (; rest > 0x7f; rest >>>= 7) buffer[at++] = (rest & 0x7f) | 0x80;
+    buffer[at] = rest;
+    this.#length = at + 1;
   }
 
-  #longVarint(value: number): void {
+  /** Writes the low bits of `value` until the rest has 31 bits, and returns that rest. */
+  #beginLargeVarint(value: number): number {
     assert(Number.isSafeInteger(value) && value >= 0, "a varint is an integer in 0 .. 2^53-1", { value });
-    const limit = this.#reserve(8);
     let rest = value;
-    let at = this.#length;
-    while (rest > 0x7fff_ffff) {
-      limit[at++] = (rest % 128) | 0x80;
-      rest = Math.floor(rest / 128);
-    }
-    while (rest > 0x7f) {
-      limit[at++] = (rest & 0x7f) | 0x80;
-      rest >>>= 7;
-    }
-    limit[at++] = rest;
-    this.#length = at;
+    for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 128))
+      this.#buffer[this.#length++] = (rest % 128) | 0x80;
+    return rest | 0;
   }
 
   /** A safe integer: a sign byte and a varint. */
@@ -154,7 +152,8 @@ export class ByteWriter {
    * nothing, if the text is not ASCII.
    */
   #shortAscii(text: string): boolean {
-    const buffer = this.#reserve(text.length + 1);
+    if (this.#length + text.length >= this.#buffer.length) this.#enlarge(text.length + 1);
+    const buffer = this.#buffer;
     let at = this.#length;
     buffer[at++] = text.length;
     for (let unit = 0; unit < text.length; unit++) {
@@ -326,21 +325,18 @@ export class ByteWriter {
   /** Makes room for `count` more bytes, counts them as written, and returns where they start. */
   #grow(count: number): number {
     const at = this.#length;
-    this.#reserve(count);
+    if (at + count > this.#buffer.length) this.#enlarge(count);
     this.#length = at + count;
     return at;
   }
 
-  #reserve(count: number): Buffer {
-    const needed = this.#length + count;
-    if (needed > this.#buffer.length) {
-      const wanted = needed + Math.floor(count * SLACK_SHARE);
-      const larger = Buffer.allocUnsafeSlow(Math.max(wanted, this.#initialBytes, this.#buffer.length * 2));
-      this.#buffer.copy(larger, 0, 0, this.#length);
-      this.#buffer = larger;
-      this.#dataView = null;
-      this.#views = null;
-    }
-    return this.#buffer;
+  /** Moves to a buffer that has room for `count` more bytes. */
+  #enlarge(count: number): void {
+    const wanted = this.#length + count + Math.floor(count * SLACK_SHARE);
+    const larger = Buffer.allocUnsafeSlow(Math.max(wanted, this.#initialBytes, this.#buffer.length * 2));
+    this.#buffer.copy(larger, 0, 0, this.#length);
+    this.#buffer = larger;
+    this.#dataView = null;
+    this.#views = null;
   }
 }

@@ -28,7 +28,7 @@ export class FlushQueue {
   /** `item` wants to be flushed at the end of this turn. Adding it twice is harmless. */
   add(item: Flushable): void {
     this.#waiting.push(item);
-    if (this.#deferred) return;
+    if (this.#deferred || this.#awaitsWriter) return;
     this.#deferred = true;
     this.#clock.defer(this.#onTurnEnd);
   }

@@ -164,7 +164,7 @@ export class Model {
     } else if (choice < (isShrinking ? 80 : 10)) this.remove(key, entry);
     else this.change(key, entry, record);
     this.readOn();
-    if (random.nextBelow(20) === 0) keyspace.maintain();
+    if (random.nextBelow(20) === 0) for (let call = 0; call < 100; call++) keyspace.maintain();
   }
 
   value() {

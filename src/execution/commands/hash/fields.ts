@@ -12,14 +12,14 @@ import { ErrorReply, FAULTS, type Reply, replyBytes } from "../../../storage/sha
 import { hashKind } from "../../../storage/store/values/hash.ts";
 import { PIECE_MEMBERS, type Work } from "../../../storage/store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { forEachMember, lookUpEach } from "../shared/each-member.ts";
+import { byName, forEachMember, lookUpEach } from "../shared/each-member.ts";
 import { FIELDS_AT, fieldListError } from "./field-arguments.ts";
 
 const SETTING = forEachMember({
   kind: hashKind,
   creates: true,
   width: 2,
-  change: (hash, context, at) => hash.set(context.arg(at), context.arg(at + 1)),
+  change: (hash, args, from, end) => hash.setPairs(args, from, end),
   changesAlways: true,
 });
 
@@ -102,7 +102,7 @@ export const HDEL = defineCommand({
     kind: hashKind,
     creates: false,
     width: 1,
-    change: (hash, context, at) => hash.delete(context.arg(at)),
+    change: byName((hash, name) => hash.delete(name)),
   }),
 });
 

@@ -20,7 +20,7 @@ import { setKind } from "../../../storage/store/values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../../../storage/store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
-import { forEachMember, lookUpEach } from "../shared/each-member.ts";
+import { byName, forEachMember, lookUpEach } from "../shared/each-member.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
 
@@ -40,7 +40,7 @@ export const SADD = defineCommand({
     kind: setKind,
     creates: true,
     width: 1,
-    change: (set, context, at) => set.set(context.arg(at)),
+    change: byName((set, name) => set.set(name)),
   }),
 });
 
@@ -60,7 +60,7 @@ export const SREM = defineCommand({
     kind: setKind,
     creates: false,
     width: 1,
-    change: (set, context, at) => set.delete(context.arg(at)),
+    change: byName((set, name) => set.delete(name)),
   }),
 });
 

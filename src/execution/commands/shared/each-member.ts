@@ -13,22 +13,28 @@ interface EachMember<Value extends Collection> {
   readonly creates: boolean;
   /** Arguments of a member. */
   readonly width: 1 | 2;
-  /** Whether the collection has now one more or one less. */
-  readonly change: (value: Value, context: ShardContext, at: number) => boolean;
+  /** Applies the arguments from `from` up to `end`, and returns how many members have come or gone. */
+  readonly change: (value: Value, args: readonly string[], from: number, end: number) => number;
   /** Whether the collection has changed if none came and none went. */
   readonly changesAlways?: true;
 }
 
-/** Reply: how many have come or gone. The members stand behind the key. */
-export function forEachMember<Value extends Collection>(each: EachMember<Value>): ReturnType<typeof inSteps> {
-  const { width } = each;
-  const open = (context: ShardContext): OpenCollection<Value> | undefined | ErrorReply =>
-    each.creates ? context.openOrCreate(context.arg(1), each.kind) : context.open(context.arg(1), each.kind);
-  const changeSome = (value: Value, context: ShardContext, from: number, end: number): number => {
+/** Returns the `change` of a command that adds or removes members by name. `changeOne` returns whether it did. */
+export function byName<Value extends Collection>(
+  changeOne: (value: Value, name: string) => boolean,
+): EachMember<Value>["change"] {
+  return (value, args, from, end) => {
     let changed = 0;
-    for (let at = from; at < end; at += width) if (each.change(value, context, at)) changed++;
+    for (let at = from; at < end; at++) if (changeOne(value, args[at] as string)) changed++;
     return changed;
   };
+}
+
+/** Reply: how many have come or gone. The members stand behind the key. */
+export function forEachMember<Value extends Collection>(each: EachMember<Value>): ReturnType<typeof inSteps> {
+  const { width, change } = each;
+  const open = (context: ShardContext): OpenCollection<Value> | undefined | ErrorReply =>
+    each.creates ? context.openOrCreate(context.arg(1), each.kind) : context.open(context.arg(1), each.kind);
   const save = (opened: OpenCollection<Value>, changed: number): Reply => {
     if (changed > 0 || each.changesAlways === true) opened.save();
     return changed;
@@ -40,9 +46,9 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
       if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
       let changed = 0;
       for (let from = 2; from < context.args.length; from += PIECE_MEMBERS) {
-        changed += changeSome(
+        changed += change(
           opened.value,
-          context,
+          context.args,
           from,
           Math.min(from + PIECE_MEMBERS, context.args.length),
         );
@@ -54,7 +60,7 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
     (context) => {
       const opened = open(context);
       if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
-      return save(opened, changeSome(opened.value, context, 2, context.args.length));
+      return save(opened, change(opened.value, context.args, 2, context.args.length));
     },
   );
 }

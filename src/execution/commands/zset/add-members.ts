@@ -59,7 +59,7 @@ class Adding {
   add(members: readonly Member[], from: number, end: number): void {
     for (let at = from; at < end; at++) {
       const [name, score] = members[at] as Member;
-      const outcome = addMember(this.#set.value, name, score, this.#options);
+      const outcome = addMember(this.#set.value, name, this.#set.value.get(name), score, this.#options);
       if (outcome === "added") this.#added++;
       else if (outcome === "changed") this.#changed++;
     }
@@ -76,9 +76,10 @@ class Adding {
 export function incrementMember(context: ShardContext, [name, by]: Member, options: AddOptions): Reply {
   const set = openFor(context, options);
   if (set === undefined || set instanceof ErrorReply) return set ?? null;
-  const sum = (set.value.get(name) ?? 0) + by;
+  const old = set.value.get(name);
+  const sum = (old ?? 0) + by;
   if (Number.isNaN(sum)) return refusal("ERR resulting score is not a number (NaN)");
-  const outcome = addMember(set.value, name, sum, options);
+  const outcome = addMember(set.value, name, old, sum, options);
   if (outcome === "added" || outcome === "changed") set.save("zincr");
   return outcome === "refused" ? null : sum;
 }
@@ -91,16 +92,21 @@ function openFor(
   return onlyPresent ? context.open(key, sortedSetKind) : context.openOrCreate(key, sortedSetKind);
 }
 
-function addMember(set: SortedSet, member: string, score: number, options: AddOptions): Outcome {
-  const old = set.get(member);
+function addMember(
+  set: SortedSet,
+  member: string,
+  old: number | undefined,
+  score: number,
+  options: AddOptions,
+): Outcome {
   if (old === undefined) {
     if (options.onlyPresent) return "refused";
-    set.set(member, score);
+    set.replace(member, old, score);
     return "added";
   }
   const { onlyNew, onlyGreater, onlyLower } = options;
   if (onlyNew || (onlyGreater && score <= old) || (onlyLower && score >= old)) return "refused";
   if (score === old) return "same";
-  set.set(member, score);
+  set.replace(member, old, score);
   return "changed";
 }

@@ -9,7 +9,7 @@ import type { ShardContext } from "../../../storage/shard/execution/shard-contex
 import { ErrorReply, type Reply, refusal } from "../../../storage/shard/reply.ts";
 import { sortedSetKind } from "../../../storage/store/values/sorted-set.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { forEachMember, lookUpEach } from "../shared/each-member.ts";
+import { byName, forEachMember, lookUpEach } from "../shared/each-member.ts";
 import { type AddOptions, addMany, addMembers, incrementMember } from "./add-members.ts";
 import { scoreArgument } from "./score-arguments.ts";
 import type { Member } from "./scored-members.ts";
@@ -69,7 +69,7 @@ export const ZREM = defineCommand({
     kind: sortedSetKind,
     creates: false,
     width: 1,
-    change: (set, context, at) => set.delete(context.arg(at)),
+    change: byName((set, name) => set.delete(name)),
   }),
 });
 

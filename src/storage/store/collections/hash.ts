@@ -49,6 +49,11 @@ export class Hash extends TextTable {
     return super.set(field, value);
   }
 
+  override setPairs(texts: readonly string[], from: number, end: number): number {
+    for (let at = from; at < end && this.#expiries !== null; at += 2) this.persist(texts[at] as string);
+    return super.setPairs(texts, from, end);
+  }
+
   /** As {@link Hash.set}, but the field keeps its expiry. */
   update(field: string, value: string): boolean {
     return super.set(field, value);

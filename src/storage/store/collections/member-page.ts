@@ -18,12 +18,9 @@ export type MemberPart = "names" | "values" | "both";
 /** The reader behind the name of a member, so before its value; null when there is none. */
 export function findMember(page: PackedTexts, name: string, width: MemberWidth): TextReader | null {
   const reader = new TextReader(page);
-  for (; !reader.isAtEnd; skipMember(reader, width)) {
-    if (!reader.isNext(name)) continue;
-    reader.skip();
-    return reader;
-  }
-  return null;
+  if (!reader.seek(name, width)) return null;
+  reader.skip();
+  return reader;
 }
 
 /** `page` with another value for the member that `found` has found. */
@@ -45,13 +42,10 @@ export function withMember(
 /** null when there is no such member. */
 export function withoutMember(page: PackedTexts, name: string, width: MemberWidth): PackedTexts | null {
   const reader = new TextReader(page);
-  for (; !reader.isAtEnd; skipMember(reader, width)) {
-    if (!reader.isNext(name)) continue;
-    const { at, apart } = reader;
-    skipMember(reader, width);
-    return splice(page, { at, apart }, reader, []);
-  }
-  return null;
+  if (!reader.seek(name, width)) return null;
+  const { at, apart } = reader;
+  skipMember(reader, width);
+  return splice(page, { at, apart }, reader, []);
 }
 
 /** Appends names, values, or both in turn, to `into`. */

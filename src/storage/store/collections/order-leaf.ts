@@ -127,8 +127,11 @@ export function visitLeaf(leaf: PackedTexts, from: number, end: number, visitor:
 
 function readerAt(leaf: PackedTexts, score: string, name: string): TextReader {
   const reader = new TextReader(leaf);
-  while (!reader.isAtEnd && compareNext(reader, score, name) < 0) skipMember(reader);
-  assert(!reader.isAtEnd && compareNext(reader, score, name) === 0, "a member stands where its score says");
+  reader.skip();
+  const isFound = reader.seek(name, 2);
+  // A score is short, so it lies among the packed texts, just before its name.
+  reader.at -= 1 + score.length;
+  assert(isFound && reader.isNext(score), "a member stands where its score says");
   return reader;
 }
 

@@ -71,6 +71,25 @@ export class TextReader {
     }
   }
 
+  /** Moves to the first text that equals `text`, looking at one in `stride` from here on. Returns whether there is one. */
+  seek(text: string, stride: number): boolean {
+    const packed = this.#packed;
+    const last = text.length === 0 ? 0 : text.charCodeAt(text.length - 1);
+    for (let { at } = this, left = 0; at < packed.length; left--) {
+      const length = packed.charCodeAt(at);
+      if (left === 0) {
+        left = stride;
+        this.at = at;
+        const mayMatch =
+          length === APART || (length === text.length && packed.charCodeAt(at + length) === last);
+        if (mayMatch && this.isNext(text)) return true;
+      }
+      if (length === APART) this.apart++;
+      at += length === APART ? 1 : 1 + length;
+    }
+    return false;
+  }
+
   /** Length of the next text. Stays where it is. */
   get nextLength(): number {
     const length = this.#packed.charCodeAt(this.at);

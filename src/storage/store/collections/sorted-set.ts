@@ -108,6 +108,11 @@ export class SortedSet {
     return this.#set(name, scoreText(score));
   }
 
+  /** As {@link SortedSet.set} for a caller that has just read `old`, the present score. */
+  replace(name: string, old: number | undefined, score: number): void {
+    this.#replace(name, old === undefined ? undefined : scoreText(old), scoreText(score));
+  }
+
   /** Gives an empty set these members, which are in order, and none of which comes twice. Takes a third of the time of one by one. */
   *fill({ names, scores }: ScoredMembers): Work<void> {
     if (this.isSmall && names.length <= SMALL_MEMBERS_MAX) {
@@ -411,7 +416,10 @@ export class SortedSet {
   }
 
   #set(name: string, score: string): boolean {
-    const old = this.#textOf(name);
+    return this.#replace(name, this.#textOf(name), score);
+  }
+
+  #replace(name: string, old: string | undefined, score: string): boolean {
     if (old === score) return false;
     if (this.isSmall && (name.length > SMALL_NAME_BYTES_MAX || this.#size >= SMALL_MEMBERS_MAX))
       this.#enlarge();

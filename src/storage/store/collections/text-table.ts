@@ -17,7 +17,7 @@ import {
   withoutMember,
   withValue,
 } from "./member-page.ts";
-import { countTexts, type PackedTexts, readPacked, writePacked } from "./packed-texts.ts";
+import { countTexts, type PackedTexts, readPacked, splice, TextReader, writePacked } from "./packed-texts.ts";
 import { type StoredNames, TablePages } from "./table-pages.ts";
 
 const PAGES_PER_PIECE = PIECE_MEMBERS / 8;
@@ -89,6 +89,35 @@ export class TextTable {
       this.#members = TablePages.of(this.shape, this.seed, this.#members);
     }
     return this.#members.set(name, value);
+  }
+
+  /**
+   * As {@link TextTable.set} for the names and values in `texts` from `from` up to `end`. Returns how many members are new. Programs usually
+   * write the fields of an object in the same order each time, and a small table replaces such a run in one pass.
+   */
+  setPairs(texts: readonly string[], from: number, end: number): number {
+    let added = 0;
+    for (let at = from + this.#replaceRun(texts, from, end); at < end; at += 2)
+      if (this.set(texts[at] as string, texts[at + 1] as string)) added++;
+    return added;
+  }
+
+  /** Replaces the values of the leading pairs that follow each other in a small table too. Returns the number of texts used. */
+  #replaceRun(texts: readonly string[], from: number, end: number): number {
+    const page = this.#members;
+    if (typeof page !== "string" || end - from <= 2) return 0;
+    const reader = new TextReader(page);
+    if (!reader.seek(texts[from] as string, 2)) return 0;
+    const start = { at: reader.at, apart: reader.apart };
+    let at = from;
+    for (; at < end && !reader.isAtEnd && reader.isNext(texts[at] as string); at += 2) {
+      if (Math.max((texts[at] as string).length, (texts[at + 1] as string).length) > this.shape.smallBytesMax)
+        break;
+      reader.skip();
+      reader.skip();
+    }
+    this.#members = splice(page, start, reader, texts.slice(from, at)) as string;
+    return at - from;
   }
 
   /** Removes a member. Returns whether there was one. */

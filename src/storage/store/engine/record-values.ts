@@ -39,6 +39,11 @@ import { ValueLog } from "./value-log.ts";
 /** A record keeps this much unused space, or a quarter of its value area, in case its value grows again. */
 export const SLACK_BYTES = 24;
 const DECODED_MAX = 256;
+/**
+ * A round of maintenance ends after this many calls, or when this many collections have changed. With shorter rounds, the few keys of a busy
+ * queue would be packed and unpacked between almost any two of their commands.
+ */
+export const ROUND_LENGTH = 64;
 
 class HeapCollection {
   readonly value: Collection;
@@ -70,6 +75,7 @@ export class RecordValues {
   #changed: HeapCollection[] = [];
   #changedBefore: HeapCollection[] = [];
   #round = 0;
+  #callsInRound = 0;
   #collectionBytes = 0;
   #sealedBytes = 0;
 
@@ -178,9 +184,12 @@ export class RecordValues {
     this.#overflow.compact();
   }
 
-  /** Packs the small collections that have not changed since the call before. */
+  /** Packs the small collections that have not changed for a round. */
   packIdle(): void {
     if (this.#changed.length === 0 && this.#changedBefore.length === 0) return;
+    const areFew = this.#changed.length < ROUND_LENGTH && this.#changedBefore.length < 2 * ROUND_LENGTH;
+    if (++this.#callsInRound < ROUND_LENGTH && areFew) return;
+    this.#callsInRound = 0;
     const idle = this.#changedBefore;
     for (const { value, owner, changedInRound } of idle) {
       if (owner === NO_ADDRESS || changedInRound === this.#round || !isPackable(value)) continue;

@@ -52,6 +52,8 @@ const LOOP_BYTES_MAX = 48;
 /** The key that is being looked up, with space for reading beyond its end. One serves all keyspaces. */
 const wantedBytes = new Uint8Array(NAME_BYTES_MAX + 9);
 const wanted = new DataView(wantedBytes.buffer);
+/** The key in `wanted`, and its hash by `hasher`. A command looks its key up several times: for its cost, its expiry and its value. */
+const lastLookup = { key: "", hasher: null as KeyHasher | null, hash: 0 };
 
 export class SegmentKeyspace implements Keyspace, Records {
   readonly computed = new ComputedIndex();
@@ -336,8 +338,13 @@ export class SegmentKeyspace implements Keyspace, Records {
   #find(key: string): number {
     const { length } = key;
     if (length > NAME_BYTES_MAX) return NO_ADDRESS;
-    writeKey(wantedBytes, wanted, 0, key);
-    return this.#index.find(this.#hasher.hash(wanted, 0, length), wanted, 0, length);
+    if (key !== lastLookup.key || this.#hasher !== lastLookup.hasher) {
+      writeKey(wantedBytes, wanted, 0, key);
+      lastLookup.key = key;
+      lastLookup.hasher = this.#hasher;
+      lastLookup.hash = this.#hasher.hash(wanted, 0, length);
+    }
+    return this.#index.find(lastLookup.hash, wanted, 0, length);
   }
 
   #hashAt({ view }: Segment, at: number): number {

@@ -139,3 +139,22 @@ it("a set that is filled at once has each member where it is looked for", () => 
     expect(filled.size).toBe(0);
   }
 });
+
+it("setting pairs at once leaves the same table as setting them one by one", () => {
+  const random = new Random(2, 0);
+  for (let run = 0; run < 300; run++) {
+    const [together, singly] = [new TextTable(HASH, 7), new TextTable(HASH, 7)];
+    for (let round = 0; round < 6; round++) {
+      const texts = ["hset", "key"];
+      let added = 0;
+      for (let left = random.nextBetween(1, 12), field = random.nextBelow(4); left > 0; left--) {
+        field = random.nextBelow(8) === 0 ? random.nextBelow(30) : field + 1;
+        const value = `${round}`.repeat(random.nextBelow(60) === 0 ? 65 : random.nextBelow(4));
+        texts.push(field === 1 ? "" : `${field}`, value);
+        if (singly.set(texts.at(-2), value)) added++;
+      }
+      strictEqual(together.setPairs(texts, 2, texts.length), added);
+      expect([together.size, digestOf(together)]).toEqual([singly.size, digestOf(singly)]);
+    }
+  }
+});

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { KeyHasher } from "../../../../src/storage/store/engine/key-hasher.ts";
+import { ROUND_LENGTH } from "../../../../src/storage/store/engine/record-values.ts";
 import { SegmentKeyspace } from "../../../../src/storage/store/engine/segment-keyspace.ts";
 import { ENGINE_COSTS } from "../../../../src/storage/store/memory-cost.ts";
 import { hashKind } from "../../../../src/storage/store/values/hash.ts";
@@ -122,9 +123,9 @@ describe("collections", () => {
     const entry = driver.set(1, small);
     driver.set(2, large);
     const accountedBytes = keyspace.accountedBytes(ENGINE_COSTS);
-    keyspace.maintain();
+    for (let call = 0; call < ROUND_LENGTH; call++) keyspace.maintain();
     expect(keyspace.heapBytes).toBe(small.bytes + large.bytes);
-    keyspace.maintain();
+    for (let call = 0; call < ROUND_LENGTH; call++) keyspace.maintain();
     expect([keyspace.heapBytes, keyspace.accountedBytes(ENGINE_COSTS)]).toEqual([
       large.bytes,
       accountedBytes,
@@ -136,7 +137,7 @@ describe("collections", () => {
   test("the packed collection that was read is the one that is changed", () => {
     const driver = new Driver();
     const entry = driver.set(1, hashOf(5));
-    for (let round = 0; round < 2; round++) driver.keyspace.maintain();
+    for (let call = 0; call < 2 * ROUND_LENGTH; call++) driver.keyspace.maintain();
     const read = driver.keyspace.get(keyOf(1)).value;
     driver.keyspace.willChange(keyOf(1), entry);
     expect(entry.value).toBe(read);

@@ -13,6 +13,9 @@ import type {
   WaitingCall,
 } from "../../storage/shard/shard-api.ts";
 
+/** Every replica computes and stores the reply to a read in the log. If a reply may be larger, a later write waits for the read instead. */
+export const LOGGED_REPLY_BYTES_MAX = 4 * 1024;
+
 /**
  * Order: the requests of one node to one shard are decided in the order they were asked, across retries and changes of
  * leaders too. A linearizable read sees every write that was asked before it, answered or not; it may also see later
@@ -65,7 +68,8 @@ export interface ByteRequests extends StringSource {
   ): boolean;
   /**
    * Gives the read that was sent for `sink` in this turn a place in the log, so that it cannot see the writes that follow. It becomes a
-   * transaction of one step, and gets the reply of that. Returns false, with no effect, if the read has left or may take long.
+   * transaction of one step, and gets the reply of that. Returns false, with no effect, if the read has left, or if the local replica
+   * cannot show that it is small.
    */
   moveToLog(shard: ShardId, sink: ReplySink): boolean;
   /** Answers `sink` with `reply` and the long strings that it refers to, or calls `repeat` if one is gone. `repeat` is null for a transaction. */

@@ -34,7 +34,7 @@ import type {
   WaitingCall,
 } from "../../storage/shard/shard-api.ts";
 import type { SingleOp, Step } from "../../storage/shard/transactions/step.ts";
-import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
+import { type ByteRequests, type EmbeddedApi, LOGGED_REPLY_BYTES_MAX } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
 import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { AppliedEntry } from "../replica/shard-machine.ts";
@@ -265,7 +265,8 @@ export class Router implements EmbeddedApi, ByteRequests {
     // A single voter has no round trip to save, and its ordinary reads may be larger than a reply in the log.
     if (shards.group(shard)?.raft.isQuorumWith(self) === true) return false;
     const cache = shards.machine(shard)?.cache;
-    const isShort = (query: Query): boolean => query.type !== "call" || cache?.takesLong(query) === false;
+    const isShort = (query: Query): boolean =>
+      cache?.takesLong(query) === false && cache.valueBytesOf(query) <= LOGGED_REPLY_BYTES_MAX;
     return this.#batchesOf(shard)?.moveToLog(sink, isShort) === true;
   }
 

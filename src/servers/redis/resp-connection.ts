@@ -417,7 +417,10 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   /** Returns whether the output waits for the rest of its pipeline or transaction. A write to the socket costs more than several requests. */
   #withholdOutput(): boolean {
     if (this.#withholding === "due" || this.#hasMore) return false;
-    const expectsMore = this.#bytePath.isWithinPipeline || this.#queue.oldestRunning?.entry.name === "exec";
+    const expectsMore =
+      this.#bytePath.isWithinPipeline ||
+      this.#hasDeferred ||
+      this.#queue.oldestRunning?.entry.name === "exec";
     if (
       !expectsMore ||
       this.#writer.length === 0 ||

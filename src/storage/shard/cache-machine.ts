@@ -225,6 +225,16 @@ export class CacheMachine {
     return query.type === "call" && isLong(this.#shard, query);
   }
 
+  /** Returns the size of the values whose keys `query` names. */
+  valueBytesOf(query: Query): number {
+    let bytes = 0;
+    const key = (name: string): void => {
+      bytes += this.#shard.keyspace.get(name)?.valueBytes ?? 0;
+    };
+    querySpec(query).carry(query, { key, value() {} }, this.commands);
+    return bytes;
+  }
+
   /** The answer to a query that takes long, to be worked out a piece at a time; null: ask {@link CacheMachine.query}. */
   longAnswer(query: Query, nowMs: number | null): IncrementalQuery | null {
     return query.type === "call" ? IncrementalQuery.begin(this.#shard, query, nowMs) : null;

@@ -85,15 +85,30 @@ for (const role of ["leader", "follower"]) {
     },
   );
 
-  test(`on a ${role}, cache traffic takes fewer round trips with READONLY or leases`, async () => {
+  test(`on a ${role}, cache traffic takes one round trip for each pipeline, although it writes keys that it has read`, async () => {
     const usual = await fleets.default.run(role, CACHE_TRAFFIC);
+    expect(usual.roundTrips).toBe(CACHE_TRAFFIC.length);
     for (const mode of ["READONLY", "leases"]) {
       const { roundTrips, replies } = await fleets[mode].run(role, CACHE_TRAFFIC);
       expect(replies).toEqual(usual.replies);
-      expect(roundTrips, mode).toBeLessThan(usual.roundTrips);
+      expect(roundTrips, mode).toBeLessThanOrEqual(usual.roundTrips);
     }
   });
 }
+
+test("a write waits for the read of a large value, which stays out of the log", async () => {
+  for (const [bytes, roundTrips] of [
+    [4_096, 1],
+    [4_097, 2],
+  ]) {
+    const value = "v".repeat(bytes);
+    await fleets.default.run("follower", [[`SET taken ${value}`]]);
+    expect(await fleets.default.run("follower", [["GET taken", "DEL taken"]])).toEqual({
+      roundTrips,
+      replies: [[value, 1]],
+    });
+  }
+});
 
 test.each(["default", "leases"])("a write through a follower takes one round trip: %s", async (mode) => {
   const writes = [["SET k 1"], ["INCR k"], ["APPEND k 0"], ["MULTI", "INCR k", "EXEC"], ["HSET h f v"]];

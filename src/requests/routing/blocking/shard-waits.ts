@@ -65,7 +65,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   /** The calls that the current tick of {@link timeouts} ends; null between ticks. */
   #timedOut: BlockedClient[] | null = null;
   readonly #shard: ShardId;
-  readonly #node: Omit<LaneDeps, "batching" | "counters" | "finish">;
+  readonly #node: Omit<LaneDeps, "batching" | "counters" | "finish" | "reply">;
   readonly #writes: ShardWrites;
   /** By ticket, the oldest first. */
   readonly #waiting = new Map<number, BlockedClient>();
@@ -91,7 +91,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
 
   constructor(
     shard: ShardId,
-    node: Omit<LaneDeps, "batching" | "counters" | "finish">,
+    node: Omit<LaneDeps, "batching" | "counters" | "finish" | "reply">,
     writes: ShardWrites,
     clock: Clock,
     commands: ShardCommands,

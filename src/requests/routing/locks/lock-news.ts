@@ -18,7 +18,7 @@ const RETRY_MS = 50;
 const SILENCE_MS = 1_500;
 const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
 
-export type NewsSurroundings = Omit<LaneDeps, "batching" | "counters" | "finish">;
+export type NewsSurroundings = Omit<LaneDeps, "batching" | "counters" | "finish" | "reply">;
 
 export interface TicketListener {
   granted(token: number, isOffer: boolean): void;

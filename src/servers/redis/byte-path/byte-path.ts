@@ -21,13 +21,12 @@ import { nameIn } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
-import type { ByteRequests } from "../../../requests/contracts/request-api.ts";
+import { type ByteRequests, LOGGED_REPLY_BYTES_MAX } from "../../../requests/contracts/request-api.ts";
 import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { lateMs, recordLateCommand } from "../late-commands.ts";
-import { LOGGED_REPLY_BYTES_MAX } from "../pipeline/logged-read.ts";
 import type { RequestQueue } from "../pipeline/request-queue.ts";
 import { countCommands, FIRST_KEY } from "../scripts/script-orders.ts";
 import { type Adopter, adoptSlot } from "./adoption.ts";
@@ -43,7 +42,6 @@ import { RequestRing, type RingOwner, type RingSlot, type SlotKind } from "./req
 
 /** A piece of input with small requests takes the general path after it has waited for reads this often. */
 const WAITS_MAX = 2;
-const SMALL_REQUEST_BYTES_MAX = 4 * 1024;
 /** Local reads and the commands of a transaction are not timed one by one, so a lower threshold for slow commands needs the general path. */
 const SLOW_MS_MIN = 5;
 
@@ -216,8 +214,10 @@ export class BytePath implements RingOwner {
   /** Moves the reads that must not see `write` into the log. Returns false if `write` has to wait for one of them instead. */
   #orderReadsBefore(requests: ByteRequests, write: RingSlot): boolean {
     if (this.#ring.reads === 0) return true;
-    const mayLog = this.#client.consistency !== "local" && this.queue.readBytes <= LOGGED_REPLY_BYTES_MAX;
+    const mayLog = this.#client.consistency !== "local";
     for (const read of this.#ring.readsBefore(write.keys)) {
+      // Every replica runs a logged read. For an MGET, and the MGETs that share its keys, one wait costs less.
+      if (read.keys.count > 1 && this.#waits === 0) return false;
       if (!mayLog || !requests.moveToLog(read.shard, read)) return false;
       this.#ring.noteLogged(read);
     }
@@ -226,7 +226,7 @@ export class BytePath implements RingOwner {
 
   /** An occasional wait is cheaper than the general path, which can also log the reads whose cost this node cannot check. */
   #wait({ offset, end }: ArgumentBytes): ByteVerdict {
-    return this.#waits++ >= WAITS_MAX && end - offset <= SMALL_REQUEST_BYTES_MAX ? "declined" : "deferred";
+    return this.#waits++ >= WAITS_MAX && end - offset <= LOGGED_REPLY_BYTES_MAX ? "declined" : "deferred";
   }
 
   /** Must be called before the queue takes a request, and before the connection ends. */

@@ -32,7 +32,7 @@ const NO_SLOTS: readonly RingSlot[] = [];
 export type SlotKind = "read" | "following-read" | "logged-read" | "write" | "script";
 
 export interface RingOwner {
-  readonly queue: Pick<RequestQueue, "noteAnswerSize" | "readBytes" | "turnTimeMs">;
+  readonly queue: Pick<RequestQueue, "noteAnswerSize" | "turnTimeMs">;
   /** The oldest request without a reply in the output has got its reply. */
   onNextSettled(): void;
   /** Copies the reply of `slot` to the output, if all earlier ones can be written. Returns its size, or 0 if it was not copied. */
@@ -224,7 +224,6 @@ export class RequestRing {
     slot.answeredMs = isNext && this.written === 0 ? 0 : owner.queue.turnTimeMs();
     this.unsettled--;
     if (slot.isUnordered) this.reads--;
-    if (slot.isUnordered || slot.kind === "logged-read") owner.queue.readBytes = bytes;
     if (slot.kind === "following-read") owner.raiseReadFloor(slot.shard);
     owner.queue.noteAnswerSize(bytes);
     if (slot.copiedBytes > 0) this.written++;

@@ -8,9 +8,6 @@ import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { Request } from "../request.ts";
 import { RecordedSteps } from "../transactions/recorded-steps.ts";
 
-/** Every replica computes and stores the reply to a read in the log. After a larger reply, writes wait for reads instead. */
-export const LOGGED_REPLY_BYTES_MAX = 16 * 1024;
-
 export function runLoggedRead(request: Request): void {
   const { shardApi } = request.client;
   const recorded = new RecordedSteps(shardApi);

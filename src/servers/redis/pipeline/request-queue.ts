@@ -3,10 +3,10 @@
  * written in this order. @see footprint.ts
  */
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { LOGGED_REPLY_BYTES_MAX } from "../../../requests/contracts/request-api.ts";
 import type { Request, RequestOwner } from "../request.ts";
 import { requestSteps, TurnAllowance } from "../turn-allowance.ts";
 import type { Footprint, Path } from "./footprint.ts";
-import { LOGGED_REPLY_BYTES_MAX } from "./logged-read.ts";
 import { markReadsBeforeWrites, outdatedBy, wasOvertaken } from "./read-order.ts";
 import { footprintOf } from "./request-footprint.ts";
 import { RunningFootprints } from "./running-footprints.ts";
@@ -118,7 +118,7 @@ export class RequestQueue implements RequestOwner {
   #chainEnd: Request | null = null;
   readonly #resends = new Map<Request, () => void>();
   /** The size of the latest reply to a read. */
-  readBytes = 0;
+  #readBytes = 0;
   #advancing = false;
   /** The steps of this turn's allowance that the connection has used. */
   #steps = 0;
@@ -196,7 +196,7 @@ export class RequestQueue implements RequestOwner {
     this.#answerBytes += bytes;
     if (this.#answerBytes > this.#limits.outputBytesMax) this.#handler.overflow();
     if (request.footprint.path === "read") {
-      this.readBytes = bytes;
+      this.#readBytes = bytes;
       if (this.#settledReads > 0 && request.footprint.keys?.length !== 1)
         request.hasReadLate ||= wasOvertaken(request, this.#started(request.next));
     }
@@ -340,7 +340,7 @@ export class RequestQueue implements RequestOwner {
     // The footprint is computed again after a wait, because the shards may have changed.
     request.footprint = footprintOf(request);
     this.#hasWaited = this.#isBlocked(request.footprint) && !this.#followWrite(request);
-    if (hasWaited && this.readBytes <= LOGGED_REPLY_BYTES_MAX) markReadsBeforeWrites(request.next);
+    if (hasWaited && this.#readBytes <= LOGGED_REPLY_BYTES_MAX) markReadsBeforeWrites(request.next);
     return this.#hasWaited;
   }
 

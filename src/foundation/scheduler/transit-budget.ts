@@ -94,7 +94,7 @@ export class TransitBudget {
   /** The unsent replies, by their identity. */
   readonly #replies = new Map<unknown, SharedReply>();
   #replyBytes = 0;
-  /** By the identity of a long string, a function that returns whether the store still holds that string. */
+  /** Maps the identity of a long string to a function that returns whether the store still holds that string. */
   readonly #isStored = new WeakMap<object, () => boolean>();
   #check: Timer | null = null;
   #isGrantScheduled = false;

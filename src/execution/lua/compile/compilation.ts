@@ -31,7 +31,7 @@ const TOTAL_LEVELS_MAX = 750;
 /** Lists of up to this many variables or values have no price of their own. */
 export const SHORT_LIST = 4;
 
-/** What the compiler records about a script for the code generator, so that prices are computed in one place. */
+/** The compiler's record of a script for the code generator, so that prices are computed in one place. */
 export interface ChunkListing {
   readonly functions: Map<FunctionTree, { readonly code: FunctionCode; readonly levels: number }>;
   /** The steps of one turn of each loop. */

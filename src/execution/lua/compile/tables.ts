@@ -52,7 +52,7 @@ export function namedTable(
   const table = listTable(interpreter, list, line);
   for (let at = 0; at < named.length; at += 2) {
     const key = named[at];
-    // What stands in the list wins over the same place in brackets.
+    // A positional item overrides an item with the same index in brackets.
     if (typeof key === "number" && key >= 1 && key <= listed) continue;
     setRaw(interpreter, table, key, named[at + 1], line);
   }

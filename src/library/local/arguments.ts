@@ -11,7 +11,7 @@ export function checkedInteger(name: string, value: number, min: number, max: nu
   return value;
 }
 
-/** Throws `RangeError` for what cannot be added to a counter. */
+/** Throws `RangeError` unless `by` is a safe integer or a 64-bit bigint. */
 export function checkStep(by: number | bigint): void {
   if (typeof by === "bigint" ? BigInt.asIntN(64, by) !== by : !Number.isSafeInteger(by))
     throw new RangeError(`by must be a safe integer or a bigint of 64 bits, got ${by}`);

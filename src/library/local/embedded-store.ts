@@ -186,7 +186,7 @@ export abstract class EmbeddedStore {
     return core.engine.read(core.key(key), operations.readExistence, undefined);
   }
 
-  /** Returns what the key holds, or null. */
+  /** Returns the type of the key's value, or null. */
   type(key: StoreKey): StoredType | null {
     const found = this.core.engine.read(this.core.key(key), operations.readMetadata, undefined);
     return found === null ? null : (TYPE_NAMES[found.type] as StoredType);
@@ -255,7 +255,7 @@ export abstract class EmbeddedStore {
    */
   cas(key: StoreKey, expectedVersion: number, value: StoreValue, options?: TtlOptions): number | null {
     checkedInteger("expectedVersion", expectedVersion, 0, Number.MAX_SAFE_INTEGER);
-    // Not the shared object, which a write from `onEviction` would fill again.
+    // `#write` is not reused here, because a write from `onEviction` would overwrite its version.
     const write = new Write();
     return this.#put(key, value, expiryOption(options, KEEP_EXPIRY), expectedVersion, write)
       ? write.version
@@ -506,7 +506,7 @@ export abstract class EmbeddedStore {
   }
 }
 
-/** At least 1, because the key had not expired when it was read. */
+/** Returns the remaining time to live. It is at least 1, because the key had not expired when it was read. */
 function remainingMs(expiresAtMs: number): number {
   return Math.max(1, expiresAtMs - Date.now());
 }

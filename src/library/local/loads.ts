@@ -61,7 +61,7 @@ export interface LoadTarget {
 }
 
 const OPTIONS = Object.freeze({ ttlMs: true, ...LOAD_OPTIONS });
-/** Heap for remembered misses. Beyond it, the oldest are forgotten. */
+/** The heap limit for remembered misses. Beyond it, the oldest are evicted. */
 const MISS_BYTES_MAX = 4 * 1024 * 1024;
 const MISS_OVERHEAD_BYTES = 80;
 
@@ -77,7 +77,7 @@ export function storeLoadTermsOf(given: StoreLoadOptions = NO_OPTIONS): StoreLoa
   return { nullTtlMs, loadTimeoutMs, signal, timeoutMs, loadIfFull, ttlMs, acceptsMiss, abortsLoader };
 }
 
-/** Loaders of release 0.4.0 and earlier got no argument, and may have default parameters. */
+/** Calls a loader, without the context if its `length` is 0: loaders for 0.4.0 and earlier got none, and may have default parameters. */
 export function callLoader<Value>(
   load: StoreLoad<Value>,
   context: StoreLoadContext,
@@ -86,7 +86,7 @@ export function callLoader<Value>(
 }
 
 type Wait = LoadWait<StoreLoadTerms>;
-/** `value` is null for a missing row. */
+/** The result or error of a load. `value` is null for a missing row. */
 type Outcome =
   | { readonly value: Uint8Array | null }
   /** `unstored` is the result of a load that has succeeded, if the store had no space for it. */
@@ -113,7 +113,7 @@ export class Loads {
     return wait.bounded(this.#obtain(name, target, load, wait), `'${textOf(name)}'`);
   }
 
-  /** `key` is being written: the results of its loads are not stored, and later calls load again. */
+  /** Called when `key` is written. The results of its running loads are then not stored, and later calls load again. */
   invalidate(key: Key): void {
     if (this.#generations.size === 0 && this.#misses.size === 0) return;
     const name = nameOf(key);
@@ -180,7 +180,7 @@ export class Loads {
     this.#misses.set(name, expiresAtMs);
     this.#missBytes += name.length + MISS_OVERHEAD_BYTES;
     if (this.#missBytes <= MISS_BYTES_MAX) return;
-    // Down to three quarters, because each new iterator of a `Map` first skips the slots of deleted entries.
+    // Evict down to three quarters of the limit, because each new iterator of a `Map` first skips the slots of deleted entries.
     for (const oldest of this.#misses.keys()) {
       this.#forgetMiss(oldest);
       if (this.#missBytes <= 0.75 * MISS_BYTES_MAX) return;
@@ -199,7 +199,7 @@ interface Loaded {
 }
 
 interface FlightListener {
-  /** No caller may join any more. May be called twice. */
+  /** Called, possibly twice, when no caller may join the load any more. */
   close(): void;
   /** Called once, with null if the load failed or was aborted. An exception goes to the callers. */
   end(loaded: Loaded | null): void;
@@ -269,7 +269,7 @@ class Flight {
     return { value: new Uint8Array(typeof source === "string" ? Buffer.from(source) : source), ttlMs };
   }
 
-  /** The load is overdue. Only its owner goes on waiting. */
+  /** Makes all callers but the owner start over. Called when the load is overdue. */
   #dismissOthers(): void {
     this.#close();
     for (const [wait, answer] of this.#waiting) if (wait !== this.owner) answer(null);

@@ -13,7 +13,7 @@ export interface StoreOptions {
   readonly maxBytes?: number;
   /** Limit on the number of keys. Default: none. */
   readonly maxEntries?: number;
-  /** What happens at a limit. With `none`, writes fail with `CREMA_CAPACITY`. Default: `lru`. */
+  /** The eviction policy at a limit. With `none`, writes fail with `CREMA_CAPACITY`. Default: `lru`. */
   readonly eviction?: "lru" | "lfu" | "none";
   /** The time to live of keys that are set or created without `ttlMs`, in milliseconds. Default: 0, which means none. */
   readonly defaultTtlMs?: number;
@@ -55,7 +55,7 @@ export interface PersistentStoreOptions extends Omit<LocalStoreOptions, "webAsse
 
 /** Options of {@link SharedStore.create}. */
 export interface SharedStoreOptions extends StoreOptions {
-  /** As for any store, but required: this much address space is reserved at once, and becomes resident as it is used. */
+  /** The memory limit, which is required here: this much address space is reserved at once, and becomes resident as it is used. */
   readonly maxBytes: number;
   /** Number of write locks: a power of two up to 64. Default: one for each 4 MiB, up to 16. */
   readonly stripes?: number;
@@ -79,7 +79,7 @@ export interface SetOptions extends TtlOptions {
   readonly ifPresent?: boolean;
 }
 
-/** What a thread's store needs besides its engine. */
+/** The settings of a store object that do not belong to its engine. */
 export interface StoreSettings {
   readonly decodedBytesMax: number | null;
   readonly debug: boolean;
@@ -101,11 +101,11 @@ const MIB = 1024 * 1024;
 const STRIPES_MAX = 64;
 /** More stripes slow down each read, because their state competes for the processor's cache. */
 const DEFAULT_STRIPES_MAX = 16;
-/** A program may have thousands of smaller stores, which would exhaust its address space. */
+/** Smaller stores get no kernel by default: a program may have thousands of them, which would exhaust its address space. */
 const KERNEL_BYTES_MIN = 16 * MIB;
 const BYTES_PER_STRIPE = 4 * MIB;
 export const PARTS_MAX = 65_536;
-/** Half of what an integer can hold exactly, so that adding the time keeps it exact. */
+/** The maximum TTL is half of the largest safe integer, so that adding the current time stays exact. */
 const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
 
 const COMMON = {

@@ -29,7 +29,7 @@ export class PlainReads {
     this.#core = core;
   }
 
-  /** Created by the first batch. */
+  /** The staging area for the keys of a batch. The first batch creates it. */
   get group(): KeyGroup {
     this.#group ??= new KeyGroup(this.#core.engine.context.hasher);
     return this.#group;
@@ -92,7 +92,7 @@ export class PlainReads {
     this.hits += lengths.length - misses;
   }
 
-  /** Returns the number of keys. */
+  /** Reads one group of keys with the engine into `into`. Returns the number of keys. */
   #packGroup(engine: Engine, keys: readonly StoreKey[], first: number, into: PackedValues): number {
     const { group } = this;
     const count = group.load(engine, keys, first);

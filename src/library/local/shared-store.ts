@@ -6,7 +6,7 @@ import { stripeStatsOf } from "./inspection.ts";
 import { resolveSharedOptions, type SharedStoreOptions, type StoreSettings } from "./options.ts";
 import type { StripeStats } from "./store-types.ts";
 
-/** The layout of shared memory. Threads may have loaded different releases, so any change of the engine's layout raises it. */
+/** The version of the shared memory layout. Raise it with any change of that layout: threads may have loaded different releases. */
 const LAYOUT = 2;
 
 /** Gives another thread access to a {@link SharedStore}. Pass it as `workerData` or with `postMessage`. */

@@ -1,5 +1,5 @@
 /**
- * What a store and its collections, sessions and typed views have in common: the engine, the conversion of keys, and the
+ * The core that a store shares with its collections, sessions and typed views: the engine, the conversion of keys, and the
  * steps around every write.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
@@ -15,12 +15,12 @@ import type { Removals } from "./removals.ts";
 import type { Part, StoredType, StoreKey } from "./store-types.ts";
 import { Views } from "./views.ts";
 
-/** Enough to start a collection. */
+/** The amount of ballast that is enough to trigger a full garbage collection. */
 const BALLAST_BYTES_MAX = 128 * 1024 * 1024;
 const STORES_REMEMBERED = 16;
 
 const reported: number[] = [];
-/** Kept until they add up to the maximum, or minor collections would free them one by one. */
+/** Ballast buffers are kept until they add up to the maximum, or minor collections would free them one by one. */
 const ballast: ArrayBuffer[] = [];
 
 /**
@@ -42,7 +42,7 @@ function reportClosedStore(id: number, bytes: number): void {
   }
 }
 
-/** Indexed by the type of a record. */
+/** The names of the value types, indexed by the type of a record. */
 export const TYPE_NAMES: readonly StoredType[] = ["string", "hash", "list", "set", "zset", "session"];
 
 export function wrongType(expected: StoredType): CremaError {
@@ -74,7 +74,7 @@ export class StoreCore {
     this.part = part;
   }
 
-  /** Throws CREMA_CLOSED. */
+  /** The store's engine. Throws CREMA_CLOSED after `close`. */
   get engine(): Engine {
     if (this.#engine === null) throw closedError();
     return this.#engine;
@@ -84,7 +84,7 @@ export class StoreCore {
     if (this.#engine === null) throw closedError();
   }
 
-  /** Valid until the next call. Options are read before, because a getter could use the store. */
+  /** Converts a key. The result is valid until the next call, so read options first: a getter could use the store. */
   key(key: StoreKey): Key {
     return this.#stage.load(key);
   }
@@ -142,7 +142,7 @@ export class StoreCore {
     this.removals?.deliver();
   }
 
-  /** Reports the removals that no write has delivered yet, such as those of opening a store beyond its limits. */
+  /** Closes the store, after delivering pending removals to `onEviction`, such as those of opening a store beyond its limits. */
   close(): void {
     try {
       this.removals?.deliver();

@@ -14,7 +14,7 @@ export type StoreKey = string | Uint8Array | PreparedKey;
 /** A value to store. Strings are encoded as UTF-8. */
 export type StoreValue = string | Uint8Array;
 
-/** What a key holds. `string` stands for text and bytes alike, as in Redis. */
+/** The type of a key's value. `string` stands for text and bytes alike, as in Redis. */
 export type StoredType = "string" | "hash" | "list" | "set" | "zset" | "session";
 
 /** A value with the version that `cas` compares. */
@@ -27,24 +27,24 @@ export interface VersionedValue<Value> {
 }
 
 /**
- * What decides the part of a key. `key`: all of it. `session`: the text between its first `{` and the next `}`, so that `{chat:7}:title`
- * lies with the session `chat:7`; a key without such a text counts whole.
+ * How a key is assigned to a part. `key` hashes the whole key. `session` hashes the text between its first `{` and the next
+ * `}`, so that `{chat:7}:title` is in the same part as the session `chat:7`; a key without such a tag is hashed whole.
  */
 export type Routing = "key" | "session";
 
 /** One of the parts into which {@link partOf} divides the keys. */
 export interface Part {
-  /** 0 to `count - 1`. */
+  /** The number of this part, from 0 to `count - 1`. */
   readonly index: number;
   readonly count: number;
-  /** Default: `key`. */
+  /** How keys are assigned to parts. Default: `key`. */
   readonly routing?: Routing;
 }
 
 /** A key that the store has removed by itself. */
 export interface EvictedEntry {
   readonly key: string;
-  /** For keys that may not be UTF-8. */
+  /** The key as bytes, for keys that may not be UTF-8. */
   readonly keyBytes: Uint8Array;
   /** A copy of the value; null for a collection or session. */
   readonly value: Uint8Array | null;
@@ -57,9 +57,9 @@ export interface StoreStats {
   readonly entries: number;
   /** The memory that `maxBytes` limits. */
   readonly memoryBytes: number;
-  /** The part of it that holds the index. */
+  /** The part of `memoryBytes` that holds the index. */
   readonly indexBytes: number;
-  /** The part of it that compaction can free. */
+  /** The part of `memoryBytes` that compaction can free. */
   readonly garbageBytes: number;
   readonly maxBytes: number;
   /** The longest value, collection or session that this store accepts. */
@@ -75,9 +75,9 @@ export interface StoreStats {
   readonly compactions: number;
   /** Stripes that were repaired after a thread ended in the middle of a write. */
   readonly repairs: number;
-  /** The part that these figures cover, or null for a whole store. */
+  /** The part that these statistics cover, or null for a whole store. */
   readonly part: Part | null;
-  /** null if the store has no directory. */
+  /** The statistics of the log, or null if the store has no directory. */
   readonly log: LogStats | null;
 }
 
@@ -105,7 +105,7 @@ export interface LogStats {
   readonly syncs: number;
   /** Snapshots that were completed. */
   readonly snapshots: number;
-  /** The end of the log that a power loss could take. */
+  /** The bytes at the end of the log that are not synced yet, and could be lost in a power failure. */
   readonly unsyncedBytes: number;
   /** The size of the newest log. */
   readonly logBytes: number;

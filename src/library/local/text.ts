@@ -8,7 +8,7 @@ export function hasLoneSurrogate(text: string): boolean {
   return LONE_SURROGATE.test(text);
 }
 
-/** The bytes of a value. An ASCII string stands for its own bytes. Throws `TypeError` for what is no value. */
+/** The bytes of a value. An ASCII string stands for its own bytes. Throws `TypeError` for any other type than string or bytes. */
 export function sourceOf(value: unknown): string | Uint8Array {
   if (typeof value !== "string") {
     // Under Jest, arrays may come from another realm.

@@ -21,7 +21,7 @@ export class Views {
   #scratchUsed = 0;
   /** The buffers that views have pointed into. */
   readonly #lent = new WeakSet<ArrayBufferLike>();
-  /** null if no view is valid. */
+  /** The buffer of the latest view, or null if no view is valid. */
   #lastLent: ArrayBufferLike | null = null;
   readonly #tracked: { readonly view: Uint8Array; readonly original: Uint8Array }[] = [];
 
@@ -60,7 +60,7 @@ export class Views {
     for (const view of views) if (view !== null) this.#tracked.push({ view, original: view.slice() });
   }
 
-  /** A call may overwrite the memory behind a view before it has read it. So a view that is passed as an argument is copied first. */
+  /** Copies `input` if it is one of the store's views, because a call may overwrite the memory behind a view before reading it. */
   stable<Input>(input: Input): Input | Uint8Array {
     if (this.#lastLent === null || !isBytes(input)) return input;
     return this.#lent.has(input.buffer) ? new Uint8Array(input) : input;
@@ -72,7 +72,7 @@ export class Views {
     if (this.#debug) this.#revoke();
   }
 
-  /** Earlier views of the same call keep a buffer that is replaced. */
+  /** Allocates from the scratch buffer. If that buffer is replaced, earlier views of the same call keep the old one. */
   #allocate(length: number): Uint8Array {
     if (this.#scratchUsed + length > this.#scratch.length) {
       const doubled = Math.min(2 * this.#scratch.length, SCRATCH_BYTES_MAX);

@@ -14,16 +14,16 @@ const ENTRY_HEADER_BYTES = 8;
 const REMOVED = -1;
 const CHUNK_HEAP_BYTES = 120;
 
-/** Where a chunk lies in the value of its session. */
+/** The location of a chunk within the value of its session. */
 export interface Chunk {
-  /** One byte in each code unit. */
+  /** The chunk's name, with one byte in each code unit. */
   readonly name: string;
   readonly offset: number;
   readonly length: number;
 }
 
 export interface Chunks {
-  /** In the order in which the names were added. */
+  /** The chunks, in the order in which their names were added. */
   readonly byName: Map<string, Chunk>;
   liveBytes: number;
 }

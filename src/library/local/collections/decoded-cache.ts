@@ -15,7 +15,7 @@ export interface Decoded<State> {
 
 const MIB = 1024 * 1024;
 const DEFAULT_BYTES_MAX = 32 * MIB;
-/** A shorter log is decoded in less than a millisecond. */
+/** The minimum log size of a large entry. A shorter log is decoded in less than a millisecond. */
 const LARGE_LOG_BYTES = 16 * 1024;
 /** The pool of large entries shrinks when it has grown while this share of the thread's heap limit is in use. */
 const HEAP_SHARE_MAX = 0.5;
@@ -84,7 +84,7 @@ class Pool {
     this.heapBytes += entry.heapBytes;
     this.logBytes += entry.length;
     if (this.heapBytes > bytesMax)
-      // Down to three quarters, because each new iterator of a `Map` first skips the slots of deleted entries.
+      // Evict down to three quarters of the limit, because each new iterator of a `Map` first skips the slots of deleted entries.
       for (const oldest of this.#entries.keys()) {
         this.take(oldest);
         if (this.heapBytes <= 0.75 * bytesMax) break;

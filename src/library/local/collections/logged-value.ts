@@ -22,21 +22,21 @@ import type { Decoded } from "./decoded-cache.ts";
 export interface LogFormat<State, Delta, Change> {
   readonly type: number;
   create(): State;
-  /** May see torn data, and then return anything or throw. */
+  /** Copies a range of the log out of the store. It may see torn data, and may then return anything or throw. */
   read(memory: Memory, record: number, from: number, end: number): Delta;
   apply(state: State, delta: Delta): void;
   encode(change: Change): Source;
   /** The shortest log of `state` after `change`. Must not modify `state`. */
   rewrite(state: State, change: Change, memory: Memory, record: number): Source;
-  /** At least the length of the shortest log, in constant time. */
+  /** Returns an upper bound on the length of the shortest log of `state`, in constant time. */
   liveBytes(state: State): number;
   heapBytes(state: State, logBytes: number): number;
 }
 
-/** What a write does, decided from the current state. */
+/** The change and the result of a write, computed from the current state. */
 export interface Plan<Change, Result> {
   readonly result: Result;
-  /** Left out if nothing changes. */
+  /** The change to store. Omitted if nothing changes. */
   readonly change?: Change;
   /** Whether the change removes the last member, and with it the key. */
   readonly empties?: boolean;
@@ -45,14 +45,14 @@ export interface Plan<Change, Result> {
 interface Appended<Delta> {
   readonly origin: number;
   readonly length: number;
-  /** null if the decoded state is current. */
+  /** The part of the log that is not decoded yet, or null if the decoded state is current. */
   readonly delta: Delta | null;
 }
 
 /** Obsolete bytes that a short log may have. */
 const SLACK_BYTES = 256;
 const ENTRY_HEAP_BYTES = 160;
-/** A read of a session's chunks starts again if the log was rewritten in between. */
+/** The maximum attempts to read a session's chunks. A read restarts if the log was rewritten meanwhile. */
 const READ_ATTEMPTS_MAX = 1_000;
 
 export class LoggedValue<State, Delta, Change> {

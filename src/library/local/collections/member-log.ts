@@ -1,6 +1,6 @@
 /**
  * The logs of hashes, lists, sets and sorted sets. They are replayed into the cluster's own collections, which take
- * strings with one byte in each code unit. An entry is an operation and two texts, each preceded by its length as a varint.
+ * strings with one byte in each code unit. An entry is an operation and two strings, each preceded by its length as a varint.
  * Logs are stored on disk, so the meaning of an operation never changes.
  */
 import { assert } from "../../../foundation/base/assert.ts";
@@ -19,19 +19,19 @@ import { readBinary } from "../engine/value-bytes.ts";
 import type { LogFormat } from "./logged-value.ts";
 
 export const Op = Object.freeze({
-  /** Name and value, or name and score. In a list: index and element. */
+  /** Sets a member. The operands are name and value, name and score, or in a list index and element. */
   SET: 0,
-  /** Name. In a list: all equal elements. */
+  /** Deletes the named member, or in a list all elements that equal the operand. */
   DELETE: 1,
   PUSH_LEFT: 2,
   PUSH_RIGHT: 3,
   POP_LEFT: 4,
   POP_RIGHT: 5,
-  /** First and last index of the elements that stay. */
+  /** Trims a list. The operands are the first and last index of the elements that stay. */
   KEEP: 6,
 });
 
-/** Most bytes of an entry besides its texts. */
+/** The maximum size of an entry without its two strings. */
 const ENTRY_BYTES_MAX = 11;
 
 export type MemberFormat<State> = LogFormat<State, string, string>;
@@ -74,7 +74,7 @@ function formatOf<State>(
   return {
     type,
     create() {
-      // Secret, so that members cannot be chosen to collide. Threads need not agree, because no order is promised.
+      // The seed is secret, so that members cannot be chosen to collide. Threads need not agree, because no order is promised.
       seed ??= (crypto.getRandomValues(new Uint32Array(1))[0] as number) >>> 1;
       return kind.create(seed);
     },

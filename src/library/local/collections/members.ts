@@ -1,4 +1,4 @@
-/** What the four collections have in common: a logged value, and a codec for their members. */
+/** The common base of the four collections: a logged value, and a codec for its members. */
 
 import { bytesFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { ValueCodec } from "../../api/value-codec.ts";

@@ -17,7 +17,7 @@ import { readValue, type Source } from "../engine/value-bytes.ts";
 import { NO_ROOM, type Outcome, REFUSED, Write } from "../engine/write.ts";
 import { FRAME_HEADER_BYTES } from "./frames.ts";
 
-/** `CLEAR` occurs only in logs of release 0.3.0. */
+/** The operation codes of changes. `CLEAR` occurs only in logs of release 0.3.0. */
 export const Change = Object.freeze({ PUT: 1, APPEND: 2, EXPIRE: 3, REMOVE: 4, CLEAR: 5 });
 
 export const CHANGE_HEADER_BYTES = 20;
@@ -25,7 +25,7 @@ const BUFFER_BYTES = 16 * 1024;
 /** A buffer that a long value has enlarged beyond this is not kept. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Collects changes behind the room for a frame header. */
+/** Collects the changes of one frame, after space that is reserved for the frame header. */
 export class ChangeBuffer {
   #bytes = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   #end = FRAME_HEADER_BYTES;
@@ -70,7 +70,7 @@ export class ChangeBuffer {
     return Buffer.concat(pieces);
   }
 
-  /** Writes all but the value, and returns where that belongs. */
+  /** Writes the header and key of a change, and returns the offset for its value. */
   #begin(change: number, key: Key, type: number, length: number, from: number, expiresAtMs: number): number {
     const start = this.#end;
     const keyLength = key.byteLength;

@@ -19,7 +19,7 @@ import { errorCode } from "../../../foundation/base/system-error.ts";
 export const LOCK_NAME = /^lock-[0-9a-f]{12}$/;
 /** Systems silently truncate the path of a socket to about this length. */
 const SOCKET_PATH_BYTES_MAX = 100;
-/** Contenders that start together may all withdraw. They try again after a random delay. */
+/** The maximum attempts to lock. Contenders that start together may all withdraw, and retry after a random delay. */
 const ATTEMPTS = 4;
 const DELAY_MS_MAX = 40;
 
@@ -79,7 +79,7 @@ async function listen(path: string): Promise<Server> {
   return server.on("error", () => undefined).unref();
 }
 
-/** Any doubt counts as listening, such as the full backlog of a busy owner. */
+/** Whether a socket has a listener. An inconclusive error, such as the full backlog of a busy owner, counts as true. */
 async function isListening(path: string): Promise<boolean> {
   const { connect } = await import("node:net");
   const socket = connect(path);

@@ -5,7 +5,7 @@
  *   frame         salt (32), length (32), synced length (double), checksum of the payload (32), checksum (32), payload
  *
  * Checksums are CRC-32C. The salt is random for each file, so neither a stored value nor the remains of another file can
- * pass for a frame. The synced length says how much of the file was durable when the frame was written. It tells a torn
+ * pass for a frame. The synced length says how much of the file was durable when the frame was written. It distinguishes a torn
  * end, which may be dropped, from damage.
  */
 import { Buffer } from "node:buffer";
@@ -24,7 +24,7 @@ export interface FileHeader {
   readonly salt: number;
 }
 
-/** Never 0, which is what a hole in a file contains. */
+/** Returns a random salt. It is never 0, because a hole in a file reads as zeros. */
 export function newSalt(): number {
   return ((crypto.getRandomValues(new Uint32Array(1))[0] as number) | 1) >>> 0;
 }
@@ -118,7 +118,7 @@ export class FrameReader {
     return header.readUInt32LE(20) === crc32c(header, 0, 20) ? header : null;
   }
 
-  /** null if the file ends earlier. Results stay valid, because a window is never reused. */
+  /** Reads a range of the file, or returns null if the file ends earlier. Results stay valid, because a window is never reused. */
   #read(position: number, length: number): Buffer | null {
     if (position + length > this.size) return null;
     if (position < this.#windowStart || position + length > this.#windowStart + this.#window.length) {

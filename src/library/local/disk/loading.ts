@@ -81,7 +81,7 @@ function loadNewestSnapshot(engine: Engine, directory: StoreDirectory, generatio
   return { base: FIRST_GENERATION, snapshotBytes: 0, failures };
 }
 
-/** A snapshot ends with an empty frame, so a truncated one is noticed. */
+/** Loads a snapshot and returns its size. A snapshot ends with an empty frame, so truncation is detected. */
 function loadSnapshot(engine: Engine, path: string, generation: number): number {
   return FrameReader.use(path, generation, (reader) => {
     if (replayFrames(engine, reader) !== 0 || reader.position !== reader.size)

@@ -2,7 +2,7 @@
  * Makes a private store durable. The engine reports each change, and the changes of one call go to the log as one frame
  * before the call returns. Snapshots are written a step at a time by the writes that make them necessary.
  *
- * After a failed sync nobody knows what the disk holds, so writes are refused until the store is opened again. A full disk
+ * After a failed sync the disk's contents are unknown, so writes are refused until the store is opened again. A full disk
  * only refuses writes until there is space; `clear` and `close` need none, and deletions take theirs from a reserve.
  */
 import type { Buffer } from "node:buffer";
@@ -46,7 +46,7 @@ export class Persistence implements Journal {
   readonly #reserve: ReserveFile;
   /** The reserve that the current call needs, including keys that it has yet to store. */
   #callReserveBytes = 0;
-  /** From a lack of space until a write other than a deletion succeeds. */
+  /** True from the time that the disk is found full until a write other than a deletion succeeds. */
   #isDiskFull = false;
   readonly #counts = { appends: 0, appendedBytes: 0, syncs: 0, snapshots: 0 };
   #log: FrameFile;
@@ -56,7 +56,7 @@ export class Persistence implements Journal {
   #snapshotBytes: number;
   /** Bytes logged since the newest complete snapshot began, or since the last attempt failed. */
   #logBytes: number;
-  /** The previous snapshot and its logs, as they were when the newest was completed or loaded. */
+  /** The size of the previous snapshot and its logs, measured when the newest snapshot was completed or loaded. */
   #fallbackBytes: number;
   /** After a failed snapshot, only the growth of the log starts the next attempt. */
   #hasSnapshotFailed = false;
@@ -143,7 +143,7 @@ export class Persistence implements Journal {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** Throws if the log takes no changes. The call has then changed nothing. A batch passes the number and size of its keys. */
+  /** Throws, before the call changes anything, if the log cannot accept changes. A batch passes the number and size of its keys. */
   beginWrites(keys = 0, keyBytes = 0): void {
     this.checkWritable();
     const reserveBytes = this.#reserveBytes(keys, keyBytes);
@@ -220,7 +220,7 @@ export class Persistence implements Journal {
     const bytes = Math.max(this.#fallbackBytes, this.#snapshotBytes) + this.#snapshotBytes + this.#logBytes;
     if (bytes <= DIRECTORY_BASE_BYTES || this.#hasSnapshotFailed) return logExcessBytes;
     const budgetBytes = this.#budgetBytes;
-    // Two logs share what two snapshots leave.
+    // Two logs share the part of the budget that two snapshots leave free.
     const shareBytes = Math.max(SNAPSHOT_LOG_BYTES, budgetBytes / 2 - this.#snapshotBytes);
     return Math.max(logExcessBytes, this.#logBytes - shareBytes, bytes - budgetBytes);
   }
@@ -267,7 +267,7 @@ export class Persistence implements Journal {
       this.checkWritable();
       // Changes that a full disk has left pending were never acknowledged, so they may be lost.
       if (this.#pending.payloadBytes > 0) ifSpace(() => this.#flush(false));
-      // Otherwise a short-lived program would begin a snapshot in every run.
+      // Finish a running snapshot, or a short-lived program would begin one in every run.
       this.continueSnapshot(() => true);
       this.#syncAndMark();
     } finally {
@@ -287,7 +287,7 @@ export class Persistence implements Journal {
     return Math.min(SNAPSHOT_LOG_BYTES + this.#snapshotBytes, LOG_SHARE * this.#maxBytes);
   }
 
-  /** A store without eviction may have loaded more than its limit. */
+  /** The store's `maxBytes`, or the snapshot's size if greater: a store without eviction may have loaded more than its limit. */
   get #maxBytes(): number {
     return Math.max(this.#engine.parts.settings.maxBytes, this.#snapshotBytes);
   }
@@ -301,8 +301,8 @@ export class Persistence implements Journal {
   }
 
   /**
-   * On a full disk, gives up the unfinished snapshot and the fallback for a damaged one, and tries again. Unless `reserveBytes` is 0, it
-   * then releases that much of the reserve before each further attempt.
+   * Runs `write`. On a full disk, deletes the unfinished snapshot and the fallback files, and retries. Unless `reserveBytes` is
+   * 0, it then releases that much of the reserve before each further attempt.
    */
   #withSpace(write: () => void, reserveBytes: number): void {
     for (let attempts = 0; ; attempts++) {
@@ -369,7 +369,7 @@ export class Persistence implements Journal {
     }
   }
 
-  /** Syncs, and ends the log with an empty frame, by which damage to any earlier frame is told from a torn write. */
+  /** Syncs, and appends an empty frame, which lets recovery distinguish damage to any earlier frame from a torn write. */
   #syncAndMark(): void {
     this.#sync();
     // On a full disk, the frame would use up the reserve.
@@ -377,7 +377,7 @@ export class Persistence implements Journal {
     try {
       this.#log.append(this.#pending.frame);
     } catch (error) {
-      // All changes are durable without it.
+      // All changes are durable without the empty frame.
       if (!isNoSpace(error)) throw diskError(this.#directory.path, error, false);
     }
   }
@@ -442,7 +442,7 @@ export class Persistence implements Journal {
     snapshot?.file.discard();
   }
 
-  /** Runs work that no caller has asked for. Its failure is a warning; if the log has failed, the next write throws too. */
+  /** Runs a background snapshot or sync. A failure emits a warning; if the log has failed, the next write throws too. */
   #inBackground(work: () => void): void {
     try {
       work();
@@ -464,8 +464,8 @@ export class Persistence implements Journal {
 }
 
 /**
- * The log records every eviction and expiry, so loading must cause none of its own. The same keys can also need a little
- * more memory than they did before, and a full store must still open.
+ * Runs `work` with limits and expiry turned off. The log records every eviction and expiry, so loading must cause none of its
+ * own. The same keys can also need a little more memory than they did before, and a full store must still open.
  */
 function withoutLimits(engine: Engine, work: () => Loaded): Loaded {
   const { context } = engine;
@@ -483,7 +483,7 @@ function withoutLimits(engine: Engine, work: () => Loaded): Loaded {
   }
 }
 
-/** Runs work that a later write repeats, and reports, if the disk is full. */
+/** Runs `work` and ignores CREMA_DISK_FULL. A later write repeats the work and reports the error. */
 function ifSpace(work: () => void): void {
   try {
     work();

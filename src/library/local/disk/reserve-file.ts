@@ -8,7 +8,7 @@ import { FRAME_HEADER_BYTES } from "./frames.ts";
 
 const BLOCK_BYTES = 4_096;
 const GROWTH_BYTES = 64 * 1024;
-/** For the key that the next write adds, and for partly used blocks. */
+/** Extra reserve for the key that the next write adds, and for partly used blocks. */
 const SLACK_BYTES = 48 * 1024;
 const OWNER_ONLY = 0o600;
 

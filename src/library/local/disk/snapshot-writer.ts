@@ -8,7 +8,7 @@ import { ChangeBuffer } from "./changes.ts";
 import type { FrameFile } from "./frame-file.ts";
 
 const STEP_BYTES = 64 * 1024;
-/** Syncing on the way keeps the last sync short. */
+/** A snapshot is synced whenever its unsynced bytes exceed this limit, which keeps the last sync short. */
 const UNSYNCED_BYTES_MAX = 8 * 1024 * 1024;
 
 export class SnapshotWriter {

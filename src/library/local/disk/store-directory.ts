@@ -1,7 +1,7 @@
 /**
  * The directory of a persistent store:
  *
- *   crema.json      what this is, and in which format
+ *   crema.json      the product name and the format version
  *   lock-<random>   the socket of the store that has it open
  *   log-<n>         changes, in the order of the generations n
  *   high-water      how far the newest log is known to reach
@@ -42,7 +42,7 @@ const CLEARED = "cleared";
 const OWNER_ONLY = 0o700;
 const PART_NAME = /^part-\d+-of-(.+)$/;
 
-/** Needs no snapshot, because the store was empty before it. */
+/** The first generation needs no snapshot, because the store was empty before it. */
 export const FIRST_GENERATION = 1;
 
 export type FileKind = "log" | "snapshot";
@@ -104,7 +104,7 @@ export class StoreDirectory {
     return join(this.path, "reserve");
   }
 
-  /** Ascending. */
+  /** Returns the generations that have a file of this kind, in ascending order. */
   generations(kind: FileKind): number[] {
     return FILES.generations(readdirSync(this.path), kind);
   }
@@ -155,7 +155,7 @@ function divisionOf({ count, routing }: Part): string {
   return routing === "session" ? `${count}-by-session` : `${count}`;
 }
 
-/** With another number of parts or another routing, keys would be looked for in the wrong one. */
+/** Throws unless `root` matches the part count and routing. Otherwise keys would be looked up in the wrong part. */
 function checkParts(root: string, part: Part): void {
   const other = readdirSync(root).find(
     (name) => !isIncidentalFile(name) && PART_NAME.exec(name)?.[1] !== divisionOf(part),
@@ -167,7 +167,7 @@ function checkParts(root: string, part: Part): void {
     );
 }
 
-/** False for an empty directory. Throws CREMA_STORE_FORMAT. */
+/** Whether the directory has a valid `crema.json`; false if it is empty. Throws CREMA_STORE_FORMAT in all other cases. */
 function isDescribed(path: string): boolean {
   const names = readdirSync(path);
   if (!names.includes(DESCRIPTION)) {

@@ -7,7 +7,7 @@ import { addressOfBlock, Block, blockNumberOf, NONE } from "./layout.ts";
 import type { Memory } from "./memory.ts";
 
 export class BlockPool {
-  /** Blocks that may be in use. */
+  /** The maximum number of blocks in use. */
   limit: number;
   readonly #memory: Memory;
   readonly #control: Control;
@@ -18,7 +18,7 @@ export class BlockPool {
     this.limit = limit;
   }
 
-  /** Negative if a store was loaded beyond its limit. */
+  /** The number of free blocks. Negative if a store was loaded beyond its limit. */
   get free(): number {
     return this.limit - this.#control.total(Field.BLOCKS);
   }
@@ -53,7 +53,7 @@ export class BlockPool {
     return blocks;
   }
 
-  /** Lets the garbage collector have the chunks at the end of a private store that hold no block. */
+  /** Releases the unused chunks at the end of a private store to the garbage collector. */
   trim(): void {
     if (!this.#memory.isShared) this.#memory.trimAfter(addressOfBlock(this.#control.owners.lastIndexOf(1)));
   }

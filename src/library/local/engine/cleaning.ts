@@ -1,6 +1,6 @@
 /**
  * Frees the memory of a stripe, about one segment at a time: expiry and compaction. All functions need the
- * stripe's lock. Writes pay for this work, so a store has no timer and no background thread.
+ * stripe's lock. Writes do this work, so a store has no timer and no background thread.
  */
 import { assert } from "../../../foundation/base/assert.ts";
 import { Counter, Field } from "./control.ts";
@@ -17,7 +17,7 @@ export const GARBAGE_BEFORE_REFUSAL = 1 / 64;
 export const EXPIRY_LOOKS = 64;
 const EXPIRY_SWEEPS = 3;
 
-/** The share of cleaning that follows a write. */
+/** Does the bounded amount of expiry and compaction that follows a write. */
 export function cleanAfterWrite(stripe: Stripe): void {
   const { log, state } = stripe;
   if (log.hasGrown) {

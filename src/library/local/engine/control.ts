@@ -32,7 +32,7 @@ export const Field = Object.freeze({
   NEWEST: 50,
   /** The segment that takes new records, or none. */
   TAIL: 52,
-  /** Bytes of the oldest segment that eviction has passed. */
+  /** The position of the CLOCK hand: the bytes of the oldest segment that eviction has passed. */
   HAND: 54,
 });
 
@@ -137,7 +137,7 @@ export class Control {
   }
 }
 
-/** Less than half of the blocks can be pages, and hashes spread evenly, so one entry per block is more than enough. */
+/** The size of a stripe's directory. One entry per block is ample: under half of the blocks can be pages, and hashes spread evenly. */
 function directoryEntries(stripes: number, blocks: number): number {
   return Math.min(2 ** Math.ceil(Math.log2(blocks / stripes)), 2 ** PAGE_BITS_MAX / stripes);
 }

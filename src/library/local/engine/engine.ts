@@ -28,16 +28,16 @@ export interface EngineSettings {
   readonly maxBytes: number;
   readonly maxEntries: number;
   readonly eviction: "lru" | "lfu" | "none";
-  /** 0: none. */
+  /** The default time to live, or 0 for none. */
   readonly defaultTtlMs: number;
-  /** A power of two. */
+  /** The number of stripes, a power of two. */
   readonly stripes: number;
   readonly lockTimeoutMs: number;
   readonly seed: HashSeed;
   readonly wantsKernel: boolean;
 }
 
-/** All that a thread needs to use a store. It survives structured cloning. */
+/** The settings and memory that a thread needs to use a store. They survive structured cloning. */
 export interface EngineParts {
   readonly settings: EngineSettings;
   readonly storage: Storage;
@@ -50,9 +50,9 @@ export type Reader<Argument, Result> = (stripe: Stripe, record: number, argument
 /** Changes a stripe under its lock. It reports refusals in its result, because an exception causes a repair. */
 export type Writer<Argument> = (stripe: Stripe, key: Key, argument: Argument) => Outcome;
 
-/** A reader that writes have disturbed this often takes the lock, so that it cannot starve. */
+/** After this many lock-free attempts that conflicted with writes, a reader takes the lock, so that it cannot starve. */
 const OPTIMISTIC_READS = 8;
-/** An index page, a tail and a spare. */
+/** Each stripe needs an index page, a tail segment and a spare block. */
 export const BLOCKS_PER_STRIPE_MIN = 3;
 /** Versions begin at the time of creation times this, so that those of a reopened store differ from earlier ones. */
 const VERSIONS_PER_MS = 1_024;
@@ -62,7 +62,7 @@ export class Engine {
   readonly context: StripeContext;
   readonly stripes: readonly Stripe[];
   readonly reclaimer: Reclaimer;
-  /** At most half of the memory, because a value and its replacement exist together for a moment. */
+  /** The maximum size of a value: at most half of the memory, because a value and its replacement briefly exist together. */
   readonly valueBytesMax: number;
   /** Keeps the loads of {@link Engine.prefetch} from being optimized away. */
   prefetched = 0;
@@ -129,7 +129,7 @@ export class Engine {
   }
 
   stripeOf(hash: number): Stripe {
-    // Two shifts, because a shift by 32 is none.
+    // Two shifts, because JavaScript treats a shift by 32 as a shift by 0.
     return this.stripes[(hash >>> 1) >>> this.#stripeShift] as Stripe;
   }
 
@@ -153,7 +153,7 @@ export class Engine {
     return this.#readLocked(stripe, key, reader, argument);
   }
 
-  /** Runs a writer, making room as often as it asks. Returns {@link NO_ROOM} only if no more can be made. */
+  /** Runs a writer, and frees space and retries while it lacks space. Returns {@link NO_ROOM} only if no more can be freed. */
   write<Argument>(key: Key, writer: Writer<Argument>, argument: Argument): Outcome {
     const stripe = this.stripeOf(key.hash);
     for (let attempts = 0; ; attempts++) {
@@ -241,7 +241,7 @@ export class Engine {
     );
   }
 
-  /** Throws CREMA_VALUE_TOO_LARGE. */
+  /** Throws CREMA_VALUE_TOO_LARGE if `length` exceeds the limit for a value. */
   checkLength(length: number): void {
     if (length > this.valueBytesMax)
       throw new CremaError(

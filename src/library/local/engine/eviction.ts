@@ -1,9 +1,9 @@
 /**
  * Evicts from the queues of one stripe. All functions need the stripe's lock.
  *
- * A hand takes the oldest record of a queue. An unused one is evicted; a used one moves to the end of the main queue with a quarter of
- * its uses. `lru` has only the main queue, which makes this CLOCK. With `lfu`, new keys begin in a small probation queue, so keys that
- * are never used again leave early.
+ * A cursor, the hand, visits the oldest record of a queue. An unused one is evicted; a used one moves to the end of the main
+ * queue with a quarter of its uses. `lru` has only the main queue, which makes this CLOCK. With `lfu`, new keys begin in a
+ * small probation queue, so keys that are never used again leave early.
  * @see Yang et al., "FIFO queues are all you need for cache eviction" (S3-FIFO), SOSP 2023
  */
 import { Field } from "./control.ts";
@@ -14,11 +14,11 @@ import type { Stripe } from "./stripe.ts";
 
 /** The highest count of uses. More than one bit, so that the hottest keys stand out even when every key has been used. */
 export const USES_MAX = 15;
-/** The share of the keys or of the memory above which the probation queue gives the victims. */
+/** Eviction takes from the probation queue while that queue exceeds this share of the keys or of the memory. */
 export const PROBATION_SHARE = 0.1;
 /** Records that the eviction of one key passes before it also takes used ones, which bounds the pause. */
 const SECOND_CHANCES_MAX = 16_384;
-/** From then on, a record needs one more use to stay after each so many steps. */
+/** Beyond {@link SECOND_CHANCES_MAX}, the use count that saves a record from eviction rises by one per this many steps. */
 const STEPS_PER_USE = 256;
 
 /** Evicts one key, unless the stripe has none. */

@@ -9,7 +9,7 @@
 const HEADER_BYTES = 4;
 const SLOTS_PER_ENTRY = 1.5;
 const SLOTS_MAX = 2 ** 25;
-/** The smallest record with its slot in the index. */
+/** The size of the smallest record, including its slot in the index. */
 const ENTRY_BYTES_MIN = 32;
 
 export class Ghosts {
@@ -27,7 +27,7 @@ export class Ghosts {
     return isShared ? new SharedArrayBuffer(bytes) : new ArrayBuffer(bytes);
   }
 
-  /** `entries`: the number of keys in the store, at least 1. */
+  /** Records the hash of an evicted key. `entries` is the number of keys in the store, at least 1. */
   add(hash: number, entries: number): void {
     const wanted = Math.min(this.#fingerprints.length, Math.ceil(SLOTS_PER_ENTRY * entries));
     const slots = this.#slots[0] as number;
@@ -45,7 +45,7 @@ export class Ghosts {
   }
 }
 
-/** Never 0, which an empty slot holds. */
+/** Returns a 16-bit fingerprint. It is never 0, which marks an empty slot. */
 function fingerprintOf(hash: number): number {
   return (hash >>> 16) | 1;
 }

@@ -4,7 +4,7 @@ import type { Source } from "./value-bytes.ts";
 /** Receives each change of a persistent store in order, including evictions and the removal of expired keys. */
 export interface Journal {
   put(key: Key, type: number, value: Source, expiresAtMs: number): void;
-  /** `from`: the length of the value before. */
+  /** Records an append. `from` is the previous length of the value. */
   append(key: Key, from: number, value: Source, expiresAtMs: number): void;
   expire(key: Key, expiresAtMs: number): void;
   remove(key: Key): void;

@@ -38,7 +38,7 @@ export class Key {
     return this;
   }
 
-  /** A view, not a copy. */
+  /** Returns a view of the key's bytes, not a copy. */
   bytes(): Buffer {
     return Buffer.from(this.view.buffer, this.view.byteOffset + this.offset, this.byteLength);
   }
@@ -54,7 +54,7 @@ export class KeyStage {
     this.#key = new Key(hasher, this.#view);
   }
 
-  /** Throws `TypeError` for what is no key, and CREMA_KEY_INVALID. */
+  /** Converts a key. Throws `TypeError` for an argument of the wrong type, and CREMA_KEY_INVALID for an invalid key. */
   load(key: unknown): Key {
     const length = copyShortKey(key, this.#bytes, this.#view, 0);
     return length === 0 ? this.#loadOther(key) : this.#key.point(this.#view, 0, length);
@@ -141,7 +141,7 @@ function padKey(view: DataView, end: number): void {
 let slab = new DataView(new ArrayBuffer(0));
 let slabUsed = 0;
 
-/** A copy that stays valid. Copies share buffers of 8 KiB, as small `Buffer`s do. */
+/** Returns a copy of a key that stays valid. Copies share buffers of 8 KiB, as small `Buffer`s do. */
 export function retainedKey(key: Key): Key {
   const size = padded(key.byteLength + 4);
   if (slabUsed + size > slab.byteLength) {

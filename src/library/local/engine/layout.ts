@@ -6,7 +6,7 @@
 
 /** 66 KiB: values whose size is a power of two fill a block together with their headers and keys. */
 export const BLOCK_BYTES = 67_584;
-/** A whole cache line, so that the slots and records after it straddle as few lines as possible. */
+/** The header fills a cache line, so that the slots and records after it straddle as few lines as possible. */
 export const BLOCK_HEADER_BYTES = 64;
 export const PAYLOAD_BYTES = BLOCK_BYTES - BLOCK_HEADER_BYTES;
 

@@ -30,7 +30,7 @@ export type NoValue = typeof MISSING | typeof WRONG_TYPE;
 /** The longest decimal form of a 64-bit integer. */
 const INTEGER_BYTES_MAX = 20;
 
-/** The length of a plain value, and counts the use. */
+/** Returns the length of a plain value, and counts a use for eviction. */
 export function useValue(stripe: Stripe, record: number): number {
   if (record === NONE) return MISSING;
   const view = stripe.memory.view(record);

@@ -18,7 +18,7 @@ const RECORD_AT = 4;
 const PAGE_BYTES = SLOTS * SLOT_BYTES;
 const WRAP = PAGE_BYTES - 1;
 const SLOTS_USED_MAX = Math.floor(SLOTS * 0.8);
-/** Well below the limit, so that a merged page does not split again soon. */
+/** The maximum slots in use in a merged page. It is well below the split limit, so that the page does not split again soon. */
 const MERGED_SLOTS_MAX = SLOTS * 0.625;
 
 /** The slots of the page that is being split. */
@@ -39,7 +39,7 @@ export class PageIndex {
     this.#stripeBits = stripeBits;
   }
 
-  /** Starts again with one empty page. */
+  /** Resets the index to one empty page. */
   reset(page: number): void {
     this.#format(page, 0);
     this.#directory[0] = page;
@@ -177,7 +177,7 @@ export class PageIndex {
   }
 
   #entryOf(hash: number): number {
-    // Two shifts, because a shift by 32 is none.
+    // Two shifts, because JavaScript treats a shift by 32 as a shift by 0.
     return ((hash << this.#stripeBits) >>> 1) >>> (31 - (this.#words[Field.DEPTH] as number));
   }
 

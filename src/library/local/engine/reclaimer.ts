@@ -18,7 +18,7 @@ import type { Stripe, StripeContext } from "./stripe.ts";
 const ALL_SEGMENTS = Number.POSITIVE_INFINITY;
 /** Segments in a row whose used records get a second chance. Each further one demands one more use, which bounds the pause. */
 const SPARED_SEGMENTS_MAX = 32;
-/** Other threads may take the room that a write has made. It gives up after this many attempts. */
+/** The maximum attempts of a write to free space, which other threads may take first. */
 const ATTEMPTS_MAX = 10_000;
 
 /** The stripes of an engine, and its synchronization. */
@@ -73,7 +73,7 @@ export class Reclaimer {
     );
   }
 
-  /** Returns false if more than `entries` remain. */
+  /** Removes keys until at most `entries` remain. Returns false if that is impossible. */
   #limitEntries(entries: number): boolean {
     while (this.#engine.context.control.total(Field.ENTRIES) > entries) if (!this.#freeEntry()) return false;
     return true;
@@ -124,7 +124,7 @@ export class Reclaimer {
     return bytes > PROBATION_SHARE * pool.limit * PAYLOAD_BYTES ? Queue.PROBATION : Queue.MAIN;
   }
 
-  /** Reads without locks: a stale answer only picks a slightly younger segment. */
+  /** Finds the stripe to evict from. It takes no locks, because stale data only selects a slightly younger segment. */
   #stripeWithOldestSegment(queue: Queue): Stripe | null {
     let oldest: Stripe | null = null;
     let oldestSerial = Number.POSITIVE_INFINITY;

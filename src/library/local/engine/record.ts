@@ -39,7 +39,7 @@ export const EXPIRES = 8;
 /** The bits of flags and type that a record with plain bytes inline does not have. */
 export const NOT_PLAIN = EXTENDED | (0xf << TYPE_SHIFT);
 
-/** What a key holds. The numbers are stored on disk. */
+/** The types of values. The numbers are stored on disk. */
 export const ValueType = Object.freeze({ BYTES: 0, HASH: 1, LIST: 2, SET: 3, SORTED_SET: 4, SESSION: 5 });
 
 export const NEVER = Number.POSITIVE_INFINITY;
@@ -51,7 +51,7 @@ export const NEVER = Number.POSITIVE_INFINITY;
 export function plainValueOf(view: DataView, at: number): number {
   const head = view.getInt32(at, true);
   if (((head >>> 16) & NOT_PLAIN) !== 0) return 0;
-  // The flag has the value of the field's size.
+  // The `EXPIRES` flag equals the size of the expiry field.
   return at + HEADER_BYTES + (((head & 0xffff) + 7) & ~7) + ((head >>> 16) & EXPIRES);
 }
 
@@ -97,7 +97,7 @@ export function expiryOf(view: DataView, at: number): number {
   return (flagsOf(view, at) & EXPIRES) === 0 ? NEVER : view.getFloat64(keyEnd(view, at), true);
 }
 
-/** Only for a record with the flag {@link EXPIRES}. */
+/** Sets the expiry of a record, which must have the flag {@link EXPIRES}. */
 export function setExpiry(view: DataView, at: number, expiresAtMs: number): void {
   view.setFloat64(keyEnd(view, at), expiresAtMs, true);
 }

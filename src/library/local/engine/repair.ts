@@ -37,7 +37,7 @@ export function rebuild(stripe: Stripe): void {
   log.reset();
   for (const segment of segments) log.adopt(segment);
 
-  // The former pages are among these, and the same keys never need more pages, so a full store can be rebuilt too.
+  // The unused blocks include the former index pages. The same keys never need more pages, so a full store can be rebuilt too.
   const unused = unusedBlocks(stripe, blocks, segments);
   const takeBlock = (): number => unused.pop() ?? pool.claim(state);
   const firstPage = takeBlock();
@@ -52,7 +52,7 @@ export function rebuild(stripe: Stripe): void {
   stripe.fragments.repair(segments, fragments);
   state.set(Field.SPARE, takeBlock());
 
-  // Again, because a superseded record may have had extents.
+  // Find the unused blocks again, because a superseded record may have had extents.
   const kept = new Set([state.get(Field.SPARE), ...state.directory.subarray(0, 2 ** state.get(Field.DEPTH))]);
   for (const block of unusedBlocks(stripe, blocks, segments))
     if (!kept.has(block)) pool.release(state, block);
@@ -72,8 +72,8 @@ function unusedBlocks(stripe: Stripe, blocks: readonly number[], segments: reado
 }
 
 /**
- * Of two live records of a key the later one wins: the write that committed it was only left to mark the other dead. Records in
- * different queues have no order, but they are equal copies.
+ * Adds a record to the index. If a key has two live records, the later one wins: its write was interrupted just before marking
+ * the other dead. Records in different queues have no order, but they are equal copies.
  */
 function indexRecord(stripe: Stripe, record: number, takeBlock: () => number): void {
   const { index, memory } = stripe;

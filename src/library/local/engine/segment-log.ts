@@ -147,7 +147,7 @@ export class SegmentLog {
     return segment;
   }
 
-  /** Lets no further record into a segment. */
+  /** Stops appending records to a segment. */
   seal(segment: number): void {
     const tail = Field.TAIL + this.queueOf(segment);
     if (this.#state.get(tail) === segment) this.#state.set(tail, NONE);
@@ -189,14 +189,14 @@ export class SegmentLog {
     this.#memory.setField(segment, Block.DEAD_BYTES, 0);
     this.#memory.setField(segment, Block.QUEUE, queue);
     this.#memory.view(segment).setFloat64(offsetOf(segment) + Block.SERIAL, this.#pool.nextSerial(), true);
-    // Last, so that a repair never reads the records of the block's former life.
+    // This flag is set last, so that a repair never reads records from the block's previous use.
     this.#memory.setField(segment, Block.IS_SEGMENT, 1);
     this.#link(segment);
     this.hasGrown ||= !mayUseSpare;
     return segment;
   }
 
-  /** Cursors go through the main queue and then through the probation queue. */
+  /** Returns the next segment for a cursor, which traverses the main queue and then the probation queue. */
   #after(segment: number): number {
     const newer = this.#memory.field(segment, Block.NEWER);
     if (newer !== NONE || this.queueOf(segment) === Queue.PROBATION) return newer;

@@ -18,7 +18,7 @@ export interface Storage {
   readonly kernelMemory: KernelMemory | null;
 }
 
-/** 1 GiB. Node.js 20 limits the length of a buffer. */
+/** The chunks in a buffer of 1 GiB. Node.js 20 limits the length of a buffer. */
 const CHUNKS_PER_BUFFER = 512;
 
 export function allocateStorage(
@@ -57,7 +57,7 @@ export function allocateStorage(
   };
 }
 
-/** It can address more than its limit, which a persistent store needs while it loads. */
+/** Returns storage that allocates chunks on demand. It can exceed the store's limit, as a persistent store needs while it loads. */
 function growingStorage(): Storage {
   const blocks = blocksIn(MEMORY_BYTES_MAX);
   const control = { buffer: new ArrayBuffer(Control.byteLength(1, blocks)), offset: 0 };

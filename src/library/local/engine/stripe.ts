@@ -45,7 +45,7 @@ import {
   type Write,
 } from "./write.ts";
 
-/** What the stripes of a store have in common in one thread. */
+/** The state that all stripes of a store share within one thread. */
 export interface StripeContext {
   readonly memory: Memory;
   readonly control: Control;
@@ -53,13 +53,13 @@ export interface StripeContext {
   readonly hasher: KeyHash;
   /** Highest count of uses; 0 without eviction. */
   readonly usesMax: number;
-  /** null unless the policy is `lfu`. */
+  /** The keys recently evicted from the probation queue; null unless the policy is `lfu`. */
   readonly ghosts: Ghosts | null;
   entriesMax: number;
   nowMs: () => number;
   readonly defaultTtlMs: number;
   journal: Journal | null;
-  /** Sees a record before {@link Stripe.drop} removes it. */
+  /** Called with a record before {@link Stripe.drop} removes it. */
   onDrop: ((stripe: Stripe, key: Key, record: number, reason: "evicted" | "expired") => void) | null;
   /** Blocks that the last write with {@link NO_ROOM} needs; 0 if it met the limit on entries. */
   blocksNeeded: number;
@@ -185,7 +185,7 @@ export class Stripe {
     return DONE;
   }
 
-  /** Removes a key that no call has asked to delete. */
+  /** Removes an evicted or expired key, and reports it to `onDrop`. */
   drop(key: Key, record: number, reason: "evicted" | "expired"): void {
     this.context.onDrop?.(this, key, record, reason);
     this.remove(key, record);
@@ -344,7 +344,7 @@ export class Stripe {
     return record;
   }
 
-  /** Claims all or none. */
+  /** Claims `count` blocks as extents. If not all are available, claims none and returns null. */
   #claimExtents(count: number): readonly number[] | null {
     if (count === 0) return NO_EXTENTS;
     if (this.context.pool.free < count) return null;
@@ -431,7 +431,7 @@ export class Stripe {
     return write.version;
   }
 
-  /** A private store ends with its thread, and needs no undo image. */
+  /** Whether a record may be changed in place. A private store ends with its thread, so it needs no undo image. */
   #canUndo(): boolean {
     return !this.memory.isShared || this.log.ensureSpare();
   }

@@ -1,7 +1,7 @@
-/** Where a read copies its value to. A `DataView` of it lets short values be copied by words, but takes longer to create than one copy. */
+/** The destination of a read. A `DataView` lets short values be copied by words, but takes longer to create than one copy. */
 export class Target {
   bytes: Uint8Array = new Uint8Array(0);
-  /** A view of `bytes`, from its second use in a row on. */
+  /** A view of `bytes`, created when the same array is used twice in a row. */
   view: DataView | null = null;
   offset = 0;
   #viewLength = 0;

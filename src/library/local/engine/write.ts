@@ -6,7 +6,7 @@ import type { Source } from "./value-bytes.ts";
 export const ANY_VERSION = -1;
 export const PRESENT = -2;
 
-/** In place of an expiry time: that of the existing key, or the store's default. */
+/** A sentinel expiry time: keep that of the existing key, or use the store's default for a new key. */
 export const KEEP_EXPIRY = -1;
 
 export const DONE = 0;
@@ -16,7 +16,7 @@ export const REFUSED = 1;
 export const NO_ROOM = 2;
 export type Outcome = typeof DONE | typeof REFUSED | typeof NO_ROOM;
 
-/** Mutable, so that a store fills the same object for each write. */
+/** The arguments of a write. They are mutable, so that a store reuses one object for all writes. */
 export class Write {
   value: Source = "";
   type: number = ValueType.BYTES;

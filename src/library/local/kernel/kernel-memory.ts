@@ -17,7 +17,7 @@ declare const WebAssembly:
 export interface KernelMemory {
   readonly memory: WasmMemory;
   readonly threadsAt: number;
-  /** Scratch spaces. */
+  /** The number of scratch spaces, one for each thread. */
   readonly threads: number;
 }
 

@@ -1,7 +1,7 @@
 // The kernel of an embedded store, in AssemblyScript: the most common reads and overwrites, on the engine's own memory.
-// It declines whatever else it meets, and the engine then does the work. `npm run build:kernel` compiles this file, after
+// It declines all other cases, and the engine then does the work. `npm run build:kernel` compiles this file, after
 // the constants that packaging/kernel-build.ts takes from the engine.
-//
+// 
 // The module must have no data segment and no heap, because address 0 of its memory is the first chunk of the store.
 
 @external("host", "nowMs")

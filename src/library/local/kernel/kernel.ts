@@ -40,7 +40,7 @@ declare const WebAssembly: {
   readonly Instance: new (module: object, imports: object) => { readonly exports: Exports };
 };
 
-/** By binary. null if the processor has no SIMD. */
+/** The compiled module of each binary; null if the processor has no SIMD. */
 const modules = new Map<string, object | null>();
 
 export class Kernel {
@@ -101,7 +101,7 @@ export class Kernel {
     }
   }
 
-  /** The value that `read` has just returned `result` for. */
+  /** Returns the value in the scratch space as a string. `result` is the result of the last `read`. */
   text(result: number): string {
     if ((result & IS_ASCII) !== 0) return readLatin1(this.#bytes, OUTPUT_AT, result & ~IS_ASCII);
     return Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + OUTPUT_AT, result).toString();
@@ -111,7 +111,7 @@ export class Kernel {
     return this.#bytes.slice(OUTPUT_AT, OUTPUT_AT + (result & ~IS_ASCII));
   }
 
-  /** Copies that value if it fits, and returns its length. */
+  /** Copies the value of the last `read` to `target` if it fits, and returns its length. */
   copyTo(result: number, target: Uint8Array): number {
     const length = result & ~IS_ASCII;
     if (length > 0 && length <= target.length)
@@ -168,7 +168,7 @@ export class Kernel {
     return output;
   }
 
-  /** In a shared store, a torn address may lie outside the memory. */
+  /** Rethrows `error` unless it is a trap in a shared store, where a torn address may lie outside the memory. */
   #rethrowUnlessTorn(error: unknown): void {
     if (!this.#memory.isShared || (error as Error).name !== "RuntimeError") throw error;
   }

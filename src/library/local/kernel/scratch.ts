@@ -2,9 +2,9 @@
 
 /** Keys of one batch: about as many cache misses as a processor keeps in flight. */
 export const GROUP_KEYS = 16;
-/** A short key with its padding. */
+/** The size of a slot that holds a short key with its padding. */
 export const KEY_SLOT_BYTES = 64;
-/** The engine copies longer values itself, which saves the copy to the scratch space. */
+/** The longest value that the kernel reads. The engine copies longer ones itself, which saves the copy to the scratch space. */
 export const VALUE_BYTES_MAX = 512;
 
 export const KEYS_AT = 0;

@@ -11,7 +11,7 @@ import { repair } from "../engine/repair.ts";
 import type { Stripe } from "../engine/stripe.ts";
 import { currentThread, hasEnded, NO_THREAD } from "./thread-identity.ts";
 
-/** Most writes end within this many loads. */
+/** How often a waiter polls the lock word before it sleeps. Most writes end within that time. */
 const SPINS = 200;
 /** A waiter checks on the holder after each sleep. Sleeps double up to the maximum. */
 const SLEEP_MS_MIN = 1;
@@ -75,7 +75,7 @@ export class StripeLocks {
     Atomics.store(stripe.state.words, Field.LOCK, heldBy(NO_THREAD));
   }
 
-  /** Returns a stamp of the stripe, and with `locks` has replaced it by this thread's lock word. */
+  /** Waits until the stripe is unlocked, and returns its stamp. If `locks` is true, also takes the lock. */
   #awaitStamp(stripe: Stripe, locks: boolean): number {
     const { words } = stripe.state;
     let sleptMs = 0;

@@ -5,7 +5,7 @@
  *
  * - On Linux the identity is the kernel's thread id, and `/proc` is asked.
  * - Elsewhere it is the descriptor of an unlinked file, which Node.js closes when the worker has stopped running
- *   JavaScript. The size of the file tells it from a later file with the same descriptor.
+ *   JavaScript. The size of the file distinguishes it from a later file with the same descriptor.
  */
 import { closeSync, fstatSync, ftruncateSync, openSync, readlinkSync, statSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,9 +13,9 @@ import { basename, join } from "node:path";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { errorCode } from "../../../foundation/base/system-error.ts";
 
-/** Lives as long as the process. No worker has the thread id 0. */
+/** The identity of the main thread, which lives as long as the process. No worker has the thread id 0. */
 const MAIN_THREAD = 0;
-/** Holds a lock whose write threw an exception. Counts as ended. */
+/** The placeholder owner of a lock whose write threw an exception. It counts as an ended thread. */
 export const NO_THREAD = 2 ** 31 - 1;
 
 const BY_DESCRIPTOR = 1 << 30;
@@ -25,7 +25,7 @@ const MARKER_BYTES_MIN = 1_237;
 
 let own: number | undefined;
 
-/** Throws CREMA_STORE_UNWRITABLE if a worker has neither `/proc` nor a writable temporary directory. */
+/** Returns this thread's identity. Throws CREMA_STORE_UNWRITABLE if a worker has neither `/proc` nor a writable temporary directory. */
 export function currentThread(): number {
   own ??= threadId() === 0 ? MAIN_THREAD : (taskIdentity() ?? descriptorIdentity());
   return own;

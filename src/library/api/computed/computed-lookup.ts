@@ -1,4 +1,4 @@
-/** Reads what the cluster holds for a computed value: the value, a remembered miss, or the guard of a load. */
+/** Reads the stored state of a computed value: the value, a remembered miss, or the guard of a load. */
 import { MISSING } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
@@ -10,7 +10,7 @@ import type { ComputedCall } from "./computed-call.ts";
 import type { Terms } from "./computed-options.ts";
 import { ValueKeys } from "./load-guard.ts";
 
-/** Where a value is and what it is made of. */
+/** The key, codec and near cache of a computed value. */
 export interface Place<Value> {
   /** The key as the caller names it. */
   readonly name: string;
@@ -20,7 +20,7 @@ export interface Place<Value> {
   readonly encode: (value: Value) => string | Uint8Array;
   /** Validates a loaded value that cannot be encoded, and so does not pass through `decode`. */
   readonly validate?: (value: Value) => Value;
-  /** Where it is kept in this program, by its name. */
+  /** The near cache that holds the value in this process, under `name`. */
   readonly near?: NearCache<Value> | null;
 }
 
@@ -37,7 +37,7 @@ export function valueFor<Value>(place: Place<Value>, content: Content<Value>): V
 }
 
 export interface Look<Value> {
-  /** null: neither a value nor a miss that the caller accepts. A stale value should be loaded again. */
+  /** The value or accepted miss that was found, or null. A stale value should be loaded again. */
   readonly found: (Content<Value> & { readonly isStale: boolean }) | null;
   /** Versions are 0 where the key is absent or was not read. */
   readonly valueVersion: number;

@@ -10,7 +10,7 @@ import { checkChosenTtl } from "./load-wait.ts";
 /** How long a further batch waits for more keys. */
 const GATHER_MS = 20;
 
-/** What the loader returned and chose for one key. */
+/** The loader's value for one key, with the TTL and tags that it set. */
 export interface Loaded<Value> {
   value: Value;
   ttlMs: number | undefined;
@@ -62,12 +62,12 @@ export class LoadBatch<Value> {
     this.#size = this.#undecided.size;
   }
 
-  /** The batch need not wait for `name`. Idempotent. */
+  /** Stops the batch from waiting for `name`. Idempotent. */
   skip(name: string): void {
     if (this.#undecided.delete(name) && this.#undecided.size === 0) this.#flush();
   }
 
-  /** Rejects with the loader's error, or with the reason of the order's signal. */
+  /** Queues a key for the loader. Rejects with the loader's error, or with the reason of `order.signal`. */
   load(order: LoadOrder): Promise<Loaded<Value>> {
     return new Promise((resolve, reject) => {
       order.signal.throwIfAborted();

@@ -46,8 +46,8 @@ export class LoadFlight<Value> {
   #stale: Content<Value> | null = null;
 
   /**
-   * `first`: what the owner has just read; null runs the loader without the cluster. `tick` returns rising numbers. `onClosed` is called, possibly
-   * twice, when no caller may join any more.
+   * `first` is the result of the owner's lookup; null runs the loader without the cluster. `tick` returns rising numbers.
+   * `onClosed` is called, possibly twice, when no caller may join any more.
    */
   constructor(
     owner: ComputedCall<Value>,
@@ -120,7 +120,7 @@ export class LoadFlight<Value> {
     }
   }
 
-  /** Returns false, without having loaded, if another program holds the lease. */
+  /** Loads and stores the value while holding `guard`. Returns false, without loading, if another program holds the lease. */
   async #loadUnder(guard: LoadGuard, lease: LoadLease): Promise<boolean> {
     this.guardVersion = guard.version;
     const leasing = lease.take(guard);
@@ -130,7 +130,7 @@ export class LoadFlight<Value> {
       await guard.release();
       return mayLoad;
     } catch (error) {
-      // The callers need not wait for a cluster that may be the cause.
+      // The release is not awaited, because an unavailable cluster may have caused the error.
       void guard.release();
       void Promise.allSettled([leasing]).then(() => guard.release());
       throw error;
@@ -181,7 +181,7 @@ export class LoadFlight<Value> {
     }
   }
 
-  /** A result that is stored was still valid just before, so the calls that began during the load may have it too. */
+  /** Stores the result. If that succeeds, the result was still valid, so calls that began during the load may use it too. */
   async #store(guard: LoadGuard, loaded: Loaded<Result<Value>>): Promise<void> {
     const validAt = this.#tick();
     if (!(await guard.tags.registerLate(loaded.tags, loaded.begunMs))) return;

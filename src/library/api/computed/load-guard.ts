@@ -38,7 +38,7 @@ export class LoadGuard {
   readonly tags: LoadTags;
   readonly #requests: LoadRequests;
   readonly #keys: ValueKeys;
-  /** What must hold when the result is stored. */
+  /** The conditions that must hold when the result is stored. */
   readonly #conditions: readonly TransactionCondition[];
   /** The guard and the keys given to {@link hold}, while they are held. */
   #held: TransactionCondition[];
@@ -62,7 +62,7 @@ export class LoadGuard {
     this.#renewLater();
   }
 
-  /** Returns null unless the value and the guard still have these versions (0: absent). */
+  /** Acquires the guard. Returns null unless the value and the guard still have these versions (0: absent). */
   static async take(
     requests: LoadRequests,
     keys: ValueKeys,
@@ -84,7 +84,7 @@ export class LoadGuard {
     this.#held.push(key);
   }
 
-  /** Stores `value`; `ttlMs` undefined: with the default of the node or client. Like the next two, returns false if the guard was lost. */
+  /** Stores `value`, by default with the TTL of the node or client. All `store…` methods return false if the guard was lost. */
   storeValue(value: CacheValue, ttlMs: number | undefined): Promise<boolean> {
     const { value: at } = this.#keys;
     const put = putCommand(at.key, value, {}, ttlMs ?? this.#requests.source.cache.defaultTtlMs);
@@ -103,7 +103,7 @@ export class LoadGuard {
     return this.#commit([this.#deletion(this.#keys.value), this.#deletion(this.#keys.guard)]);
   }
 
-  /** Lets others load. What cannot be removed now expires. Idempotent. */
+  /** Releases the guard, so that other programs can load. Keys that cannot be removed now expire. Idempotent. */
   async release(): Promise<void> {
     this.#timer?.cancel();
     const removals = this.#held.splice(0).map((held) =>
@@ -151,7 +151,7 @@ export class LoadGuard {
   }
 }
 
-/** A guard needs no answer to be safe: it expires by itself, and storing checks it. */
+/** Ignores a `CremaError`. A guard is safe even if its request fails: it expires by itself, and storing checks it. */
 function ignoreOutage(error: unknown): void {
   if (!(error instanceof CremaError)) throw error;
 }

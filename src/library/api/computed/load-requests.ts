@@ -43,7 +43,7 @@ class KeyLocation implements Located {
   }
 }
 
-/** Requests of one call that are outstanding at a time. */
+/** The maximum number of outstanding requests of one call. */
 const AT_ONCE = 1_000;
 
 export class LoadRequests {
@@ -84,13 +84,13 @@ export class LoadRequests {
     return storedOrNull(reply);
   }
 
-  /** As {@link lookUp} for a key of Crema's own, which is no cache hit or miss. */
+  /** As {@link lookUp}, for an internal key. The read does not count as a cache hit or miss. */
   async inspect(at: Located, consistency?: Consistency): Promise<StoredValue | null> {
     const query = uncounted(this.source.router, { type: "get-versioned", key: at.key });
     return storedOrNull(await this.read(at, query, consistency, true));
   }
 
-  /** Writes a key of Crema's own, such as a lease. */
+  /** Writes an internal key, such as a lease. */
   write(at: Pick<Located, "shard">, command: StepCommand): Promise<Reply> {
     return this.#send(
       (sink) => this.source.cache.requests.write(at.shard, command, this.#timeoutMs, sink),
@@ -166,7 +166,7 @@ export function versionAt(at: Located, version: number): TransactionCondition {
   };
 }
 
-/** The router relies on the shards of a request staying the same once it has taken that request. */
+/** Evaluates the `shard` getter once. The router relies on the shards of a request staying the same after it has accepted it. */
 function withFixedShard<Part extends Pick<Located, "shard">>(part: Part): Part {
   return { ...part };
 }

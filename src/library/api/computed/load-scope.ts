@@ -32,7 +32,7 @@ export class LoadScope {
     return storage.run(this, load);
   }
 
-  /** Idempotent. */
+  /** Ends the scope. Idempotent. */
   close(): void {
     if (this.#keys === null) return;
     this.#keys = null;

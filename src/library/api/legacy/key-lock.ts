@@ -21,7 +21,7 @@ const POLL_MS_MIN = 20;
 const POLL_FIRST_MS_MAX = 100;
 const POLL_MS_MAX = 500;
 
-/** null: the lock is taken and `wait` only tries. "upgraded": the cluster has a lock table now, and it is this waiter's turn to go there. */
+/** Returns the lease; null if the lock is taken and the call does not wait; "upgraded" if this waiter should now use the lock table. */
 export async function takeKeyLock(
   source: DataSource,
   terms: LockTerms,

@@ -16,13 +16,13 @@ import { CERTAIN_SHARE, type Grant, type LockTerms, type LockWait, unconfirmed }
 
 /** A grant with less than this share of its lease left is renewed before the caller gets it. */
 const USABLE_SHARE = 2 / 3;
-/** If round trips take most of the time to live, further renewals would only keep the lock from others. */
+/** The maximum renewals of a new grant. If round trips take most of the TTL, more would only keep the lock from other waiters. */
 const CLAIMS_MAX = 3;
 const RETRY_MS = 100;
 
 type Status = readonly [place: number, token: number, isOffer: number];
 
-/** Token 0: the ticket has to be sent again. */
+/** A notification of a grant. Token 0 means that the ticket has to be sent again. */
 interface News {
   readonly token: number;
   readonly isOffer: boolean;
@@ -35,7 +35,7 @@ export class LockTicket implements Grant, TicketListener {
   readonly #terms: LockTerms;
   readonly #ttlMs: number;
   readonly #name: string;
-  /** A split changes both. */
+  /** The lock's shard. A split changes it and `#channel`. */
   #shard: ShardId;
   #channel: LockNews;
   readonly #id: number;
@@ -59,7 +59,7 @@ export class LockTicket implements Grant, TicketListener {
     this.untilMs = clock.nowMs() + ttlMs * CERTAIN_SHARE;
   }
 
-  /** Resolves with this ticket once it holds the lock; null if the lock is taken and `wait` only tries. */
+  /** Resolves with this ticket once it holds the lock; null if the lock is taken and the call does not wait. */
   async acquire(wait: LockWait): Promise<Grant | null> {
     if (wait.reason !== null) throw wait.reason;
     this.#channel.add(this.#id, this);
@@ -82,7 +82,7 @@ export class LockTicket implements Grant, TicketListener {
     return true;
   }
 
-  /** If this rejects, the release is repeated in the background. */
+  /** Releases the lock. If this rejects, the release is retried in the background. */
   async release(): Promise<boolean> {
     try {
       return await this.#release();
@@ -101,7 +101,7 @@ export class LockTicket implements Grant, TicketListener {
     this.granted(0, false);
   }
 
-  /** Only a failure of the first request, or a denial, is the caller's. A ticket that is queued outlasts outages. */
+  /** Requests the lock and awaits the grant. Only a failed first request or a denial is thrown; a queued ticket outlasts outages. */
   async #acquire(wait: LockWait): Promise<boolean> {
     for (;;) {
       try {
@@ -137,7 +137,7 @@ export class LockTicket implements Grant, TicketListener {
     }
   }
 
-  /** Resolves with whether the shard certainly has no trace of the ticket. */
+  /** Withdraws the ticket. Resolves to true if the shard certainly no longer has it. */
   async #withdraw(): Promise<boolean> {
     this.#channel.delete(this.#id);
     // During a change of leaders, a release could overtake a request that is still in flight.
@@ -163,7 +163,7 @@ export class LockTicket implements Grant, TicketListener {
     });
   }
 
-  /** Resolves false if the grant has expired meanwhile. */
+  /** Accepts a grant, and renews it if it is an offer or too little of its lease is left. Resolves to false if it has expired. */
   async #claim({ token, isOffer }: News, wait: LockWait): Promise<boolean> {
     this.token = token;
     if (!isOffer && this.#lasts(USABLE_SHARE)) return true;
@@ -183,7 +183,7 @@ export class LockTicket implements Grant, TicketListener {
     return (await this.#send({ type: "release-lock", owner: this.#channel.owner, id: this.#id })) === 1;
   }
 
-  /** Tries for one time to live. By then a lease has expired, and the shard drops or grants a waiter by itself. */
+  /** Retries the release for one time to live. By then a lease has expired, and the shard drops or grants a waiter by itself. */
   async #releaseEventually(): Promise<void> {
     const { clock, router } = this.#source;
     this.#channel.delete(this.#id);

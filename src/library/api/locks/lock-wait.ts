@@ -10,7 +10,7 @@ import type { LockUse } from "../../../requests/routing/locks/process-locks.ts";
 import type { DataSource } from "../data-source.ts";
 import type { Renewable } from "./renewal.ts";
 
-/** A shorter timeout does not end the call before the cluster has said that the lock is taken. */
+/** A call waits at least this long for the cluster's first response, even if its timeout is shorter. */
 const FIRST_ANSWER_MS = 1_000;
 /** How long an ended call waits for its request to be withdrawn. After that its error is `ambiguous`. */
 const WITHDRAWAL_MS = 250;
@@ -18,11 +18,11 @@ const WITHDRAWAL_MS = 250;
 /** Clock rates differ, so a holder relies on only this share of a lock's time to live. */
 export const CERTAIN_SHARE = 0.99;
 
-/** What is asked for. */
+/** The lock that a call requests. */
 export interface LockTerms {
-  /** As the caller wrote it. */
+  /** The lock's name as the caller passed it. */
   readonly name: string;
-  /** In the lock table of its shard. */
+  /** The lock's name in the lock table of its shard. */
   readonly tableName: string;
   /** 1 for an exclusive lock, `SHARED` for a read lock. */
   readonly permits: number;
@@ -31,12 +31,12 @@ export interface LockTerms {
 /** A lock that was granted, in either implementation. */
 export interface Grant extends Renewable {
   readonly token: number;
-  /** Resolves false if it was lost before. */
+  /** Releases the lock. Resolves to false if it was already lost. */
   release(): Promise<boolean>;
 }
 
 export class LockWait implements LockUse {
-  /** False: the call only tries. */
+  /** Whether the call waits for a lock that is taken. */
   readonly waits: boolean;
   readonly #source: DataSource;
   readonly #name: string;
@@ -69,7 +69,7 @@ export class LockWait implements LockUse {
   }
 
   /**
-   * Settles with `hold` of the grant, or with null if `taking` finds the lock taken. When the wait ends, `taking` must withdraw its request
+   * Settles with `hold(grant)`, or with null if `taking` finds the lock taken. When the wait ends, `taking` must withdraw its request
    * and reject. A grant that comes too late is released.
    */
   settle<Held>(taking: Promise<Grant | null>, hold: (grant: Grant) => Held): Promise<Held | null> {
@@ -92,7 +92,7 @@ export class LockWait implements LockUse {
     });
   }
 
-  /** The cluster has answered that the lock is taken. */
+  /** Called when the cluster has responded that the lock is taken. */
   foundTaken(): void {
     this.#isTaken = true;
     if (this.#isOverdue) void this.end(takenError(this.#name));
@@ -151,7 +151,7 @@ export function takenError(name: string): CremaError {
   return new CremaError("CREMA_TIMEOUT", `the lock '${name}' is held by another owner`, { retryable: true });
 }
 
-/** `error`, for a call whose request may still be queued or granted. */
+/** Returns `error` marked as ambiguous, for a call whose request may still be queued or granted. */
 export function unconfirmed(error: CremaError): CremaError {
   if (error.ambiguous) return error;
   const message = `${error.message}; the request may block the lock until it is withdrawn or expires`;

@@ -1,7 +1,7 @@
 /**
- * What `crema-node/next` and `crema-node/client` resolve to in the edge runtime, which has no sockets. Next.js bundles a site's cache
- * handlers into its middleware and edge routes, so they must load there. They cache nothing, and a revalidation fails rather than get lost.
- * This file must not import any module of Node.js.
+ * The module that `crema-node/next` and `crema-node/client` resolve to in the edge runtime, which has no sockets. Next.js
+ * bundles a site's cache handlers into its middleware and edge routes, so they must load there. They cache nothing, and a
+ * revalidation fails rather than get lost. This file must not import any module of Node.js.
  */
 export { CremaError } from "../../foundation/base/errors.ts";
 
@@ -13,12 +13,12 @@ async function refuseRevalidation(tags: string | readonly string[]): Promise<voi
   if (tags.length > 0) throw unavailable("revalidate tags or paths");
 }
 
-/** In place of the client. */
+/** A stub of the client, whose `connect` rejects. */
 export const CremaClient = Object.freeze({
   connect: (): Promise<never> => Promise.reject(unavailable("connect")),
 });
 
-/** In place of the handler of `cacheHandler`: every read is a miss. */
+/** A stub of the handler of `cacheHandler`: every read is a miss. */
 export function cremaCacheHandler() {
   return class EdgeCacheHandler {
     readonly get = async (): Promise<null> => null;
@@ -28,7 +28,7 @@ export function cremaCacheHandler() {
   };
 }
 
-/** In place of a handler of `cacheHandlers`: every read is a miss. */
+/** A stub of a handler of `cacheHandlers`: every read is a miss. */
 export function cremaUseCacheHandler() {
   return {
     get: async (): Promise<undefined> => undefined,

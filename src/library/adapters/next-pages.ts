@@ -25,7 +25,7 @@ interface NextValue {
   readonly tags?: readonly string[];
 }
 
-/** What `get` returns to Next.js. */
+/** The cache hit that `get` returns to Next.js. */
 interface Found {
   readonly value: NextValue | null;
   readonly lastModified: number;
@@ -34,7 +34,7 @@ interface Found {
 
 interface Entry extends Found {
   readonly tags: readonly string[];
-  /** From before the rendering began. */
+  /** The revalidation stamp that was read before the rendering began. */
   readonly stamp?: Stamp;
 }
 
@@ -77,7 +77,7 @@ export function cremaCacheHandler(
   let build: string | null = null;
   let builtPages: BuiltPages<Found> | null = null;
 
-  /** Fetched data is shared by all builds. A page belongs to the build whose scripts it loads. null: that build is still being made. */
+  /** Returns an entry's key, or null for a page during a build. All builds share data; a page belongs to the build of its scripts. */
   const placeOf = (key: string, isData: boolean): string | null => {
     if (isData) return key;
     return process.env.NEXT_PHASE === BUILDING ? null : `${build}:${key}`;
@@ -85,7 +85,7 @@ export function cremaCacheHandler(
 
   return class CremaCacheHandler {
     readonly #server: NextServerContext;
-    /** By place, the stamp of the last read, after which Next.js renders. null: the read failed. */
+    /** For each entry's key, the stamp of the last read, after which Next.js renders. null: the read failed. */
     readonly #reads = new Map<string, Stamp | null>();
 
     constructor(server: NextServerContext = {}) {
@@ -157,7 +157,7 @@ export function cremaCacheHandler(
   };
 }
 
-/** Pages have their tags in a header. */
+/** Returns the tags of a value. Pages have theirs in a header. */
 function tagsOf(value: NextValue | null): readonly string[] {
   const header = value?.headers?.[TAGS_HEADER];
   return [...(value?.tags ?? []), ...(typeof header === "string" ? header.split(",") : [])];
@@ -194,7 +194,7 @@ function withBuffers<Value>(value: Value): Value {
 // The output of `next build`, as a server finds it on its disk: the id of the build, and the pages that were prerendered. Pages are read by
 // the file system cache of the site's own Next.js, because their layout changes between its releases.
 
-/** What Next.js passes to the constructor of a cache handler. */
+/** The context that Next.js passes to the constructor of a cache handler. */
 interface NextServerContext {
   readonly serverDistDir?: string;
   /** The file system interface of Next.js. */
@@ -208,7 +208,7 @@ interface BuiltPages<Page> {
 
 const FILE_SYSTEM_CACHE = "next/dist/server/lib/incremental-cache/file-system-cache.js";
 
-/** Empty in development, where there is no build. During a build it may be the id of the previous one. */
+/** Returns the build id. It is empty in development, and during a build it may be that of the previous one. */
 function buildIdOf({ serverDistDir }: NextServerContext): string {
   if (serverDistDir === undefined) return "";
   try {
@@ -219,7 +219,7 @@ function buildIdOf({ serverDistDir }: NextServerContext): string {
   }
 }
 
-/** null: the context names no build. Throws if Next.js cannot be loaded from there. */
+/** Returns the reader of prerendered pages, or null if the context names no build. Throws if Next.js cannot be loaded from there. */
 function builtPagesOf<Page>({ fs, serverDistDir }: NextServerContext): BuiltPages<Page> | null {
   if (fs === undefined || serverDistDir === undefined) return null;
   const FileSystemCache = createRequire(resolve(serverDistDir, "index.js"))(FILE_SYSTEM_CACHE).default;

@@ -1,5 +1,5 @@
 /**
- * What the two handlers for Next.js share: their options, and a connection that is opened at the first use.
+ * The state that the two Next.js handlers share: their options, and a connection that is opened at the first use.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
@@ -65,7 +65,7 @@ export class NextSite {
     }
   }
 
-  /** Rejects if the cluster could not be updated: other servers would go on serving old entries. */
+  /** Revalidates tags. Rejects if the cluster could not be updated, because other servers would go on serving old entries. */
   async revalidate(tags: readonly string[], durations: Durations | undefined): Promise<void> {
     if (tags.length > 0) await this.#run((connection) => connection.tags.revalidate(tags, durations));
   }

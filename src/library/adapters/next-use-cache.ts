@@ -29,7 +29,7 @@ export interface UseCacheHandler {
 
 interface Stored extends Omit<UseCacheEntry, "value"> {
   readonly bytes: Uint8Array;
-  /** From before the computation began. */
+  /** The revalidation stamp that was read before the computation began. */
   readonly stamp: Stamp;
 }
 

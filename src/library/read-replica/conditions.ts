@@ -36,7 +36,7 @@ export class Conditions {
     return waiter.end;
   }
 
-  /** Rejects with CREMA_TIMEOUT and the text of `late`, or with CREMA_ABORTED. Without `timeoutMs` it waits indefinitely. */
+  /** Waits for `isDone`, indefinitely without `timeoutMs`. Rejects with CREMA_TIMEOUT and the message of `late`, or CREMA_ABORTED. */
   until(isDone: () => boolean, { timeoutMs, signal }: CallOptions, late: () => string): Promise<void> {
     return new Promise((resolve, reject) => {
       const abort = (): void =>
@@ -56,7 +56,7 @@ export class Conditions {
     });
   }
 
-  /** Resolves early on {@link close}. One call at a time. */
+  /** Resolves after `delayMs`, or early on {@link close}. Only one call may be pending. */
   sleep(delayMs: number): Promise<void> {
     if (this.#closedBy !== null) return Promise.resolve();
     return new Promise((resolve) => {

@@ -3,11 +3,11 @@ export interface Files {
   /** Where the files are, for messages. */
   readonly path: string;
   list(): Promise<readonly string[]>;
-  /** In pieces that do not change afterwards. */
+  /** Reads a file in chunks, which are not modified afterwards. */
   read(name: string): AsyncIterable<Uint8Array>;
-  /** Creates the file if it is missing. One call per file at a time. */
+  /** Appends to a file, and creates it if it is missing. Only one call per file may be pending. */
   append(name: string, bytes: Uint8Array): Promise<void>;
-  /** Atomic. */
+  /** Renames a file atomically. */
   rename(name: string, newName: string): Promise<void>;
   remove(name: string): Promise<void>;
 }

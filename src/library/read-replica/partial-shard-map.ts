@@ -14,7 +14,7 @@ export class PartialShardMap extends ShardMap {
   /** By shard, the shard that holds its keys. */
   readonly #holders: ShardId[] = [];
 
-  /** `shards`: of a position in `layout`. */
+  /** `shards` holds the entries of a stream position, one for each shard of `layout`. */
   constructor(layout: ShardLayout, hashModulo: HashModulo, shards: readonly ShardPosition[]) {
     super(layout, hashModulo);
     this.whole = new ShardMap(layout, hashModulo);
@@ -37,7 +37,7 @@ export class PartialShardMap extends ShardMap {
     return this.holderOf(super.shardOfKeyIn(text, start, end));
   }
 
-  /** An empty shard has no function libraries either. */
+  /** Routes a script without keys to a shard that exists, because an empty shard has no function libraries. */
   override shardOfKeylessScript(name: string): ShardId {
     return this.holderOf(super.shardOfKeylessScript(name));
   }

@@ -1,4 +1,4 @@
-/** What a new cluster takes over from a read replica: the state of each shard, as the snapshot that its Raft group begins with. */
+/** The data that a new cluster takes over from a read replica: the state of each shard, as the snapshot that its Raft group begins with. */
 
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";

@@ -48,18 +48,18 @@ const SETTINGS_AT_FAULT: ReadonlySet<CremaErrorCode> = new Set([
 ]);
 
 export interface ReplicaPorts extends ClientPorts {
-  /** null: the copy is not stored. */
+  /** The folder of the stored copy, or null if the copy is not stored. */
   readonly files: Files | null;
-  /** What the process can hold; null: anything. */
+  /** The memory limits of the process, or null for none. */
   readonly memory: DataBounds | null;
   readonly log: (level: LogLevel, message: string) => void;
 }
 
 export interface ReplicaSettings {
   readonly nodes: readonly Address[];
-  /** Empty: all keys. */
+  /** The key prefixes to replicate. Empty means all keys. */
   readonly prefixes: readonly string[];
-  /** 0: no limit, here and below. */
+  /** The lag beyond which reads are refused. For this and `maxMemoryBytes`, 0 means no limit. */
   readonly maxLagMs: number;
   readonly maxMemoryBytes: number;
   readonly checkpointLogBytes: number;
@@ -71,7 +71,7 @@ interface Cut {
   readonly cut: number;
 }
 
-/** Refuses what needs a member or a client of the cluster. */
+/** Throws CREMA_READONLY, for an operation that needs a member or a client of the cluster. */
 export function membersOnly(): never {
   throw new CremaError("CREMA_READONLY", "not available on a read replica: use a node of the cluster");
 }
@@ -81,11 +81,11 @@ export class ReadReplica {
   readonly requests: ReplicaRequests;
   readonly link: SourceLink;
   readonly counters = { records: 0, snapshots: 0 };
-  /** May change at any time. */
+  /** The memory limit of the copy, or 0 for none. It may change at any time. */
   maxMemoryBytes: number;
   readonly #ports: ReplicaPorts;
   readonly #settings: ReplicaSettings;
-  /** Binary strings; null: all keys. */
+  /** The replicated key prefixes as binary strings, or null for all keys. */
   readonly #prefixes: readonly string[] | null;
   readonly #store: ReplicaStore | null;
   readonly #conditions: Conditions;
@@ -173,12 +173,12 @@ export class ReadReplica {
     return this.copy.served === null || this.loss !== null;
   }
 
-  /** Infinite if it is not known. */
+  /** An upper bound on how far the copy is behind its source; infinite if unknown. */
   get lagMs(): number {
     return this.#ports.clock.nowMs() - this.#freshAtMs;
   }
 
-  /** What a read fails with now; null if it is served. */
+  /** The error with which reads currently fail, or null if they are served. */
   get refusal(): CremaError | null {
     if (this.#isClosed) return new CremaError("CREMA_CLOSED", "the replica is closed");
     if (this.#full !== null) return this.#full;
@@ -229,7 +229,7 @@ export class ReadReplica {
     };
   }
 
-  /** Of the copy that reads see. Throws while there is none. */
+  /** Returns the stream position of the copy that reads see. Throws while there is none. */
   position(): string {
     if (this.copy.served === null) throw this.refusal;
     return formatPosition(this.copy.served);
@@ -262,7 +262,7 @@ export class ReadReplica {
     return this.#conditions.until(isDone, options, () => `failed to catch up in time: ${this.#lagText}`);
   }
 
-  /** The copy does not change until {@link resume}. Resolves when the files do not either. */
+  /** Stops changing the copy until {@link resume}. Resolves when pending writes to its files have ended. */
   async suspend(): Promise<void> {
     this.#isSuspended = true;
     this.#stream?.close();
@@ -273,7 +273,7 @@ export class ReadReplica {
     this.#isSuspended = false;
   }
 
-  /** Idempotent. */
+  /** Stops following the source, and fails all waiting requests. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stateTimer?.cancel();
@@ -379,7 +379,7 @@ export class ReadReplica {
       while (!this.#isSuspended && !this.copy.prepareMerge(merge)) await this.#nextTurn();
   }
 
-  /** Divides the keys while the source does, so that the stream seldom has to wait for that. It ends with the map that it began with. */
+  /** Divides the keys while the source does, so that the stream seldom has to wait for that. Stops when the cluster map changes. */
   async #prepareDoubling(client: ClusterClient): Promise<void> {
     const map = client.map as ClusterMap;
     if (!isSplitting(map)) return;

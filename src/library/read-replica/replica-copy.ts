@@ -29,18 +29,18 @@ import { INHERITED, type Position, type ShardPosition } from "../../streams/chan
 import type { StreamBatch, StreamEvent } from "../../streams/changes/stream/stream-batch.ts";
 import { PartialShardMap } from "./partial-shard-map.ts";
 
-/** Memory of a waiting record besides its text. */
+/** The memory of a waiting record, excluding its strings. */
 const RECORD_BYTES = 128;
 
 /** The cluster that a copy was made of. Its map may have more or fewer shards than the copy. */
 export interface SourceFacts extends ShardLayout {
   readonly clusterId: ClusterId;
   readonly replicationFactor: number;
-  /** Of its members, as `host:port`. */
+  /** The addresses of the source's members, as `host:port`. */
   readonly addresses: readonly string[];
 }
 
-/** What was received since the last consistent position. */
+/** The snapshots and changes received since the last consistent position. */
 interface Staged {
   readonly mirror: Mirror;
   /** The shards that `mirror` holds. */
@@ -52,7 +52,7 @@ interface Staged {
 
 export class ReplicaCopy {
   source: SourceFacts | null = null;
-  /** Where the stream continues; null: at a snapshot. */
+  /** The position at which the stream resumes, or null if it must begin with a snapshot. */
   position: Position | null = null;
   /** The position that {@link shard} shows; null: the shards must not be read. */
   served: Position | null = null;
@@ -64,7 +64,7 @@ export class ReplicaCopy {
   readonly #createShard: () => CacheMachine;
   #mirror: Mirror;
   #staged: Staged | null = null;
-  /** Of the position that {@link #mirror} stands at. */
+  /** The position that each shard of {@link #mirror} has reached. */
   #watermarks: Position["shards"] = [];
   /** How often keys have moved to a parent in {@link #mirror}. Each time, scans begin again. */
   #merges = 0;
@@ -78,7 +78,7 @@ export class ReplicaCopy {
     this.#mirror = new Mirror(createShard);
   }
 
-  /** Do not keep it across turns. */
+  /** Returns the state machine of a shard. Do not keep it across turns, because it may be replaced. */
   shard(shard: ShardId): CacheMachine {
     return this.#mirror.shard(shard);
   }
@@ -111,7 +111,7 @@ export class ReplicaCopy {
     return newest;
   }
 
-  /** Where the served keys are found; null until the source is known. It is another object after each split or merge. */
+  /** The shard map of the served keys; null until the source is known. It is another object after each split or merge. */
   get shardMap(): ShardMap | null {
     const { served } = this;
     if (served !== null && this.#routing?.at === served) return this.#routing.map;
@@ -186,7 +186,7 @@ export class ReplicaCopy {
     return this.#mirror.prepareSplit(split);
   }
 
-  /** As {@link prepareSplit}. */
+  /** As {@link prepareSplit}, for a merge. */
   prepareMerge(merge: MergeRecord): boolean {
     return this.#staged !== null || this.#mirror.prepareMerge(merge);
   }
@@ -213,7 +213,7 @@ export class ReplicaCopy {
     this.#staged = null;
     this.served = null;
     this.position = null;
-    // Also those of a shard that was sent again later: a child may have split off it before.
+    // This includes the records of a shard that was sent again later, because a child may have split off it before.
     for (const record of staged.waiting) this.#mirror.applyRecord(record);
     for (const shard of staged.resent) this.#mirror.replace(shard, staged.mirror.shard(shard));
     this.#moveTo(position?.shards ?? this.#watermarks);

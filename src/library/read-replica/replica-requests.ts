@@ -44,7 +44,7 @@ export interface RequestDeps extends CrossShardReadDeps {
   readonly clock: Clock;
   readonly prefixes: readonly string[] | null;
   readonly conditions: Conditions;
-  /** What every read fails with now, or null. */
+  /** Returns the error with which all reads currently fail, or null. */
   refusal(): CremaError | null;
 }
 
@@ -105,7 +105,7 @@ export class ReplicaRequests implements EmbeddedApi {
       return;
     }
     const machine = this.#deps.copy.shard(shard);
-    // A long answer keeps the state of this moment while it is worked out.
+    // A long read sees the state of this moment while it is computed over several turns.
     const long = machine.longAnswerAt(query, this.#nowMs, null);
     if (long === null) sink.reply(this.#answer(shard, query, this.#nowMs));
     else this.#longAnswers.add(long, { answered: (reply) => sink.reply(reply), dropped: () => {} });
@@ -128,7 +128,7 @@ export class ReplicaRequests implements EmbeddedApi {
     else sink.fail(refused);
   }
 
-  /** Scripts arrive here, whether they write or not. */
+  /** Runs a script read-only, and refuses other writes. Scripts arrive here whether they write or not. */
   write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
     this.#runAlone({ shard, command: command as SingleOp, query: null }, sink);
   }
@@ -236,7 +236,7 @@ export class ReplicaRequests implements EmbeddedApi {
     return { stop: () => end(null), leave };
   }
 
-  /** A limit of cross-shard reads gives an error reply. */
+  /** Runs a query across shards. Returns an error reply if it exceeds a limit of cross-shard reads. */
   #readAnywhere(query: Query): Reply {
     try {
       const replies = this.#run([{ shard: ANY_SHARD, command: null, query }], this.#nowMs);
@@ -263,7 +263,7 @@ export class ReplicaRequests implements EmbeddedApi {
     });
   }
 
-  /** null if the step writes. The script cache is the replica's own. */
+  /** Returns the read-only form of a step, or null if it writes. Changes of the script cache are allowed, because it is local. */
   #readOnlyStep(step: TransactionStep): TransactionStep | null {
     const { command } = step;
     if (command === null || command.type === "load-script" || command.type === "forget-scripts") return step;

@@ -62,7 +62,7 @@ class Generation {
   queue: Uint8Array[] = [];
   queuedBytes = 0;
   flushing: Promise<void> | null = null;
-  /** Its log takes no more batches. */
+  /** Whether the generation's log accepts no more batches. */
   isEnded = false;
 
   constructor(number: number) {
@@ -71,7 +71,7 @@ class Generation {
 }
 
 export class ReplicaStore {
-  /** Why the files do not follow the copy. */
+  /** The reason why the copy cannot be stored, or null. */
   problem: string | null = null;
   /** Why the loaded copy is older than the one that was stored; null if it is not, or has caught up since. */
   loss: string | null = null;
@@ -79,7 +79,7 @@ export class ReplicaStore {
   readonly #markFile: CopyMarkFile;
   readonly #end: LogEnd<CopyExtent>;
   #current: Generation | null = null;
-  /** Its snapshot is being written. Meanwhile both logs get all batches. */
+  /** The generation whose snapshot is being written. Meanwhile both logs get all batches. */
   #next: Generation | null = null;
   #checkpoint: Promise<void> | null = null;
   #lastNumber = 0;
@@ -262,7 +262,7 @@ export class ReplicaStore {
     this.#checkpoint = null;
   }
 
-  /** A mark that shows a loss stays until the loss is repaired, so that a restart finds it again. */
+  /** Records the synced end of the log. A mark that shows a loss stays until the loss is repaired, so that a restart finds it again. */
   async #markEnd(generation: Generation): Promise<void> {
     if (generation !== this.#current || this.loss !== null) return;
     await this.#end.advanceNow({ generation: generation.number, logBytes: generation.syncedBytes });

@@ -8,7 +8,7 @@ import type { SourceFacts } from "./replica-copy.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 const PROBE_TIMEOUT_MS = 2_000;
-/** Of the members, this many addresses are remembered. */
+/** The maximum number of member addresses that are remembered. */
 const ADDRESSES_MAX = 32;
 
 export class SourceLink {
@@ -31,7 +31,7 @@ export class SourceLink {
       client.abandon(new CremaError("CREMA_CLOSED", "the replica has disconnected"));
   }
 
-  /** Asks all addresses at once. Returns a sign that a member of `source` still runs, or null. */
+  /** Probes all addresses at once. Returns a description of the evidence that a member of `source` still runs, or null. */
   async signOfLife(source: SourceFacts): Promise<string | null> {
     const probe = async (ports: ClientPorts, nodes: readonly Address[]): Promise<string | null> => {
       const where = nodes.map(formatAddress).join() || "an address from a seed provider";

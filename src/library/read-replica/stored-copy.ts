@@ -42,7 +42,7 @@ export interface CopySnapshot {
   close(): void;
 }
 
-/** A snapshot of this moment, at which `copy` stands at the position of `last`. */
+/** Begins a snapshot of the current state of `copy`, which is at the position of `last`. */
 export function snapshotOf(
   copy: ReplicaCopy,
   prefixes: readonly string[] | null,

@@ -1,21 +1,21 @@
-/** What the HTTP server needs for backups of cluster version 3. */
+/** The interface that the HTTP server needs for backups of cluster version 3. */
 import type { SettingKind } from "../../fleet/cluster/settings/shared-settings.ts";
 
 /** The state of the automatic backups. */
 export interface BackupStatus {
   /** The age of the newest restorable state; null if none is known. */
   readonly ageMs: number | null;
-  /** null unless the backups fail or are overdue. */
+  /** A description of the problem if the backups fail or are overdue; otherwise null. */
   readonly problem: string | null;
 }
 
-/** Where the bytes of a backup go. */
+/** The destination for the bytes of a backup. */
 export interface BackupSink {
   /** For a shard that continues the section of an ancestor: the time from which times to live count. */
   readonly takenAtMs?: number | null;
   /** Called before the first write of a shard, with the number of shards that it is one of; 0 if it has never split. */
   onSplitCount?(count: number): void;
-  /** `chunk` is valid during the call only. A promise delays what comes next; a throw or rejection ends the backup. */
+  /** Writes `chunk`, which is valid only during the call. A promise applies backpressure; a throw or rejection ends the backup. */
   write(chunk: Uint8Array): void | Promise<void>;
 }
 
@@ -28,7 +28,7 @@ export interface SettingsRestoreOptions {
 
 export interface RestoredSettings {
   readonly users: number;
-  /** The names of those users, as text. */
+  /** The names of the users that the restore created, as text. */
   readonly createdUsers: readonly string[];
   readonly replacedUsers: readonly string[];
   readonly settings: number;
@@ -36,14 +36,14 @@ export interface RestoredSettings {
   readonly keptUser: string | null;
 }
 
-/** `packed` is the content of a block. The methods reject with `WireError` if it is damaged. */
+/** Backups and restores on a node. `packed` is the content of a block; the methods reject with `WireError` if it is damaged. */
 export interface BackupApi {
   /** Resolves when `--backup-to` has a new full backup. `takesOver`: also if it holds the history of another, stopped cluster. */
   writeFull(takesOver: boolean): Promise<void>;
   /** Writes the history of one consistent cut, with the settings of `kinds`. Resolves with its last frame, which reports a late failure. */
   sendCut(kinds: readonly SettingKind[], sink: BackupSink): Promise<Uint8Array>;
-  /** Resolves with the number of records. */
+  /** Merges a block into the eventual keyspaces. Resolves with the number of records. */
   restoreEventual(packed: Uint8Array): Promise<number>;
-  /** One change. @see SettingsApi for its errors */
+  /** Restores a block of users and settings in one change. @see SettingsApi for its errors */
   restoreSettings(packed: Uint8Array, options: SettingsRestoreOptions, by: string): Promise<RestoredSettings>;
 }

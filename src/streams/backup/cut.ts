@@ -22,7 +22,7 @@ export interface BackupNode extends EventualPagesNode {
 
 /** A stream that delivers nothing for this long, not even a heartbeat, has a shard without a leader. */
 const STALL_MS = 15_000;
-/** Consistency takes two rounds of barriers after the last snapshot. */
+/** The heartbeat interval of a backup's stream. Consistency takes two rounds of barriers after the last snapshot. */
 export const HEARTBEAT_MS = 250;
 
 /** One cut: every write acknowledged before the call, and each transaction wholly or not at all. `kinds`: the settings to include. */
@@ -39,7 +39,7 @@ export async function* readCut(node: BackupNode, kinds: readonly SettingKind[]):
   }
 }
 
-/** The last item is the first consistent batch. */
+/** Yields the stream's history up to and including its first consistent batch. */
 export async function* readUntilConsistent(
   node: BackupNode,
   stream: ChangeStream,
@@ -52,7 +52,7 @@ export async function* readUntilConsistent(
   }
 }
 
-/** Rejects if the stream stalls or is closed. */
+/** Returns the next batch. Rejects if the stream stalls or is closed. */
 export async function nextBatch({ clock }: BackupNode, stream: ChangeStream): Promise<StreamBatch> {
   const onStall = (): void => {
     if (clock.nowMs() - stream.largeFrameAtMs < STALL_MS) {

@@ -8,7 +8,7 @@ import type { Usages } from "./restore/capacity-plan.ts";
 
 export interface RestoringNode extends BackupNode {
   readonly capacity: { hasMemoryFor(bytes: number): boolean };
-  /** What this node and the members that respond hold, and may hold. */
+  /** Returns the usage and limits of this node and of the members that respond. */
   usages(): Promise<Usages>;
 }
 
@@ -37,7 +37,7 @@ async function restoreRecord(node: RestoringNode, { id, key, record }: KeyedReco
   await eventual.spread(keyed, collection.groupOf(key), demand);
 }
 
-/** Replicas take an unknown record that is older than their tombstones for a deleted one. The record's lifetime stays the same. */
+/** Moves a record's stamp to `ms` and keeps its expiry. Replicas treat an unknown record older than their tombstones as deleted. */
 function redated({ id, settings }: Collection, record: LwwRecord, ms: number): LwwRecord {
   const ttlMs = id.startsWith(KINDS.counters) ? 0 : settings.ttlMs;
   const ends = [record.expiresMs, ttlMs === 0 ? 0 : record.stamp.ms + ttlMs].filter((end) => end !== 0);

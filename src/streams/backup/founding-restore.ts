@@ -21,9 +21,9 @@ export interface FoundingNode extends RestoringNode {
 }
 
 interface Loaded {
-  /** For the log. */
+  /** A description of the result, for the log. */
   readonly summary: string;
-  /** Not restored yet. */
+  /** The records of eventual keyspaces, which are not restored yet. */
   readonly eventual: (readonly KeyedRecord[])[];
 }
 
@@ -54,7 +54,7 @@ export class FoundingRestore {
     this.#attempt.isClosed = true;
   }
 
-  /** Returns false if the state that it has loaded is outdated. */
+  /** Loads the chosen state and completes the restore. Returns false instead if the loaded state has become outdated. */
   async #restore(): Promise<boolean> {
     const { log, control, events, clock } = this.#node;
     const state = await findChosenState(this.#store, this.#node.options, () => this.#attempt.pause());
@@ -75,7 +75,7 @@ export class FoundingRestore {
     let loaded: Loaded | null = null;
     while (loaded === null) loaded = await this.#load(state);
     if (await this.#isOutdated(state)) return false;
-    // A second load would not remove these, so they come last.
+    // Eventual records are restored last, because a second load would not remove them.
     for (const records of loaded.eventual) {
       await this.#attempt.pause();
       await restoreEventual(this.#node, records);
@@ -98,14 +98,14 @@ export class FoundingRestore {
     return true;
   }
 
-  /** Only a cluster that is to continue the location has a predecessor to wait for. */
+  /** Whether the previous cluster has stopped since the state was read. Only a cluster that continues the location checks this. */
   async #isOutdated({ mark }: ArchivedState): Promise<boolean> {
     const { restoreFrom, backupTo } = this.#node.options;
     if (!isSameLocation(restoreFrom, backupTo)) return false;
     return hasEndedSince(this.#store, mark, (ms) => this.#attempt.pause(ms));
   }
 
-  /** Resolves with null if the shards have split meanwhile, so that keys may be missing. */
+  /** Loads `state` into the shards. Resolves with null if they have split meanwhile, so that keys may be missing. */
   async #load(state: ArchivedState): Promise<Loaded | null> {
     const { control, router, splitFor } = this.#node;
     const isUnsettled = (map: ClusterMap): boolean =>
@@ -127,7 +127,7 @@ export class FoundingRestore {
     }
   }
 
-  /** Also sets the backup's users, so that they are in place before any key is. What an operator has set since the founding stays. */
+  /** Reserves a range of revisions, and sets the backup's users before any key exists. An operator's changes since the founding stay. */
   async #reserve({ point }: ArchivedState): Promise<void> {
     const floor = await this.#attempt.versionFloor(point);
     await this.#attempt.change((settings) => {

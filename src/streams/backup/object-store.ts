@@ -1,12 +1,12 @@
 /** A bucket or directory of whole objects. Names are relative to its prefix, with `/` between their parts. */
 export interface ObjectStore {
-  /** Atomic and durable: a reader sees all of `bytes` or nothing. */
+  /** Writes an object atomically and durably: a reader sees all of `bytes` or nothing. */
   put(name: string, bytes: Uint8Array): Promise<void>;
   /** As {@link put}, but returns false if another write has created the object. A store without conditional writes may overwrite it instead. */
   create(name: string, bytes: Uint8Array): Promise<boolean>;
   /**
-   * null: there is no such object. A store that cannot be reached rejects. With `current-key`, an encrypting store accepts only the key
-   * that it writes with.
+   * Reads an object, or returns null if it does not exist. A store that cannot be reached rejects. With `current-key`, an
+   * encrypting store accepts only the key that it writes with.
    */
   get(name: string, accepts?: "current-key"): Promise<Uint8Array | null>;
   /** The objects and folders directly in `folder`, by their last part, in any order. It reflects every completed change. Names that sort before `after` may be left out. */
@@ -19,22 +19,22 @@ export interface ObjectStore {
 
 export interface ObjectInfo {
   readonly bytes: number;
-  /** Changes when the object is written again. */
+  /** An opaque value that changes when the object is written again. */
   readonly version: string;
-  /** Its storage class is an archive, so it can be read only while a retrieved copy exists. */
+  /** The object's storage class is an archive, so it can be read only while a retrieved copy exists. */
   readonly mayBeArchived?: boolean;
 }
 
 /** Temporary storage for more bytes than memory should hold. */
 export interface Spool {
   add(bytes: Uint8Array): Promise<void>;
-  /** What was added, in the same pieces. */
+  /** Yields the added bytes, in the pieces in which they were added. */
   pieces(): AsyncIterable<Uint8Array>;
   close(): Promise<void>;
 }
 
 export interface BackupTarget extends ObjectStore {
-  /** For a full backup that has to be read faster than the store takes it. */
+  /** Opens a spool, for a full backup that has to be read faster than the store accepts it. */
   openSpool(): Spool;
 }
 

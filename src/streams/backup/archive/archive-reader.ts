@@ -73,7 +73,7 @@ class Search {
   readonly #recordOf: (chain: Chain) => Promise<ChainRecord>;
   /** The heads of the chosen generation. */
   readonly #heads: LocationView["heads"];
-  /** Latest first. These are usually incomplete, but their head may also have been lost. */
+  /** The chains after the latest head, latest first. They are usually incomplete, but their head may also have been lost. */
   readonly #unannounced: readonly Chain[];
   readonly #damages: string[] = [];
 
@@ -139,7 +139,7 @@ class Search {
       this.#pause,
     );
     const { point, damage, timeline, isReadWhole } = await findRestorePoint(history, atMs);
-    // A full backup that was given up is no damage.
+    // An abandoned full backup does not count as damage.
     const isGivenUp =
       point === null && !record.isCompleted && (this.#heads.length > 0 || this.#view.claim !== null);
     if (damage !== null && !isGivenUp) this.#damages.push(damage.message);
@@ -160,7 +160,7 @@ class Search {
     return { history, point, damages, owner, mark, succession: successionOf(this.#view, mark, owner) };
   }
 
-  /** No chain has a state. */
+  /** Ends a search that found no state. Returns null if no backup was ever completed, and otherwise throws the reason. */
   #nothing(): null {
     if (this.#damages.length > 0)
       throw new HistoryDamage(`no backup is complete: ${this.#damages.join("; ")}`);

@@ -19,7 +19,7 @@ import { SMALL_MS } from "./restore-cost.ts";
 import { deleteChain } from "./retention.ts";
 import { LocationRefused } from "./succession.ts";
 
-/** Requests for a full backup, counted. One that begins after a request satisfies it. */
+/** Counters of requests for a full backup. A full backup satisfies all requests that were made before it began. */
 export interface FullBackups {
   requested: number;
   completed: number;
@@ -27,11 +27,11 @@ export interface FullBackups {
   takeOvers: number;
   /** The latest chain must not be continued. */
   isChainBroken: boolean;
-  /** Requested or not. */
+  /** The number of full backups written, whether requested or not. */
   written: number;
 }
 
-/** All of these outlive the session. */
+/** The dependencies of a session, all of which outlive it. */
 export interface SessionDeps extends WriterDeps {
   readonly ownership: Ownership;
   readonly check: ChainCheck;
@@ -39,7 +39,7 @@ export interface SessionDeps extends WriterDeps {
   readonly fulls: FullBackups;
 }
 
-/** A heartbeat is a billed upload. When idle, it comes just often enough to hold the lease if one of them fails. */
+/** Heartbeat intervals. Each heartbeat is a billed upload, so an idle writer sends just enough to keep the lease if one fails. */
 const HEARTBEAT_MS = Object.freeze({ busy: 2_000, idle: 5_000 });
 /** The pause between two checks grows with the chain, since each lists all of it. */
 const CHECK_MS = Object.freeze({ min: 3_000, perSegment: 10, idle: 30_000 });
@@ -49,7 +49,7 @@ const MEASURE_MS = Object.freeze({ changed: 250, again: 2_000 });
 const BEHIND_MS = 5_000;
 /** Each segment records the holes of its chain, so their number is limited. */
 const SPANS_MAX = 8;
-/** For reading segments back: in a periodic check, and in one that something waits for. */
+/** The time budgets for reading segments back: in a periodic check, and in a check that a flush waits for. */
 const READ_BACK_MS = Object.freeze({ periodic: 10_000, urgent: 1_000 });
 const FULL_RETRY_MS = 60_000;
 
@@ -59,7 +59,7 @@ export class ArchiveSession {
   #current: { readonly writer: ChainWriter; readonly head: Head } | null = null;
   readonly #writers = new Set<ChainWriter>();
   #fullDueAtMs = Number.NEGATIVE_INFINITY;
-  /** A restore of this chain would take much longer than one of a full backup. */
+  /** The writer whose chain would take much longer to restore than a new full backup, or null. */
   #outgrown: ChainWriter | null = null;
   #failure: unknown = null;
 
@@ -67,7 +67,7 @@ export class ArchiveSession {
     this.#deps = deps;
   }
 
-  /** It only ends by rejecting. */
+  /** Runs the session. The promise never resolves, and rejects when the session ends. */
   async run(): Promise<never> {
     const { node, ownership, fulls } = this.#deps;
     const claim = await this.#claim();
@@ -166,7 +166,7 @@ export class ArchiveSession {
     });
   }
 
-  /** The data changes its size only by changes that some writer stores. */
+  /** Measures the data again after a writer has stored changes, because only those can change its size. */
   #keepMeasuring(): void {
     const { dataCost } = this.#deps;
     const totalMs = (): number => [...this.#writers].reduce((sum, { costMs }) => sum + costMs, 0);
@@ -201,7 +201,7 @@ export class ArchiveSession {
   /** Takes the latest chain over. Returns false if there is none that this cluster can continue. */
   async #resume(claim: Claim): Promise<boolean> {
     const { node, store, fulls } = this.#deps;
-    // Listed after the claim, so it has everything that the previous writer has reported as stored.
+    // The heads are listed after claiming, so the listing has everything that the previous writer has reported as stored.
     const heads = await listHeads(store, claim.tail?.chain);
     const latest = heads.at(-1);
     if (latest?.chain.generation !== claim.generation) return false;
@@ -226,7 +226,7 @@ export class ArchiveSession {
     return true;
   }
 
-  /** The current chain goes on meanwhile. Returns false after a failure that has left it intact. */
+  /** Writes a full backup while the current chain continues. Returns false after a failure that has left that chain intact. */
   async #writeFull(claim: Claim, wasOutrun = false): Promise<boolean> {
     const { node, store, check, health, fulls, dataCost } = this.#deps;
     const { requested } = fulls;
@@ -276,7 +276,7 @@ export class ArchiveSession {
     return true;
   }
 
-  /** Ends `previous` once it serves every moment before `next`. */
+  /** Ends the chain `previous` once it covers all times up to the start of `next`. */
   async #overlap(previous: ChainWriter, next: ChainWriter): Promise<void> {
     const { node } = this.#deps;
     // The clocks of other leaders may be ahead.
@@ -286,7 +286,7 @@ export class ArchiveSession {
     if (!previous.isClosed) this.#end(previous);
   }
 
-  /** Leaves the store to the next chain, and a hole before it. */
+  /** Ends `previous` if it falls behind. That frees the store's bandwidth for the next chain, but leaves a hole before it. */
   async #endWhenBehind(previous: ChainWriter): Promise<void> {
     await this.#deps.node.waitFor(
       () => previous.isClosed || this.#isBehind(previous),
@@ -301,7 +301,7 @@ export class ArchiveSession {
     this.#retire(writer);
   }
 
-  /** The head also records where the previous chain ends. */
+  /** Writes the head of a chain and makes it the current one. The head also records where the previous chain ends. */
   async #announce(writer: ChainWriter, timeMs: number): Promise<void> {
     const { uploads, ownership } = this.#deps;
     this.#throwIfEnded();
@@ -312,7 +312,7 @@ export class ArchiveSession {
     this.#throwIfEnded();
     this.#current = { writer, head };
     writer.follow().catch((error: unknown) => {
-      // Also while the chain is being replaced: it would end before its successor begins.
+      // This also applies to a chain that is being replaced, because it would end before its successor begins.
       if (!writer.isClosed) this.close(error);
     });
   }

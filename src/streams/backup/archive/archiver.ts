@@ -26,16 +26,16 @@ export interface ArchiverDeps {
   readonly node: RestoringNode;
   readonly store: BackupTarget;
   readonly term: number;
-  /** What the previous leader has reported. @see BackupHealth.asOfMs */
+  /** The time of the newest restorable state, as the previous leader reported it. @see BackupHealth.asOfMs */
   readonly asOfMs: number | null;
   readonly onFailure: () => void;
 }
 
-/** Each session renews the lease, so the longest pause is well below it. */
+/** The backoff between sessions. Each session renews the lease, so the maximum is well below the lease's duration. */
 const RETRY_MS = Object.freeze({ min: 250, max: 4_000 });
-/** A cluster that the location refuses only looks whether an operator has emptied it. */
+/** The retry interval after {@link LocationRefused}. A retry only checks whether an operator has emptied the location. */
 const REFUSED_RETRY_MS = 40_000;
-/** The longest pause after a full backup or a failure, and without either. */
+/** The longest pause between two rounds of pruning: `busy` after a full backup or a failure, and `idle` otherwise. */
 const PRUNE_MS_MAX = Object.freeze({ busy: 60_000, idle: 600_000 });
 const READ_BACK_MS = 10_000;
 
@@ -75,18 +75,18 @@ export class Archiver {
     };
   }
 
-  /** Up to date as of this call. */
+  /** Returns the health of the backup, including the current session's latest progress. */
   health(): Pick<BackupHealth, "asOfMs" | "failure"> {
     this.#session?.report();
     return this.#deps.health;
   }
 
-  /** Resolves after {@link close}. */
+  /** Writes and prunes backups. Resolves after {@link close}. */
   async run(): Promise<void> {
     await Promise.all([this.#keepWriting(), this.#keepPruning()]);
   }
 
-  /** One attempt. @see ArchiveSession.flush */
+  /** Makes one attempt to flush, and returns whether it succeeded. @see ArchiveSession.flush */
   async flush(records: AsyncIterable<KeyedRecord> | readonly KeyedRecord[]): Promise<boolean> {
     this.#isUrgent = true;
     try {
@@ -153,7 +153,7 @@ export class Archiver {
     const { backupFullIntervalMs, backupRetentionMs } = node.options;
     const pauseMs = Math.min(PRUNE_MS_MAX.busy, backupFullIntervalMs, backupRetentionMs / 4);
     const idleMs = Math.min(PRUNE_MS_MAX.idle, backupRetentionMs / 4) - pauseMs;
-    // The first round follows the first backup, so that a cluster with short lives prunes too.
+    // The first round follows the first backup, so that a short-lived cluster prunes too.
     await node.waitFor(() => this.#isClosed || (ownership.isAdmitted && health.asOfMs !== null), pauseMs);
     while (!this.#isClosed) {
       const { written } = fulls;

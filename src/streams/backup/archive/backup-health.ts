@@ -1,4 +1,4 @@
-/** What the writing node knows of the backup: its newest restorable state, and which tasks failed at their last attempt. */
+/** The health of the backup on the writing node: its newest restorable state, and which tasks failed at their last attempt. */
 import type { Member } from "../../../fleet/member/member.ts";
 
 /** A task that keeps failing is logged this often. */
@@ -57,7 +57,7 @@ export class BackupHealth {
     log("error", `${what} failed and will be repeated: ${reason}`);
   }
 
-  /** Tasks that fail from now on were interrupted on purpose. */
+  /** Ignores all later failures, because the tasks are interrupted on purpose. */
   close(): void {
     this.#isClosed = true;
   }

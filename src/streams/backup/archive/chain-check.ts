@@ -1,4 +1,4 @@
-/** Checks that a chain is as a restore needs it. Each check lists all segments, and reads back those that are new or have changed. */
+/** Checks that a chain is complete and intact. Each check lists all segments, and reads back those that are new or have changed. */
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { openFrame } from "../../changes/format/change-frame.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
@@ -6,11 +6,11 @@ import type { ObjectStore } from "../object-store.ts";
 import { type Chain, folderOf, pathOf } from "./layout.ts";
 import { framesOf } from "./segments.ts";
 
-/** The current chain, its predecessor and its successor. */
+/** Results are kept for three chains: the current one, its predecessor and its successor. */
 const CHAINS_REMEMBERED = 3;
 
 export class ChainDamage extends HistoryDamage {
-  /** Of the first segment that is known to be unusable. */
+  /** The sequence number of the first segment that is known to be unusable. */
   readonly sequence: number;
 
   constructor(message: string, sequence: number) {
@@ -31,8 +31,8 @@ export class ChainCheck {
   }
 
   /**
-   * `chain` must have at least `length` segments. No download begins after `budgetMs`. Returns whether all segments have been read back.
-   * Rejects with {@link ChainDamage}, `KeyMismatch`, or a failure of the store.
+   * Checks `chain`, which must have at least `length` segments. No download begins after `budgetMs`. Returns whether all
+   * segments have been read back. Rejects with {@link ChainDamage}, `KeyMismatch`, or a failure of the store.
    */
   async run(chain: Chain, length: number, budgetMs: number): Promise<boolean> {
     const folder = folderOf(chain);

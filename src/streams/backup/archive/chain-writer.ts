@@ -34,7 +34,7 @@ export interface WriterDeps {
 
 /** A segment that is not stored yet. */
 interface Draft {
-  /** Of the chain with this segment. */
+  /** The timeline of the chain, including this segment. */
   readonly timeline: Timeline;
   readonly parts: readonly PartsProgress[];
   readonly costMs: number;
@@ -42,12 +42,12 @@ interface Draft {
 
 /** An idle cluster still writes this often, which moves its latest restorable time on. */
 const IDLE_MS = 60_000;
-/** Larger batches compress better. */
+/** How long the stream gathers changes into a batch. Larger batches compress better. */
 const BATCH_DELAY_MS = 100;
-/** The times of older segments are forgotten. */
+/** The number of recent segments for which `asOfBefore` knows the time. */
 const TIMED_SEGMENTS_MAX = 4_096;
 
-/** Times are on the monotonic clock. */
+/** The writer of one chain. Its times are on the monotonic clock unless stated otherwise. */
 export class ChainWriter {
   readonly chain: Chain;
   readonly name: string;
@@ -86,7 +86,7 @@ export class ChainWriter {
   #storedCostMs = 0;
   #sentCostMs = 0;
   #framesCostMs = 0;
-  /** The costs of all that this writer has read, which tell the data's share of a full backup. */
+  /** The costs of everything that this writer has read. They give the share of a full backup that is data rather than changes. */
   readonly #read = { dataMs: 0, changesMs: 0, bytes: 0 };
   /** Holds the rest of a full backup until {@link complete}. */
   #spooled: { readonly spool: Spool; readonly drafts: Draft[] } | null = null;
@@ -125,12 +125,12 @@ export class ChainWriter {
     return this.#isClosed;
   }
 
-  /** Of a restore, once all that was read is stored. @see restore-cost.ts */
+  /** The estimated duration of a restore, once everything that was read is stored. @see restore-cost.ts */
   get costMs(): number {
     return this.#storedCostMs + this.#sentCostMs + this.#framesCostMs;
   }
 
-  /** null while {@link asOfMs} is. */
+  /** The last stored segment, or null while {@link asOfMs} is null. */
   get tail(): Tail | null {
     if (this.asOfMs === null) return null;
     return { chain: this.chain.name, sequence: this.length - 1, untilMs: Math.floor(this.#untilMs) };
@@ -141,7 +141,7 @@ export class ChainWriter {
     return this.#node.clock.nowMs() - (this.asOfMs ?? this.#openedAtMs);
   }
 
-  /** A full backup that began now would compete for the store with the remaining parts of the entry. */
+  /** Whether a large entry is only partly stored. A full backup would now compete with its remaining parts for the store. */
   get isWithinLargeEntry(): boolean {
     return this.#parts.length > 0;
   }
@@ -153,21 +153,21 @@ export class ChainWriter {
     return transfer.toMs - transfer.fromMs + LARGE_ENTRY_KEEP_MS;
   }
 
-  /** After {@link complete}, what the full backup costs without the changes that were made during it. */
+  /** The cost of the full backup without the changes that were made during it. Valid after {@link complete}. */
   get dataSample(): DataSample {
     const { dataMs, changesMs, bytes } = this.#read;
     return { replayMs: dataMs, bytes: dataMs === 0 ? 0 : (bytes * dataMs) / (dataMs + changesMs) };
   }
 
-  /** What {@link asOfMs} is if the segment `sequence` is lost. */
+  /** Returns the value that {@link asOfMs} falls back to if the segment `sequence` is lost. */
   asOfBefore(sequence: number): number | null {
     return this.#asOfBefore.get(sequence) ?? null;
   }
 
   /**
-   * Writes a full backup, which cannot be restored before {@link complete}. Changes that are made meanwhile are part of it, so it never ends
-   * if they arrive faster than the store takes them, which `isOverloaded` may know first. It is then read into a spool at full speed. If it
-   * has already waited for the store, it gives up and returns false, because a new attempt leaves that backlog out.
+   * Writes a full backup, which cannot be restored before {@link complete}. It includes concurrent changes, so it would never end if they
+   * arrive faster than the store accepts them; `isOverloaded` may detect that first. The backup is then read into a spool at full speed. If
+   * a segment was already uploaded, returns false instead, because a new attempt leaves that backlog out.
    */
   async writeSnapshots(isOverloaded: () => boolean): Promise<boolean> {
     const mayGoOn = (isOutrun: boolean): boolean => {
@@ -215,7 +215,7 @@ export class ChainWriter {
       for (const [key, record] of map.records()) this.addEventual({ id, key, record });
   }
 
-  /** Call after {@link complete} or {@link resume}. It only ends by rejecting. */
+  /** Stores changes as they arrive. Call after {@link complete} or {@link resume}. The promise only ever rejects. */
   async follow(): Promise<never> {
     const { clock, options } = this.#node;
     let storedAtMs = Number.NEGATIVE_INFINITY;
@@ -234,7 +234,7 @@ export class ChainWriter {
     }
   }
 
-  /** `keyed` is stored with the next batch. */
+  /** Queues a record of an eventual keyspace, which is stored with the next batch. */
   addEventual(keyed: KeyedRecord): void {
     const name = `${keyed.id.length}:${keyed.id}${keyed.key}`;
     const known = this.#changed.get(name);
@@ -326,7 +326,7 @@ export class ChainWriter {
     if (this.#bytes >= (isProbing ? SEGMENT_BYTES_MIN : segmentBytes)) await this.#endSegment();
   }
 
-  /** Each part is followed by a batch in its own segment, so a successor finds its position and {@link #parts} in the same one. */
+  /** Appends a batch after its parts. They share a segment, so a successor finds its position and {@link #parts} together. */
   async #appendBatch({ parts = [], ...rest }: StreamBatch): Promise<void> {
     const storesParts =
       this.#parts.length > 0 || (this.#assembler.isEmpty && this.#node.router.allows(SINCE.backupParts));
@@ -346,7 +346,7 @@ export class ChainWriter {
 
   readonly #pause = (): Promise<void> => new Promise((resolve) => this.#node.clock.defer(resolve));
 
-  /** As `Buffer.concat`, with pauses. */
+  /** As `Buffer.concat`, but yields to the event loop during a long copy. */
   async #join(pieces: readonly Uint8Array[]): Promise<Buffer> {
     const joined = Buffer.allocUnsafe(pieces.reduce((sum, { length }) => sum + length, 0));
     let [copied, pausedAt] = [0, 0];
@@ -446,7 +446,7 @@ export class ChainWriter {
   }
 }
 
-/** A restore never ends at such a batch. */
+/** Marks a batch as inconsistent, so that a restore never ends at it. */
 function unrestorable(batch: StreamBatch): HistoryItem {
   return { type: "batch", batch: { ...batch, position: { ...batch.position, isConsistent: false } } };
 }

@@ -5,7 +5,7 @@ import type { ObjectStore } from "../object-store.ts";
 import { type ArchivedState, findArchivedState } from "./archive-reader.ts";
 import { KeyMismatch } from "./key-mismatch.ts";
 
-/** As {@link findArchivedState}. A choice is never satisfied by an empty location. */
+/** As {@link findArchivedState}, but rejects if a time or generation was chosen and the location is empty. */
 export async function findChosenState(
   store: ObjectStore,
   { restoreAt, restoreGeneration }: Pick<NodeOptions, "restoreAt" | "restoreGeneration">,
@@ -15,7 +15,7 @@ export async function findChosenState(
   const chosen = await findArchivedState(store, atMs, pause, restoreGeneration);
   if (restoreAt === "" && restoreGeneration === 0) return chosen;
   if (chosen === null) throw new RangeError("the location holds no backup");
-  // The versions of later generations must not be issued again. But a lost key must not bar the way to earlier backups.
+  // The versions of later generations must not be issued again. But a lost encryption key must not block earlier backups.
   const latest = await findArchivedState(store, undefined, pause).catch((error: unknown) => {
     if (error instanceof KeyMismatch) return null;
     throw error;

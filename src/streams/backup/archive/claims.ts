@@ -25,7 +25,7 @@ export interface Claim {
   readonly node: string;
   readonly generation: number;
   readonly writer: string;
-  /** Rises with every rewrite. */
+  /** A counter that rises each time the claim is rewritten. */
   readonly heartbeat: number;
   /** The cluster has stopped for good, so its successor need not wait. */
   readonly isReleased: boolean;
@@ -39,9 +39,9 @@ export interface Claim {
   readonly headAges: readonly HeadAge[];
 }
 
-/** What a location records at one moment. */
+/** The claims, heads and chains of a location at one moment. */
 export interface LocationView {
-  /** Of all claims, ascending. */
+  /** The numbers of all claims, ascending. */
   readonly numbers: readonly number[];
   /** The owner's latest intact claim. */
   readonly claim: Claim | null;
@@ -55,20 +55,20 @@ const ANCESTORS_MAX = 32;
 
 export const claimName = (number: number): string => String(number).padStart(12, "0");
 
-/** One line of JSON, and one with its CRC-32. */
+/** Encodes a claim as one line of JSON and one line with its CRC-32. */
 export function encodeClaim(claim: Claim): Uint8Array {
   const json = JSON.stringify(claim);
   return Buffer.from(`${json}\n${crc32(Buffer.from(json))}\n`);
 }
 
-/** null if the claim is missing or damaged. */
+/** Reads a claim. Returns null if it is missing or damaged. */
 export async function readClaim(store: ObjectStore, number: number): Promise<Claim | null> {
   const bytes = await store.get(`${CLAIMS}/${claimName(number)}`);
   const [json = "", check] = bytes === null ? [] : Buffer.from(bytes).toString().split("\n");
   return check === String(crc32(Buffer.from(json))) ? JSON.parse(json) : null;
 }
 
-/** Their numbers, ascending. */
+/** Returns the numbers of all claims, ascending. */
 export async function listClaims(store: ObjectStore): Promise<number[]> {
   return (await store.list(CLAIMS))
     .filter((name) => /^\d{12}$/.test(name))
@@ -97,7 +97,7 @@ export async function viewLocation(
   return { numbers, claim, owner, heads, chains: await listChains(store, from) };
 }
 
-/** A text that changes whenever a writer of any release does something in the location. */
+/** Returns a fingerprint of the location, which changes whenever a writer of any release writes there. */
 export async function markOf(store: ObjectStore, { numbers, claim, heads }: LocationView): Promise<string> {
   const head = heads.at(-1);
   const segment = head && (await listPath(store, head.chain)).path.at(-1);

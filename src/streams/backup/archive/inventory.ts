@@ -1,4 +1,4 @@
-/** What a backup location holds, for `crema backup list` and `crema backup verify`. */
+/** The contents of a backup location, for `crema backup list` and `crema backup verify`. */
 
 import {
   findRestorePoint,
@@ -16,13 +16,13 @@ import { type Chain, folderOf, listHeads } from "./layout.ts";
 import { ObjectArchived } from "./object-archived.ts";
 import { type ChainListing, describeChain, historyOf } from "./segments.ts";
 
-/** A listing reads only the end of each chain, so latency dominates. */
+/** The number of chains that are listed concurrently. A listing reads only the end of each chain, so latency dominates. */
 const LISTED_AT_ONCE = 8;
 
 /** A full backup and the changes after it. */
 export interface ChainSummary {
   readonly chain: Chain;
-  /** The times to which it can be restored. */
+  /** The times to which the chain can be restored. */
   readonly spans: readonly Span[];
   readonly objects: number;
   readonly bytes: number;
@@ -32,7 +32,7 @@ export interface ChainSummary {
 }
 
 export interface Inventory {
-  /** In the order of succession. */
+  /** The chains, in the order of succession. */
   readonly chains: readonly ChainSummary[];
   /** The times between the first and the last restorable one that no chain has. */
   readonly holes: readonly Span[];
@@ -46,7 +46,7 @@ export interface InventoryOptions {
   onProgress(done: number, chains: number): void;
 }
 
-/** Rejects if the store fails. A cluster may be writing to it meanwhile. */
+/** Summarizes all chains of a location, to which a cluster may be writing meanwhile. Rejects if the store fails. */
 export async function takeInventory(store: ObjectStore, options: InventoryOptions): Promise<Inventory> {
   const view = await viewLocation(store);
   const all = [...view.chains, ...view.heads.map(({ chain }) => chain)].sort((one, other) =>

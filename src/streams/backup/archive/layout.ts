@@ -49,7 +49,7 @@ export function writerName(term: number, counter: number): string {
   return `${digits(term, 16)}.${digits(counter, 9)}`;
 }
 
-/** A writer above all of `used`. It follows the system group's `term` where it can, because release 0.3.0 orders its writers by that. */
+/** Returns a writer name above all of `used`. It follows the system group's `term` if possible, by which 0.3.0 orders writers. */
 export function writerAfter(used: readonly string[], term: number): string {
   const highest = used.reduce((most, name) => (name > most ? name : most), writerName(term, 0));
   const [major = 0, counter = 0] = highest.split(".").map(Number);
@@ -78,7 +78,7 @@ export function segmentAfter(last: Segment | null, writer: string): Segment {
 
 export const folderOf = (chain: Chain): string => `${CHAINS}/${chain.name}`;
 
-/** Oldest first. With `from`, the name of a chain, the heads of earlier chains are left out. */
+/** Lists the heads, oldest first. With `from`, the name of a chain, the heads of earlier chains are left out. */
 export async function listHeads(store: ObjectStore, from?: string): Promise<Head[]> {
   return parsed(
     await listFrom(store, HEADS, from),
@@ -92,7 +92,7 @@ export async function listHeads(store: ObjectStore, from?: string): Promise<Head
   );
 }
 
-/** Oldest first, incomplete ones included. `from` is as in {@link listHeads}. */
+/** Lists the chains, oldest first, incomplete ones included. `from` is as in {@link listHeads}. */
 export async function listChains(store: ObjectStore, from?: string): Promise<Chain[]> {
   return parsed(await listFrom(store, CHAINS, from), CHAIN, ([, generation, cluster = "", first = ""]) =>
     chainOf(Number(generation), cluster, first),
@@ -100,13 +100,13 @@ export async function listChains(store: ObjectStore, from?: string): Promise<Cha
 }
 
 async function listFrom(store: ObjectStore, folder: string, from = ""): Promise<readonly string[]> {
-  // One character less, because servers differ in whether they list the folder that has exactly the given name.
+  // Drop the last character, because servers differ in whether they list the folder that has exactly the given name.
   const names = await store.list(folder, from.slice(0, -1) || undefined);
   return names.filter((name) => name >= from);
 }
 
 export interface ChainPath {
-  /** From the start to the last segment of the newest writer, without what deposed writers appended. */
+  /** The segments from the start to the newest writer's last one, without those that deposed writers appended. */
   readonly path: readonly Segment[];
   /** Describes a missing segment that cuts later ones off. The path ends before it. */
   readonly missing: string | null;
@@ -116,7 +116,7 @@ export async function listPath(store: ObjectStore, chain: Chain): Promise<ChainP
   return pathOf(chain, await store.list(folderOf(chain)));
 }
 
-/** `names` is the listing of the chain's folder. */
+/** Finds the path through a chain's segments. `names` is the listing of the chain's folder. */
 export function pathOf(chain: Chain, names: Iterable<string>): ChainPath {
   const all = parsed(names, SEGMENT, ([name = "", sequence, writer = "", previous = ""]) => ({
     name,
@@ -139,14 +139,14 @@ export function pathOf(chain: Chain, names: Iterable<string>): ChainPath {
   };
 }
 
-/** `segments` ascend by sequence. */
+/** Returns the last segment of the newest writer. `segments` must ascend by sequence. */
 function newest(segments: Iterable<Segment>): Segment | undefined {
   let found: Segment | undefined;
   for (const segment of segments) if (found === undefined || segment.writer >= found.writer) found = segment;
   return found;
 }
 
-/** Other names are ignored. */
+/** Parses the names that match `pattern`, in sorted order, and ignores the others. */
 function parsed<Item>(
   names: Iterable<string>,
   pattern: RegExp,

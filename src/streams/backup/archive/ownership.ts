@@ -1,4 +1,4 @@
-/** One node's hold on a backup location: it takes claims, renews the latest, and notices when a later writer has deposed it. */
+/** One node's ownership of a backup location: it takes claims, renews the latest, and notices when a later writer has deposed it. */
 import {
   ancestorsOf,
   LOCATION_MARK,
@@ -23,7 +23,7 @@ import { isSameLocation, locationName } from "./predecessor.ts";
 import type { Retention } from "./retention.ts";
 import { LEASE_MS, type Lineage, LocationRefused, refusalOf } from "./succession.ts";
 
-/** Earlier claims stand in for a lost or damaged one. */
+/** The number of claims that pruning keeps. An earlier claim is the fallback for a lost or damaged one. */
 const CLAIMS_KEPT = 2;
 const LEASE_POLL_MS = 2_500;
 
@@ -47,7 +47,7 @@ export class Ownership {
   #held: { readonly number: number; claim: Claim } | null = null;
   /** The last view, if it showed the location as this cluster's or as free for it. */
   #admitted: LocationView | null = null;
-  /** A check must not take this node's next claim for a rival's, so operations run one at a time. */
+  /** Serializes operations, so that a check does not mistake this node's next claim for another writer's. */
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(node: Member, store: ObjectStore, term: number, retention: Retention) {
@@ -67,15 +67,15 @@ export class Ownership {
     return recorded?.chain !== this.tail?.chain || recorded?.sequence !== this.tail?.sequence;
   }
 
-  /** Deleting needs no claim, since a full store would refuse that. */
+  /** Whether this node may delete old backups. That needs no claim, because a full store would refuse to create one. */
   mayPrune({ owner, claim }: LocationView): boolean {
     if (owner === this.#node.control.clusterId) return true;
     return owner === this.#admitted?.owner && JSON.stringify(claim) === JSON.stringify(this.#admitted.claim);
   }
 
   /**
-   * A view for {@link claim}, once the location is this cluster's or free. Rejects if another cluster still writes, and with
-   * {@link LocationRefused}. `takesOver` waives the cluster's lineage, never the lease. `pause` may reject to end the wait.
+   * Returns a view for {@link claim}, once the location is this cluster's or free. Rejects if another cluster still writes, and with
+   * {@link LocationRefused}. `takesOver` waives the lineage check, never the lease. `pause` may reject to end the wait.
    */
   async admission(takesOver: () => boolean, pause: (ms: number) => Promise<void>): Promise<LocationView> {
     const { control, log } = this.#node;
@@ -115,12 +115,12 @@ export class Ownership {
     });
   }
 
-  /** Rejects with {@link Deposed}. Otherwise every later writer will see all that was stored before this call. */
+  /** Checks the claim, and rejects with {@link Deposed} if it is superseded. Otherwise later writers see all that is stored so far. */
   confirm(): Promise<void> {
     return this.#inTurn(() => this.#confirm());
   }
 
-  /** The heartbeat, which also replaces a lost claim. A released claim stays released. */
+  /** Rewrites the claim as a heartbeat, which also replaces a lost claim. A released claim stays released. */
   renew(releases = false): Promise<void> {
     return this.#inTurn(async () => {
       const held = this.#held;

@@ -7,15 +7,15 @@ import type { ObjectStore } from "../object-store.ts";
 import type { HeadAge, LocationView } from "./claims.ts";
 import { type Chain, folderOf, HEADS, type Head } from "./layout.ts";
 
-/** Heads that are timed per retention period. The others expire with the next one that is. */
+/** The number of heads per retention period whose age is tracked. Any other head expires with the next tracked one. */
 const TIMED_HEADS = 32;
 
 export class Retention {
   readonly #clock: Pick<Clock, "nowMs" | "wallMs">;
   readonly #periodMs: number;
-  /** By head, on the monotonic clock. */
+  /** When each tracked head was first seen, on the monotonic clock. */
   readonly #seenAtMs = new Map<string, number>();
-  /** A versioned bucket may go on listing the folders of these chains. */
+  /** The deleted chains, whose folders a versioned bucket may go on listing. */
   #deleted = new Set<string>();
 
   constructor(clock: Pick<Clock, "nowMs" | "wallMs">, periodMs: number) {
@@ -23,7 +23,7 @@ export class Retention {
     this.#periodMs = periodMs;
   }
 
-  /** Oldest first, from the latest head that has outlived the period. */
+  /** The ages of the tracked heads, oldest first, from the latest one that is older than the retention period. */
   get headAges(): readonly HeadAge[] {
     const nowMs = this.#clock.nowMs();
     const ages = Array.from(this.#seenAtMs, ([head, atMs]) => [head, Math.floor(nowMs - atMs)] as const);
@@ -47,7 +47,7 @@ export class Retention {
     this.#deleted.add(chain.name);
   }
 
-  /** Never includes the chain of the latest head, or a later one. Call it regularly, since it also begins to time new heads. */
+  /** Returns the expired chains, never that of the latest head or a later one. Call it regularly: it also starts timing new heads. */
   expired({ heads, chains }: Pick<LocationView, "heads" | "chains">): readonly Chain[] {
     const latest = heads.at(-1);
     if (latest === undefined) return [];
@@ -67,7 +67,7 @@ export class Retention {
   }
 }
 
-/** Its `heads` go first, so that an interruption leaves none that names a partly deleted chain. */
+/** Deletes a chain. Its heads are deleted first, so that an interruption leaves no head of a partly deleted chain. */
 export async function deleteChain(store: ObjectStore, chain: Chain, heads: readonly Head[]): Promise<void> {
   await store.delete(
     HEADS,

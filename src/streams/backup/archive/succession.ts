@@ -1,7 +1,7 @@
 /** Decides whether a cluster may write to a location that another one owns. */
 import type { LocationView } from "./claims.ts";
 
-/** An owner that has written nothing for this long, by the newcomer's monotonic clock, counts as dead. */
+/** An owner that has written nothing for this long, by the new writer's monotonic clock, counts as dead. */
 export const LEASE_MS = 10_000;
 
 /** Waiting will not make the location writable; an operator has to act. */
@@ -15,22 +15,22 @@ export class LocationRefused extends Error {
 
 /** Where a cluster's data came from. */
 export interface Lineage {
-  /** The cluster that it was restored from. */
+  /** The cluster that this cluster was restored from. */
   readonly predecessor: string | null;
-  /** The mark of the location at that restore. Release 0.3.0 recorded none. */
+  /** The location's mark (see `markOf`) at the time of the restore. Release 0.3.0 recorded none. */
   readonly restoredMark: string | null;
-  /** Its `--restore-from`, if that is another location than its `--backup-to`. */
+  /** The cluster's `--restore-from`, if that is another location than its `--backup-to`. */
   readonly origin: string | null;
 }
 
-/** Why a newcomer may not follow the owner even if that is dead; null if it may. `mark` belongs to `view`. */
+/** Returns why a new cluster may not succeed the owner even if the owner is dead, or null if it may. `mark` belongs to `view`. */
 export function refusalOf(view: LocationView, mark: string, lineage: Lineage): string | null {
   const { owner, claim, heads } = view;
   const { predecessor, restoredMark, origin } = lineage;
   const holdsBackup = heads.length > 0 || claim?.tail != null;
   if (!holdsBackup || restoredMark === mark) return null;
   if (restoredMark === null && predecessor === owner) return null;
-  // The next start of a staging cluster.
+  // The owner was restored from the same other location, as when a staging cluster starts again.
   if (origin !== null && origin === claim?.origin) return null;
   return heads.some(({ chain }) => chain.cluster === predecessor)
     ? `the location belongs to cluster ${owner}, which has written there since this cluster was restored`

@@ -12,7 +12,7 @@ const HASH_BITS = 23;
 export class ChangedKeys {
   readonly #shards = new Set<ShardId>();
   #bits: Uint8Array | null = null;
-  /** A flush or a second snapshot removes keys without naming them. */
+  /** Whether all keys count as changed, because a flush or a second snapshot removes keys without naming them. */
   #hasAll = false;
 
   get isEmpty(): boolean {
@@ -30,7 +30,7 @@ export class ChangedKeys {
     this.#shards.add(shard);
   }
 
-  /** `record` is from a commit. */
+  /** Adds the keys that `record`, which is from a commit, changes. */
   note(record: ChangeRecord): void {
     if (record.type === "clear") this.#hasAll = true;
     else if (record.type === "merge") this.#shards.delete(mergedChildOf(record));

@@ -41,7 +41,7 @@ export class RecordMarks {
 
 export class FinalRecords {
   readonly #point: RestorePoint;
-  /** The value of a key is the number of its first record, and its version that of its last. */
+  /** An index of the changed keys. A key's value is the number of its first record, and its version that of its last. */
   readonly #index: Mirror;
   #number = 0;
 
@@ -67,7 +67,7 @@ export class FinalRecords {
     }
   }
 
-  /** Call after the last event. Yields after each short step. */
+  /** Marks the first and last record of each final value. Call after the last event. Yields after each short step. */
   *mark(marks: RecordMarks): Generator<void, void> {
     for (const shard of this.#index.shards)
       for (const records of slicesOf(shard)) {

@@ -67,12 +67,12 @@ export function encodeItem(item: HistoryItem): Uint8Array {
   return writer.take();
 }
 
-/** Unchecked: `frame` may be damaged. */
+/** Whether `frame` holds a batch. The checksum is not verified, so `frame` may be damaged. */
 export function isBatchFrame(frame: Uint8Array): boolean {
   return frame[KIND_OFFSET] !== FRAME_KINDS.backup;
 }
 
-/** `frame` is one whole frame. Throws `WireError` if it is damaged. */
+/** Decodes one whole frame. Throws `WireError` if it is damaged. */
 export function decodeItem(frame: Uint8Array): HistoryItem {
   if (isBatchFrame(frame)) return { type: "batch", batch: decodeBatch(frame) };
   const { reader } = openFrame(frame);
@@ -98,7 +98,7 @@ export function decodeItem(frame: Uint8Array): HistoryItem {
 
 const EVENTUAL_ITEM_BYTES_AIM = 256 * 1024;
 
-/** `records` in items of a bounded size. */
+/** Groups records into items of a bounded size. */
 export function* eventualItems(all: Iterable<KeyedRecord>): Generator<EventualItem, void> {
   let records: KeyedRecord[] = [];
   let bytes = 0;

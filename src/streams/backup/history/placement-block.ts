@@ -7,7 +7,7 @@ import { textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { BackupBlock } from "../format/backup-codec.ts";
 import { decodeItem } from "./history-item.ts";
 
-/** null: `block` holds something else. Throws `WireError`. */
+/** Returns the patterns of the placement rules in a block, or null for any other block. Throws `WireError`. */
 export function placementRulesIn({ extra, packed }: BackupBlock): readonly string[] | null {
   const item = extra === "settings" ? decodeItem(packed) : null;
   if (item?.type !== "settings" || item.entries.some(({ kind }) => kind !== "placement")) return null;

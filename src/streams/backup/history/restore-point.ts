@@ -15,7 +15,7 @@ import { CLOCK_SKEW_MS, EMPTY_TIMELINE, isDivisible, type Timeline, timelineAfte
 /** With `outline`, the contents of long strings may be replaced by others of the same length. */
 export type Detail = "whole" | "outline";
 
-/** Reads the same items each time. */
+/** Opens a history for reading. Each call yields the same items. */
 export type History = (detail?: Detail) => AsyncIterable<HistoryItem>;
 
 /** A stored part of a history is missing, truncated or changed. The items before it are valid. */
@@ -30,12 +30,12 @@ export interface RestorePoint {
   readonly asOfMs: number;
   /** No version in the history is higher. */
   readonly revision: number;
-  /** Leading items of the history that lead to the state. */
+  /** The number of items, from the start of the history, that produce the state. */
   readonly items: number;
   /** The requested time; infinite for the latest state. */
   readonly atMs: number;
   readonly changed: ChangedKeys;
-  /** Of the last batch. */
+  /** The stream position of the last batch. */
   readonly position: StreamBatch["position"];
   /** The cluster's users and configuration values. */
   readonly settings: readonly SettingChange[];
@@ -55,7 +55,7 @@ export class EventSelection {
     this.#atMs = atMs;
   }
 
-  /** null: the history cannot be followed further, because the time lies where only whole batches give a consistent state. */
+  /** Returns the events to apply, or null to stop: the requested time lies within a batch that is consistent only as a whole. */
   select(batch: StreamBatch): readonly StreamEvent[] | null {
     const { events } = batch;
     const wasConsistent = this.#wasConsistent;
@@ -78,9 +78,9 @@ export class EventSelection {
 export interface ScanResult {
   /** The last consistent state up to the requested time. It is the state at that time only if the timeline includes it. */
   readonly point: RestorePoint | null;
-  /** What ended the history early. */
+  /** The damage that ended the history early, or null. */
   readonly damage: HistoryDamage | null;
-  /** Of the batches that were read. */
+  /** The timeline of the batches that were read. */
   readonly timeline: Timeline;
   readonly isReadWhole: boolean;
 }
@@ -128,7 +128,7 @@ class Scan {
     }
   }
 
-  /** Returns whether later batches matter. */
+  /** Scans one batch. Returns whether later batches can still affect the result. */
   #take(batch: StreamBatch): boolean {
     this.timeline = timelineAfter(this.timeline, batch);
     if (this.timeline.isSetBack && Number.isFinite(this.#atMs)) return false;

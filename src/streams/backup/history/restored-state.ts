@@ -27,7 +27,7 @@ import {
 import { type EventualItem, eventualItems, type SettingsItem } from "./history-item.ts";
 import { type Detail, EventSelection, type History, type RestorePoint } from "./restore-point.ts";
 
-/** Times to live count from `RestorePoint.asOfMs`. The placement rules come first, and the other settings last. */
+/** A piece of a restored state. TTLs count from `RestorePoint.asOfMs`. Placement rules come first, and other settings last. */
 export type StatePiece =
   /** Further members of a collection follow it among the entries of the same `shard`. Without entries, it only lets the caller pause. */
   | { readonly type: "keys"; readonly shard: ShardId; readonly entries: readonly BackupEntry[] }
@@ -35,7 +35,7 @@ export type StatePiece =
   | EventualItem
   | SettingsItem;
 
-/** Finished collections are returned once they take this much. */
+/** Finished collections are yielded once they reach this total size. */
 const FINISHED_BYTES_MAX = 1024 * 1024;
 
 export function restoredState(
@@ -116,7 +116,7 @@ function withoutExpiredValue(keyed: KeyedRecord, nowMs: number): KeyedRecord {
   return { ...keyed, record: { value: null, stamp, expiresMs: 0 } };
 }
 
-/** The settings of keyspaces come first, since they decide where records belong. */
+/** Yields the live records. The settings of keyspaces come first, since they decide where records belong. */
 function* livingRecords({ collections }: Replica, nowMs: number): Generator<KeyedRecord, void> {
   for (const [key, record] of collections.get(SETTINGS_ID)?.map.records() ?? [])
     yield { id: SETTINGS_ID, key, record };
@@ -126,7 +126,7 @@ function* livingRecords({ collections }: Replica, nowMs: number): Generator<Keye
 }
 
 class Replay {
-  /** Of shard 0; every shard has the same ones. */
+  /** The function libraries of shard 0; every shard has the same ones. */
   libraries: readonly string[] = [];
   readonly #point: RestorePoint;
   readonly #hashModulo: HashModulo;

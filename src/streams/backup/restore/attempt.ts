@@ -46,7 +46,7 @@ export class Attempt {
     }, RETRIES_MS);
   }
 
-  /** Above the versions of the backup and of all replicas, which a recovery moves far ahead. */
+  /** Returns a version above those of the backup and of all replicas, whose versions a recovery moves far ahead. */
   async versionFloor(point: RestorePoint | undefined): Promise<number> {
     const replicas = [...(await this.node.usages()).values()].flatMap(({ shards }) => [...shards.values()]);
     const own = versionFloor(replicas.reduce((highest, { revision }) => Math.max(highest, revision), 0));

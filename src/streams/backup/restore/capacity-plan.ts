@@ -16,13 +16,13 @@ const UNITS = ["bytes", "entries"] as const;
 const PARTIAL_FILL = 0.95;
 
 export type Usages = ReadonlyMap<NodeId, MemberUsage>;
-/** As memory limits count them. */
+/** The size of data in bytes and entries, as memory limits count them. */
 export type Size = Record<(typeof UNITS)[number], number>;
 
 const NOTHING: Readonly<Size> = Object.freeze({ bytes: 0, entries: 0 });
 
 export interface CapacityPlan {
-  /** Names what is missing; null if everything fits. */
+  /** A description of the missing capacity, or null if everything fits. */
   readonly shortage: string | null;
   /** For each shard that does not fit, the share of it that does. */
   readonly shares: ReadonlyMap<ShardId, number>;
@@ -90,7 +90,7 @@ export function evictionsOf(usages: Usages, includes: (shard: ShardId) => boolea
 export class BackupSize {
   readonly shards = new Map<ShardId, Size>();
   hasExpiries = false;
-  /** Tag records are always restored, or values would outlive their invalidation. */
+  /** The size of each shard's tag records. They are always restored, or values would outlive their invalidation. */
   readonly #pinned = new Map<ShardId, Size>();
   /** By key, the bytes of a large collection after its first piece. */
   readonly #furtherBytes = new Map<string, number>();

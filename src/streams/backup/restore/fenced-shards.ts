@@ -99,7 +99,7 @@ export class FencedShards implements RestoreTarget {
     );
   }
 
-  /** Bypasses the router's refusal. */
+  /** Sends `op` directly to the shard, bypassing the router's refusal of requests during a restore. */
   #send(shard: ShardId, op: LogOp, sink: ReplySink): void {
     this.attempt.node.router.writes.send(shard, op, this.nowMs() + RETRIES_MS, sink);
   }

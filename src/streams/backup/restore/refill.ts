@@ -27,7 +27,7 @@ export class Refill {
     this.#backup = backup;
   }
 
-  /** `shards` are closed, and have applied their recovery. Those that need no keys open first. */
+  /** Opens `shards`, which must be closed and have applied their recovery. Shards that need no refill open first. */
   async run(shards: readonly ShardId[]): Promise<void> {
     const { node } = this.#attempt;
     const backup = this.#backup;
@@ -103,7 +103,7 @@ export class Refill {
     libraries: readonly string[],
     changes: Partial<RepairState>,
   ): Promise<void> {
-    // The reference must stay untouched, since an interrupted attempt reads it again.
+    // Only shards with other libraries are changed. The reference shard must stay untouched, since the next attempt reads it again.
     const differing = await Promise.all(
       [...shards.ids].map(async (shard) => {
         const own = await this.#librariesOf(shard);

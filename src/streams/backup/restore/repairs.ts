@@ -178,7 +178,7 @@ export class Repairs implements RestoreApi {
     await new Refill(attempt, state, backup).run(shards);
   }
 
-  /** Those of `shards` that commit an empty write. It follows the entry that raises the revision of a recovered shard. */
+  /** Returns the shards that commit an empty write. That write follows the entry that raises the revision of a recovered shard. */
   async #withLeader(attempt: Attempt, shards: readonly ShardId[]): Promise<readonly ShardId[]> {
     const { router, clock } = this.#node;
     const deadlineMs = clock.nowMs() + LEADERS_WAIT_MS;

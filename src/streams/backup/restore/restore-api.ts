@@ -1,4 +1,4 @@
-/** What the HTTP server needs to tell a whole restore from a partial one. */
+/** The interface with which the HTTP server distinguishes a complete restore from a partial one. */
 
 export interface RestoreCapacity {
   /** Keys that each replica has evicted for lack of memory, by `node/shard`. Replicas without any are omitted. */

@@ -1,6 +1,6 @@
 /**
  * Writes the contents of a backup to shards, for `crema restore`, `--restore-from` and the refill of lost shards.
- * Every write can be repeated, so it is retried after any passing failure, also one that may have been applied.
+ * Every write can be repeated, so it is retried after any transient failure, even one that may have been applied.
  */
 
 import { firstRelease, SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
@@ -14,7 +14,7 @@ import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { pagedStringKind } from "../../../storage/store/values/paged-string.ts";
 import { type BackupEntry, backupEntryBytes } from "../format/backup-codec.ts";
 
-/** Writes of one block without a reply, and the bytes of their keys and values. */
+/** The limits on the outstanding writes of one block: their number, and the bytes of their keys and values. */
 const IN_FLIGHT_MAX = 2_048;
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 /** The pieces of a long string are written one after the other, so they are joined up to this size. */
@@ -22,7 +22,7 @@ const STRING_PIECE_BYTES_MAX = 512 * 1024;
 const RETRY_MS = 50;
 /** How long a request is retried, busy shards and elections included. */
 export const RETRIES_MS = 30_000;
-/** Of a library that has the name, or of one that has a function of this name. */
+/** Matches the error reply for a library or function whose name is taken. */
 const LIBRARY_EXISTS = / already exists$/;
 
 export type LibrariesOp = Extract<FencedOp["op"], { type: "change-libraries" }>;
@@ -42,7 +42,7 @@ export interface RestoreTarget extends VersionGate {
 
 export interface RestoredKeys {
   written: number;
-  /** They existed already. */
+  /** The number of keys that were skipped because they already existed. */
   skipped: number;
   expired: number;
 }
@@ -56,7 +56,7 @@ export function hasExpired({ remainingMs }: BackupEntry, elapsedMs: number): boo
   return remainingMs !== null && remainingMs - elapsedMs < 1;
 }
 
-/** `elapsedMs` is subtracted from times to live. Rejects with {@link ShardFull} or a lasting failure; written keys remain. */
+/** Writes entries, with `elapsedMs` subtracted from TTLs. Rejects with {@link ShardFull} or a lasting failure; written keys remain. */
 export async function writeKeys(
   target: RestoreTarget,
   entries: readonly BackupEntry[],
@@ -111,7 +111,7 @@ export async function writeLibraries(target: RestoreTarget, sources: readonly st
   return libraries;
 }
 
-/** Repeats a request while its failure can pass, for at most {@link RETRIES_MS}. */
+/** Retries a request after transient failures, for at most {@link RETRIES_MS}. */
 export async function retried(target: RestoreTarget, start: (sink: ReplySink) => void): Promise<Reply> {
   const deadlineMs = target.nowMs() + RETRIES_MS;
   for (;;) {

@@ -62,7 +62,7 @@ export class StateLoad {
     this.#reader = new StateReader(history, point, shards.attempt.node.changes.hashModulo);
   }
 
-  /** Resolves with a summary for the log. */
+  /** Loads the state into the shards. Resolves with a summary for the log. */
   async run(onEventual?: (records: readonly KeyedRecord[]) => Promise<void>): Promise<string> {
     const { node } = this.#attempt;
     const { ids } = this.#shards;
@@ -130,13 +130,13 @@ export class StateLoad {
     if ((await this.#splitFor(sizes)) || this.#map.shardCount !== sizes.length) throw new ShardsChanged();
   }
 
-  /** The shards that serve are evicting keys. They take any free memory, so a wait for it would never end. */
+  /** Whether the serving shards are evicting keys. They then take any free memory, so a wait for it would never end. */
   #isFullCache(usages: Usages): boolean {
     const evictions = evictionsOf(usages, (shard) => !this.#shards.ids.has(shard));
     return Object.keys(evictions).length > 0 && fleetUsage(this.#map, usages).isCache === true;
   }
 
-  /** Of all members that gossip considers alive. */
+  /** Returns the members' usage. Unless a partial restore is allowed, waits for all members that gossip considers alive. */
   async #usages(): Promise<Usages> {
     const { node } = this.#attempt;
     for (;;) {
@@ -185,7 +185,7 @@ export class StateLoad {
       if (bytes >= BLOCK_BYTES || block.length >= BLOCK_ENTRIES) await flush();
     }
     await flush();
-    // This one only waits for the last block.
+    // The second flush only waits for the last block.
     await flush();
   }
 

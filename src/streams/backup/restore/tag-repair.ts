@@ -42,7 +42,7 @@ export async function repairTags(attempt: Attempt, recovered: ReadonlySet<ShardI
       await write(key, { type: "delete", keys: [key] });
   }
 
-  /** False if the cluster is full. The value must then go, because it could not be invalidated. */
+  /** Adds `key` to a tag record. Returns false if the cluster is full; the value must then be deleted, as it cannot be invalidated. */
   async function register(record: string, key: string): Promise<boolean> {
     try {
       await write(record, {
@@ -69,7 +69,7 @@ export async function repairTags(attempt: Attempt, recovered: ReadonlySet<ShardI
   }
 }
 
-/** Resolves with the error reply for a key of another type, which is a user's own. Other errors reject. */
+/** Runs a request. Rejects for error replies, except `wrong-type`, which means that the key is a user's own. */
 async function request(start: (sink: ReplySink) => void): Promise<Reply> {
   const result = await new Promise<Reply>((reply, fail) => start({ reply, fail }));
   if (result instanceof ErrorReply && result.code !== "wrong-type") throw faultError(result);

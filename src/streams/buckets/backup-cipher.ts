@@ -1,13 +1,13 @@
 /**
- * The format of an encrypted backup: a whole backup, unchanged, cut into chunks that nobody can read, make or move without the key.
+ * The format of an encrypted backup: a whole backup, unchanged, in chunks that cannot be read, forged or reordered without the key.
  *
  *   file   = header chunk* last-chunk
  *   header = that of all backups, with format 2, and in it: salt 32 | check 16
  *   chunk  = u8 last (0 or 1) | u32 length | nonce 12 | that many bytes, encrypted | tag 16
  *
- * Each file has a key of its own, from the salt and a key of the key file. The check tells whether that is the right one. Each chunk is
- * AES-256-GCM, bound to its head and its number. So a chunk that is changed, missing, swapped or of another file does not open, and a
- * file without its last one was cut. @see docs/decisions/0013-backups.md
+ * Each file has its own key, derived from the salt and a key of the key file. The check value identifies the right key. Each chunk is
+ * AES-256-GCM, bound to its head and its number. So a chunk that is changed, missing, swapped or from another file fails
+ * authentication, and a file without its last chunk is truncated. @see docs/decisions/0013-backups.md
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes, timingSafeEqual } from "node:crypto";
 import { ENCRYPTED_BACKUP_FORMAT, encodeHeaderOf } from "../backup/format/backup-codec.ts";
@@ -22,21 +22,21 @@ const NONCE_AT = 5;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-/** The most that one chunk holds. */
+/** The maximum plaintext size of one chunk. */
 export const CHUNK_BYTES_MAX = 64 * 1024;
 export const CHUNK_HEAD_BYTES = NONCE_AT + NONCE_BYTES;
-/** A chunk without its content. */
+/** The size of a chunk without its content. */
 export const CHUNK_OVERHEAD_BYTES = CHUNK_HEAD_BYTES + TAG_BYTES;
 export const HEADER_BODY_BYTES = SALT_BYTES + CHECK_BYTES;
 
-/** What `head` of {@link CHUNK_HEAD_BYTES} says of its chunk. */
+/** The decoded first {@link CHUNK_HEAD_BYTES} bytes of a chunk. */
 export interface ChunkHead {
   readonly last: boolean;
-  /** Of all that follows the head. */
+  /** The size of the ciphertext and tag that follow the head. */
   readonly sealedBytes: number;
 }
 
-/** null if no chunk begins like this. */
+/** Decodes the head of a chunk. Returns null if it is invalid. */
 export function readChunkHead(head: Buffer): ChunkHead | null {
   const last = head.readUInt8(0);
   const length = head.readUInt32BE(LENGTH_AT);
@@ -48,7 +48,7 @@ export function readChunkHead(head: Buffer): ChunkHead | null {
 export class ChunkSealer {
   readonly header: Uint8Array;
   readonly #key: Buffer;
-  /** Never the same twice, not even for a chunk that is written again with other content. */
+  /** The nonce counter. It never repeats, not even for a chunk that is written again with other content. */
   #seals = 0;
 
   constructor(key: Buffer) {
@@ -58,7 +58,7 @@ export class ChunkSealer {
     this.header = encodeHeaderOf(ENCRYPTED_BACKUP_FORMAT, Buffer.concat([salt, own.check]));
   }
 
-  /** The chunk with this `number`, counted from 0. */
+  /** Encrypts `content` as the chunk with this `number`, counted from 0. */
   seal(content: Uint8Array, number: number, last: boolean): Uint8Array {
     const head = Buffer.alloc(CHUNK_HEAD_BYTES);
     head.writeUInt8(last ? 1 : 0, 0);
@@ -79,7 +79,7 @@ export class ChunkOpener {
     this.#key = key;
   }
 
-  /** For the file whose header has `body`; null if it was encrypted with none of `keys`. */
+  /** Returns an opener for the file whose header has `body`; null if it was encrypted with none of `keys`. */
   static find(body: Uint8Array, keys: readonly Buffer[]): ChunkOpener | null {
     for (const each of keys) {
       const { key, check } = fileKey(each, body.subarray(0, SALT_BYTES));
@@ -88,7 +88,7 @@ export class ChunkOpener {
     return null;
   }
 
-  /** What is in the chunk with this `number`; null if it is not as it was written, or was not written there. */
+  /** Decrypts the chunk with this `number`. Returns null if it was modified or moved. */
   open(head: Buffer, sealed: Uint8Array, number: number): Uint8Array | null {
     const tagAt = sealed.length - TAG_BYTES;
     const decipher = createDecipheriv(ALGORITHM, this.#key, head.subarray(NONCE_AT))
@@ -98,7 +98,7 @@ export class ChunkOpener {
     try {
       decipher.final();
     } catch {
-      // Node.js has one plain error for a tag that does not fit.
+      // Node.js reports a wrong authentication tag only with a generic error.
       return null;
     }
     return content;

@@ -69,7 +69,7 @@ export function directoryStore(root: string): ObjectStore {
   };
 }
 
-/** A hard link never replaces a file, also on NFS. Some mounted buckets and shares have none. */
+/** Publishes by a hard link, which never replaces a file, even on NFS. Renames instead on mounts that have no hard links. */
 async function publishIfAbsent(temporary: string, path: string): Promise<boolean> {
   try {
     await link(temporary, path);

@@ -24,7 +24,7 @@ import {
 } from "./backup-cipher.ts";
 
 const HEADER_BYTES = HEADER_START_BYTES + HEADER_BODY_BYTES + CRC_BYTES;
-/** Longer turns would make the writer of the backup count as a slow member. */
+/** Chunks to encrypt or decrypt in one turn. Longer turns would make the writer of the backup count as a slow member. */
 const CHUNKS_PER_TURN = 4;
 
 let lastTurn: Promise<void> = Promise.resolve();

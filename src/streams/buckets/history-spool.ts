@@ -39,7 +39,7 @@ export class HistorySpool implements Spool {
     this.#frames.push(bytes.length);
   }
 
-  /** One item per turn of the event loop. */
+  /** Yields the decoded items, one per turn of the event loop. */
   async *read(): AsyncGenerator<HistoryItem> {
     for await (const frame of this.pieces()) yield decodeItem(frame);
   }
@@ -60,7 +60,7 @@ export class HistorySpool implements Spool {
   }
 }
 
-/** A file without a name, which disappears with this process however that ends. */
+/** Opens an unlinked temporary file, which disappears however this process ends. */
 export async function nameless(): Promise<FileHandle> {
   const folder = await mkdtemp(join(tmpdir(), "crema-backup-"));
   try {

@@ -167,7 +167,7 @@ export function s3Store(
   };
 }
 
-/** Has its own timer, since the stream in which the SDK verifies a checksum may not pass on the failure of its connection. */
+/** Reads a response body with its own idle timer, since the SDK's checksum stream may not report the failure of its connection. */
 async function readBody(body: Readable, idleTimeoutMs: number): Promise<Uint8Array> {
   const stalled = () => body.destroy(new Error(`the download made no progress for ${idleTimeoutMs} ms`));
   const timer = setTimeout(stalled, idleTimeoutMs);

@@ -8,10 +8,10 @@ export interface ChangeOptions {
    * which must have been read with the same `prefix`.
    */
   readonly from?: string | undefined;
-  /** Only keys that begin with this, or with one of up to 256 prefixes, in any database. Default: all keys. */
+  /** Selects the keys that begin with this prefix, or with one of up to 256 prefixes, in any database. Default: all keys. */
   readonly prefix?: string | readonly string[] | undefined;
   /**
-   * What happens when a shard's changes are no longer in the backlog. `"snapshot"` (default): its keys are sent again. `"skip"`: a `gap`
+   * The policy for when a shard's changes are no longer in the backlog. `"snapshot"` (default): its keys are sent again. `"skip"`: a `gap`
    * is reported. `"fail"`: the feed fails with CREMA_WATCH_LAGGED.
    */
   readonly onGap?: "snapshot" | "skip" | "fail" | undefined;
@@ -69,7 +69,7 @@ export interface ChangedKey {
 /** The state of a key after a change. */
 export interface ChangedKeyState extends ChangedKey {
   readonly version: number;
-  /** In milliseconds since 1970; null: never. */
+  /** When the key expires, in milliseconds since 1970, or null if it does not. */
   readonly expiresAtMs: number | null;
 }
 
@@ -95,15 +95,15 @@ export type ShardNotice =
   | { readonly op: "snapshot-end"; readonly shard: number };
 
 /**
- * A shard has split. No key changes, but some belong to one of `children` from here on. A consumer that stores each key's shard asks
- * {@link ChangeFeed.shardAfter} which.
+ * A shard has split. No key changes, but some belong to one of `children` from here on. A consumer that stores each key's shard
+ * gets the new one from {@link ChangeFeed.shardAfter}.
  */
 export interface ShardSplit {
   readonly op: "split";
   readonly shard: number;
   readonly sequence: number;
   readonly children: readonly number[];
-  /** The number of shards that `shard` is one of from here on. */
+  /** The shard count of the layout that `shard` belongs to after the split. */
   readonly shardCount: number;
   /** The fewest shards that the cluster has had. */
   readonly foundingShards: number;
@@ -116,10 +116,10 @@ export interface ShardSplit {
 export interface ShardMerge {
   readonly op: "merge";
   readonly shard: number;
-  /** Above every sequence of `child`. */
+  /** The sequence of the merge, which is above every sequence of `child`. */
   readonly sequence: number;
   readonly child: number;
-  /** The number of shards that `shard` is one of from here on. */
+  /** The shard count of the layout that `shard` belongs to after the merge. */
   readonly shardCount: number;
 }
 
@@ -128,9 +128,9 @@ export type Change = DataChange | ShardNotice | ShardSplit | ShardMerge;
 
 /** Changes that are applied together. */
 export interface ChangeBatch {
-  /** Empty in a heartbeat. */
+  /** The changes, in order. Empty in a heartbeat. */
   readonly changes: readonly Change[];
-  /** Pass it as `from` to continue after this batch. */
+  /** The position after this batch. Pass it as `from` to continue there. */
   readonly position: string;
   /** Whether everything up to here holds each transaction wholly or not at all. False during snapshots and shortly after. */
   readonly consistent: boolean;
@@ -150,9 +150,9 @@ export interface ChangeFeed extends AsyncIterableIterator<ChangeBatch>, AsyncDis
   close(): void;
 }
 
-/** What the user of a consumer may read. */
+/** The read permissions of a consumer's user. */
 export interface ReadRights {
-  /** `key` is a binary string and carries its database prefix. */
+  /** Whether the user may read `key`, a binary string that carries its database prefix. */
   mayReadKey(key: string): boolean;
   readonly mayReadLibraries: boolean;
 }

@@ -11,21 +11,21 @@ import { bytesFromBinary, textFromBinary } from "../../storage/shard-codec/binar
 import type { WatchChange } from "./watch-feed.ts";
 import type { SourceState } from "./watch-frames.ts";
 
-/** From where the changes of a shard come: this node's replica, at once; another one; or nowhere now, so that they come later. */
+/** The source of a shard's changes: this node's replica (without delay), a remote replica, or currently none (they arrive later). */
 export type FlowSource = "here" | "elsewhere" | "nowhere";
 
-/** Hears changes as the shards tell them, keys as binary strings. */
+/** Receives the changes that the shards report. Keys are binary strings. */
 export interface ChangeSink {
   changed(change: Change, shard: ShardId): void;
-  /** Something happened to `key` that is no change; perhaps told never. */
+  /** Called for an event of `key` that is not a change. Delivery is not guaranteed. */
   noted?(key: string, note: string): void;
-  /** The changes of `shard` come from somewhere else from now on. */
+  /** Called when the source of the changes of `shard` has changed. */
   sourceChanged?(shard: ShardId, source: FlowSource): void;
-  /** `shard` has split, or has absorbed its child. The changes of their keys go on. */
+  /** Called when `shard` has split, or has absorbed its child. Changes of their keys continue to arrive. */
   resharded?(shard: ShardId): void;
   /** Is called when some shard has become live, or is no longer live. @see LogCursor */
   liveChanged?(): void;
-  /** Changes may have been missed, and no more come. */
+  /** Called when the watch fails. Changes may have been missed, and no more follow. */
   ended(error: CremaError): void;
 }
 
@@ -44,9 +44,9 @@ export interface Topic {
   isEnded: boolean;
   /** By shard, the revision after which the watch was asked to begin. */
   readonly from: Revisions;
-  /** Of the cluster when the watch began. */
+  /** How often the cluster had halved its shards when the watch began. */
   readonly halvings: number;
-  /** A child may have no follower until its parent has reported the split. */
+  /** The follower of each shard. A child may have none until its parent has reported the split. */
   readonly followers: LogCursor<Follower>;
   /** The number of followers that do not know yet where they begin, plus one while {@link isUnverified}. */
   unstarted: number;
@@ -60,7 +60,7 @@ export class Follower extends ShardCursor {
   id = 0;
   readonly topic: Topic;
   /**
-   * Revision up to which everything was delivered; null until the starting point is known. Behind the truth where the source is local:
+   * Revision up to which everything was delivered; null until the starting point is known. It lags with a local source, because
    * changes of other keys are not noted here. @see Watches.#toldRevisions
    */
   seen: number | null;
@@ -71,9 +71,9 @@ export class Follower extends ShardCursor {
   polled = 0;
   /** The error with which the watch fails if no replica can close its gap. */
   refusal: CremaError | null = null;
-  /** The revision after which it began; null until that is known. */
+  /** The revision after which the follower began; null until that is known. */
   from: number | null;
-  /** It counts as unstarted. */
+  /** Whether this follower is counted in {@link Topic.unstarted}. */
   isUnstarted: boolean;
   /** The halving number of the latest merge that a source has reported. */
   halvings = 0;
@@ -89,7 +89,7 @@ export class Follower extends ShardCursor {
   }
 }
 
-/** Everything up to `revision` was delivered, or is not wanted. */
+/** Starts `follower` after `revision`. Earlier changes were delivered already, or are not wanted. */
 export function startAt(follower: Follower, revision: number): void {
   follower.seen = Math.max(follower.seen ?? 0, revision);
   follower.from ??= revision;
@@ -128,19 +128,19 @@ export function childStart(
   return wasBornSince ? Math.max(splitRevision, asked ?? 0) : asked;
 }
 
-/** Whether `follower` cannot begin at this source, because it has yet to absorb a child that the watch does not follow. */
+/** Whether `follower` cannot begin at this source, because the source has yet to absorb a child that the watch does not follow. */
 export function lacksChild({ topic, seen }: Follower, { halvings }: SourceState): boolean {
   return seen === null && halvings < topic.halvings;
 }
 
-/** Whether `change` was not delivered before; it is now. */
+/** Marks `change` as delivered. Returns false if it was delivered before. */
 export function isNews(follower: Follower, { revision }: Change): boolean {
   if (follower.seen !== null && revision <= follower.seen) return false;
   follower.seen = revision;
   return true;
 }
 
-/** Programs see database 0. */
+/** Whether a change is outside database 0, the only one that watches show. */
 export function isHidden({ key }: Change): boolean {
   return databaseOf(key) !== 0;
 }
@@ -154,7 +154,7 @@ const BYTES_PROPERTY: PropertyDescriptor = Object.freeze({
   },
 });
 
-/** Frozen: all watchers of a key are given this one. */
+/** Converts a change to its public form. The result is frozen, because all watchers of the key share it. */
 export function watchChange(shard: ShardId, { revision, type, key, value }: Change): WatchChange {
   const binary = value === null ? null : value.toString();
   const text = binary === null ? null : textFromBinary(binary);

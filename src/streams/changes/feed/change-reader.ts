@@ -1,4 +1,4 @@
-/** What `changes()` returns: the batches of one consumer as plain data. */
+/** The feed that `changes()` returns: the batches of one consumer as plain data. */
 
 import {
   type AbortSignalLike,
@@ -27,7 +27,7 @@ interface StreamOpener {
 export class ChangeReader implements ChangeFeed {
   readonly started: Promise<void>;
   readonly #changes: StreamOpener;
-  /** Its `from` is the last position, once there is one. */
+  /** The options for opening the stream again. After the first batch, `from` is the latest position. */
   #options: StreamOptions;
   #stream: ChangeStream;
   readonly #filter: RecordFilter | null;
@@ -105,7 +105,7 @@ export class ChangeReader implements ChangeFeed {
     this.close();
   }
 
-  /** When the cluster is replaced, opening the position again succeeds only in one that was restored from it. */
+  /** Reads a batch. If the cluster was replaced, reopens the stream, which succeeds only in a cluster restored from the old one. */
   async #nextBatch(): Promise<StreamBatch | null> {
     try {
       return await this.#stream.next();

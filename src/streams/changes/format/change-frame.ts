@@ -20,7 +20,7 @@ export const FRAME_KINDS = Object.freeze({
   backup: 6,
 });
 
-/** Length and checksum. */
+/** The size of a frame's length and checksum fields. */
 const PREFIX_BYTES = 8;
 export const CHANGE_FRAME_BYTES_MAX = 1024 * 1024 * 1024;
 
@@ -81,7 +81,7 @@ export function compressFrame(frame: Uint8Array): Uint8Array {
 
 export interface OpenedFrame {
   readonly kind: number;
-  /** At the start of the payload. */
+  /** A reader positioned at the start of the payload. */
   readonly reader: ByteReader;
 }
 

@@ -27,7 +27,7 @@ const ROLES = ["commit", "part", "prepare"] as const;
 export interface TransactionTag {
   readonly role: (typeof ROLES)[number];
   readonly id: TransactionId;
-  /** Of a `commit`: the other shards. */
+  /** For a `commit`, the other shards of the transaction. */
   readonly participants: readonly ShardId[];
 }
 
@@ -45,7 +45,7 @@ export interface EntryHead extends Mark {
 
 export interface EntryFrame extends EntryHead {
   readonly groups: readonly RecordGroup[];
-  /** Of the frame. */
+  /** The size of the encoded frame. */
   readonly bytes: number;
 }
 

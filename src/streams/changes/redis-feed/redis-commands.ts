@@ -1,4 +1,4 @@
-/** What a Redis replica is sent for a commit of the change stream. */
+/** Converts a commit of the change stream to the commands that a Redis replica receives. */
 
 import { databaseOf } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -59,7 +59,7 @@ function effectsOf(record: ChangeRecord, isOnlyShard: boolean): readonly Effect[
   }
 }
 
-/** The keys of other shards must survive. */
+/** Converts the flush of a shard. With several shards it deletes keys one by one, because those of other shards must survive. */
 function flushOf({ database, keys }: ClearRecord, isOnlyShard: boolean): readonly Effect[] {
   if (isOnlyShard) return [{ database: database ?? 0, args: [database === null ? "FLUSHALL" : "FLUSHDB"] }];
   if (keys !== null) return keys.map((key) => onKey("DEL", key));

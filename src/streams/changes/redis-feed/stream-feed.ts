@@ -27,7 +27,7 @@ import { BACKLOG_BYTES_MAX, FeedBacklog } from "./feed-backlog.ts";
 import { redisCommandsOf } from "./redis-commands.ts";
 
 const READ_BYTES_MAX = 512 * 1024;
-/** Converting a batch takes a few milliseconds. */
+/** A batch of this size takes a few milliseconds to convert. */
 const BATCH_BYTES_MAX = 128 * 1024;
 const DEFERRED_BYTES_MAX = 256 * 1024 * 1024;
 /** Pages of a stream that are searched in about a millisecond. */
@@ -42,11 +42,11 @@ export class StreamFeed implements Feed {
   /** The commits that arrive while the file is sent, and later those of one batch. */
   readonly #backlog = new FeedBacklog();
   readonly #keys: RdbKeys;
-  /** By shard whose snapshot has begun: its last key if that is a collection, of which more may follow. */
+  /** For each shard whose snapshot has begun, its last key if that is a collection, which `more` records may continue. */
   readonly #collections = new Map<ShardId, SetRecord | null>();
   /** Whether the cluster has one shard after the last event. */
   #hasOneShard = false;
-  /** Of the streams in the backlog that were left out of the file. */
+  /** The size of the streams in the backlog that were left out of the file. */
   #deferredBytes = 0;
 
   constructor(changes: Changes, clock: Clock, options: FeedOptions) {
@@ -68,7 +68,7 @@ export class StreamFeed implements Feed {
       this.#hasOneShard = position.shards.length === 1;
       while (position.shards.includes(null)) {
         const batch = await this.#stream.next();
-        // A file that lacks something must not get its end.
+        // An incomplete file must not get an end marker.
         if (batch === null) return;
         position = batch.position;
         for (const event of batch.events)

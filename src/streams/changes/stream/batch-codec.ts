@@ -87,7 +87,7 @@ function beginBatch(writer: ByteWriter, { events, position, cut, asOfMs }: Strea
   return start;
 }
 
-/** `frame` is one whole frame, as `FrameSplitter` cuts them. Throws `WireError` if it is damaged. */
+/** Decodes one whole frame, as `FrameSplitter` returns them. Throws `WireError` if it is damaged. */
 export function decodeBatch(frame: Uint8Array): StreamBatch {
   const { kind, reader } = openFrame(frame);
   if (kind !== FRAME_KINDS.batch) reader.fail(`unexpected change frame of kind ${kind}`);

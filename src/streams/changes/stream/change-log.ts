@@ -36,11 +36,11 @@ export type MarkStatus = "held" | "ahead" | "compacted" | "forked";
 export class BacklogMemory {
   readonly bytesMax: number;
   bytes = 0;
-  /** In order of creation. */
+  /** The segments of all logs, in order of creation. */
   readonly #segments = new Set<Segment>();
   #spare: Buffer | null = null;
 
-  /** In order of creation, each with the timer that drops it. */
+  /** The segments of large entries in order of creation, each with the timer that drops it. */
   readonly #large = new Map<Segment, Timer>();
   readonly #clock: Pick<Clock, "setTimer">;
 
@@ -97,8 +97,8 @@ export class BacklogMemory {
   }
 
   /**
-   * Spares the frames that writers wait for, and a log that a consumer will need after its snapshot or large entry while it takes
-   * at most half of the limit.
+   * Chooses the log to trim. Spares the frames that writers wait for, and a log that a consumer will need after its snapshot or
+   * large entry while it takes at most half of the limit.
    */
   #victim(): ChangeLog {
     for (const { log, sequences } of this.#segments) {
@@ -120,13 +120,13 @@ export class BacklogMemory {
 export class ChangeLog {
   /** The oldest mark from which a consumer can continue. */
   base: Mark;
-  /** The same for a consumer that takes large entries. All of these lie between the two marks. */
+  /** As {@link base}, for a consumer that accepts large entries. All large entries lie between the two marks. */
   #largeBase: Mark;
   head: Mark;
   bytes = 0;
-  /** Consumers that need the oldest frames more than others do. */
+  /** The number of consumers that will need this log after a snapshot. Other logs are trimmed first. */
   pins = 0;
-  /** A consumer that slows the writers has read up to here; null: there is none. */
+  /** The lowest sequence that a consumer with `slowsWriters` has read up to, or null if there is no such consumer. */
   heldAfter: number | null = null;
   readonly #memory: BacklogMemory;
   readonly #segments: Segment[] = [];

@@ -31,13 +31,13 @@ import { type TransactionTag, writeGroupTag } from "../format/entry-frame.ts";
 import { commandsByKey, type KeyCommands } from "./key-commands.ts";
 import type { DeferredRecord } from "./large-entry.ts";
 
-/** Keys that one command may change, such as SWAPDB. */
+/** The maximum number of changed keys that are recorded for one command, such as SWAPDB. */
 const CHANGED_KEYS_MAX = 250_000;
 /** A flush lists its keys if the shard has no more than this. */
 export const CLEARED_KEYS_MAX = 10_000;
 /** A string up to this length is recorded whole, whichever command changed it. */
 const WHOLE_STRING_BYTES_MAX = 1_024;
-/** What a deferred record takes besides its key and value. */
+/** The size of a deferred record without its key and value. */
 const RECORD_BYTES = 256;
 /** Values are deferred beyond this share of the limit. The rest is left for keys, and for the overhead of the encoding. */
 const INLINE_SHARE = 0.9;
@@ -111,7 +111,7 @@ export class ChangeRecorder implements ShardObserver {
     this.#note(key, EXPIRY);
   }
 
-  /** This comes before the record of the command that found the fields expired. */
+  /** Records the removal of expired hash fields, before the record of the command that found them expired. */
   fieldsExpired(key: string, fields: readonly string[]): void {
     // The hash has an earlier change that is not recorded yet, so the removal cannot come first.
     if (this.#changed.has(key)) this.#isByValue = true;

@@ -100,7 +100,7 @@ export class ChangeServer {
   replicaClosed(shard: ShardId): void {
     this.#taps.get(shard)?.stop();
     this.#taps.delete(shard);
-    // A later shard with this number must not wait for them.
+    // A later shard with this number must not wait for these consumers.
     for (const { holds } of this.consumers.values()) holds.delete(shard);
     this.#deps.shards.slowed.delete(shard);
   }
@@ -118,7 +118,7 @@ export class ChangeServer {
     );
   }
 
-  /** `rights`: null if the consumer may read everything. `speaks`: the cluster version of its connection. */
+  /** Handles a request. `rights` is null if the consumer may read everything. `speaks` is the cluster version of its connection. */
   async answer(
     request: ChangeRequest,
     rights: ReadRights | null,
@@ -168,7 +168,7 @@ export class ChangeServer {
     );
   }
 
-  /** Before a stop. The returned function says whether the consumers that still read have all that this node's leaders hold now. */
+  /** Call before a stop. Returns a function that reports whether active consumers have all that this node's leaders hold now. */
   finish(): () => boolean {
     const { shards, clock } = this.#deps;
     const heads = [...this.#taps.keys()].map(
@@ -210,7 +210,7 @@ export class ChangeServer {
       if (sequence >= (consumer.snapshots.get(shard)?.endedAt ?? Infinity)) consumer.closeSnapshot(shard);
     }
     await new Promise<void>((resolve) => {
-      // Never at once: a consumer in this process would keep the event loop from turning.
+      // Never respond in the same turn, or a consumer in this process would starve the event loop.
       if (request.shards.some((read) => !this.#isUpToDate(read))) return clock.defer(resolve);
       const wake = (): void => {
         timer.cancel();
@@ -341,7 +341,7 @@ export class ChangeServer {
     if (untilMs - group.machineClock.nowMs() >= options.changeRetentionMs) return;
     let renewal = this.#renewals.get(shard);
     if (renewal === undefined) {
-      // With a margin, so that the next renewal is not due at once.
+      // Add a margin, so that the next renewal is not due at once.
       const forMs = Math.ceil(1.25 * options.changeRetentionMs);
       renewal = shards.recordChanges(group, forMs).then(() => void this.#renewals.delete(shard));
       this.#renewals.set(shard, renewal);
@@ -360,7 +360,7 @@ export class ChangeServer {
   }
 }
 
-/** Returns false at the end of the snapshot. */
+/** Encodes the slices of one background step. Returns false at the end of the snapshot. */
 function advanceStep(snapshot: ServedSnapshot, clock: Clock): boolean {
   const untilMs = clock.nowMs() + SNAPSHOT_STEP.ms;
   for (let left = SNAPSHOT_STEP.slicesMax; left > 0; left--) {

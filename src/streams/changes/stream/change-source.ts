@@ -11,11 +11,11 @@ export interface ChangeSource {
   readonly clock: Clock;
   readonly version: VersionGate;
   readonly hashModulo: HashModulo;
-  /** null until a cluster map is known. */
+  /** Returns the cluster's id and shard layout, or null until a cluster map is known. */
   cluster(): (ShardLayout & { readonly clusterId: ClusterId }) | null;
   /** The clusters that this one descends from by restores. */
   ancestors(): readonly string[];
-  /** A hint. */
+  /** Returns the last known leader of a shard, which may be outdated. */
   leaderOf(shard: ShardId): NodeId | null;
   replicas(shard: ShardId): readonly NodeId[];
   ask(node: NodeId, request: ChangeRequest, timeoutMs: number): Promise<unknown>;

@@ -44,7 +44,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
   /** Batches no longer wait to be filled, and there are no heartbeats. */
   #isHurried = false;
   #firstEvents: StreamEvent[] = [];
-  /** Of the last batch. */
+  /** The id of the cut that the last batch reached. */
   #cut = 0;
   #cutAtMs: number | null = null;
 
@@ -104,7 +104,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     return this.#session.largeFrameAtMs;
   }
 
-  /** No batch reaches a later cut while a large entry arrives. */
+  /** When the parts of the latest large entry arrived. No batch reaches a later cut meanwhile. */
   get largeTransfer(): StreamIntake["largeTransfer"] {
     return this.#intake.largeTransfer;
   }
@@ -156,7 +156,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     }
   }
 
-  /** Idempotent. With `failure`, {@link next} rejects with it. */
+  /** Closes the stream. If `failure` is given, {@link next} rejects with it. Idempotent. */
   close(failure: Error | null = null): void {
     if (this.#session.isClosed) return;
     this.#failure = failure;

@@ -8,15 +8,15 @@
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Merger } from "./merger.ts";
 
-/** Of rounds that are complete and not delivered. */
+/** The maximum number of rounds that are complete and not delivered. */
 const PENDING_MAX = 8;
 
 export interface Round {
   readonly id: number;
-  /** When it began, on the consumer's monotonic and wall clocks. */
+  /** When the round began, on the consumer's monotonic and wall clocks. */
   readonly nowMs: number;
   readonly wallMs: number;
-  /** By shard, with holes for the shards that had not split off when their ancestors responded. */
+  /** Each shard's barrier sequence, with holes for the shards that had not split off when their ancestors responded. */
   readonly sequences: number[];
 }
 
@@ -26,13 +26,13 @@ export class Cuts {
   readonly #merger: Merger;
   readonly #onPhase: () => void;
   #phase: "loading" | "catching-up" | "settling" | "consistent";
-  /** Earlier rounds do not count for this phase. */
+  /** The id of the first round that counts for the current phase. */
   #firstRound = 0;
   #pending: Round[] = [];
   /** The shards below this one have delivered the first pending round. */
   #passed = 0;
 
-  /** `onPhase`: a new round is needed. */
+  /** `onPhase` is called when a change of phase needs a new round. */
   constructor(merger: Merger, isConsistent: boolean, onPhase: () => void) {
     this.#merger = merger;
     this.#onPhase = onPhase;
@@ -49,25 +49,25 @@ export class Cuts {
     return this.#phase === "settling";
   }
 
-  /** A shard has lost its watermark. */
+  /** Called when a shard has lost its watermark. */
   beginLoading(): void {
     this.#enter("loading");
   }
 
-  /** Every shard is read again. */
+  /** Enters the phase `catching-up`, and requests the round that ends it. */
   beginCatchingUp(): void {
     this.#enter("catching-up");
     this.#onPhase();
   }
 
-  /** All shards have responded to `round`. */
+  /** Adds a round to which all shards have responded. */
   add(round: Round): void {
     if (this.#phase === "loading" || round.id < this.#firstRound) return;
     if (this.#pending.length === PENDING_MAX) this.#pending.pop();
     this.#pending.push(round);
   }
 
-  /** To be called after each step of the merger. */
+  /** Completes the rounds that have been delivered. Call it after each step of the merger. */
   update(): void {
     for (let [round] = this.#pending; round !== undefined; [round] = this.#pending) {
       const { sequences } = round;

@@ -8,10 +8,10 @@ import type { Reply } from "../../../storage/shard/reply.ts";
 
 export type KeyCommands = ReadonlyMap<string, readonly (readonly string[])[]>;
 
-/** Their Redis form loses the idle times of consumers. With their original time they give the same result again. */
+/** Commands that are recorded as called and replayed at their original time, because their Redis form loses consumers' idle times. */
 const TIMED_COMMANDS: ReadonlySet<string> = new Set(["xautoclaim", "xclaim", "xreadgroup"]);
 
-/** The last id of all would ask for new entries. */
+/** The second highest stream id. With the highest, XREADGROUP would read new entries. */
 const BEFORE_LAST_ID = "18446744073709551615-18446744073709551614";
 
 /** The commands by key, or null if one of them needs several keys. `call`: the original arguments, if the write was a Redis command. */
@@ -47,7 +47,7 @@ function timedCommand(table: ShardCommands, call: readonly string[]): KeyCommand
   return new Map([[name, [databaseOf(name) === 0 ? call : call.with(at, keyOf(name))]]]);
 }
 
-/** A read that found nothing in one of its streams has still touched the consumer there. A read of the history behind all ids does the same. */
+/** Replaces XGROUP by a read of the history after all ids, which touches the consumer as the original, empty read did. */
 function asGroupRead(args: readonly string[]): readonly string[] {
   const [name, , key = "", group = "", consumer = ""] = args;
   return name === "XGROUP" ? ["XREADGROUP", "GROUP", group, consumer, "STREAMS", key, BEFORE_LAST_ID] : args;

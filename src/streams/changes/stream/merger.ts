@@ -32,14 +32,14 @@ export class Merger {
   deliveredBytes = 0;
   /** The number of splits and merges that were delivered. */
   deliveredReshards = 0;
-  /** A merge was delivered, and has ended `child`. */
+  /** Called when a merge that ends `child` has been delivered. */
   onMerged: (child: ShardId) => void = () => {};
   readonly #queues: ShardQueues;
   /** The queues that hold something. */
   readonly #filled = new Set<ShardQueue>();
   /** Shards whose next entries a transaction waits for. */
   readonly #wanted = new Set<ShardId>();
-  /** null: transactions are not held together, because snapshots hide some of their pieces. */
+  /** The open transactions; null while transactions are not held together, because snapshots hide some of their pieces. */
   #open: OpenTransactions | null = null;
 
   constructor(start: readonly ShardPosition[]) {
@@ -50,7 +50,7 @@ export class Merger {
     return this.#queues.watermarks;
   }
 
-  /** The number of shards that `shard` is one of, after all that was received. */
+  /** The shard count of the layout that `shard` belongs to, after all received entries. */
   shardCountOf(shard: ShardId): number {
     return this.#queueOf(shard).shardCount;
   }
@@ -91,7 +91,7 @@ export class Merger {
     });
   }
 
-  /** True for an unknown shard, so ask about its ancestors first. */
+  /** Whether `shard` was delivered up to `sequence`. True for an unknown shard, so check its ancestors first. */
   hasDelivered(shard: ShardId, sequence: number): boolean {
     return this.#queues.find(shard)?.hasDelivered(sequence) ?? true;
   }
@@ -322,7 +322,7 @@ export class Merger {
     if (all.length > 0) events.push(commitOf(newest as EntryFrame, committed[0]?.name ?? null, all));
   }
 
-  /** Gives the other shards their turn. */
+  /** Moves `queue` to the back of the round robin, or removes it from there if it is empty. */
   #rotate(queue: ShardQueue): void {
     this.#filled.delete(queue);
     if (queue.entries.length > 0 || queue.notices.length > 0) this.#filled.add(queue);

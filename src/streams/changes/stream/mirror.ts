@@ -11,7 +11,7 @@ import type { Position } from "./position.ts";
 import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
 
 export class Mirror {
-  /** Of the last batch. The shards may be read only while it is consistent. */
+  /** The position of the last batch. The shards may be read only while it is consistent. */
   position: Position | null = null;
   readonly #createShard: (shard: ShardId) => CacheMachine;
   readonly #shards = new Map<ShardId, CacheMachine>();
@@ -21,7 +21,7 @@ export class Mirror {
     this.#createShard = createShard;
   }
 
-  /** A snapshot replaces the machine, so do not keep it. Read it with `queryAt` and the wall clock, which hides expired keys. */
+  /** Returns a shard's machine, valid until its next snapshot. Read it with `queryAt` and the wall clock, which hides expired keys. */
   shard(shard: ShardId): CacheMachine {
     let machine = this.#shards.get(shard);
     if (machine === undefined) {
@@ -48,7 +48,7 @@ export class Mirror {
     this.position = position;
   }
 
-  /** For a caller that selects events, such as a restore to a point in time. It leaves {@link position} as it is. */
+  /** Applies one event without changing {@link position}, for a caller that selects events, such as a point-in-time restore. */
   applyEvent(event: StreamEvent): void {
     if (event.type === "snapshot-begin") this.#shards.delete(event.shard);
     else if (event.type === "commit" || event.type === "snapshot")

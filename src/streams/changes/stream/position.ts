@@ -1,4 +1,4 @@
-/** How far a consumer has come: one watermark for each shard of one cluster. @see docs/reference/change-format.md */
+/** The position of a consumer: one watermark for each shard of one cluster. @see docs/reference/change-format.md */
 import { Buffer } from "node:buffer";
 import { readList } from "../../../foundation/base/field-codec.ts";
 import { type ClusterId, SHARDS_MAX, shardId } from "../../../foundation/base/ids.ts";
@@ -11,15 +11,15 @@ import type { Mark } from "../format/entry-frame.ts";
 
 const POSITION_VERSION = 1;
 
-/** What was delivered beyond a watermark. */
+/** The groups and transaction parts that were delivered beyond a watermark. */
 export interface Ahead extends Mark {
-  /** Leading groups of the next entry. */
+  /** The number of groups at the start of the next entry that were delivered. */
   readonly groups: number;
   /** Transactions whose parts were delivered early, with their commits. */
   readonly transactions: readonly string[];
 }
 
-/** Every entry up to this mark was delivered. The mark of `ahead` is the furthest entry of which something was. */
+/** The mark up to which every entry was delivered. The mark of `ahead` is the furthest partly delivered entry. */
 export interface Watermark extends Mark {
   readonly ahead: Ahead | null;
 }
@@ -27,18 +27,18 @@ export interface Watermark extends Mark {
 /** Stands for a shard that has not split off yet at this position, or has merged. Its keys are those of an ancestor. */
 export const INHERITED = "inherited";
 
-/** null: the shard needs a snapshot. */
+/** The position of one shard, or null if the shard needs a snapshot. */
 export type ShardPosition = Watermark | typeof INHERITED | null;
 
 export interface Position {
   readonly cluster: ClusterId;
   /** Whether everything up to here contains each transaction wholly or not at all. */
   readonly isConsistent: boolean;
-  /** By shard id, so the length names the layout. */
+  /** The position of each shard, indexed by shard id. The length is the shard count of the layout. */
   readonly shards: readonly ShardPosition[];
 }
 
-/** The number of shards that `shard`, which is not inherited, is one of at this position. */
+/** The shard count of the layout that `shard` belongs to at this position. `shard` must not be inherited. */
 export function shardCountAt(shards: readonly ShardPosition[], shard: number): number {
   let count = shards.length;
   while (2 * shard < count && shards[shard + count / 2] === INHERITED) count /= 2;

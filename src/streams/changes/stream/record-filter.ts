@@ -11,7 +11,7 @@ export const SHARD_WITH_LIBRARIES = 0;
 
 export type RecordFilter = (records: readonly ChangeRecord[]) => readonly ChangeRecord[];
 
-/** null if every record passes. Prefixes apply in all databases. */
+/** Returns a filter, or null if every record passes. Prefixes apply in all databases. */
 export function recordFilter(
   prefixes: readonly string[] | null,
   rights: ReadRights | null,
@@ -32,7 +32,7 @@ export function recordFilter(
   };
 }
 
-/** `run` holds whole frames of entries. Empty groups stay, because positions count groups and transactions need all their parts. */
+/** Filters a run of whole entry frames. Empty groups stay, because positions count groups and transactions need all their parts. */
 export function filterFrames(run: Uint8Array, filter: RecordFilter): Uint8Array {
   const writer = new ByteWriter();
   for (const frame of new FrameSplitter().push(run)) {

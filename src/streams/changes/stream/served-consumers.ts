@@ -1,4 +1,4 @@
-/** What a node keeps for each consumer between requests: its waiting read and its snapshots. A silent consumer is forgotten. */
+/** The state that a node keeps for each consumer between requests: its long poll and its snapshots. Idle consumers are removed. */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
@@ -6,9 +6,9 @@ import type { ChangeLog } from "./change-log.ts";
 import type { ServedSnapshot } from "./served-snapshot.ts";
 
 export const CONSUMERS_MAX = 256;
-/** Each makes its shard keep the former values of changed keys. */
+/** The limit on a node's open snapshots. Each makes its shard keep the former values of changed keys. */
 export const SNAPSHOTS_MAX = 16;
-/** A live consumer sends a barrier request at least every few seconds, even while it reads nothing. */
+/** A consumer is removed after this long without a request. A live one requests barriers every few seconds, even if it reads nothing. */
 const SILENT_MS_MAX = 15_000;
 /** A snapshot that is not read for this long is closed. */
 const SNAPSHOT_IDLE_MS_MAX = 60_000;
@@ -24,17 +24,17 @@ interface OpenSnapshot {
 
 export class ServedConsumer {
   heardAtMs = 0;
-  /** Of its last request for entries. */
+  /** When the consumer last requested entries. */
   readAtMs = Number.NEGATIVE_INFINITY;
   isForgotten = false;
   knowsMerges = true;
-  /** When it last asked for the entries or the barrier of each shard. */
+  /** When the consumer last requested the entries or the barrier of each shard. */
   readonly askedAtMs = new Map<ShardId, number>();
   /** The shards of the waiting read, and how to end its wait. */
   waiting: { readonly shards: ReadonlySet<ShardId>; readonly wake: () => void } | null = null;
   /** For a consumer that slows the writers: how far it has read each shard here. */
   readonly holds = new Map<ShardId, number>();
-  /** The sequence after which it last asked for each shard. */
+  /** For each shard, the sequence after which the consumer last requested entries. */
   readonly received = new Map<ShardId, number>();
   readonly snapshots = new Map<ShardId, OpenSnapshot>();
 
@@ -53,7 +53,7 @@ export class ServedConsumers {
   readonly #byName = new Map<string, ServedConsumer>();
   #timer: Timer | null = null;
 
-  /** `onRelease`: a consumer that held this shard was forgotten. */
+  /** `onRelease` is called for each shard on which a removed consumer had a hold. */
   constructor(clock: Clock, onRelease: (shard: ShardId) => void) {
     this.#onRelease = onRelease;
     this.#clock = clock;
@@ -67,7 +67,7 @@ export class ServedConsumers {
     return this.#byName.values();
   }
 
-  /** Notes a request of `name`. Throws `CREMA_BUSY` if it would be one consumer too many. */
+  /** Records a request of the consumer `name`, and returns its state. Throws `CREMA_BUSY` if a new one exceeds the limit. */
   heard(name: string): ServedConsumer {
     let consumer = this.#byName.get(name);
     if (consumer === undefined) {

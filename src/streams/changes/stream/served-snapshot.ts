@@ -12,7 +12,7 @@ import type { RecordFilter } from "./record-filter.ts";
 const SLICE_BYTES = 64 * 1024;
 
 export interface SnapshotDeps {
-  /** In the `plain` form. */
+  /** The shard's snapshot, in the `plain` form. */
   readonly source: ShardSnapshotSource;
   readonly head: EntryHead;
   /** Milliseconds since 1970 at machine time 0. */

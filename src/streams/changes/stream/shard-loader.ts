@@ -17,10 +17,10 @@ export interface LoaderDeps {
   readonly merger: Merger;
   readonly prefixes: readonly string[] | null;
   readonly slowsWriters: boolean;
-  /** A snapshot begins. Its notices are queued after this call. */
+  /** Called when a snapshot begins, before its notices are queued. */
   onBegun(shard: ShardId, reason: GapReason, barrier: Barrier): void;
   onRecords(): void;
-  /** The whole snapshot is queued. The shard's entries continue after `mark`. */
+  /** Called when the whole snapshot is queued. The shard's entries continue after `mark`. */
   onLoaded(shard: ShardId, mark: Mark): void;
 }
 
@@ -31,7 +31,7 @@ interface Load {
 
 export class ShardLoader {
   readonly #deps: LoaderDeps;
-  /** Waiting or running. */
+  /** The loads that are waiting or running. */
   readonly #loads = new Map<ShardId, Load>();
   readonly #waiting = new Set<Load>();
   #running = 0;
@@ -48,12 +48,12 @@ export class ShardLoader {
     if (this.#running < AT_ONCE) this.#deps.session.run(this.#work());
   }
 
-  /** Nothing more of the snapshot of `shard` is queued. */
+  /** Cancels the load of `shard`, so that no more of its snapshot is queued. */
   cancel(shard: ShardId): void {
     if (this.#loads.delete(shard)) this.resume();
   }
 
-  /** Queues may have room again, or the stream has ended. */
+  /** Wakes paused loads. Call it when queues may have space again, or the stream has ended. */
   resume(): void {
     for (const resume of this.#paused.splice(0)) resume();
   }
@@ -66,7 +66,7 @@ export class ShardLoader {
       this.#waiting.delete(load);
       if (!this.#isWanted(load) || (await this.#transfer(load))) continue;
       await session.sleep(RETRY_MS);
-      // Behind the others, which may have a leader.
+      // Retry after the other shards, which may have a leader.
       this.#waiting.add(load);
     }
     this.#running--;
@@ -76,7 +76,7 @@ export class ShardLoader {
     return this.#loads.get(load.shard) === load && !this.#deps.session.isClosed;
   }
 
-  /** Returns false if the transfer has to start again. */
+  /** Reads one snapshot from the shard's leader. Returns false if the transfer has to start again. */
   async #transfer(load: Load): Promise<boolean> {
     const { shard, reason } = load;
     const { session, merger, prefixes, slowsWriters, onBegun, onLoaded } = this.#deps;
@@ -103,7 +103,7 @@ export class ShardLoader {
     return true;
   }
 
-  /** A request is never repeated, because the node may have sent its response. */
+  /** Queues a snapshot's records; returns false on failure. A request is never retried, because the node may have sent its response. */
   async #readRecords(load: Load, node: NodeId): Promise<boolean> {
     const { shard } = load;
     const { session, merger, onRecords } = this.#deps;

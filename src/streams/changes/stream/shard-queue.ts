@@ -1,4 +1,4 @@
-/** What a consumer has received of one shard and not delivered yet. */
+/** The entries and notices of one shard that a consumer has received and not delivered yet. */
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { MergeRecord } from "../../../storage/shard/changes/change-record.ts";
 import type { EntryFrame, Mark, RecordGroup } from "../format/entry-frame.ts";
@@ -22,17 +22,17 @@ export interface Birth {
 
 export class ShardQueue {
   readonly shard: ShardId;
-  /** The number of shards that this one is one of, after all splits that were received and all merges that were delivered. */
+  /** The shard count of the layout that this shard belongs to, after all received splits and all delivered merges. */
   shardCount: number;
   /** The merge with which the received entries end. Nothing more is read until it is delivered. */
   merge: MergeRecord | null = null;
-  /** Nothing of this queue may be delivered before this entry; null once that has happened. */
+  /** The parent's entry that must be delivered before anything in this queue; null once it has been. */
   birth: Birth | null;
-  /** These come before all entries. */
+  /** The queued notices, which are delivered before all entries. */
   notices: Notice[] = [];
   entries: EntryFrame[] = [];
   bytes = 0;
-  /** null while the shard has no usable state. */
+  /** The last wholly delivered entry, or null while the shard has no usable state. */
   delivered: Mark | null;
   /** Groups of the first entry that were delivered. */
   offset: number;
@@ -40,7 +40,7 @@ export class ShardQueue {
   readonly early: Set<string>;
   /** The furthest entry of which something was delivered, if that is beyond {@link delivered}. */
   #furthest: Mark | null;
-  /** -1 while the shard has no usable state. */
+  /** The sequence of the last received entry, or -1 while the shard has no usable state. */
   receivedSequence: number;
   /** Barriers that the received entries have not reached yet: the oldest, and perhaps the newest. */
   #barriers: { readonly round: number; readonly sequence: number }[] = [];
@@ -114,7 +114,7 @@ export class ShardQueue {
     if (this.#furthest !== null && this.#furthest.sequence <= entry.sequence) this.#furthest = null;
   }
 
-  /** Something of `entry` was delivered. */
+  /** Records that a part of `entry` was delivered. */
   reach(entry: Mark): void {
     if (entry.sequence > (this.#furthest?.sequence ?? -1)) this.#furthest = entry;
   }

@@ -14,7 +14,7 @@ import { ShardQueue } from "./shard-queue.ts";
 export class ShardQueues {
   /** The fewest shards that merges can leave. */
   readonly #rootCount: number;
-  /** By shard, with holes. */
+  /** The queues, indexed by shard, with holes for unknown shards. */
   readonly #queues: (ShardQueue | undefined)[] = [];
 
   constructor(start: readonly ShardPosition[]) {
@@ -26,12 +26,12 @@ export class ShardQueues {
     }
   }
 
-  /** In ascending order. */
+  /** All queues, in ascending order of their shards. */
   get all(): readonly ShardQueue[] {
     return this.#queues.filter((queue) => queue !== undefined);
   }
 
-  /** In the smallest layout that has every shard whose birth was delivered. */
+  /** The shards' positions, in the smallest layout that has every shard whose birth was delivered. */
   get watermarks(): readonly ShardPosition[] {
     const last = this.#queues.findLast((queue) => queue?.birth === null) as ShardQueue;
     return Array.from({ length: countAtBirth(last.shard, this.#rootCount) }, (_, shard) => {

@@ -16,7 +16,7 @@ import { FAILED, type StreamSession } from "./stream-session.ts";
 /** A smaller response shows that the consumer keeps up. */
 const SMALL_RESPONSE_BYTES = 256 * 1024;
 
-/** What is read ahead of the consumer, for all shards together and for one. */
+/** The limits on the bytes that are read ahead of the consumer, for all shards together and for one. */
 const READ_AHEAD_BYTES = 16 * 1024 * 1024;
 const QUEUE_BYTES = Object.freeze({ min: 16 * 1024, max: 512 * 1024 });
 
@@ -60,7 +60,7 @@ interface Request {
 
 export class ShardReaders {
   readonly #deps: ReaderDeps;
-  /** The one that was served longest ago comes first. */
+  /** The cursors of the shards, least recently served first. */
   readonly #cursors: LogCursor<Cursor>;
   readonly #requests = new Map<NodeId, Request>();
 

@@ -10,9 +10,9 @@ import { type BacklogMemory, ChangeLog } from "./change-log.ts";
 import { ChangeRecorder } from "./change-recorder.ts";
 import { LargeEntry } from "./large-entry.ts";
 
-/** The records of one entry are encoded within its turn. The largest command fits. */
+/** The size limit of one entry's records, which are encoded within its turn. The largest command fits. */
 const ENTRY_BYTES_MAX = 32 * 1024 * 1024;
-/** The longest string fits, and its batch in a backup stays below `CHANGE_FRAME_BYTES_MAX`. */
+/** The limit on an entry's deferred values. The longest string fits, and its batch in a backup stays below `CHANGE_FRAME_BYTES_MAX`. */
 const DEFERRED_BYTES_MAX = 768 * 1024 * 1024;
 const WRITER_BYTES_KEPT = 256 * 1024;
 
@@ -25,9 +25,9 @@ export interface TapDeps {
   readonly keepsLargeEntries?: boolean;
   /** The term of an applied entry. */
   readonly termAt: (index: number) => number;
-  /** A halted machine may hold a salvaged state, which no consumer has. */
+  /** Whether the machine is halted. It may then hold a salvaged state, which no consumer has. */
   readonly isHalted: () => boolean;
-  /** The log has a new head, or has ended. */
+  /** Called when the log has a new head, or has ended. */
   readonly onAdvance: () => void;
 }
 
@@ -35,7 +35,7 @@ const hash = new TextHash();
 let frames = new ByteWriter();
 
 export class ShardTap implements EntryTap {
-  /** Of the last merge in the backlog; 0: there is none. */
+  /** The sequence of the last merge in the backlog, or 0 if there is none. */
   mergeSequence = 0;
   readonly #deps: TapDeps;
   #halvings = 0;
@@ -68,7 +68,7 @@ export class ShardTap implements EntryTap {
     return { shard, sequence, check: hash.take()[0], timeMs: this.wallMsOf(machineTimeMs) };
   }
 
-  /** Machine time in milliseconds since 1970. Only in the first moments of cluster version 3 does this node's clock have to help. */
+  /** Converts machine time to milliseconds since 1970. This node's clock is used only in the first moments of cluster version 3. */
   wallMsOf(machineMs: number): number {
     const { clockMarks, machineTimeMs } = this.#deps.machine.cache;
     const wallMs = Math.round(machineMs + (clockMarks?.epochMs ?? this.#deps.clock.wallMs() - machineTimeMs));

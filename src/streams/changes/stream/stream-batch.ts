@@ -1,4 +1,4 @@
-/** What a consumer of the change stream receives. */
+/** The batches and events that a consumer of the change stream receives. */
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { ChangeRecord } from "../../../storage/shard/changes/change-record.ts";
 import type { Position } from "./position.ts";
@@ -60,15 +60,15 @@ export interface PartsProgress {
 
 export interface EntryPart {
   readonly frame: Uint8Array;
-  /** It includes this part. */
+  /** The progress of the entry, including this part. */
   readonly progress: PartsProgress;
 }
 
 export interface StreamBatch {
-  /** Empty in a heartbeat. */
+  /** The events, in order. Empty in a heartbeat. */
   readonly events: readonly StreamEvent[];
   /**
-   * Resumes after the last event. If it `isConsistent`, so is the consumer's state after this batch; and if the previous
+   * The position after the last event. If it `isConsistent`, so is the consumer's state after this batch; and if the previous
    * position was too and the batch has only commits, so is the state after each event.
    */
   readonly position: Position;

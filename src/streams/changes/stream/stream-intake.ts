@@ -1,4 +1,4 @@
-/** Everything that fills a consumer's merger: entries, snapshots and barriers, and what happens at a gap. */
+/** Fills a consumer's merger with entries, snapshots and barriers, and handles gaps. */
 
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
@@ -101,7 +101,7 @@ export class StreamIntake {
     return id;
   }
 
-  /** The consumer has taken something, or waits for a shard. */
+  /** Resumes reading. Call it when the consumer has taken events, or waits for a shard. */
   resume(): void {
     this.#readers.dispatch();
     this.#loader.resume();
@@ -144,7 +144,7 @@ export class StreamIntake {
     for (const child of children) if (!this.#detached.has(child)) this.#detach(child, reason);
   }
 
-  /** For a shard without a watermark. Under `fail`, only an interrupted first snapshot leaves one so. */
+  /** The gap policy for a shard without a watermark. Under `fail`, only an interrupted first snapshot leaves such a shard. */
   get #startPolicy(): StreamOptions["onGap"] {
     const { from, onGap } = this.#options;
     if (typeof from === "string") return from === "now" ? "skip" : "snapshot";
@@ -169,7 +169,7 @@ export class StreamIntake {
     return children;
   }
 
-  /** A merge or a forced recovery has undone the split that made `shard`, so an ancestor has its keys again. */
+  /** Removes `shard`, whose split a merge or a forced recovery has undone, so that an ancestor has its keys again. */
   #retire(shard: ShardId, timeMs: number): void {
     const { merger } = this;
     const last = { bytes: 0, mark: null, isLast: true };
@@ -248,7 +248,7 @@ export class StreamIntake {
     return this.#readers.received(shard) ?? (this.#detached.has(shard) ? null : HOLD_ALL);
   }
 
-  /** `known`: the furthest entry that the consumer knew when the round began. The barrier of its own history cannot be older. */
+  /** Adds a barrier, or detects a gap. In the same history it cannot precede `known`, the furthest known entry when the round began. */
   #takeBarrier(shard: ShardId, round: number, barrier: Barrier, known: Mark | null): void {
     if (known === null || this.#readers.received(shard) === null) return;
     const isLost =
@@ -259,7 +259,7 @@ export class StreamIntake {
     this.#onNews();
   }
 
-  /** Returns the children that the shard has had meanwhile. */
+  /** Reports a gap and continues `shard` at `barrier`. Returns the children that have split off meanwhile. */
   #skipTo(shard: ShardId, reason: GapReason, barrier: Barrier): readonly ShardId[] {
     const { sequence, check, timeMs } = barrier;
     const mark = { sequence, check };

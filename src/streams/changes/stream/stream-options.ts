@@ -6,9 +6,9 @@ import type { PartsProgress } from "./stream-batch.ts";
 export interface StreamOptions {
   /** `snapshot`: all keys, then their changes. `now`: only changes, from the moment at which `ChangeStream.opened` resolves. */
   readonly from: "snapshot" | "now" | Position;
-  /** Binary strings, at most 256; null: all keys. A position is valid only with the prefixes that it was reached with. */
+  /** Up to 256 key prefixes as binary strings, or null for all keys. A position is valid only with the prefixes it was reached with. */
   readonly prefixes: readonly string[] | null;
-  /** What happens when a shard cannot continue from its watermark. `fail` ends the stream with `CREMA_WATCH_LAGGED`. */
+  /** The policy for a shard that cannot continue from its watermark. `fail` ends the stream with `CREMA_WATCH_LAGGED`. */
   readonly onGap: "snapshot" | "skip" | "fail";
   /** Whether writes wait while this consumer is about to fall out of the backlog. */
   readonly slowsWriters: boolean;

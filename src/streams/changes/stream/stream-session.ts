@@ -1,13 +1,13 @@
-/** What the parts of one consumer share: its name, its routes, and its end. */
+/** The state that the components of one consumer share: its name, its routes, and whether it is closed. */
 import { type NodeId, shardId } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
 import { ReplicaRoutes } from "../../../requests/cursor/replica-routes.ts";
 import { type ChangeSource, isTransient } from "./change-source.ts";
 import type { RequestBody } from "./protocol.ts";
 
-/** Longer than a node waits for a barrier. */
+/** The timeout of a request. It is longer than a node waits for a barrier. */
 const REQUEST_TIMEOUT_MS = 8_000;
-/** After a failed request. */
+/** The delay before a failed request is retried. */
 export const RETRY_MS = 50;
 
 /** The result of a request that failed and may be repeated. */
@@ -60,7 +60,7 @@ export class StreamSession {
     task.catch((error: unknown) => this.#onFatal(error instanceof Error ? error : new Error(String(error))));
   }
 
-  /** Resolves early on {@link close}. */
+  /** Resolves after `delayMs`, or early on {@link close}. */
   sleep(delayMs: number): Promise<void> {
     if (this.isClosed) return Promise.resolve();
     return new Promise((resolve) => {

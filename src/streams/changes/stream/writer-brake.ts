@@ -8,7 +8,7 @@ export interface BrakeDeps {
   readonly backlogBytes: number;
   /** The shards whose writes wait. */
   readonly slowed: Set<ShardId>;
-  /** null unless this node leads the shard. */
+  /** Returns the backlog of a shard, or null unless this node leads it. */
   readonly ledLog: (shard: ShardId) => ChangeLog | null;
 }
 
@@ -23,12 +23,12 @@ export class WriterBrake {
     this.#deps = deps;
   }
 
-  /** The log of `shard` has changed. */
+  /** Called when the log of `shard` has changed. */
   advanced(shard: ShardId): void {
     if (this.#held.has(shard) || this.#notLed.has(shard)) this.update(shard);
   }
 
-  /** A consumer's hold on `shard` has changed. All held frames together may take half of the backlog. */
+  /** Recomputes whether writes to `shard` wait, as after a change of a hold. All held frames together may take half of the backlog. */
   update(shard: ShardId): void {
     const { consumers, backlogBytes, slowed, ledLog } = this.#deps;
     const before = this.#held.get(shard);

@@ -3,17 +3,17 @@ import type { Command } from "./resp/connection.ts";
 
 export interface Write {
   readonly database: number;
-  /** The name of the command is in capitals. */
+  /** The command and its arguments. The command's name is in upper case. */
   readonly args: Command;
 }
 
 /** A batch of this size is sent. Larger ones are hardly faster, and hold their key locks longer. */
 const ARGUMENTS_ENOUGH = 12_000;
 const BYTES_ENOUGH = 1024 * 1024;
-/** Below every release's limits for a transaction, 100,000 arguments and 24 MiB, which leaves space for the checkpoint. */
+/** A batch's hard limits. They leave space for the checkpoint below every release's transaction limits, 100,000 arguments and 24 MiB. */
 const ARGUMENTS_MAX = 99_000;
 const BYTES_MAX = 22 * 1024 * 1024;
-/** Counted for each argument besides its length. */
+/** The overhead that is counted for each argument besides its length. */
 const ARGUMENT_BYTES = 16;
 
 export class Batch<Item extends Write = Write> {
@@ -25,7 +25,7 @@ export class Batch<Item extends Write = Write> {
     return this.#arguments >= ARGUMENTS_ENOUGH || this.#bytes >= BYTES_ENOUGH;
   }
 
-  /** False: `write` does not fit, and was not added. An empty batch takes any write. */
+  /** Adds `write`, or returns false if it does not fit. An empty batch accepts any write. */
   add(write: Item): boolean {
     const selects = write.database === this.writes.at(-1)?.database ? 0 : 2;
     const count = this.#arguments + write.args.length + selects;

@@ -1,36 +1,36 @@
-/** Counts what a snapshot holds, and what of it Crema cannot store. */
+/** Counts the contents of a snapshot, including those that Crema cannot store. */
 import type { KeyRecord, RdbRecord } from "../../storage/rdb/rdb-records.ts";
 import { ENGINE_COSTS, entryBytes } from "../../storage/store/memory-cost.ts";
 import { keyLabel } from "./failures.ts";
 
-/** What Crema accounts for a collection and a member besides their bytes, roughly. */
+/** The approximate overhead that Crema accounts for a collection and for a member. */
 const COLLECTION_BYTES = 100;
 const MEMBER_BYTES = 4;
 const SCORE_BYTES = 16;
-/** Module names come from the file. */
+/** The limit on distinct reasons and modules that are listed, because module names come from the untrusted file. */
 const REASONS_MAX = 100;
 
 export class Census {
-  /** Such as "Redis 7.2.4". */
+  /** The server that wrote the input, such as "Redis 7.2.4". */
   writtenBy: string | null = null;
-  /** Of the input that was read. */
+  /** The bytes of input read so far. */
   bytes = 0;
   /** Keys that can be imported. */
   keys = 0;
   /** Keys whose expiry has passed, if these are left out. */
   expired = 0;
   libraries = 0;
-  /** An estimate for one replica of each key. */
+  /** The estimated memory for one replica of each key. */
   memoryBytes = 0;
   readonly types: Record<string, number> = {};
   readonly databases: Record<number, number> = {};
-  /** By reason. */
+  /** The number of unsupported keys and writes, with an example, for each reason. */
   readonly unsupported = new Map<string, { count: number; readonly example: string }>();
   /** Modules with data outside keys, which is not imported. */
   readonly modules = new Set<string>();
   /** The writes of an append-only file, whose effects the other counts do not include; null for other inputs. */
   writes: number | null = null;
-  /** What the operator should know about the input. */
+  /** Notes about the input for the operator. */
   readonly notes = new Set<string>();
   readonly #expiredByMs: number;
 

@@ -49,14 +49,14 @@ export interface Checkpoint {
   readonly isSourceCutOff: boolean;
   /** Why the copy lacks writes, if the other fields do not show it. */
   readonly gap: string | null;
-  /** What the last `--finish --verify` has found. */
+  /** The number of differences that the last `--finish --verify` found. */
   readonly differences: number;
-  /** The counters of the nodes when the copy began; null if unknown. */
+  /** The eviction counters of the nodes when the copy began; null if unknown. */
   readonly evictions: Evictions | null;
 }
 
 interface StoredCheckpoint extends Checkpoint {
-  /** Unique for each commit. */
+  /** A random id that is unique for each commit. */
   readonly commit: string;
 }
 
@@ -84,7 +84,7 @@ export class PartlyApplied extends ImportFailed {
 const PADDED_BYTES = 1024;
 const LEFT_OUT_KEYS_MAX = 10_000;
 const CONFLICTS_MAX = 100;
-/** Before the first write. */
+/** The checkpoint before the first write. */
 export const INITIAL: Checkpoint = {
   phase: "snapshot",
   layout: "all",
@@ -140,7 +140,7 @@ export class CheckpointWriter {
     return writer;
   }
 
-  /** As of the last commit. */
+  /** The checkpoint as of the last commit. */
   get checkpoint(): Checkpoint {
     return this.#stored ?? INITIAL;
   }
@@ -205,7 +205,7 @@ export class CheckpointWriter {
   }
 }
 
-/** The replies; null if a watched key has changed. */
+/** Runs `commands` in a transaction. Returns their replies, or null if a watched key has changed. */
 async function execute(
   connection: Connection,
   commands: readonly Command[],

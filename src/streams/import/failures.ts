@@ -1,4 +1,4 @@
-/** How an import fails. */
+/** The errors of an import. */
 
 /** Ends the import. The message says what happened and what to do. */
 export class ImportFailed extends Error {
@@ -16,7 +16,7 @@ export class Refused extends ImportFailed {
   }
 }
 
-/** The message says what is wrong with an append-only file, a manifest or a command, without naming the input. */
+/** A malformed append-only file, manifest or command. The message says what is wrong, without naming the input. */
 export class UnreadableInput extends Error {}
 
 /** A connection broke or a server is not ready. Trying again may succeed, and a write may have been applied. */

@@ -26,7 +26,7 @@ export interface FollowOptions {
 export const RESYNC_ADVICE = "Add --resync to delete the imported keys and copy them again";
 
 const SKIPS_SHOWN_MAX = 20;
-/** An idle primary pings its replicas every 10 s by default. */
+/** The lag is unknown if the latest sample is older than this. An idle primary pings its replicas every 10 s by default. */
 const SAMPLE_AGE_MS_MAX = 15_000;
 const SAMPLE_INTERVAL_MS = 500;
 const SAMPLES_MAX = 10_000;
@@ -35,13 +35,13 @@ const EXPIRY_COMMANDS = new Set(["DEL", "UNLINK", "HDEL"]);
 
 export class Follower {
   state: "connecting" | "copying" | "following" = "connecting";
-  /** Of the latest full sync. */
+  /** The counts of the latest full sync. */
   census = new Census(0);
   writes = 0;
   skippedWrites = 0;
   /** When a write arrived that cannot be an expiry, by `performance.now()`. */
   lastClientWriteAtMs = 0;
-  /** The latest time at which the source had nothing that is still unapplied, by the same clock. */
+  /** All writes that the source had at this time, by `performance.now()`, are applied. */
   currentAtMs = 0;
   /** Whether the source is a replica whose link to its primary is down. */
   isSourceCutOff = false;
@@ -91,7 +91,7 @@ export class Follower {
     return this.#source.primaries[this.#index] as Primary;
   }
 
-  /** Ends only by throwing, also when the session is aborted. */
+  /** Follows the primary. The promise never resolves, and rejects on a failure or when the session is aborted. */
   run(): Promise<never> {
     return Promise.race([this.#follow(), this.#sample()]);
   }
@@ -116,7 +116,7 @@ export class Follower {
     }
   }
 
-  /** Returns if a new copy is needed. */
+  /** Connects, copies the keys if necessary, and applies the stream. Resolves only if a new copy is needed. */
   async #replicate(): Promise<void> {
     const writer = this.#writer;
     const { phase } = writer.checkpoint;
@@ -243,7 +243,7 @@ export class Follower {
     }
   }
 
-  /** Clients may go on writing to keys outside the filter during the cut-over. */
+  /** Counts a write that may change selected keys. Clients may go on writing to keys outside the filter during the cut-over. */
   #count(write: Write): void {
     if (!mayChangeSelection(write, this.#options.selection)) return;
     this.writes++;

@@ -8,15 +8,15 @@ import { Batch, type Write } from "./batch.ts";
 import type { CheckpointWriter } from "./checkpoint.ts";
 import type { Client } from "./resp/client.ts";
 
-/** Twice this is the limit for the expiry of a hash field. */
+/** The shift of a held expiry time. It is half of the limit for the expiry of a hash field. */
 const SHIFT_MS = 2 ** 45;
 
-/** Times from the year 3084 to 4199 would look shifted, so they become the last time that can be. Later ones stay. */
+/** Shifts an expiry time. Times in the years 3084 to 4199 would look shifted, so they are clamped first. Later ones stay unchanged. */
 export function held(atMs: number): number {
   return atMs >= 2 * SHIFT_MS ? atMs : Math.min(Math.max(atMs, 1), SHIFT_MS - 1) + SHIFT_MS;
 }
 
-/** Leaves a time that is not shifted as it is. */
+/** Reverses the shift of an expiry time. A time that is not shifted stays unchanged. */
 export function released(atMs: number): number {
   return atMs > SHIFT_MS && atMs < 2 * SHIFT_MS ? atMs - SHIFT_MS : atMs;
 }
@@ -52,7 +52,7 @@ export async function releaseExpiries(
   await writer.commit(batch.writes);
 }
 
-/** Reads one page of each hash per round trip. */
+/** Yields the hash fields whose expiry is held, with their real times. Reads one page of each hash per round trip. */
 async function* heldFields(
   client: Client,
   keys: readonly string[],

@@ -14,7 +14,7 @@ const ADD_COMMANDS: Readonly<Record<CollectionType, string>> = {
   zset: "ZADD",
 };
 
-/** The first part replaces any existing key. `storedTime` maps an expiry time to the one that is stored. */
+/** Yields the commands for one part of a key; the first replaces any existing key. `storedTime` maps an expiry to the stored one. */
 export function* keyCommands(
   { key: { name, expiresAtMs }, part, isFirst, isLast }: KeyRecord,
   storedTime: (atMs: number) => number,

@@ -4,9 +4,9 @@ import { DATA_COMMANDS } from "../../execution/commands/command-table.ts";
 import type { Write } from "./batch.ts";
 import type { Key } from "./selection.ts";
 
-/** A key that is changed in place is in both lists. */
+/** The keys of a write. A key that is changed in place is in both lists. */
 export interface KeyUses {
-  /** The result depends on these. */
+  /** The keys on which the result of the write depends. */
   readonly read: readonly Key[];
   readonly written: readonly Key[];
 }
@@ -23,7 +23,7 @@ export function isKnownWrite(name: string): boolean {
   return WRITES.has(name);
 }
 
-/** No keys if the command is unknown or has too few arguments. */
+/** Returns the keys that a write reads and changes; none if the command is unknown or has too few arguments. */
 export function keyUsesOf({ database, args }: Write): KeyUses {
   const [name = "", first = "", second = ""] = args;
   const spec = WRITES.get(name);

@@ -11,13 +11,13 @@ import { ReplyError, ReplyParser } from "./resp/reply-parser.ts";
 
 export interface StreamPosition {
   readonly replicationId: string;
-  /** Bytes of the stream. */
+  /** The replication offset, in bytes of the stream. */
   readonly offset: number;
 }
 
 export interface StreamedCommand {
   readonly args: Command;
-  /** The offset after it. */
+  /** The stream offset after this command. */
   readonly offset: number;
 }
 
@@ -38,7 +38,7 @@ export class ReplicationLink {
   start: StreamPosition = { replicationId: "?", offset: -2 };
   /** Whether an RDB file precedes the commands. */
   isFullSync = true;
-  /** Of the RDB file; null while unknown, and in a diskless sync. */
+  /** The size of the RDB file; null while unknown, and in a diskless sync. */
   snapshotBytes: number | null = null;
   readonly #endpoint: Endpoint;
   readonly #socket: Socket;
@@ -63,7 +63,7 @@ export class ReplicationLink {
     socket.on("close", () => this.#fail(`${address} closed the replication link`));
   }
 
-  /** Asks to continue at `from`; null asks for a full sync. */
+  /** Connects as a replica, and requests a partial sync at `from`, or a full sync if that is null. */
   static async open(
     endpoint: Endpoint,
     from: StreamPosition | null,
@@ -171,7 +171,7 @@ export class ReplicationLink {
     }
   }
 
-  /** All that has arrived, and at least one byte. */
+  /** Returns all buffered input, after waiting for at least one byte. */
   async #take(): Promise<string> {
     if (this.#buffered === "" && this.#failure === null) {
       const timer = setTimeout(() => this.#fail(`${addressOf(this.#endpoint)} is silent`), SILENCE_MS_MAX);

@@ -8,13 +8,13 @@ export type Key = readonly [database: number, name: string];
 
 /** `--db` and `--prefix`. */
 export interface KeyFilter {
-  /** In ascending order; null: all. */
+  /** The selected databases in ascending order, or null for all. */
   readonly databases: readonly number[] | null;
-  /** A binary string. */
+  /** The prefix of the selected keys, as a binary string. */
   readonly prefix: string;
 }
 
-/** The filter of an import without those flags. */
+/** The filter of an import without `--db` and `--prefix`. */
 export const ALL_KEYS: KeyFilter = { databases: null, prefix: "" };
 
 /** A filter, together with the target's limits on key names. */
@@ -51,7 +51,7 @@ export class Selection {
     return null;
   }
 
-  /** null: the record is not imported. The parts of a key with an unsupported name become one unsupported part. */
+  /** Returns the record to import, or null to skip it. The parts of a key with an unsupported name become one unsupported part. */
   select(record: KeyRecord): KeyRecord | null {
     const key = [record.key.database, record.key.name] as const;
     if (!this.includes(key)) return null;

@@ -15,7 +15,7 @@ import { StreamApplier } from "./stream-applier.ts";
 import type { CommitterDeps } from "./stream-committer.ts";
 import { beginImport, countKeys, readTargetState } from "./target.ts";
 
-/** The flags of such an import. */
+/** The options of an import without `--follow`. */
 export interface ImportOptions extends Omit<LoadOptions, "holdsExpiry"> {
   readonly merges: boolean;
   /** Whether the keys of an unfinished import may be deleted. */
@@ -24,7 +24,7 @@ export interface ImportOptions extends Omit<LoadOptions, "holdsExpiry"> {
   readonly acceptsPartial: boolean;
 }
 
-/** Reads everything and writes nothing. */
+/** Counts the whole input into `census`, without writing to the cluster. */
 export async function inspect(input: Input, selection: Selection, census: Census): Promise<void> {
   const writer = {
     checkpoint: INITIAL,

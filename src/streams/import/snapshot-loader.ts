@@ -13,20 +13,20 @@ import type { Connection } from "./resp/connection.ts";
 import type { Key, Selection } from "./selection.ts";
 
 export interface LoadOptions {
-  /** What happens to keys and libraries that Crema already has. */
+  /** The policy for keys and libraries that Crema already has. */
   readonly existing: "skip" | "overwrite";
   readonly selection: Selection;
   readonly skipsUnsupported: boolean;
-  /** See `held-expiry.ts`. */
+  /** Whether expiry times are stored shifted, so that no key expires before the cut-over. See `held-expiry.ts`. */
   readonly holdsExpiry: boolean;
 }
 
 interface KeyWrite extends Write {
-  /** null: a library. */
+  /** The key that is written, or null for a function library. */
   readonly key: RdbKey | null;
 }
 
-/** A connection watches at most 10,000 keys. */
+/** A batch is sent at this many writes, because a connection watches at most 10,000 keys. */
 const WRITES_MAX = 5_000;
 
 export class SnapshotLoader {

@@ -4,10 +4,10 @@ import { type Client, unlessRefused } from "./resp/client.ts";
 import type { Reply } from "./resp/reply-parser.ts";
 import type { Selection } from "./selection.ts";
 
-/** A proxy may accept every SELECT. */
+/** The limit on the databases that are probed, because a proxy may accept every SELECT. */
 const PROBED_DATABASES_MAX = 65_536;
 
-/** By selected database that is not empty: the number of its keys. */
+/** Returns the number of keys in each selected database that is not empty. */
 export async function filledDatabases(
   client: Client,
   selection: Selection,

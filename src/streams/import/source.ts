@@ -16,16 +16,16 @@ const SLOT_COUNT = 16_384;
 
 export interface Primary {
   readonly endpoint: Endpoint;
-  /** null: the only server. */
+  /** The primary's slots in a Redis Cluster, or null for a standalone server. */
   readonly slots: readonly SlotRange[] | null;
 }
 
 /** The replication state of a server. */
 export interface SourceProgress {
   readonly offset: number;
-  /** It is a replica, and the link to its primary is down. */
+  /** Whether the server is a replica whose link to its primary is down. */
   readonly isCutOff: boolean;
-  /** Since a replica has last heard from its primary, in whole seconds; 0 for a primary. */
+  /** The time since a replica's last contact with its primary, with a resolution of one second; 0 for a primary. */
   readonly silenceMs: number;
 }
 
@@ -36,7 +36,7 @@ export function ownsKey({ slots }: Primary, key: string): boolean {
 }
 
 export class Source {
-  /** In the order of their first slots. */
+  /** The primaries, in the order of their first slots. */
   primaries: readonly Primary[] = [];
   /** Names the slots of all primaries. It stays the same when a replica takes over. */
   layout = "";
@@ -67,7 +67,7 @@ export class Source {
     this.layout = layout;
   }
 
-  /** Throws `Refused` if the user may not run INFO. */
+  /** Reads the replication state of primary `index`. Throws `Refused` if the user may not run INFO. */
   progressOf(index: number): Promise<SourceProgress> {
     return withFirstAvailable(
       [(this.primaries[index] as Primary).endpoint],
@@ -121,7 +121,7 @@ export class Source {
   }
 }
 
-/** For a user who may not run INFO. No ACL rule denies HELLO. */
+/** Detects a Redis Cluster by HELLO, which no ACL rule denies, for a user who may not run INFO. */
 async function isClusterNode(connection: Connection): Promise<boolean> {
   const [hello = []] = (await connection.callAll([["HELLO", "2"]])) as (readonly unknown[])[];
   if (hello.includes("cluster")) return true;
@@ -132,7 +132,7 @@ async function isClusterNode(connection: Connection): Promise<boolean> {
   return false;
 }
 
-/** The data of such a replica may be of any age. */
+/** The error for a source that is a replica without a link to its primary. Its data may be of any age. */
 export function cutOff(address: string): ImportFailed {
   return new ImportFailed(
     `${address} is a replica whose link to its primary is down, so it may lack writes. ` +
@@ -140,7 +140,7 @@ export function cutOff(address: string): ImportFailed {
   );
 }
 
-/** The streams of two primaries have no common order, so the removal of a moved key could overtake its arrival. */
+/** The error for moved slots. Two primaries' streams have no common order, so a moved key's removal could overtake its arrival. */
 export function resharded(): ImportFailed {
   return new ImportFailed(
     "slots of the source have moved, which an import cannot follow. Let the resharding end, and import again with --resync",

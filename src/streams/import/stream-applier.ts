@@ -25,7 +25,7 @@ export interface ApplierDeps extends CommitterDeps {
 }
 
 const SLOT_MIGRATION = new Set(["RESTORE-ASKING", "TRIMSLOTS", "CLUSTER"]);
-/** Their work grows with the stored data, and a transaction has one limit for all its commands. */
+/** Commands that end a batch: their work grows with the stored data, and a transaction has one limit for all its commands. */
 const EXPENSIVE = /STORE$|^(SORT|COPY|BITOP|GEORADIUS.*|PFMERGE|FUNCTION|SWAPDB|FLUSH.*)$/;
 
 export class StreamApplier {

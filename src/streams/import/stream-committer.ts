@@ -13,15 +13,14 @@ import { ImportFailed, Refused } from "./failures.ts";
 import type { Selection } from "./selection.ts";
 import { type Screened, type SourceWrite, WriteScreen } from "./write-screen.ts";
 
-/** A place in the stream. */
+/** A position in the replication stream. */
 export type Position = Pick<Checkpoint, "offset" | "database" | "writesDone">;
 
-/** The writes of one unit have the same `before.offset`. */
+/** A write with the position before it. The writes of one unit (a command or transaction) have the same `before.offset`. */
 export interface StreamWrite extends SourceWrite {
   readonly before: Position;
 }
 
-/** What {@link StreamCommitter} needs. */
 export interface CommitterDeps {
   readonly writer: Pick<CheckpointWriter, "checkpoint" | "commit">;
   readonly selection: Selection;
@@ -37,10 +36,10 @@ export const APPLIED_IN_PARTS =
 
 /** Errors that the same writes may avoid in separate transactions. */
 const ABOUT_TRANSACTION = /^CROSSSLOT|would take too long|would need too much memory/;
-/** Skipping these would leave unknown keys wrong. */
+/** Commands that cannot be skipped, because that would leave an unknown set of keys wrong. */
 const UNSKIPPABLE = /^(SWAPDB|FLUSH)/;
 
-/** Keeps no state besides the writer's checkpoint. */
+/** Commits batches of the source's writes. It keeps no state besides the writer's checkpoint. */
 export class StreamCommitter {
   readonly #deps: CommitterDeps;
 
@@ -103,7 +102,7 @@ export class StreamCommitter {
     if (at > 0) await this.commit(writes.slice(0, at), (writes[at] as StreamWrite).before);
   }
 
-  /** The later writes of the batch were applied too, so the keys that they derived from a wrong one are deleted as well. */
+  /** Deletes the keys of failed writes. The batch's later writes were applied, so keys derived from a wrong one are deleted too. */
   async #leaveOutFailed(
     writes: readonly StreamWrite[],
     results: readonly Screened[],

@@ -7,7 +7,7 @@ import { Client, infoField, type Session, unlessRefused, withFirstAvailable } fr
 import { addressOf, type Endpoint } from "./resp/endpoint.ts";
 import { type KeyFilter, Selection } from "./selection.ts";
 
-/** Fails at once if no node is reachable. Later requests wait for one. */
+/** Returns a client of the cluster. Fails at once if no node is reachable, whereas later requests wait for one. */
 export async function openTarget(endpoints: readonly Endpoint[], session: Session): Promise<Client> {
   return await withFirstAvailable(endpoints, session, async (connection) => {
     const { endpoint } = connection;
@@ -20,7 +20,7 @@ export async function openTarget(endpoints: readonly Endpoint[], session: Sessio
   });
 }
 
-/** In all databases. */
+/** Counts the keys in all databases. */
 export async function countKeys(target: Client): Promise<number> {
   const commands = Array.from({ length: DATABASES }, (_, database) => [
     ["SELECT", `${database}`],
@@ -35,11 +35,11 @@ export async function selectionFor(target: Client, filter: KeyFilter): Promise<S
   return new Selection(filter, (await unlessRefused(target.call("EXISTS", ""))) !== null);
 }
 
-/** What the cluster holds before an import. */
+/** The state of the cluster before an import. */
 export interface TargetState {
   /** The first checkpoint of an unfinished import. */
   readonly earlier: Checkpoint | null;
-  /** Without checkpoints. */
+  /** The number of keys, excluding checkpoints. */
   readonly keys: number;
   /** Whether the earlier import began on an empty cluster and has not reached its cut-over, so that `--resync` may delete all keys. */
   readonly isResettable: boolean;

@@ -16,7 +16,7 @@ export class UnsupportedWrite extends Error {}
 
 type Translator = (args: Command, nowMs: number) => Iterable<Command>;
 
-/** Members or keys of one command. A transaction refuses a command with more than 10,000 keys. */
+/** The maximum number of members or keys of one command. A transaction refuses a command with more than 10,000 keys. */
 const ITEMS_MAX = 5_000;
 const COMMAND_BYTES_ENOUGH = 4 * 1024 * 1024;
 /** Where the string is in the translated commands that write one. */
@@ -155,7 +155,7 @@ function* setMany(args: Command, nowMs: number): Generator<Command, void> {
   for (let at = 2; at < end; at += 2) yield ["SET", args[at] as string, args[at + 1] as string, ...expiry];
 }
 
-/** Redis accepts the options before and after the fields. */
+/** Translates HSETEX, whose options Redis accepts both before and after the fields. */
 function setFields(args: Command, nowMs: number): readonly Command[] {
   const start = args.findIndex((arg, at) => at > 1 && arg.toUpperCase() === "FIELDS");
   const end = start + 2 + 2 * Number(args[start + 1]);
@@ -188,7 +188,7 @@ function withoutProducer(args: Command): Command {
   return args;
 }
 
-/** Each primary of a Redis Cluster sends its own copy of a library. */
+/** Makes FUNCTION LOAD and RESTORE replace existing libraries, because each primary of a Redis Cluster sends its own copy. */
 function replacingLibraries(args: Command): Command {
   const subcommand = args[1]?.toUpperCase();
   if (subcommand === "LOAD") return ["FUNCTION", "LOAD", "REPLACE", args.at(-1) as string];

@@ -14,15 +14,15 @@ import type { Key, Selection } from "./selection.ts";
 
 /** A translated write of the source. */
 export interface SourceWrite extends Write {
-  /** What Crema does not support about it, if that is already known. */
+  /** The feature of the write that Crema does not support, if that is already known. */
   readonly unsupported?: string;
 }
 
-/** What becomes of a write. */
+/** The result of screening a write. */
 export interface Screened {
-  /** What Crema applies in its place. */
+  /** The writes that Crema applies in place of the original. */
   readonly writes: readonly Write[];
-  /** What Crema does not support, if a selected key is lost or a write to one is skipped for a new reason. */
+  /** The unsupported feature, if a selected key is lost or a write to one is skipped for a new reason. */
   readonly unsupported?: string;
 }
 
@@ -40,12 +40,12 @@ export class WriteScreen {
     this.#setLeftOut(leftOut);
   }
 
-  /** After the writes so far. */
+  /** The keys that are left out after the writes so far. */
   get leftOut(): readonly Key[] {
     return [...this.#leftOut.values()];
   }
 
-  /** Call in the order of the stream. */
+  /** Adapts one write. Writes must be passed in the order of the stream. */
   screen(write: SourceWrite): Screened {
     const { database, args, unsupported } = write;
     const name = args[0] as string;
@@ -158,14 +158,14 @@ function singleKeyParts({ database, args }: Write, written: readonly Key[]): rea
   return null;
 }
 
-/** What a command that moves data does to its first key; null for other commands. */
+/** For a command that moves data, returns the command that removes it from the first key; otherwise null. */
 function removalFromSource([name = "", key = "", , side = ""]: Command): Command | null {
   if (MOVES_KEY.has(name)) return ["DEL", key];
   if (name === "RPOPLPUSH") return ["RPOP", key];
   return name === "LMOVE" ? [side.toUpperCase() === "LEFT" ? "LPOP" : "RPOP", key] : null;
 }
 
-/** Crema would apply the rest of a transaction in spite of some of these writes, so they are never sent. */
+/** Whether a write exceeds a size limit. Such writes are never sent, because Crema might apply the rest of their transaction. */
 function isTooLarge(args: Command): boolean {
   const [name, , offset, value = ""] = args;
   if (name === "SETBIT") return Number(offset) >= 8 * STRING_BYTES_MAX;

@@ -23,7 +23,7 @@ export class CommandLog {
   #isInTransaction = false;
   #completeBytes: number;
 
-  /** `position`: of the first command in the file. */
+  /** `position` is the offset of the first command in the file. */
   constructor(position: number) {
     this.#droppedBytes = position;
     this.#completeBytes = position;

@@ -28,7 +28,7 @@ const DEFAULT_DIRECTORY = "appendonlydir";
 const PART_SUFFIX = /\.\d+\.(base\.rdb|base\.aof|incr\.aof)(\.gz)?$/;
 const LONE_PART = "it is one part of an append-only directory, and lacks the writes in the other parts";
 
-/** `path`: a file, a manifest, a directory, or `-` for standard input. Throws `ImportFailed`. */
+/** Opens a file, a manifest, a directory, or `-` for standard input. Throws `ImportFailed`. */
 export async function openFiles(path: string, options: FileOptions): Promise<Input> {
   const manifest = path === "-" ? null : await reading(path, manifestOf(path));
   const paths = manifest === null ? [path] : await reading(manifest, pathsIn(manifest));
@@ -49,7 +49,7 @@ async function* readFiles(
     census.notes.add(`read all append-only files that ${manifest} lists`);
     yield { type: "append-only" };
   }
-  /** Continues across the files. */
+  /** The offset after the last command, counted across all files. */
   let offset = 0;
   for (const path of paths) {
     const name = path === "-" ? "standard input" : path;
@@ -92,7 +92,7 @@ function isFlag(record: InputRecord, name: string): boolean {
   return record.type === "property" && record.name === name && record.value === "1";
 }
 
-/** null: `path` is a file that no manifest belongs to. */
+/** Returns the path of the manifest that `path` belongs to, or null for a file without one. */
 async function manifestOf(path: string): Promise<string | null> {
   if (!(await stat(path)).isDirectory()) {
     if (path.endsWith(".manifest")) return path;

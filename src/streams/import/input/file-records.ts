@@ -17,7 +17,7 @@ const CHUNK_BYTES = 256 * 1024;
 const LOG_START = /^[*#]/;
 const BYTE_ORDER_MARK = /^(\xef\xbb\xbf|\xff\xfe|\xfe\xff)/;
 
-/** `chunks` are binary strings. Throws `UnreadableInput` and `UnreadableRdb`. */
+/** Yields the records of a file that arrives as binary strings. Throws `UnreadableInput` and `UnreadableRdb`. */
 export async function* fileRecords(chunks: Chunks, mayBeEmpty: boolean): AsyncGenerator<InputRecord, void> {
   let content = chunks;
   try {
@@ -66,7 +66,7 @@ async function* logRecords(chunks: Chunks, position: number): AsyncGenerator<Inp
     );
 }
 
-/** Enough bytes to tell the format, unless the file is shorter. */
+/** Reads enough bytes to detect the format, unless the file is shorter. */
 async function headOf(chunks: Chunks): Promise<string> {
   let head = "";
   while (head.length < HEAD_BYTES) {

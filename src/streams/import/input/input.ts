@@ -1,9 +1,9 @@
-/** What an import reads, whether from files or from a server. */
+/** The input of an import, whether from files or from a server. */
 import type { RdbRecord } from "../../../storage/rdb/rdb-records.ts";
 import type { Census } from "../census.ts";
 import type { StreamedCommand } from "../replication-link.ts";
 
-/** Keys and libraries come first. Only an append-only file has commands after them. */
+/** A record of an input. Keys and libraries come first. Only an append-only file has commands after them. */
 export type InputRecord =
   | RdbRecord
   /** Announces before the first key that commands may follow. */
@@ -12,8 +12,8 @@ export type InputRecord =
 
 /** A source of records. */
 export interface Input {
-  /** null: the size is unknown, and the input can be read only once. */
+  /** The size of the input; null if it is unknown, in which case the input can be read only once. */
   readonly bytes: number | null;
-  /** Adds the bytes that it reads, and its notes, to `census`. */
+  /** Yields the records, and adds the bytes read and any notes to `census`. */
   read(census: Census): AsyncGenerator<InputRecord, void>;
 }

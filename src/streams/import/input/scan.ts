@@ -11,7 +11,7 @@ import { addressOf, type Endpoint } from "../resp/endpoint.ts";
 import type { Selection } from "../selection.ts";
 import { filledDatabases, librariesOf } from "../source-contents.ts";
 
-/** What a scan copies. */
+/** The options that select the keys and libraries of a scan. */
 export interface ScanOptions {
   readonly selection: Selection;
   /** Whether libraries may be left out if the user cannot list them. */

@@ -11,7 +11,7 @@ const SCAN_NOTE =
   "a copy by SCAN and DUMP is not a snapshot: keys that were written or deleted meanwhile may be missing or out of date. " +
   "Stop all writers first, and check with --verify";
 
-/** `scans`: PSYNC is not tried. */
+/** Returns an input that copies each primary once. If `scans` is true, it uses SCAN without trying PSYNC. */
 export function serverInput(source: Source, session: Session, scans: boolean, options: ScanOptions): Input {
   return {
     bytes: null,

@@ -7,7 +7,7 @@ import { type Command, Connection } from "./connection.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { Reply } from "./reply-parser.ts";
 
-/** What all parts of one run share. */
+/** The context that all components of one import run share. */
 export interface Session {
   /** Aborting it closes every connection. */
   readonly signal: AbortSignal;
@@ -25,7 +25,7 @@ export class Outage {
   readonly #startedAtMs = performance.now();
   readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
 
-  /** Rethrows `error` unless it is worth another attempt. */
+  /** Waits before the next attempt. Throws instead if `error` is not transient, or the outage has lasted too long. */
   async waitToRetry(error: unknown, { signal }: Session): Promise<void> {
     signal.throwIfAborted();
     if (!(error instanceof Unavailable)) throw error;
@@ -110,7 +110,7 @@ export class Client {
     } while (cursor !== "0");
   }
 
-  /** A later request connects again. */
+  /** Closes the connection. A later request connects again. */
   close(): void {
     // A failed connection attempt was reported to the request that made it.
     this.#connection?.then(

@@ -54,7 +54,7 @@ export class Connection {
     }
   }
 
-  /** Errors are among the replies. All commands of one turn leave in one write. */
+  /** Sends commands and returns their replies, including error replies. All commands of one turn share one socket write. */
   sendAll(commands: readonly Command[]): Promise<Reply[]> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
     if (commands.length === 0) return Promise.resolve([]);

@@ -9,10 +9,10 @@ import { type Reply, ReplyError } from "./reply-parser.ts";
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
-  /** Binary strings. */
+  /** The user name. It and the password are binary strings. */
   readonly user: string | null;
   readonly password: string | null;
-  /** null: no TLS. */
+  /** How the server's certificate is verified, or null for no TLS. */
   readonly trust: ServerTrust | null;
   /** PEM of a client certificate and its private key. */
   readonly identity: Buffer | null;
@@ -54,7 +54,7 @@ export async function openSocket(endpoint: Endpoint, signal: AbortSignal): Promi
   return socket.setNoDelay(true).setEncoding("latin1");
 }
 
-/** No command if there are no credentials. */
+/** Returns the AUTH command for an endpoint, or no command if it has no credentials. */
 export function loginCommands({ user, password }: Endpoint): readonly (readonly string[])[] {
   if (user !== null) return [["AUTH", user, password ?? ""]];
   return password === null ? [] : [["AUTH", password]];

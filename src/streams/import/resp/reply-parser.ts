@@ -12,7 +12,7 @@ export class ReplyError {
 export type Reply = string | number | null | ReplyError | readonly Reply[];
 
 const LINE_BYTES_MAX = 64 * 1024;
-/** Below the longest string of V8. */
+/** The maximum size of a bulk string, which is below V8's limit for a string. */
 export const BULK_BYTES_MAX = 500 * 1024 * 1024;
 const DEPTH_MAX = 16;
 
@@ -43,7 +43,7 @@ export class ReplyParser {
     this.#at = 0;
   }
 
-  /** undefined: more input is needed. Throws `ImportFailed` if the input is not RESP. */
+  /** Returns the next value, or undefined if more input is needed. Throws `ImportFailed` if the input is not RESP. */
   next(): Reply | undefined {
     while (this.#text.length >= this.#neededLength) {
       let value = this.#element();
@@ -58,7 +58,7 @@ export class ReplyParser {
     return undefined;
   }
 
-  /** undefined: an array begins, or more input is needed. */
+  /** Parses one element. Returns undefined if it opens an array, or if more input is needed. */
   #element(): Reply | undefined {
     const text = this.#text;
     const lineEnd = text.indexOf("\r\n", this.#at);

@@ -6,11 +6,11 @@ import type { Client } from "../resp/client.ts";
 import type { Reply } from "../resp/reply-parser.ts";
 
 export interface Fingerprint {
-  /** As TYPE names it; "none" for a missing key. */
+  /** The key's type as TYPE returns it; "none" for a missing key. */
   readonly type: string;
   /** The sum of the hashes of all members, so their order counts only where a member includes its position. */
   readonly digest: bigint;
-  /** -1: it does not expire. */
+  /** When the key expires, or -1 if it does not. */
   readonly expiresAtMs: number;
 }
 
@@ -18,7 +18,7 @@ export interface Fingerprint {
 export interface Side {
   readonly client: Client;
   readonly isSource: boolean;
-  /** False for Redis 5 and 6, which return only the remaining time. */
+  /** Whether the server has PEXPIRETIME. Redis 5 and 6 return only the remaining time. */
   readonly hasExpiryTimes: boolean;
   readonly hasFieldExpiry: boolean;
   hash(text: string): bigint;
@@ -29,10 +29,10 @@ type Reader = (side: Side, key: string, add: Add) => Promise<void>;
 
 const PAGE_BYTES = 256 * 1024;
 const PAGE_MEMBERS = 500;
-/** The key was deleted or replaced between two commands. */
+/** Matches the errors which show that the key was deleted or replaced between two commands. */
 const CHANGED = /WRONGTYPE|NOGROUP|no such key/;
 
-/** null: the key changed while it was read. */
+/** Returns the fingerprint of a key, or null if the key changed while it was read. */
 export async function fingerprintOf(side: Side, key: string): Promise<Fingerprint | null> {
   const expiry = side.hasExpiryTimes ? "PEXPIRETIME" : "PTTL";
   const [type, time] = (await side.client.callAll([
@@ -52,7 +52,7 @@ export async function fingerprintOf(side: Side, key: string): Promise<Fingerprin
   return { type, digest, expiresAtMs };
 }
 
-/** The same for a time on the source and the held or released time on Crema. */
+/** Normalizes an expiry time, so that a time on the source equals its held or released form on Crema. */
 function realTime({ isSource }: Side, atMs: number): number {
   return atMs < 0 ? -1 : released(isSource ? held(atMs) : atMs);
 }
@@ -114,7 +114,7 @@ const READERS: ReadonlyMap<string, Reader> = new Map(
   } satisfies Record<string, Reader>),
 );
 
-/** Equal HyperLogLogs may differ in their encoding and their cached count. */
+/** Returns a HyperLogLog's registers, or null for other strings. Equal HyperLogLogs may differ in encoding and cached count. */
 function registersOf(text: string): string | null {
   if (!isHyperLogLog(text)) return null;
   const ranks = new Uint8Array(REGISTERS);

@@ -131,7 +131,7 @@ export class Verification {
         ? { type: "none", digest: 0n, expiresAtMs: -1 }
         : await fingerprintOf(source, key);
     };
-    /** With the number of rounds in a row in which the key differed and the source did not change. */
+    /** The undecided keys, each with the number of consecutive rounds in which it differed and the source did not change. */
     let open = suspects.map((key) => ({ key, strikes: 0 }));
     for (let round = 0; round < ROUNDS_MAX && open.length > 0; round++) {
       const earlier = await Promise.all(open.map(({ key }) => readSource(key)));
@@ -189,7 +189,7 @@ export class Verification {
   }
 }
 
-/** By database that is not empty: the number of its keys. */
+/** Returns the number of keys in each selected database that is not empty, summed over all primaries. */
 async function sourceDatabases(
   primaries: readonly Client[],
   selection: Selection,

@@ -14,9 +14,9 @@ export type CollectionType = "list" | "set" | "hash" | "zset";
 export interface Member {
   /** An element, a member or a field. */
   readonly name: string;
-  /** Of a hash field. */
+  /** The value of a hash field. */
   readonly value?: string;
-  /** Of a hash field that expires: milliseconds since 1970. */
+  /** When a hash field expires, in milliseconds since 1970. Absent if it does not. */
   readonly expiresAtMs?: number;
   readonly score?: number;
 }
@@ -28,7 +28,7 @@ export interface Blocks {
 
 export interface CollectionLayout {
   readonly type: CollectionType;
-  /** Reads what precedes the blocks. */
+  /** Reads the header that precedes the blocks. */
   open(reader: RdbReader): Blocks;
 }
 
@@ -63,7 +63,7 @@ const COMMON: Readonly<Record<number, CollectionLayout>> = {
   20: packed("set", (reader) => named(listpack(reader))),
 };
 
-/** The further types are hashes whose fields expire. */
+/** The layouts by dialect and RDB type. The types beyond the common ones are hashes whose fields expire. */
 const LAYOUTS: Readonly<Record<RdbDialect, Readonly<Record<number, CollectionLayout>>>> = {
   "redis-7.2": COMMON,
   redis: {

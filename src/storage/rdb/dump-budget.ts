@@ -1,7 +1,7 @@
-/** Bounds what one dump expands to. Compressed strings, packed lists and the shared names of a stream make a value far larger than its dump. */
+/** Bounds the expanded size of a dump. Compressed strings, packed lists and a stream's shared names make a value far larger. */
 import { DUMP_EXPANDED_BYTES_MAX } from "../../foundation/base/limits.ts";
 
-/** What a member of a packed list counts as, and the steps for reading and storing it. */
+/** The bytes that are charged for a member of a packed list, and the steps for reading and storing it. */
 const MEMBER_BYTES = 16;
 const MEMBER_STEPS = 16;
 
@@ -21,17 +21,17 @@ export class DumpBudget {
     this.#bytes = bytes;
   }
 
-  /** `bytes` that the dump does not hold are about to be created. */
+  /** Charges for `bytes` that are about to be created and that the dump does not contain. */
   expand(bytes: number): void {
     this.#take(bytes, bytes >>> 2);
   }
 
-  /** A compressed string is about to be expanded to `bytes`. */
+  /** Charges for a compressed string that is about to be expanded to `bytes`. */
   decompress(bytes: number): void {
     this.#take(bytes, DECOMPRESSION_STEPS + (bytes >>> 2));
   }
 
-  /** A member is about to be read from a packed list. */
+  /** Charges for a member that is about to be read from a packed list. */
   addMember(): void {
     this.#take(MEMBER_BYTES, MEMBER_STEPS);
   }

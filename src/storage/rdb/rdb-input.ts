@@ -6,10 +6,10 @@ import { Crc64 } from "./crc64.ts";
 import { DumpBudget } from "./dump-budget.ts";
 import { DamagedDump, type RdbDialect, RdbReader, TruncatedDump } from "./rdb-reader.ts";
 
-/** One member, one packed list, or the consumer groups of one stream. */
+/** The size limit of a unit: one member, one packed list, or the consumer groups of one stream. */
 const UNIT_BYTES_MAX = 256 * 1024 * 1024;
 
-/** Yields null when it needs more input. */
+/** An incremental parser, which yields null when it needs more input. */
 export type Parsing<Result, Item = never> = Generator<Item | null, Result, undefined>;
 
 export class RdbInput {

@@ -9,11 +9,11 @@ import { readCount, readParts, skipModuleData, type ValuePart } from "./value-pa
 export interface RdbKey {
   readonly database: number;
   readonly name: string;
-  /** Milliseconds since 1970. */
+  /** When the key expires, in milliseconds since 1970, or null if it does not. */
   readonly expiresAtMs: number | null;
 }
 
-/** The parts of a key are consecutive. */
+/** One part of a key's value. The parts of a key are consecutive. */
 export interface KeyRecord {
   readonly type: "key";
   readonly key: RdbKey;
@@ -29,16 +29,16 @@ export type RdbRecord =
   /** Data of a module that belongs to no key, such as the definition of a search index. */
   | { readonly type: "module-data"; readonly module: string };
 
-/** The message says what is wrong with the file, and where. */
+/** A damaged or unsupported RDB file. The message says what is wrong, and where. */
 export class UnreadableRdb extends Error {}
 
 const HEADER_BYTES = 9;
 const FIRST_VERSION_WITH_CHECKSUM = 5;
-/** Written with `rdbchecksum no`. */
+/** The checksum field of a file written with `rdbchecksum no`. */
 const NO_CHECKSUM = "\0".repeat(8);
 /** Later expiry times are reduced to this one. */
 export const EXPIRY_MS_MAX = 2 ** 52;
-/** Ends a diskless sync. `redis-cli --rdb -` cannot remove it from a pipe. */
+/** The marker that ends a diskless sync. `redis-cli --rdb -` cannot remove it from a pipe. */
 const REPLICATION_MARK = /^[0-9a-f]{40}$/;
 const REPLICATION_MARK_BYTES = 40;
 
@@ -71,7 +71,7 @@ const END = 255;
 const readByte = (reader: RdbReader): number => reader.byte();
 const readString = (reader: RdbReader): string => reader.string();
 
-/** `chunks` are binary strings. Throws {@link UnreadableRdb}; the checksum is verified after the last record. */
+/** Yields the records of a file in binary strings. Throws {@link UnreadableRdb}; the checksum is verified after the last record. */
 export async function* readRdb(chunks: AsyncIterable<string>): AsyncGenerator<RdbRecord, void> {
   const source = chunks[Symbol.asyncIterator]();
   try {
@@ -167,7 +167,7 @@ function* fileRecords(input: RdbInput): Parsing<void, RdbRecord> {
   while (input.unreadBytes <= REPLICATION_MARK_BYTES && !input.isEnded) yield null;
 }
 
-/** The size of an unknown item is unknown too, so nothing after it can be read. */
+/** The error for an unknown item. Its size is unknown too, so nothing after it can be read. */
 function unknownItem(code: number, version: number, { dialect, position }: RdbInput): Error {
   const encoding =
     UNSUPPORTED_ITEMS[dialect === "valkey" ? "valkey" : "redis"][code] ??

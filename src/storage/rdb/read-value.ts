@@ -11,7 +11,7 @@ import { readStream, STREAM_FORMS } from "./stream-dump.ts";
 
 export const STRING_TYPE = 0;
 
-/** undefined: the type is not a stream. */
+/** Returns the version of the stream encoding that an RDB type uses, or undefined if the type is not a stream. */
 export function streamForm(rdbType: number, dialect: RdbDialect): number | undefined {
   return rdbType <= COMMON_TYPE_MAX || dialect === "redis" ? STREAM_FORMS[rdbType] : undefined;
 }

@@ -121,7 +121,7 @@ export function* skipModuleData(input: RdbInput): Parsing<string> {
   ).join("");
 }
 
-/** A count, an optional insert position, and elements with an index and a tag: 1 and 2 for numbers, otherwise a string. */
+/** Skips an array: a count, an optional insert position, and elements with an index and a tag (1 and 2: number; otherwise string). */
 function* skipArray(input: RdbInput): Parsing<ValuePart> {
   const count = yield* input.read(readCount);
   if ((yield* input.read(readCount)) !== 0) yield* input.read(readCount);

@@ -12,7 +12,7 @@ import { listFor } from "./short-list.ts";
 export const BYTE_ARGUMENTS_MAX = 32;
 export const BYTE_REQUEST_BYTES_MAX = 32 * 1024;
 
-/** Longer numbers might not be exact after a conversion from seconds to milliseconds. */
+/** The most digits that `positiveAt` accepts. Longer numbers might not be exact after a conversion from seconds to milliseconds. */
 const DIGITS_MAX = 12;
 const ZERO = 48;
 const LOWER_CASE_BIT = 0x20;
@@ -48,11 +48,11 @@ export class ArgumentBytes {
   readonly starts = new Int32Array(BYTE_ARGUMENTS_MAX);
   readonly lengths = new Int32Array(BYTE_ARGUMENTS_MAX);
   bytes: Uint8Array = new Uint8Array(0);
-  /** The same bytes. It extends to the end of their buffer, because hashing reads past the end of a key. */
+  /** A view of `bytes`. It extends to the end of their buffer, because hashing reads past the end of a key. */
   view: DataView = new DataView(this.bytes.buffer);
   #viewBytes = 0;
 
-  /** New bytes have been received. */
+  /** Points this object at newly received bytes. */
   attach(bytes: Uint8Array): void {
     this.text = "";
     this.textStart = 0;

@@ -1,8 +1,8 @@
-/** What a node does at its memory or key limit. */
+/** The policies that a node can apply at its memory or key limit. */
 
-/** These evict only keys with a time to live. */
+/** The policies that evict only keys with a time to live. */
 export const VOLATILE_POLICIES = ["volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"] as const;
-/** The first is the default. */
+/** All eviction policies. The first is the default. */
 export const EVICTION_POLICIES = ["lru", "lfu", "none", ...VOLATILE_POLICIES] as const;
 
 export type VolatilePolicy = (typeof VOLATILE_POLICIES)[number];

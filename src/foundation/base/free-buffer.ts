@@ -8,10 +8,10 @@ interface ClosedPort {
   close(): void;
 }
 
-/** It is used only to detach buffers, so pure modules may depend on it. */
+/** This global is used only to detach buffers, so pure modules may depend on it. */
 declare const MessageChannel: new () => { readonly port1: ClosedPort };
 
-/** Node.js 21 and newer. */
+/** `ArrayBuffer.prototype.transfer` exists in Node.js 21 and newer. */
 const { transfer } = ArrayBuffer.prototype as { transfer?(this: ArrayBufferLike, bytes: number): unknown };
 
 /** A temporary buffer of this size is worth freeing. Smaller ones are left to the collector. */

@@ -3,7 +3,7 @@
 const PREFIX = "crema:import:";
 const INDEX = /^\d{1,4}$/;
 
-/** In database 0. `index`: of the source's primary. */
+/** Returns the checkpoint key, in database 0, for the source's primary number `index`. */
 export function checkpointKey(index: number): string {
   return `${PREFIX}${index}`;
 }

@@ -6,7 +6,7 @@ const NAMES: ReadonlySet<string> = new Set([
   ...[".gitkeep", ".keep", ".gitignore", "cachedir.tag"],
 ]);
 
-/** Whether `name` is such a file. macOS keeps the attributes of `x` in `._x` on other systems' volumes. */
+/** Whether `name` is a system's or tool's file, such as `.DS_Store`. macOS keeps the attributes of `x` in `._x` on foreign volumes. */
 export function isIncidentalFile(name: string): boolean {
   return NAMES.has(name.toLowerCase()) || name.startsWith("._");
 }

@@ -13,7 +13,7 @@ export function mayHaveChanged(error: CremaError, what: string = OTHERS_APPLIED)
   return new CremaError(error.code, `${reason}; ${what}`, { ambiguous: true, cause: error });
 }
 
-/** What a call throws for `error` after some of its writes were applied. Errors of other classes make no claim and stay as they are. */
+/** Returns the error to throw after some writes of a call were applied: a `CremaError` becomes ambiguous, and others stay unchanged. */
 export function afterWrites(error: unknown): unknown {
   return error instanceof CremaError ? mayHaveChanged(error) : error;
 }

@@ -88,7 +88,7 @@ interface BackupChoices {
   readonly backupEndpoint: string;
 }
 
-/** Throws `TypeError`. */
+/** Throws `TypeError` for an invalid location or endpoint, and for restore options without `restoreFrom`. */
 export function checkBackupOptions(options: BackupChoices): void {
   const { backupTo, restoreFrom, restoreAt, restoreGeneration, backupEndpoint } = options;
   if (restoreFrom === "" && (restoreAt !== "" || restoreGeneration !== 0))

@@ -55,7 +55,7 @@ export interface Collector extends Address {
   readonly usesTls: boolean;
 }
 
-/** null if `url` is empty. Throws `TypeError` if it is invalid. */
+/** Parses the URL of `changesTo`. Returns null if it is empty, and throws `TypeError` if it is invalid. */
 export function collectorOf(url: string): Collector | null {
   if (url === "") return null;
   const [, scheme, rest = ""] = /^(tcp|tls):\/\/(.+:\d+)$/.exec(url) ?? [];
@@ -65,7 +65,7 @@ export function collectorOf(url: string): Collector | null {
   return { ...address, usesTls: scheme === "tls" };
 }
 
-/** Throws `TypeError` for a combination that would not do what it seems to. */
+/** Throws `TypeError` for an invalid `changesTo`, and for TLS options that are incomplete or would have no effect. */
 export function checkExportOptions(options: {
   readonly changesPort: number | null;
   readonly changesTo: string;

@@ -25,7 +25,7 @@ export interface SeedProvider {
   list(request: SeedRequest): Promise<readonly (string | Address)[]>;
   /** Whether nodes are being created that `list` does not return yet. A stopping node with the last copy of some data waits for them. */
   hasPending?(request: SeedRequest): Promise<boolean>;
-  /** What an operator can do about listed addresses that may be dead, or null. A node without a cluster adds it to its log and `/readyz`. */
+  /** Returns advice about listed addresses that may be dead, or null. A node without a cluster adds it to its log and `/readyz`. */
   advice?(): string | null;
   /** Called by a node with its advertised address, before `list` and when the address changes. */
   announce?(address: Address): void;

@@ -24,7 +24,7 @@ export interface KubernetesSource {
   readonly port: number | null;
 }
 
-/** How the options record a provider object of a program: this, followed by its name. */
+/** The options record a program's provider object as this prefix, followed by the provider's name. */
 export const CUSTOM_PREFIX = "provider://";
 
 const PREFIX = /^(file|exec|aws|k8s|mdns):(.*)$/s;

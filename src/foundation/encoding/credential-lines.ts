@@ -6,9 +6,9 @@ import { Buffer, isUtf8 } from "node:buffer";
 
 /** A line that is neither blank nor a comment. */
 export interface CredentialLine {
-  /** Counted from 1, as an editor shows it. */
+  /** The line number, counted from 1. */
   readonly number: number;
-  /** A binary string. Text from a UTF-16 file is in UTF-8, which is what clients send. */
+  /** The line as a binary string. Text from a UTF-16 file is in UTF-8, which is what clients send. */
   readonly text: string;
 }
 
@@ -17,7 +17,7 @@ const BLANK = /[\p{White_Space}\p{Default_Ignorable_Code_Point}]/u;
 /** Some Windows tools end a text file with Ctrl-Z. */
 const END_OF_FILE_MARK = "\x1a";
 
-/** Returns the lines of `content` that count. Throws `TypeError` for an encoding that cannot be read. */
+/** Returns the lines of `content` that are neither blank nor comments. Throws `TypeError` for an encoding that cannot be read. */
 export function credentialLines(content: Uint8Array | string): readonly CredentialLine[] {
   const binary = withoutUtf16(Buffer.from(content)).toString("latin1");
   return (binary.endsWith(END_OF_FILE_MARK) ? binary.slice(0, -1) : binary)
@@ -55,7 +55,7 @@ function withoutUtf16(bytes: Buffer): Buffer {
   return Buffer.from(text);
 }
 
-/** A line that is no UTF-8 keeps its bytes: rules may name binary keys. */
+/** Trims blank characters from both ends. A line that is not UTF-8 keeps its bytes, because ACL rules may name binary keys. */
 function trimmed(line: string): string {
   const bytes = Buffer.from(line, "latin1");
   const encoding = isUtf8(bytes) ? "utf8" : "latin1";

@@ -37,10 +37,10 @@ export function checkedText(text: string): string {
 
 class Reduction {
   isTagged = false;
-  /** Each part takes at least one byte. The count bounds the work for a value that refers to the same objects many times. */
+  /** The parts visited so far, each of at least one byte. The count bounds the work for a value that repeats the same objects. */
   #parts = 0;
 
-  /** `depth`: the number of MessagePack containers around `value`. */
+  /** Reduces a value to plain data. `depth` is the number of MessagePack containers around it. */
   of(given: unknown, depth: number): unknown {
     if (++this.#parts > VALUE_BYTES_MAX)
       throw new TypeError(`a value of more than ${VALUE_BYTES_MAX} bytes cannot be stored`);
@@ -107,7 +107,7 @@ function afterToJson(given: unknown): unknown {
   throw tooDeep();
 }
 
-/** Dates and bytes are stored as such, although they have a built-in `toJSON`. */
+/** Returns the `toJSON` to apply, or null. Dates and bytes are stored as such, although they have a built-in `toJSON`. */
 function toJsonOf(value: unknown): (() => unknown) | null {
   if (typeof value !== "object" || value === null) return null;
   const { toJSON } = value as { readonly toJSON?: unknown };

@@ -6,7 +6,7 @@ export interface Timer {
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary origin; fractions allowed. Never steps. */
   nowMs(): number;
-  /** Wall-clock milliseconds since 1970; may step either way. Only for what people read and for absolute expiry. */
+  /** Wall-clock milliseconds since 1970; may step either way. Only for display and for absolute expiry. */
   wallMs(): number;
   /** Calls `callback` once, `delayMs` from now or later. */
   setTimer(delayMs: number, callback: () => void): Timer;

@@ -1,31 +1,31 @@
 /** An IP address of a machine. */
 export interface MachineAddress {
   readonly host: string;
-  /** Of an interface that leads nowhere, such as loopback. */
+  /** Whether the address belongs to an interface that other machines cannot reach, such as loopback. */
   readonly isInternal: boolean;
 }
 
-/** The machine that a node runs on, as it finds itself now. */
+/** The host names and current addresses of the machine that a node runs on. */
 export interface Machine {
-  /** What it calls itself, in lower case; not what others need to call it. */
+  /** The machine's own host names, in lower case. Other machines may know it by different ones. */
   readonly names: readonly string[];
   addresses(): readonly MachineAddress[];
 }
 
 /** How much data a process can hold, in accounted bytes (`store/memory-cost.ts`). */
 export interface DataBounds {
-  /** On V8's heap, where large collections and eventual keyspaces lie. */
+  /** The limit on V8's heap, where large collections and eventual keyspaces lie. */
   readonly heapBytes: number;
-  /** There and outside. */
+  /** The limit for all data, on and off the heap. */
   readonly allBytes: number;
 }
 
-/** Where others reach what listens on this machine. It may get another address while a node runs. */
+/** Provides the address at which other machines reach this one. It may change while a node runs. */
 export interface Whereabouts {
-  /** Asked every other second, so it must be cheap. */
+  /** Returns the current address. It is called every two seconds, so it must be cheap. */
   look(): {
     readonly host: string;
-    /** Why nobody reaches this machine there, for people; null: nothing is known to be wrong. */
+    /** A message that explains why the machine is unreachable at `host`, or null if no problem is known. */
     readonly problem: string | null;
   };
 }

@@ -6,15 +6,15 @@
 
 export const RULES_MAX = 32;
 export const PATTERN_BYTES_MAX = 128;
-/** Of all patterns with their separators. */
+/** The maximum size of all patterns with their separators. */
 export const RULES_BYTES_MAX = RULES_MAX * (PATTERN_BYTES_MAX + 1);
 
-/** Crema's own names. The lock table is placed by them and has no keys that a change of the rules could find. */
+/** Prefixes of internal names, which rules never match. They place the lock table, which has no keys that a rule change could find. */
 const RESERVED_PREFIXES = ["lock:", "crema:"];
 
 /** The rules of a cluster at one step of their history. A list of rules is its patterns, sorted and joined by spaces. */
 export interface RuleState {
-  /** Rises with every step. */
+  /** A counter that rises with every step of a change of the rules. */
   readonly epoch: number;
   readonly rules: string;
   /** The rules that a change in progress would set; otherwise null. */
@@ -42,7 +42,7 @@ export function patternProblem(pattern: string): string | null {
 }
 
 export class KeyRules {
-  /** Of each pattern, the texts around its wildcards. */
+  /** For each pattern, the literal strings around its wildcards. */
   readonly #patterns: readonly (readonly string[])[];
 
   constructor(rules: string) {
@@ -63,7 +63,7 @@ export class KeyRules {
   }
 }
 
-/** A wildcard takes everything up to the first occurrence of the character after it, so there is no backtracking. */
+/** Returns the end of a match, or -1. A wildcard ends at the first occurrence of the next character, so there is no backtracking. */
 function matchEnd(literals: readonly string[], text: string, start: number, end: number): number {
   let at = start;
   for (let part = 0; part < literals.length; part++) {

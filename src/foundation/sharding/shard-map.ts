@@ -45,13 +45,13 @@ function shardLists(founding: number, count: number): ShardLists {
 
 /** The stored form of a shard map: fields of the cluster map, and of a script's log entry. */
 export interface ShardLayout {
-  /** 1 .. 4,096. */
+  /** The number of shards, from 1 to 4,096. */
   readonly shardCount: number;
-  /** The fewest shards that the cluster has had. Absent if it has so many now. @see shard-tree.ts */
+  /** The fewest shards that the cluster has had. Absent if that equals `shardCount`. @see shard-tree.ts */
   readonly foundingShards?: number | undefined;
   /** How often the cluster has halved its shards. Absent: never. */
   readonly halvings?: number | undefined;
-  /** Absent: xxhash64. */
+  /** The hash function for keys. Absent means xxhash64. */
   readonly keyHash?: "crc16" | undefined;
   /** The placement rules. Absent or empty: none. @see key-rules.ts */
   readonly keyRules?: string | undefined;
@@ -62,7 +62,7 @@ export type HashModulo = (text: string, divisor: number, start?: number, end?: n
 
 /** The shards of a cluster and their Raft groups, for code that enumerates them and maps no keys. Immutable. */
 export class ShardSet {
-  /** In ascending order. */
+  /** The ids of all shards, in ascending order. */
   readonly ids: readonly ShardId[];
   /** The Raft group of each shard, in the order of {@link ids}. */
   readonly groups: readonly GroupId[];
@@ -102,7 +102,7 @@ const MERGED_TAGS = SHARDS_MAX / 2;
 /** A prime, so that the tags of layouts which are a power of two apart differ. */
 const HALVINGS_TAGGED = 127;
 
-/** Where a walk over all keys stands. */
+/** The position of a scan over all keys. */
 export interface ScanPosition {
   readonly shard: ShardId;
   readonly position: number;
@@ -111,14 +111,14 @@ export interface ScanPosition {
 /** Maps keys, slots and cursors to the shards of one layout. Immutable. */
 export class ShardMap extends ShardSet {
   readonly layout: ShardLayout;
-  /** @see layout-version.ts */
+  /** The version number of the layout. @see layout-version.ts */
   readonly version: number;
   /** Whether the shards are no longer those of the founding. */
   readonly hasChanged: boolean;
   readonly hashName: KeyHashName;
-  /** Where a walk over all shards begins. @see next */
+  /** The shard at which a scan over all shards begins. @see next */
   readonly first: ShardId = shardId(0);
-  /** The shards in the order of their slots, and of walks. */
+  /** The shards in the order of their slots, which is also the order of scans. */
   readonly ordered: readonly ShardId[];
   /** By shard, its position in {@link ordered}. */
   readonly #ranks: readonly number[];
@@ -202,12 +202,12 @@ export class ShardMap extends ShardSet {
     return new ShardMap({ ...this.layout, shardCount, foundingShards }, this.#hashModulo);
   }
 
-  /** Whether shards have merged since `earlier`. A walk must then begin again, because keys have moved to shards that it has passed. */
+  /** Whether shards have merged since `earlier`. A scan must then begin again, because keys have moved to shards that it has passed. */
   hasMergedSince(earlier: ShardMap): boolean {
     return this.layout.halvings !== earlier.layout.halvings;
   }
 
-  /** The shard that a walk visits after `shard`; null after the last. A walk that spans a split may repeat keys, but misses none. */
+  /** The shard that a scan visits after `shard`; null after the last. A scan that spans a split may repeat keys, but misses none. */
   next(shard: ShardId): ShardId | null {
     return this.ordered[this.rankOf(shard) + 1] ?? null;
   }

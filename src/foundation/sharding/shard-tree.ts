@@ -28,7 +28,7 @@ export function parentOf(shard: ShardId, founding: number): ShardId | null {
   return shard < founding ? null : shardId(shard - countAtBirth(shard, founding) / 2);
 }
 
-/** The shards that hold, among `count`, what `shard` held among `formerCount`. The first is `shard`. */
+/** The shards of a layout of `count` that hold the keys which `shard` held in a layout of `formerCount`. The first is `shard`. */
 export function heirsOf(shard: ShardId, formerCount: number, count: number): ShardId[] {
   return Array.from({ length: count / formerCount }, (_, at) => shardId(shard + at * formerCount));
 }

@@ -3,7 +3,7 @@ import { TAG_INDEX_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { SHARDS_MAX, type ShardId } from "../../foundation/base/ids.ts";
 import type { ShardMap } from "./shard-map.ts";
 
-/** Ends the search if a placement rule keeps the names from some shard, which then uses the first name. */
+/** Bounds the search for names. If a placement rule keeps all names off some shard, that shard uses the first name. */
 const TRIES_PER_SHARD = 64;
 
 const known = new WeakMap<ShardMap, ReadonlyMap<ShardId, string>>();

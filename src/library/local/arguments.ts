@@ -22,7 +22,7 @@ export function checkArray(name: string, value: unknown): void {
 }
 
 /** Collects the entries of a batch. An iterator may reuse its buffers for the next entry, so those are copied. */
-export function collected<Name, Value>(
+export function collectEntries<Name, Value>(
   entries: Iterable<readonly [Name, Value]>,
 ): Iterable<readonly [Name, Value]> {
   if (Array.isArray(entries)) for (const entry of entries) objectArgument("an entry", entry);

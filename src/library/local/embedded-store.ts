@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { types } from "node:util";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
-import { checkArray, checkedInteger, checkStep, collected } from "./arguments.ts";
+import { checkArray, checkedInteger, checkStep, collectEntries } from "./arguments.ts";
 import type { CodecOptions } from "./codecs.ts";
 import { StoreHash } from "./collections/store-hash.ts";
 import { StoreList } from "./collections/store-list.ts";
@@ -26,9 +26,9 @@ import { GROUP_KEYS } from "./kernel/scratch.ts";
 import {
   type AnyLoad,
   type NullableLoadOptions,
+  resolveStoreLoadOptions,
   type StoreLoad,
   type StoreLoadOptions,
-  storeLoadTermsOf,
 } from "./loads.ts";
 import {
   checkedTtl,
@@ -223,7 +223,7 @@ export abstract class EmbeddedStore {
     const keys: StoreKey[] = [];
     const sources: StoreValue[] = [];
     let keyBytes = 0;
-    for (const [key, value] of collected(entries)) {
+    for (const [key, value] of collectEntries(entries)) {
       const staged = core.key(key);
       core.admit(staged);
       keyBytes += staged.byteLength;
@@ -421,7 +421,7 @@ export abstract class EmbeddedStore {
     options: StoreLoadOptions | undefined,
   ): Uint8Array | Promise<Uint8Array | null> {
     if (typeof load !== "function") throw new TypeError("load must be a function");
-    const terms = storeLoadTermsOf(options);
+    const terms = resolveStoreLoadOptions(options);
     const found = this.getBytes(key);
     if (found !== null) return found;
     const retained = retainedKey(this.core.key(key));

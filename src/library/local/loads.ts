@@ -44,7 +44,7 @@ export interface NullableLoadOptions extends StoreLoadOptions {
 
 export type AnyLoad = StoreLoad<StoreValue | null | undefined>;
 
-export interface StoreLoadTerms extends LoadTerms {
+export interface ResolvedStoreLoadOptions extends LoadTerms {
   readonly ttlMs: number | undefined;
   /** Whether null and undefined stand for a missing row. */
   readonly acceptsMiss: boolean;
@@ -66,7 +66,7 @@ const MISS_BYTES_MAX = 4 * 1024 * 1024;
 const MISS_OVERHEAD_BYTES = 80;
 
 /** Throws `TypeError` and `RangeError` for invalid options, and CREMA_ABORTED if the signal has aborted already. */
-export function storeLoadTermsOf(given: StoreLoadOptions = NO_OPTIONS): StoreLoadTerms {
+export function resolveStoreLoadOptions(given: StoreLoadOptions = NO_OPTIONS): ResolvedStoreLoadOptions {
   const options = checkOptions(given, OPTIONS);
   const { ttlMs } = options;
   if (ttlMs !== undefined) checkedTtl(ttlMs);
@@ -85,7 +85,7 @@ export function callLoader<Value>(
   return load.length === 0 ? (load as () => Value)() : load(context);
 }
 
-type Wait = LoadWait<StoreLoadTerms>;
+type Wait = LoadWait<ResolvedStoreLoadOptions>;
 /** The result or error of a load. `value` is null for a missing row. */
 type Outcome =
   | { readonly value: Uint8Array | null }
@@ -107,7 +107,7 @@ export class Loads {
   #missBytes = 0;
 
   /** Returns the caller's own copy of the value of a key that was just found absent, or null for a missing row. */
-  obtain(target: LoadTarget, load: AnyLoad, terms: StoreLoadTerms): Promise<Uint8Array | null> {
+  obtain(target: LoadTarget, load: AnyLoad, terms: ResolvedStoreLoadOptions): Promise<Uint8Array | null> {
     const name = nameOf(target.key);
     const wait = new LoadWait(terms, { setTimer });
     return wait.bounded(this.#obtain(name, target, load, wait), `'${textOf(name)}'`);

@@ -39,14 +39,14 @@ export class PlainReads {
     const { kernel } = this.#core.engine;
     const result = kernel === null ? DECLINED : kernel.read(key);
     if (kernel === null || result === DECLINED) return this.one(key, readText);
-    return this.#found(result === MISSING ? MISSING : kernel.text(result));
+    return this.#countResult(result === MISSING ? MISSING : kernel.text(result));
   }
 
   bytes(key: StoreKey): Uint8Array | null {
     const { kernel } = this.#core.engine;
     const result = kernel === null ? DECLINED : kernel.read(key);
     if (kernel === null || result === DECLINED) return this.one(key, readBytes);
-    return this.#found(result === MISSING ? MISSING : kernel.bytes(result));
+    return this.#countResult(result === MISSING ? MISSING : kernel.bytes(result));
   }
 
   into(key: StoreKey, bytes: Uint8Array): number {
@@ -57,13 +57,13 @@ export class PlainReads {
       length = engine.read(this.#core.key(key), readInto, this.#target.use(bytes, 0));
     else if (length >= 0) length = kernel.copyTo(length, bytes);
     if (length >= 0) this.hits++;
-    else this.#notFound(length as NoValue);
+    else this.#countMiss(length as NoValue);
     return length;
   }
 
   /** Reads with the engine. Throws CREMA_WRONG_TYPE. */
   one<Value>(key: StoreKey, read: ValueReader<Value>): Value | null {
-    return this.#found(this.#core.engine.read(this.#core.key(key), read, undefined));
+    return this.#countResult(this.#core.engine.read(this.#core.key(key), read, undefined));
   }
 
   many<Value>(keys: readonly StoreKey[], read: ValueReader<Value>): (Value | null)[] {
@@ -74,7 +74,7 @@ export class PlainReads {
       const count = group.load(engine, keys, values.length);
       for (let at = 0; at < count; at++) {
         const value = engine.read(group.keys[at] as Key, read, undefined);
-        values.push(this.#found(typeof value === "number" ? MISSING : value));
+        values.push(this.#countResult(typeof value === "number" ? MISSING : value));
       }
     }
     return values;
@@ -106,13 +106,13 @@ export class PlainReads {
     return count;
   }
 
-  #found<Value>(result: Value | NoValue): Value | null {
-    if (typeof result === "number") return this.#notFound(result as NoValue);
+  #countResult<Value>(result: Value | NoValue): Value | null {
+    if (typeof result === "number") return this.#countMiss(result as NoValue);
     this.hits++;
     return result;
   }
 
-  #notFound(reason: NoValue): null {
+  #countMiss(reason: NoValue): null {
     if (reason !== MISSING) throw wrongType("string");
     this.misses++;
     return null;

@@ -1,7 +1,7 @@
 import { types } from "node:util";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { EmbeddedStore } from "./embedded-store.ts";
-import { Engine, type EngineParts } from "./engine/engine.ts";
+import { Engine, type EngineResources } from "./engine/engine.ts";
 import { stripeStatsOf } from "./inspection.ts";
 import { resolveSharedOptions, type SharedStoreOptions, type StoreSettings } from "./options.ts";
 import type { StripeStats } from "./store-types.ts";
@@ -16,7 +16,7 @@ export interface SharedStoreHandle {
 }
 
 interface Handle extends SharedStoreHandle {
-  readonly parts: EngineParts;
+  readonly parts: EngineResources;
   readonly settings: StoreSettings;
 }
 

@@ -19,7 +19,7 @@ import { Views } from "./views.ts";
 const BALLAST_BYTES_MAX = 128 * 1024 * 1024;
 const STORES_REMEMBERED = 16;
 
-const reported: number[] = [];
+const reportedStoreIds: number[] = [];
 /** Ballast buffers are kept until they add up to the maximum, or minor collections would free them one by one. */
 const ballast: ArrayBuffer[] = [];
 
@@ -31,8 +31,8 @@ const ballast: ArrayBuffer[] = [];
  * Reports that this thread has closed the store `id`. A worker that attaches to the same store for every task reports it once.
  */
 function reportClosedStore(id: number, bytes: number): void {
-  if (reported.includes(id)) return;
-  if (reported.push(id) > STORES_REMEMBERED) reported.shift();
+  if (reportedStoreIds.includes(id)) return;
+  if (reportedStoreIds.push(id) > STORES_REMEMBERED) reportedStoreIds.shift();
   if (ballast.reduce((sum, { byteLength }) => sum + byteLength, 0) >= BALLAST_BYTES_MAX) ballast.length = 0;
   try {
     ballast.push(new ArrayBuffer(Math.min(bytes, BALLAST_BYTES_MAX)));

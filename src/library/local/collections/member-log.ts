@@ -32,7 +32,7 @@ export const Op = Object.freeze({
 });
 
 /** The maximum size of an entry without its two strings. */
-const ENTRY_BYTES_MAX = 11;
+const ENTRY_OVERHEAD_BYTES_MAX = 11;
 
 export type MemberFormat<State> = LogFormat<State, string, string>;
 
@@ -86,7 +86,7 @@ function formatOf<State>(
       apply(changed, change);
       return entriesOf(changed).join("");
     },
-    liveBytes: (state) => kind.bytesOf(state) + ENTRY_BYTES_MAX * kind.sizeOf(state),
+    liveBytes: (state) => kind.bytesOf(state) + ENTRY_OVERHEAD_BYTES_MAX * kind.sizeOf(state),
     // Long members are slices that keep the replayed log alive.
     heapBytes: (state, logBytes) => Math.max(kind.bytesOf(state), logBytes),
   };

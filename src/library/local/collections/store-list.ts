@@ -22,7 +22,7 @@ export class StoreList<Value> {
   /** Returns the value at an index, or null. */
   at(index: number): Value | null {
     const list = this.#members.state();
-    const place = placeOf(index, list.size);
+    const place = resolveIndex(index, list.size);
     return place === null ? null : this.#members.decode(list.get(place));
   }
 
@@ -57,7 +57,7 @@ export class StoreList<Value> {
   set(index: number, value: Value): boolean {
     const text = this.#members.encode(value);
     return this.#members.update((list) => {
-      const place = placeOf(index, list.size);
+      const place = resolveIndex(index, list.size);
       return place === null
         ? { result: false }
         : { result: true, change: entry(Op.SET, String(place), text) };
@@ -108,7 +108,7 @@ export class StoreList<Value> {
   }
 }
 
-function placeOf(index: number, size: number): number | null {
+function resolveIndex(index: number, size: number): number | null {
   if (!Number.isInteger(index)) throw new RangeError(`an index must be an integer, got ${index}`);
   const place = index < 0 ? size + index : index;
   return place >= 0 && place < size ? place : null;

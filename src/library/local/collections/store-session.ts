@@ -1,4 +1,4 @@
-import { checkArray, checkedInteger, collected } from "../arguments.ts";
+import { checkArray, checkedInteger, collectEntries } from "../arguments.ts";
 import { MISSING } from "../engine/operations.ts";
 import { readValue, type Source } from "../engine/value-bytes.ts";
 import { KEEP_EXPIRY } from "../engine/write.ts";
@@ -100,7 +100,7 @@ export class StoreSession {
   setMany(chunks: Iterable<readonly [string, StoreValue]>, options?: TtlOptions): void {
     const expiresAtMs = expiryOption(options, KEEP_EXPIRY);
     const change = new Map<string, Source>();
-    for (const [name, value] of collected(chunks))
+    for (const [name, value] of collectEntries(chunks))
       change.set(binaryOf(name), this.#core.views.stable(sourceOf(value)));
     let bytes = 0;
     for (const [name, { length }] of change) bytes += entryBytes(name, 0) + length;

@@ -94,7 +94,7 @@ export class ChangeBuffer {
   }
 }
 
-class Replayed extends Write {
+class ReplayedWrite extends Write {
   from = 0;
 }
 
@@ -115,9 +115,9 @@ export function replayChanges(engine: Engine, stage: KeyStage, payload: Buffer):
 /** Decodes the changes of a frame into one reused object. Returns false at the first that is malformed or that `accept` rejects. */
 export function everyChange(
   payload: Buffer,
-  accept: (change: number, key: Buffer, write: Replayed) => boolean,
+  accept: (change: number, key: Buffer, write: ReplayedWrite) => boolean,
 ): boolean {
-  const write = new Replayed();
+  const write = new ReplayedWrite();
   for (let at = 0; at < payload.length; ) {
     const keyStart = at + CHANGE_HEADER_BYTES;
     if (keyStart > payload.length) return false;
@@ -136,14 +136,14 @@ export function everyChange(
   return true;
 }
 
-const WRITERS: Readonly<Record<number, (stripe: Stripe, key: Key, write: Replayed) => Outcome>> = {
+const WRITERS: Readonly<Record<number, (stripe: Stripe, key: Key, write: ReplayedWrite) => Outcome>> = {
   [Change.PUT]: operations.put,
   [Change.APPEND]: replayAppend,
   [Change.EXPIRE]: (stripe, key, { expiresAtMs }) => operations.expire(stripe, key, expiresAtMs),
   [Change.REMOVE]: operations.remove,
 };
 
-function replayAppend(stripe: Stripe, key: Key, write: Replayed): Outcome {
+function replayAppend(stripe: Stripe, key: Key, write: ReplayedWrite): Outcome {
   const record = stripe.findForWrite(key);
   if (record === NONE) return REFUSED;
   const view = stripe.memory.view(record);

@@ -88,7 +88,7 @@ export class Persistence implements Journal {
       const persistence = new Persistence(engine, directory, settings, loaded);
       engine.context.journal = persistence;
       engine.reclaimer.enforceLimits();
-      ifSpace(() => persistence.beginWrites());
+      ignoreDiskFull(() => persistence.beginWrites());
       return persistence;
     } catch (error) {
       loaded?.log.close();
@@ -150,7 +150,7 @@ export class Persistence implements Journal {
     this.#callReserveBytes = reserveBytes;
     const { length } = this.#reserve;
     try {
-      if (length < reserveBytes) this.#withSpace(() => this.#reserve.grow(reserveBytes), 0);
+      if (length < reserveBytes) this.#retryOnFullDisk(() => this.#reserve.grow(reserveBytes), 0);
     } catch (error) {
       // A refused batch must not keep the last free space from smaller writes.
       this.#reserve.shrink(Math.max(length, this.#reserveBytes(0, 0)));
@@ -266,7 +266,7 @@ export class Persistence implements Journal {
     try {
       this.checkWritable();
       // Changes that a full disk has left pending were never acknowledged, so they may be lost.
-      if (this.#pending.payloadBytes > 0) ifSpace(() => this.#flush(false));
+      if (this.#pending.payloadBytes > 0) ignoreDiskFull(() => this.#flush(false));
       // Finish a running snapshot, or a short-lived program would begin one in every run.
       this.continueSnapshot(() => true);
       this.#syncAndMark();
@@ -304,7 +304,7 @@ export class Persistence implements Journal {
    * Runs `write`. On a full disk, deletes the unfinished snapshot and the fallback files, and retries. Unless `reserveBytes` is
    * 0, it then releases that much of the reserve before each further attempt.
    */
-  #withSpace(write: () => void, reserveBytes: number): void {
+  #retryOnFullDisk(write: () => void, reserveBytes: number): void {
     for (let attempts = 0; ; attempts++) {
       try {
         write();
@@ -335,7 +335,7 @@ export class Persistence implements Journal {
 
   #append(frame: Buffer, isAmbiguous: boolean, mayUseReserve: boolean): void {
     try {
-      this.#withSpace(() => this.#log.append(frame), mayUseReserve ? frame.length : 0);
+      this.#retryOnFullDisk(() => this.#log.append(frame), mayUseReserve ? frame.length : 0);
     } catch (error) {
       if (!isNoSpace(error)) this.#fail(error);
       throw diskError(this.#directory.path, error, isAmbiguous);
@@ -484,7 +484,7 @@ function withoutLimits(engine: Engine, work: () => Loaded): Loaded {
 }
 
 /** Runs `work` and ignores CREMA_DISK_FULL. A later write repeats the work and reports the error. */
-function ifSpace(work: () => void): void {
+function ignoreDiskFull(work: () => void): void {
   try {
     work();
   } catch (error) {

@@ -81,13 +81,13 @@ export class StoreDirectory {
     const root = resolve(given);
     makeDirectory(root);
     if (part !== null) checkParts(root, part);
-    const path = part === null ? root : join(root, `part-${part.index}-of-${divisionOf(part)}`);
+    const path = part === null ? root : join(root, `part-${part.index}-of-${partSuffixOf(part)}`);
     makeDirectory(path);
-    isDescribed(path);
+    hasDescriptionFile(path);
     const directory = new StoreDirectory(path, await lockDirectory(path));
     try {
       for (const name of readdirSync(path)) if (name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(path, name));
-      if (!isDescribed(path)) describe(path);
+      if (!hasDescriptionFile(path)) writeDescriptionFile(path);
       if (existsSync(join(path, CLEARED))) directory.#finishClearing().close();
     } catch (error) {
       directory.release();
@@ -151,14 +151,14 @@ function refusal(path: string, problem: string): CremaError {
 }
 
 /** The end of the name of a part's subdirectory. */
-function divisionOf({ count, routing }: Part): string {
+function partSuffixOf({ count, routing }: Part): string {
   return routing === "session" ? `${count}-by-session` : `${count}`;
 }
 
 /** Throws unless `root` matches the part count and routing. Otherwise keys would be looked up in the wrong part. */
 function checkParts(root: string, part: Part): void {
   const other = readdirSync(root).find(
-    (name) => !isIncidentalFile(name) && PART_NAME.exec(name)?.[1] !== divisionOf(part),
+    (name) => !isIncidentalFile(name) && PART_NAME.exec(name)?.[1] !== partSuffixOf(part),
   );
   if (other !== undefined)
     throw refusal(
@@ -168,7 +168,7 @@ function checkParts(root: string, part: Part): void {
 }
 
 /** Whether the directory has a valid `crema.json`; false if it is empty. Throws CREMA_STORE_FORMAT in all other cases. */
-function isDescribed(path: string): boolean {
+function hasDescriptionFile(path: string): boolean {
   const names = readdirSync(path);
   if (!names.includes(DESCRIPTION)) {
     const isHarmless = (name: string): boolean =>
@@ -196,7 +196,7 @@ function parseDescription(text: string): { readonly product?: unknown; readonly 
   }
 }
 
-function describe(path: string): void {
+function writeDescriptionFile(path: string): void {
   const target = join(path, DESCRIPTION);
   const descriptor = openSync(target + TEMPORARY_SUFFIX, "w");
   try {

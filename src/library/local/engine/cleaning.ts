@@ -14,7 +14,7 @@ export const GARBAGE_BEFORE_EVICTION = 1 / 8;
 export const GARBAGE_BEFORE_REFUSAL = 1 / 64;
 
 /** Segments that a write examines for expired keys, and that it sweeps, for each segment that it opens. */
-export const EXPIRY_LOOKS = 64;
+export const EXPIRY_SCANS = 64;
 const EXPIRY_SWEEPS = 3;
 
 /** Does the bounded amount of expiry and compaction that follows a write. */
@@ -23,18 +23,18 @@ export function cleanAfterWrite(stripe: Stripe): void {
   if (log.hasGrown) {
     log.hasGrown = false;
     const nowMs = stripe.context.nowMs();
-    for (let sweeps = 0; sweeps < EXPIRY_SWEEPS && sweepExpired(stripe, nowMs, EXPIRY_LOOKS); ) sweeps++;
+    for (let sweeps = 0; sweeps < EXPIRY_SWEEPS && sweepExpired(stripe, nowMs, EXPIRY_SCANS); ) sweeps++;
   }
   if (state.counter(Counter.DEAD_BYTES) > 2 * PAYLOAD_BYTES) compact(stripe, GARBAGE_ROUTINE);
 }
 
-/** Removes the expired keys of the next segment that may have some. Returns false if none of `looksMax` segments does. */
-export function sweepExpired(stripe: Stripe, nowMs: number, looksMax: number): boolean {
+/** Removes the expired keys of the next segment that may have some. Returns false if none of `scansMax` segments does. */
+export function sweepExpired(stripe: Stripe, nowMs: number, scansMax: number): boolean {
   const { log, state, memory } = stripe;
   if (state.counter(Counter.EARLIEST_EXPIRY) > nowMs) return false;
   const segments = state.get(Field.SEGMENTS);
   let earliest = NEVER;
-  for (let looks = Math.min(segments, looksMax); looks > 0; looks--) {
+  for (let left = Math.min(segments, scansMax); left > 0; left--) {
     const segment = log.next(Field.EXPIRY_CURSOR);
     earliest = Math.min(earliest, log.earliestExpiry(segment));
     if (earliest > nowMs) continue;
@@ -45,7 +45,7 @@ export function sweepExpired(stripe: Stripe, nowMs: number, looksMax: number): b
     });
     return true;
   }
-  if (segments <= looksMax) state.setCounter(Counter.EARLIEST_EXPIRY, earliest);
+  if (segments <= scansMax) state.setCounter(Counter.EARLIEST_EXPIRY, earliest);
   return false;
 }
 
@@ -56,7 +56,7 @@ export function compact(stripe: Stripe, garbageShare: number): boolean {
   const recordBytes = state.counter(Counter.RECORD_BYTES);
   if (deadBytes === 0 || deadBytes < garbageShare * recordBytes || !log.ensureSpare()) return false;
   // Some segment has at least the average share of garbage.
-  for (let looks = state.get(Field.SEGMENTS); looks > 0; looks--) {
+  for (let left = state.get(Field.SEGMENTS); left > 0; left--) {
     const segment = log.next(Field.COMPACTION_CURSOR);
     const usedBytes = memory.field(segment, Block.USED_BYTES);
     if (memory.field(segment, Block.DEAD_BYTES) * recordBytes < deadBytes * usedBytes) continue;

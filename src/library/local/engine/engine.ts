@@ -38,7 +38,7 @@ export interface EngineSettings {
 }
 
 /** The settings and memory that a thread needs to use a store. They survive structured cloning. */
-export interface EngineParts {
+export interface EngineResources {
   readonly settings: EngineSettings;
   readonly storage: Storage;
   readonly ghosts: ArrayBufferLike | null;
@@ -58,7 +58,7 @@ export const BLOCKS_PER_STRIPE_MIN = 3;
 const VERSIONS_PER_MS = 1_024;
 
 export class Engine {
-  readonly parts: EngineParts;
+  readonly parts: EngineResources;
   readonly context: StripeContext;
   readonly stripes: readonly Stripe[];
   readonly reclaimer: Reclaimer;
@@ -72,7 +72,7 @@ export class Engine {
   /** Whether an exception, such as a stack overflow, has interrupted a write to a private store. Set without a call, which could overflow too. */
   #needsRepair = false;
 
-  constructor(parts: EngineParts) {
+  constructor(parts: EngineResources) {
     const { settings, storage } = parts;
     const memory = new Memory(storage);
     const blocks = blocksIn(settings.maxBytes);

@@ -58,7 +58,7 @@ function advanceHand(stripe: Stripe, queue: Queue, usesMin: number): void {
   const owner = stripe.fragments.ownerOf(record);
   const isExpired = stripe.isExpired(owner);
   const uses = stripe.usesOf(owner);
-  const stays = uses >= usesMin || (owner !== record && !isDue(stripe, owner, segment));
+  const stays = uses >= usesMin || (owner !== record && !mayEvictOwner(stripe, owner, segment));
   if (!isExpired && stays && stripe.relocate(record, Queue.MAIN, uses >> 2)) return;
   const key = stripe.keyOf(owner);
   if (queue === Queue.PROBATION) context.ghosts?.add(key.hash, context.control.total(Field.ENTRIES));
@@ -69,7 +69,7 @@ function advanceHand(stripe: Stripe, queue: Queue, usesMin: number): void {
  * Whether the hand at a fragment in `segment` may evict its owner. Fragments usually lie just before their owner. If compaction has
  * separated them, the hand may have reduced the owner's uses only a moment ago.
  */
-function isDue({ log, memory }: Stripe, owner: number, segment: number): boolean {
+function mayEvictOwner({ log, memory }: Stripe, owner: number, segment: number): boolean {
   const home = segmentOf(owner);
   return (
     home === segment || home === memory.field(segment, Block.NEWER) || log.queueOf(home) === Queue.PROBATION

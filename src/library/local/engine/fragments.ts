@@ -41,7 +41,7 @@ export class Fragments {
     if (size > FRAGMENT_RECORD_BYTES && record === advance(segmentOf(record), BLOCK_HEADER_BYTES)) {
       const previous = this.#memory.field(segmentOf(record), Block.OLDER);
       if (previous !== NONE && (movedFrom === NONE || previous !== segmentOf(movedFrom)))
-        this.#cut(record, previous);
+        this.#splitOffFragments(record, previous);
       size = records.sizeOf(view, at);
     }
     this.#log.commit(record, size);
@@ -84,7 +84,7 @@ export class Fragments {
     for (const fragment of fragments) if (this.ownerOf(fragment) === NONE) log.kill(fragment);
   }
 
-  #cut(record: number, segment: number): void {
+  #splitOffFragments(record: number, segment: number): void {
     const memory = this.#memory;
     const view = memory.view(record);
     const at = offsetOf(record);

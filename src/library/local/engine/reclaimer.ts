@@ -4,7 +4,7 @@
  */
 import {
   compact,
-  EXPIRY_LOOKS,
+  EXPIRY_SCANS,
   GARBAGE_BEFORE_EVICTION,
   GARBAGE_BEFORE_REFUSAL,
   sweepExpired,
@@ -85,7 +85,7 @@ export class Reclaimer {
     let fullest = stripes[0] as Stripe;
     for (const stripe of stripes)
       if (stripe.state.get(Field.ENTRIES) > fullest.state.get(Field.ENTRIES)) fullest = stripe;
-    if (!this.#sweep(fullest, EXPIRY_LOOKS)) this.#engine.exclusive(fullest, evictEntry);
+    if (!this.#sweep(fullest, EXPIRY_SCANS)) this.#engine.exclusive(fullest, evictEntry);
     return true;
   }
 
@@ -95,7 +95,7 @@ export class Reclaimer {
     const queue = this.#queueToEvictFrom();
     const victim = engine.context.usesMax === 0 ? null : this.#stripeWithOldestSegment(queue);
     if (victim === null) return engine.stripes.some((stripe) => this.#freeWithoutEviction(stripe));
-    if (!this.#sweep(victim, EXPIRY_LOOKS))
+    if (!this.#sweep(victim, EXPIRY_SCANS))
       engine.exclusive(
         victim,
         () =>
@@ -109,11 +109,11 @@ export class Reclaimer {
     return this.#sweep(stripe, ALL_SEGMENTS) || this.#engine.exclusive(stripe, work);
   }
 
-  #sweep(stripe: Stripe, looksMax: number): boolean {
+  #sweep(stripe: Stripe, scansMax: number): boolean {
     const earliest = stripe.state.counter(Counter.EARLIEST_EXPIRY);
     if (earliest === Number.POSITIVE_INFINITY) return false;
     const nowMs = stripe.context.nowMs();
-    return earliest <= nowMs && this.#engine.exclusive(stripe, () => sweepExpired(stripe, nowMs, looksMax));
+    return earliest <= nowMs && this.#engine.exclusive(stripe, () => sweepExpired(stripe, nowMs, scansMax));
   }
 
   #queueToEvictFrom(): Queue {

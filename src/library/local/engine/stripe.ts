@@ -139,7 +139,7 @@ export class Stripe {
 
   /** Stores a value. `old`: the result of {@link Stripe.findForWrite}. */
   put(key: Key, old: number, write: Write): Outcome {
-    if (write.ifVersion !== ANY_VERSION && !this.#meets(old, write.ifVersion)) return REFUSED;
+    if (write.ifVersion !== ANY_VERSION && !this.#meetsCondition(old, write.ifVersion)) return REFUSED;
     let { expiresAtMs } = write;
     if (expiresAtMs === KEEP_EXPIRY)
       expiresAtMs =
@@ -214,7 +214,7 @@ export class Stripe {
   }
 
   /** Whether a key's record, or its absence, meets the condition of a write. */
-  #meets(record: number, ifVersion: number): boolean {
+  #meetsCondition(record: number, ifVersion: number): boolean {
     if (record === NONE) return ifVersion === 0;
     return (
       ifVersion === PRESENT || ifVersion === records.versionOf(this.memory.view(record), offsetOf(record))

@@ -36,7 +36,7 @@ export function valueFor<Value>(place: Place<Value>, content: Content<Value>): V
   return value;
 }
 
-export interface Look<Value> {
+export interface LookupResult<Value> {
   /** The value or accepted miss that was found, or null. A stale value should be loaded again. */
   readonly found: (Content<Value> & { readonly isStale: boolean }) | null;
   /** Versions are 0 where the key is absent or was not read. */
@@ -54,7 +54,7 @@ export async function look<Value>(
   place: Place<Value>,
   consistency: Consistency,
   readsGuard: boolean,
-): Promise<Look<Value>> {
+): Promise<LookupResult<Value>> {
   const keys = new ValueKeys(requests, place.key);
   const stored = await requests.lookUp(keys.value, consistency);
   const valueVersion = stored?.version ?? 0;
@@ -76,11 +76,11 @@ export async function look<Value>(
 }
 
 /** The value in the near cache of `place`; null if there is none. */
-export async function lookNear<Value>(
+export async function lookUpNear<Value>(
   { requests, terms }: ComputedCall<Value>,
   near: NearCache<Value>,
   name: string,
-): Promise<Look<Value> | null> {
+): Promise<LookupResult<Value> | null> {
   const { clock } = requests.source;
   const { value, encoded, expiresMs } =
     near.look(name) ?? (await within(clock, terms.unreachableAfterMs, near.read(name)));

@@ -8,7 +8,7 @@
 import { isOutOfSpace } from "../../../foundation/base/errors.ts";
 import type { DataSource } from "../data-source.ts";
 import { ComputedCall, isOutage } from "./computed-call.ts";
-import { type Look, look, lookNear, type Place, valueFor } from "./computed-lookup.ts";
+import { type LookupResult, look, lookUpNear, type Place, valueFor } from "./computed-lookup.ts";
 import { type GetOrSetOptions, type Load, type LoadMany, termsOf } from "./computed-options.ts";
 import { LoadBatch } from "./load-batch.ts";
 import { LoadFlight, type Outcome } from "./load-flight.ts";
@@ -99,7 +99,7 @@ export class ComputedValues {
   async #valueAt<Value>(call: ComputedCall<Value>, place: Place<Value>): Promise<Value> {
     const { terms, batch } = call;
     for (let isReachable = true; ; ) {
-      let seen: Look<Value> | null = null;
+      let seen: LookupResult<Value> | null = null;
       try {
         if (isReachable) seen = await this.#look(call, place);
       } catch (error) {
@@ -134,11 +134,11 @@ export class ComputedValues {
     }
   }
 
-  async #look<Value>(call: ComputedCall<Value>, place: Place<Value>): Promise<Look<Value>> {
+  async #look<Value>(call: ComputedCall<Value>, place: Place<Value>): Promise<LookupResult<Value>> {
     const { connecting } = call.requests.source.cache;
     const { unreachableAfterMs: timeoutMs, signal } = call.terms;
     if (connecting !== null) await connecting.run({ timeoutMs, signal }, () => {});
-    const near = place.near ? await lookNear(call, place.near, place.name) : null;
+    const near = place.near ? await lookUpNear(call, place.near, place.name) : null;
     if (near !== null) return near;
     const flight = this.#flights.get(place.key);
     const held = flight?.guardVersion ?? 0;
@@ -153,7 +153,7 @@ export class ComputedValues {
   #flightFor<Value>(
     call: ComputedCall<Value>,
     place: Place<Value>,
-    seen: Look<Value> | null,
+    seen: LookupResult<Value> | null,
   ): LoadFlight<Value> {
     const flights = (seen === null ? this.#fallbacks : this.#flights) as Map<string, LoadFlight<Value>>;
     const current = flights.get(place.key);

@@ -20,7 +20,7 @@ export interface Loaded<Value> {
 }
 
 /** One key to load. */
-export interface LoadOrder {
+export interface KeyToLoad {
   /** The key as the loader knows it. */
   readonly name: string;
   /** The key in the cluster. */
@@ -32,7 +32,7 @@ export interface LoadOrder {
   readonly stale: () => unknown;
 }
 
-interface Queued<Value> extends LoadOrder {
+interface Queued<Value> extends KeyToLoad {
   readonly resolve: (loaded: Loaded<Value>) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -68,7 +68,7 @@ export class LoadBatch<Value> {
   }
 
   /** Queues a key for the loader. Rejects with the loader's error, or with the reason of `order.signal`. */
-  load(order: LoadOrder): Promise<Loaded<Value>> {
+  load(order: KeyToLoad): Promise<Loaded<Value>> {
     return new Promise((resolve, reject) => {
       order.signal.throwIfAborted();
       order.signal.addEventListener("abort", () => reject(order.signal.reason), { once: true });
@@ -112,7 +112,7 @@ export class LoadBatch<Value> {
 }
 
 function contextOf<Value>(
-  orders: readonly LoadOrder[],
+  orders: readonly KeyToLoad[],
   results: ReadonlyMap<string, Loaded<Value>>,
   signal: AbortSignal,
 ): LoadManyContext {

@@ -9,7 +9,7 @@ import { bytesFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { binaryOf } from "../cache-values.ts";
 import { LoadLease } from "../legacy/load-lease.ts";
 import type { ComputedCall } from "./computed-call.ts";
-import { type Content, type Look, look, type Place, valueFor } from "./computed-lookup.ts";
+import { type Content, type LookupResult, look, type Place, valueFor } from "./computed-lookup.ts";
 import type { Loaded } from "./load-batch.ts";
 import { LoadGuard, ValueKeys } from "./load-guard.ts";
 import { loadTimedOut } from "./load-wait.ts";
@@ -52,7 +52,7 @@ export class LoadFlight<Value> {
   constructor(
     owner: ComputedCall<Value>,
     place: Place<Value>,
-    first: Look<Value> | null,
+    first: LookupResult<Value> | null,
     tick: () => number,
     onClosed: () => void,
   ) {
@@ -82,7 +82,7 @@ export class LoadFlight<Value> {
     if (onError !== undefined) void this.#ended.then(({ failure }) => failure && onError(failure.error));
   }
 
-  async #run(first: Look<Value> | null, onClosed: () => void): Promise<Outcome<Value>> {
+  async #run(first: LookupResult<Value> | null, onClosed: () => void): Promise<Outcome<Value>> {
     try {
       await (first === null ? this.#load() : this.#obtain(first));
     } catch (error) {
@@ -93,7 +93,7 @@ export class LoadFlight<Value> {
     return this.#outcome;
   }
 
-  async #obtain(first: Look<Value>): Promise<void> {
+  async #obtain(first: LookupResult<Value>): Promise<void> {
     const { requests, batch } = this.owner;
     const keys = new ValueKeys(requests, this.#place.key);
     const lease = new LoadLease(requests, keys.value.key);

@@ -44,7 +44,7 @@ class KeyLocation implements Located {
 }
 
 /** The maximum number of outstanding requests of one call. */
-const AT_ONCE = 1_000;
+const OUTSTANDING_MAX = 1_000;
 
 export class LoadRequests {
   readonly source: DataSource;
@@ -123,7 +123,7 @@ export class LoadRequests {
   }
 
   async #send(start: (sink: ReplySink) => void, isAuxiliary: boolean): Promise<Reply> {
-    if (this.#outstanding < AT_ONCE) this.#outstanding++;
+    if (this.#outstanding < OUTSTANDING_MAX) this.#outstanding++;
     else await new Promise<void>((resolve) => this.#queued.push(resolve));
     try {
       return await promisedReply(isAuxiliary ? (sink) => start(Object.assign(sink, { isAuxiliary })) : start);

@@ -17,13 +17,13 @@ import { CERTAIN_SHARE, type Grant, type LockTerms, type LockWait, unconfirmed }
 /** A grant with less than this share of its lease left is renewed before the caller gets it. */
 const USABLE_SHARE = 2 / 3;
 /** The maximum renewals of a new grant. If round trips take most of the TTL, more would only keep the lock from other waiters. */
-const CLAIMS_MAX = 3;
+const GRANT_RENEWALS_MAX = 3;
 const RETRY_MS = 100;
 
 type Status = readonly [place: number, token: number, isOffer: number];
 
 /** A notification of a grant. Token 0 means that the ticket has to be sent again. */
-interface News {
+interface GrantNotice {
   readonly token: number;
   readonly isOffer: boolean;
 }
@@ -44,8 +44,8 @@ export class LockTicket implements Grant, TicketListener {
   #requested: Promise<unknown> = Promise.resolve();
   /** An `acquire-lock` has failed that the shard may still apply. */
   #isUncertain = false;
-  #news: News | null = null;
-  #onNews: (() => void) | null = null;
+  #notice: GrantNotice | null = null;
+  #onNotice: (() => void) | null = null;
 
   constructor(source: DataSource, terms: LockTerms, ttlMs: number) {
     const { router, clock } = source;
@@ -93,8 +93,8 @@ export class LockTicket implements Grant, TicketListener {
   }
 
   granted(token: number, isOffer: boolean): void {
-    this.#news = { token, isOffer };
-    this.#onNews?.();
+    this.#notice = { token, isOffer };
+    this.#onNotice?.();
   }
 
   dropped(): void {
@@ -111,8 +111,8 @@ export class LockTicket implements Grant, TicketListener {
         if (status === null) return false;
         const [, token, isOffer] = status;
         if (token === 0) wait.foundTaken();
-        const news = token === 0 ? await wait.race(this.#nextNews()) : { token, isOffer: isOffer === 1 };
-        if (news.token !== 0 && (await this.#claim(news, wait))) return true;
+        const news = token === 0 ? await wait.race(this.#nextNotice()) : { token, isOffer: isOffer === 1 };
+        if (news.token !== 0 && (await this.#acceptGrant(news, wait))) return true;
       } catch (error) {
         if (!(error instanceof CremaError) || wait.reason !== null || this.#place === 0 || !wait.waits)
           throw error;
@@ -125,7 +125,7 @@ export class LockTicket implements Grant, TicketListener {
   async #request(waits: boolean): Promise<Status | null> {
     const { permits } = this.#terms;
     const ticket = { owner: this.#channel.owner, id: this.#id, name: this.#name, place: this.#place };
-    this.#news = null;
+    this.#notice = null;
     try {
       const command = { type: "acquire-lock", ...ticket, permits, ttlMs: this.#ttlMs, waits } as const;
       const status = (await this.#send(command)) as Status | null;
@@ -151,30 +151,30 @@ export class LockTicket implements Grant, TicketListener {
     return released.status === "fulfilled";
   }
 
-  #nextNews(): Promise<News> {
+  #nextNotice(): Promise<GrantNotice> {
     return new Promise((resolve) => {
-      this.#onNews = () => {
-        if (this.#news !== null) resolve(this.#news);
+      this.#onNotice = () => {
+        if (this.#notice !== null) resolve(this.#notice);
       };
       // A grant on the new shard may have come before this ticket listened there.
-      if (this.#followSplit()) this.#news ??= { token: 0, isOffer: false };
-      if (this.#news === null) this.#channel.expect(this.#id);
-      else resolve(this.#news);
+      if (this.#followSplit()) this.#notice ??= { token: 0, isOffer: false };
+      if (this.#notice === null) this.#channel.expect(this.#id);
+      else resolve(this.#notice);
     });
   }
 
   /** Accepts a grant, and renews it if it is an offer or too little of its lease is left. Resolves to false if it has expired. */
-  async #claim({ token, isOffer }: News, wait: LockWait): Promise<boolean> {
+  async #acceptGrant({ token, isOffer }: GrantNotice, wait: LockWait): Promise<boolean> {
     this.token = token;
-    if (!isOffer && this.#lasts(USABLE_SHARE)) return true;
-    for (let left = CLAIMS_MAX; left > 0; left--) {
+    if (!isOffer && this.#hasLeaseLeft(USABLE_SHARE)) return true;
+    for (let left = GRANT_RENEWALS_MAX; left > 0; left--) {
       if (!(await wait.race(this.renew()))) return false;
-      if (this.#lasts(1 - USABLE_SHARE)) break;
+      if (this.#hasLeaseLeft(1 - USABLE_SHARE)) break;
     }
     return true;
   }
 
-  #lasts(share: number): boolean {
+  #hasLeaseLeft(share: number): boolean {
     return this.untilMs - this.#source.clock.nowMs() >= this.#ttlMs * share;
   }
 

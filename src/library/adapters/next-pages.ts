@@ -78,7 +78,7 @@ export function cremaCacheHandler(
   let builtPages: BuiltPages<Found> | null = null;
 
   /** Returns an entry's key, or null for a page during a build. All builds share data; a page belongs to the build of its scripts. */
-  const placeOf = (key: string, isData: boolean): string | null => {
+  const entryKeyOf = (key: string, isData: boolean): string | null => {
     if (isData) return key;
     return process.env.NEXT_PHASE === BUILDING ? null : `${build}:${key}`;
   };
@@ -94,21 +94,21 @@ export function cremaCacheHandler(
     }
 
     async get(key: string, context: NextContext = {}): Promise<Found | null> {
-      const place = placeOf(key, context.kind === "FETCH");
-      if (place === null) return null;
-      const read = await site.attempt((connection) => this.#read(connection, key, place, context));
-      this.#reads.delete(place);
-      this.#reads.set(place, read?.stamp ?? null);
+      const entryKey = entryKeyOf(key, context.kind === "FETCH");
+      if (entryKey === null) return null;
+      const read = await site.attempt((connection) => this.#read(connection, key, entryKey, context));
+      this.#reads.delete(entryKey);
+      this.#reads.set(entryKey, read?.stamp ?? null);
       if (this.#reads.size > READS_MAX) this.#reads.delete(this.#reads.keys().next().value as string);
       return read?.found ?? null;
     }
 
     async set(key: string, value: NextValue | null, context: NextContext = {}): Promise<void> {
       const isData = context.fetchCache === true;
-      const place = placeOf(key, isData);
-      if (place === null) return;
-      const readAt = this.#reads.get(place);
-      this.#reads.delete(place);
+      const entryKey = entryKeyOf(key, isData);
+      if (entryKey === null) return;
+      const readAt = this.#reads.get(entryKey);
+      this.#reads.delete(entryKey);
       // Without a stamp, a revalidation during the rendering would go unnoticed.
       if (readAt === null) return;
       await site.attempt(async ({ cache, tags }) => {
@@ -116,8 +116,8 @@ export function cremaCacheHandler(
         const { cacheControl } = context;
         const ownTags = [...new Set([...tagsOf(value), ...(context.tags ?? [])])];
         const entry: Entry = { value, lastModified: Date.now(), cacheControl, tags: ownTags, stamp };
-        if (!isData) await tags.supersede(place);
-        await entriesIn(cache).put(place, entry, site.lifetime(cacheControl?.expire));
+        if (!isData) await tags.supersede(entryKey);
+        await entriesIn(cache).put(entryKey, entry, site.lifetime(cacheControl?.expire));
       });
     }
 
@@ -132,16 +132,16 @@ export function cremaCacheHandler(
     async #read(
       { cache, tags }: SiteConnection,
       key: string,
-      place: string,
+      entryKey: string,
       context: NextContext,
     ): Promise<{ readonly stamp: Stamp; readonly found: Found | null }> {
-      const entry = await entriesIn(cache).consistentGet(place);
+      const entry = await entriesIn(cache).consistentGet(entryKey);
       const found = entry === null ? await this.#prerendered(key, context) : restored(entry);
       if (found === null) return { stamp: (await tags.read([])).now, found };
       const ownTags = entry?.tags ?? tagsOf(found.value);
       const reading = await tags.read(
         [...ownTags, ...(context.tags ?? []), ...(context.softTags ?? [])],
-        place,
+        entryKey,
       );
       const state =
         entry === null ? reading.stateOfBuilt(found.lastModified) : reading.stateSince(entry.stamp);

@@ -41,7 +41,7 @@ export class NextSite {
    * Runs a function outside the asynchronous context of a rendering. Inside it, Next.js takes each use of the clock for a sign that the
    * page is dynamic, and sockets opened there would retain the request.
    */
-  readonly #outside = AsyncLocalStorage.snapshot();
+  readonly #runOutsideRendering = AsyncLocalStorage.snapshot();
   #opening: Promise<SiteConnection> | null = null;
 
   constructor(connect: Connect, options: NextCacheOptions) {
@@ -77,7 +77,7 @@ export class NextSite {
   }
 
   #run<Result>(work: (connection: SiteConnection) => Promise<Result>): Promise<Result> {
-    return this.#outside(async () => work(await this.#opened()));
+    return this.#runOutsideRendering(async () => work(await this.#opened()));
   }
 
   #opened(): Promise<SiteConnection> {

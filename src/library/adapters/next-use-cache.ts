@@ -48,11 +48,11 @@ export function cremaUseCacheHandler(connect: Connect, options: NextCacheOptions
 
   const store = async (key: string, pending: Promise<UseCacheEntry>): Promise<void> => {
     // Next.js reports a failed computation to its caller. A partial result must not be stored.
-    const complete = await pending.then(completed).catch(() => null);
+    const complete = await pending.then(bufferEntry).catch(() => null);
     if (complete === null || complete.expire <= 0) return;
     await site.attempt(async ({ cache, tags }) => {
       const stamp =
-        history.before(complete.timestamp) ?? estimated((await tags.read([])).now, complete.timestamp);
+        history.before(complete.timestamp) ?? estimateStamp((await tags.read([])).now, complete.timestamp);
       await entriesIn(cache).put(key, { ...complete, stamp }, site.lifetime(complete.expire));
     });
   };
@@ -114,11 +114,11 @@ class StampHistory {
 }
 
 /** A stamp that is certainly not later than the wall time `timestamp`. */
-function estimated({ epoch, clock }: Stamp, timestamp: number): Stamp {
+function estimateStamp({ epoch, clock }: Stamp, timestamp: number): Stamp {
   return { epoch, clock: Math.min(clock, timestamp - WALL_MARGIN_MS) };
 }
 
-async function completed(entry: UseCacheEntry): Promise<Omit<Stored, "stamp">> {
+async function bufferEntry(entry: UseCacheEntry): Promise<Omit<Stored, "stamp">> {
   const { value, tags, stale, timestamp, expire, revalidate } = entry;
   return { bytes: await buffer(value), tags, stale, timestamp, expire, revalidate };
 }

@@ -25,7 +25,7 @@ export async function checkPromotion(replica: ReadReplica, force: boolean): Prom
     throw refused(`its copy is incomplete, and may hold parts of transactions; ${override}`);
   if (replica.loss !== null) throw refused(`its stored copy has lost its latest writes; ${override}`);
   if (prefixes.length > 0) throw refused(`it holds only the prefixes ${prefixes.join(", ")}; ${override}`);
-  const sign = await replica.link.signOfLife(source);
+  const sign = await replica.link.probeSource(source);
   if (sign !== null)
     throw refused(`its source is reachable (${sign}), and two clusters would accept writes; ${override}`);
   return source;

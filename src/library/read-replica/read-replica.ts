@@ -38,7 +38,7 @@ const STATE_CHECK_MS = 1_000;
 /** A replica that is further behind counts as disconnected. */
 const DISCONNECTED_MS = 5_000;
 /** Errors that end {@link ReadReplica.ready}, because the settings are at fault. */
-const SETTINGS_AT_FAULT: ReadonlySet<CremaErrorCode> = new Set([
+const CONFIGURATION_ERRORS: ReadonlySet<CremaErrorCode> = new Set([
   "CREMA_CAPACITY",
   "CREMA_CERTIFICATE_INVALID",
   "CREMA_NOT_ALLOWED",
@@ -97,7 +97,7 @@ export class ReadReplica {
   /** Why the last attempt to follow the source ended; null once a batch has arrived. */
   #failure: CremaError | null = null;
   #replacedBy: ClusterId | null = null;
-  #full: CremaError | null = null;
+  #capacityError: CremaError | null = null;
   #stateTimer: Timer | null = null;
   #isSuspended = false;
   #isClosed = false;
@@ -147,14 +147,14 @@ export class ReadReplica {
 
   /** Resolves once there is a complete copy. Rejects if the source refuses this replica or cannot repair its stored copy, or if the copy exceeds the memory limit. */
   async ready(options: Pick<CallOptions, "signal"> = {}): Promise<void> {
-    const isHopeless = (): boolean =>
-      this.#failure !== null && (SETTINGS_AT_FAULT.has(this.#failure.code) || this.loss !== null);
+    const hasFatalFailure = (): boolean =>
+      this.#failure !== null && (CONFIGURATION_ERRORS.has(this.#failure.code) || this.loss !== null);
     await this.#conditions.until(
-      () => !this.#isLoading || isHopeless(),
+      () => !this.#isLoading || hasFatalFailure(),
       options,
       () => "",
     );
-    if (this.#full !== null) throw this.#full;
+    if (this.#capacityError !== null) throw this.#capacityError;
     if (this.loss !== null)
       throw new CremaError(
         "CREMA_STORE_DAMAGED",
@@ -181,7 +181,7 @@ export class ReadReplica {
   /** The error with which reads currently fail, or null if they are served. */
   get refusal(): CremaError | null {
     if (this.#isClosed) return new CremaError("CREMA_CLOSED", "the replica is closed");
-    if (this.#full !== null) return this.#full;
+    if (this.#capacityError !== null) return this.#capacityError;
     if (this.#isLoading)
       return new CremaError(
         "CREMA_REPLICA_LOADING",
@@ -198,7 +198,7 @@ export class ReadReplica {
   }
 
   get state(): ReplicaState {
-    if (this.#full !== null) return "full";
+    if (this.#capacityError !== null) return "full";
     if (this.#replacedBy !== null) return "source-replaced";
     if (this.#isLoading) return "loading";
     return this.#reached.stream === this.#streams && this.#stream !== null && this.lagMs < DISCONNECTED_MS
@@ -363,7 +363,7 @@ export class ReadReplica {
         this.#prepareDoubling(client).catch((error: Error) => stream.close(error));
       }
       map = client.map;
-      this.#take(batch, stream);
+      this.#applyBatch(batch, stream);
       // The stream reads far ahead, and clients must be served in between.
       if (batch.events.length > 0) await this.#nextTurn();
     }
@@ -392,7 +392,7 @@ export class ReadReplica {
     return new Promise((resolve) => this.#ports.clock.defer(resolve));
   }
 
-  #take(batch: StreamBatch, stream: ChangeStream): void {
+  #applyBatch(batch: StreamBatch, stream: ChangeStream): void {
     const { clock, log } = this.#ports;
     const continues = this.copy.apply(batch);
     this.#store?.record(batch, continues);
@@ -427,8 +427,8 @@ export class ReadReplica {
     }
     const limit = this.#exceededLimit;
     const message = `the copy exceeds ${limit}, so the replica neither follows nor serves reads: raise the limit, or hold fewer keys with --replica-prefix`;
-    this.#full = limit === null ? null : new CremaError("CREMA_CAPACITY", message);
-    if (this.#full !== null) throw this.#full;
+    this.#capacityError = limit === null ? null : new CremaError("CREMA_CAPACITY", message);
+    if (this.#capacityError !== null) throw this.#capacityError;
   }
 
   get #exceededLimit(): string | null {

@@ -56,7 +56,7 @@ export function readOnlyError(): CremaError {
 
 export class ReplicaRequests implements EmbeddedApi {
   readonly #deps: RequestDeps;
-  readonly #longAnswers: IncrementalQueries;
+  readonly #incrementalQueries: IncrementalQueries;
   readonly #scriptRules: Omit<CopyRules, "shardMap"> = {
     writeRefusal: `READONLY ${readOnlyError().message}`,
     refusalOf: (query: Query) => {
@@ -67,7 +67,7 @@ export class ReplicaRequests implements EmbeddedApi {
 
   constructor(deps: RequestDeps) {
     this.#deps = deps;
-    this.#longAnswers = new IncrementalQueries(deps.clock, NO_TURN_NOTES);
+    this.#incrementalQueries = new IncrementalQueries(deps.clock, NO_TURN_NOTES);
   }
 
   get shardMap(): ShardMap {
@@ -108,7 +108,7 @@ export class ReplicaRequests implements EmbeddedApi {
     // A long read sees the state of this moment while it is computed over several turns.
     const long = machine.longAnswerAt(query, this.#nowMs, null);
     if (long === null) sink.reply(this.#answer(shard, query, this.#nowMs));
-    else this.#longAnswers.add(long, { answered: (reply) => sink.reply(reply), dropped: () => {} });
+    else this.#incrementalQueries.add(long, { answered: (reply) => sink.reply(reply), dropped: () => {} });
   }
 
   readHere(shard: ShardId, query: Query): Reply {

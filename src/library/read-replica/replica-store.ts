@@ -35,7 +35,7 @@ const GENERATION_SHARE = 1.5;
 const GENERATION_BASE_BYTES = 16 * 1024 * 1024;
 /** A snapshot that is less than this many times as long as its log is written without pauses, up to a limit for each turn. */
 const SNAPSHOT_PACE = 4;
-const HURRIED_PIECES_MAX = 16;
+const PIECES_PER_TURN_MAX = 16;
 
 const FILES = new GenerationFiles(
   ["draft", "snapshot", "log"],
@@ -235,7 +235,7 @@ export class ReplicaStore {
         pieces.push(piece);
         next.snapshotBytes += piece.length;
         const isBehind = SNAPSHOT_PACE * next.logBytes > next.snapshotBytes + SNAPSHOT_WRITE_BYTES;
-        if (!isBehind || pieces.length % HURRIED_PIECES_MAX === 0)
+        if (!isBehind || pieces.length % PIECES_PER_TURN_MAX === 0)
           await new Promise<void>((resolve) => clock.defer(resolve));
         // Each write waits for a sync, during which the log grows.
         if (next.snapshotBytes - writtenBytes < SNAPSHOT_WRITE_BYTES * (isBehind ? SNAPSHOT_PACE : 1))

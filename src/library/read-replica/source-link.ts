@@ -32,7 +32,7 @@ export class SourceLink {
   }
 
   /** Probes all addresses at once. Returns a description of the evidence that a member of `source` still runs, or null. */
-  async signOfLife(source: SourceFacts): Promise<string | null> {
+  async probeSource(source: SourceFacts): Promise<string | null> {
     const probe = async (ports: ClientPorts, nodes: readonly Address[]): Promise<string | null> => {
       const where = nodes.map(formatAddress).join() || "an address from a seed provider";
       try {

@@ -11,8 +11,8 @@ export const REPLICA_MUTANTS: readonly Mutant[] = Object.freeze([
     "replica-serves-while-loading",
     "A replica answers reads during its first copy: they see some shards and not others.",
     "read-replica.ts",
-    "if (this.#full !== null) return this.#full;\n    if (this.#isLoading)",
-    "if (this.#full !== null) return this.#full;\n    if (this.copy.source === null)",
+    "if (this.#capacityError !== null) return this.#capacityError;\n    if (this.#isLoading)",
+    "if (this.#capacityError !== null) return this.#capacityError;\n    if (this.copy.source === null)",
   ),
   mutant(
     "replica-advances-beside-a-resent-shard",

@@ -31,14 +31,14 @@ async function restoreRecord(node: RestoringNode, { id, key, record }: KeyedReco
   const oldestMs = Math.floor(clock.wallMs() - replica.tombstonesKeptMs / 2);
   const isOld = id !== SETTINGS_ID && record.stamp.ms < oldestMs;
   const own = known !== undefined && id !== SETTINGS_ID && isNewer(known, record) ? known : null;
-  const keyed = { id, key, record: own ?? (isOld ? redated(collection, record, oldestMs) : record) };
+  const keyed = { id, key, record: own ?? (isOld ? withStampAt(collection, record, oldestMs) : record) };
   replica.merge(keyed, clock.wallMs());
   const demand = { consistency: "quorum", timeoutMs: options.requestTimeoutMs } as const;
   await eventual.spread(keyed, collection.groupOf(key), demand);
 }
 
 /** Moves a record's stamp to `ms` and keeps its expiry. Replicas treat an unknown record older than their tombstones as deleted. */
-function redated({ id, settings }: Collection, record: LwwRecord, ms: number): LwwRecord {
+function withStampAt({ id, settings }: Collection, record: LwwRecord, ms: number): LwwRecord {
   const ttlMs = id.startsWith(KINDS.counters) ? 0 : settings.ttlMs;
   const ends = [record.expiresMs, ttlMs === 0 ? 0 : record.stamp.ms + ttlMs].filter((end) => end !== 0);
   return { ...record, stamp: { ...record.stamp, ms }, expiresMs: ends.length === 0 ? 0 : Math.min(...ends) };

@@ -73,7 +73,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/streams/backup/archive/chain-writer.ts",
-        find: "isRestorable && !this.#hasNews",
+        find: "isRestorable && !this.#isDirty",
         replace: "isRestorable",
       },
     ],

@@ -103,7 +103,7 @@ class Search {
       const { history, point } = await this.#scan(chain, Number.POSITIVE_INFINITY);
       if (point !== null) return this.#state(chain, history, point, this.#damages);
     }
-    return this.#nothing();
+    return this.#noStateFound();
   }
 
   async at(atMs: number): Promise<ArchivedState | null> {
@@ -119,7 +119,7 @@ class Search {
       endsMs.push(spans.findLast(([, toMs]) => toMs < atMs)?.[1] ?? 0);
       if (endsMs.length === OVERLAPPING_CHAINS + this.#unannounced.length) break;
     }
-    if (endsMs.length === 0) return this.#nothing();
+    if (endsMs.length === 0) return this.#noStateFound();
     const endMs = Math.max(...endsMs);
     const before = endMs === 0 ? [] : [`the last restorable time before it is ${timeText(endMs)}`];
     const reasons = [`${timeText(atMs)} lies in a hole of the backups, or after their end`, ...before];
@@ -161,7 +161,7 @@ class Search {
   }
 
   /** Ends a search that found no state. Returns null if no backup was ever completed, and otherwise throws the reason. */
-  #nothing(): null {
+  #noStateFound(): null {
     if (this.#damages.length > 0)
       throw new HistoryDamage(`no backup is complete: ${this.#damages.join("; ")}`);
     if (this.#heads.length === 0 && this.#generation === 0) return null;

@@ -213,7 +213,7 @@ export class ArchiveSession {
     } catch (error) {
       if (error instanceof KeyMismatch && !error.hasKeys && fulls.takeOvers === 0)
         throw new LocationRefused("the backups are encrypted, and this node has no --backup-key-file");
-      this.#giveUp(writer, error);
+      this.#abandonChain(writer, error);
       return false;
     }
     const nowMs = node.clock.wallMs();
@@ -329,13 +329,13 @@ export class ArchiveSession {
       if (latest < head.name) throw new HistoryDamage(`${HEADS}/${head.name} is missing`);
       return await this.#deps.check.run(writer.chain, writer.length, budgetMs);
     } catch (error) {
-      if (this.#current === current) this.#giveUp(writer, error);
+      if (this.#current === current) this.#abandonChain(writer, error);
       return false;
     }
   }
 
   /** Ends the latest chain, so that a full backup follows. Throws `error` unless it is a fault of that chain. */
-  #giveUp(writer: ChainWriter, error: unknown): void {
+  #abandonChain(writer: ChainWriter, error: unknown): void {
     const { node, health, fulls } = this.#deps;
     this.#throwIfEnded();
     if (error instanceof KeyMismatch) node.log("info", "the backup key has changed, so a new chain begins");

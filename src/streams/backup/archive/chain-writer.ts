@@ -93,7 +93,7 @@ export class ChainWriter {
   /** {@link asOfMs} on the wall clock. */
   #untilMs = 0;
   /** Something was added after the last stored consistent batch. */
-  #hasNews = false;
+  #isDirty = false;
   #settingsVersion = -1;
   #wantedCut = 0;
   #storedCut = 0;
@@ -220,17 +220,17 @@ export class ChainWriter {
     const { clock, options } = this.#node;
     let storedAtMs = Number.NEGATIVE_INFINITY;
     for (;;) {
-      const { batch, asOfMs, hasNews } = await this.#next();
+      const { batch, asOfMs, hasUpdates } = await this.#next();
       const isWanted = this.#storedCut < this.#wantedCut && batch.cut >= this.#wantedCut;
       const isDue =
-        clock.nowMs() - storedAtMs >= (hasNews || this.#hasNews ? options.backupIntervalMs : IDLE_MS);
+        clock.nowMs() - storedAtMs >= (hasUpdates || this.#isDirty ? options.backupIntervalMs : IDLE_MS);
       const isRestorable = batch.position.isConsistent && batch.cut > 0;
       if (isRestorable && (isDue || isWanted)) {
         storedAtMs = clock.nowMs();
-        this.#hasNews ||= hasNews;
+        this.#isDirty ||= hasUpdates;
         await this.#storeUpTo(batch, asOfMs);
-      } else if (hasNews) await this.#add({ type: "batch", batch });
-      else if (isRestorable && !this.#hasNews) this.#reach(batch, asOfMs);
+      } else if (hasUpdates) await this.#add({ type: "batch", batch });
+      else if (isRestorable && !this.#isDirty) this.#advanceTo(batch, asOfMs);
     }
   }
 
@@ -272,7 +272,7 @@ export class ChainWriter {
   }
 
   /** Reads a batch, and first adds what has changed outside the stream, so that a restore to that batch includes it. */
-  async #next(): Promise<{ batch: StreamBatch; asOfMs: number; hasNews: boolean }> {
+  async #next(): Promise<{ batch: StreamBatch; asOfMs: number; hasUpdates: boolean }> {
     const { clock, control } = this.#node;
     const stream = this.#stream as ChangeStream;
     const batch = await nextBatch(this.#node, stream);
@@ -286,7 +286,7 @@ export class ChainWriter {
     this.#settingsVersion = version;
     if (hasNewSettings) await this.#add(settingsOf(this.#node, ["user", "config", "placement"]));
     const hasChanges = batch.events.length > 0 || batch.parts !== undefined;
-    return { batch, asOfMs, hasNews: hasChanges || changed.size > 0 || hasNewSettings };
+    return { batch, asOfMs, hasUpdates: hasChanges || changed.size > 0 || hasNewSettings };
   }
 
   async #storeUpTo(batch: StreamBatch, asOfMs: number): Promise<void> {
@@ -294,12 +294,12 @@ export class ChainWriter {
     await this.#endSegment();
     await this.#uploadSpool();
     await this.#confirm();
-    this.#hasNews = false;
+    this.#isDirty = false;
     this.#storedCut = batch.cut;
-    this.#reach(batch, asOfMs);
+    this.#advanceTo(batch, asOfMs);
   }
 
-  #reach(batch: StreamBatch, asOfMs: number): void {
+  #advanceTo(batch: StreamBatch, asOfMs: number): void {
     this.asOfMs = asOfMs;
     this.#untilMs = batch.asOfMs;
   }
@@ -319,7 +319,7 @@ export class ChainWriter {
   async #add(item: HistoryItem): Promise<void> {
     if (item.type === "batch") await this.#appendBatch(item.batch);
     else this.#append(item);
-    this.#hasNews = true;
+    this.#isDirty = true;
     const { segmentBytes, isMeasured } = this.#uploads;
     // A new leader does not know the speed of the store. A long first upload might outlast its term, and so that of each successor.
     const isProbing = this.isWithinLargeEntry && !isMeasured;
@@ -418,7 +418,7 @@ export class ChainWriter {
     this.#sentCostMs = 0;
     // A restore downloads while it replays, so the slower of the two counts.
     this.#storedCostMs += Math.max(costMs, transferMs);
-    if (this.#hasNews) this.changes++;
+    if (this.#isDirty) this.changes++;
     this.#last = segment;
     this.#asOfBefore.set(segment.sequence, this.asOfMs).delete(segment.sequence - TIMED_SEGMENTS_MAX);
   }

@@ -103,7 +103,7 @@ export class Ownership {
 
   /** Creates the claim after those of `view`. Rejects with {@link Deposed} if another writer was faster. */
   claim(view: LocationView): Promise<Claim> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       const number = Math.max(view.numbers.at(-1) ?? 0, this.#held?.number ?? 0) + 1;
       const claim = this.#claimAfter(view);
       if (!(await this.#store.create(`${CLAIMS}/${claimName(number)}`, encodeClaim(claim))))
@@ -117,12 +117,12 @@ export class Ownership {
 
   /** Checks the claim, and rejects with {@link Deposed} if it is superseded. Otherwise later writers see all that is stored so far. */
   confirm(): Promise<void> {
-    return this.#inTurn(() => this.#confirm());
+    return this.#serialized(() => this.#confirm());
   }
 
   /** Rewrites the claim as a heartbeat, which also replaces a lost claim. A released claim stays released. */
   renew(releases = false): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       const held = this.#held;
       if (held === null || held.claim.isReleased) return;
       // Listings are expensive, and a heartbeat after a later claim is harmless. Downloads cost less than a tenth.
@@ -211,7 +211,7 @@ export class Ownership {
     };
   }
 
-  #inTurn<Result>(operation: () => Promise<Result>): Promise<Result> {
+  #serialized<Result>(operation: () => Promise<Result>): Promise<Result> {
     const result = this.#queue.then(operation, operation);
     this.#queue = result;
     return result;

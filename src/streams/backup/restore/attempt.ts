@@ -7,7 +7,7 @@ import { versionFloor } from "../../../foundation/base/version-floor.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { RestoringNode } from "../eventual-restore.ts";
 import type { RestorePoint } from "../history/restore-point.ts";
-import { RETRIES_MS } from "./restore-writer.ts";
+import { RETRY_TIMEOUT_MS } from "./restore-writer.ts";
 
 const OBSTACLE_CHARACTERS_MAX = 800;
 
@@ -43,7 +43,7 @@ export class Attempt {
     await this.node.control.settings.change((settings) => {
       this.#throwIfClosed();
       return compute(settings);
-    }, RETRIES_MS);
+    }, RETRY_TIMEOUT_MS);
   }
 
   /** Returns a version above those of the backup and of all replicas, whose versions a recovery moves far ahead. */

@@ -12,7 +12,7 @@ import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { Attempt } from "./attempt.ts";
 import {
   type LibrariesOp,
-  RETRIES_MS,
+  RETRY_TIMEOUT_MS,
   type RestoreTarget,
   retried,
   writeLibraries,
@@ -101,6 +101,6 @@ export class FencedShards implements RestoreTarget {
 
   /** Sends `op` directly to the shard, bypassing the router's refusal of requests during a restore. */
   #send(shard: ShardId, op: LogOp, sink: ReplySink): void {
-    this.attempt.node.router.writes.send(shard, op, this.nowMs() + RETRIES_MS, sink);
+    this.attempt.node.router.writes.send(shard, op, this.nowMs() + RETRY_TIMEOUT_MS, sink);
   }
 }

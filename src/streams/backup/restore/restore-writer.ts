@@ -21,7 +21,7 @@ const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 const STRING_PIECE_BYTES_MAX = 512 * 1024;
 const RETRY_MS = 50;
 /** How long a request is retried, busy shards and elections included. */
-export const RETRIES_MS = 30_000;
+export const RETRY_TIMEOUT_MS = 30_000;
 /** Matches the error reply for a library or function whose name is taken. */
 const LIBRARY_EXISTS = / already exists$/;
 
@@ -111,15 +111,15 @@ export async function writeLibraries(target: RestoreTarget, sources: readonly st
   return libraries;
 }
 
-/** Retries a request after transient failures, for at most {@link RETRIES_MS}. */
+/** Retries a request after transient failures, for at most {@link RETRY_TIMEOUT_MS}. */
 export async function retried(target: RestoreTarget, start: (sink: ReplySink) => void): Promise<Reply> {
-  const deadlineMs = target.nowMs() + RETRIES_MS;
+  const deadlineMs = target.nowMs() + RETRY_TIMEOUT_MS;
   for (;;) {
     try {
       return await new Promise<Reply>((reply, fail) => start({ reply, fail }));
     } catch (error) {
-      const mayPass = error instanceof CremaError && (error.retryable || error.ambiguous);
-      if (!mayPass || target.nowMs() >= deadlineMs) throw error;
+      const isTransient = error instanceof CremaError && (error.retryable || error.ambiguous);
+      if (!isTransient || target.nowMs() >= deadlineMs) throw error;
       await target.sleep(error.retryAfterMs ?? RETRY_MS);
     }
   }

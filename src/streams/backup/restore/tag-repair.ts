@@ -13,7 +13,7 @@ import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { Attempt } from "./attempt.ts";
 
-const AT_ONCE = 256;
+const SCAN_COUNT = 256;
 
 export async function repairTags(attempt: Attempt, recovered: ReadonlySet<ShardId>): Promise<void> {
   const { router, options } = attempt.node;
@@ -59,7 +59,7 @@ export async function repairTags(attempt: Attempt, recovered: ReadonlySet<ShardI
   for (const index of allTagIndexes(router.shardMap)) {
     let cursor = "0";
     do {
-      const page = await read("ZSCAN", index, cursor, "COUNT", String(AT_ONCE));
+      const page = await read("ZSCAN", index, cursor, "COUNT", String(SCAN_COUNT));
       if (page instanceof ErrorReply) break;
       const [next, scored] = page as [string, string[]];
       await Promise.all(scored.filter((_, at) => at % 2 === 0).map(repair));

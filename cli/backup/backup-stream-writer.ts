@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { nameless } from "../../src/streams/buckets/history-spool.ts";
+import { openUnlinkedFile } from "../../src/streams/buckets/history-spool.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupSink } from "./backup-sink.ts";
 
@@ -44,7 +44,7 @@ export class BackupStreamWriter implements BackupSink {
       new Promise((taken, failed) => {
         process.stdout.write(bytes, (error) => (error == null ? taken() : failed(error)));
       });
-    return new BackupStreamWriter("standard output", what, send, async () => {}, await nameless());
+    return new BackupStreamWriter("standard output", what, send, async () => {}, await openUnlinkedFile());
   }
 
   /** A pipe waits here for its reader. */
@@ -56,7 +56,7 @@ export class BackupStreamWriter implements BackupSink {
       for (let left = bytes; left.length > 0; )
         left = left.subarray((await output.write(left, 0, left.length, null)).bytesWritten);
     };
-    return new BackupStreamWriter(path, what, send, () => output.close(), await nameless());
+    return new BackupStreamWriter(path, what, send, () => output.close(), await openUnlinkedFile());
   }
 
   get length(): number {

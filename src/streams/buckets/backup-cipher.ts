@@ -49,7 +49,7 @@ export class ChunkSealer {
   readonly header: Uint8Array;
   readonly #key: Buffer;
   /** The nonce counter. It never repeats, not even for a chunk that is written again with other content. */
-  #seals = 0;
+  #nextNonce = 0;
 
   constructor(key: Buffer) {
     const salt = randomBytes(SALT_BYTES);
@@ -63,9 +63,9 @@ export class ChunkSealer {
     const head = Buffer.alloc(CHUNK_HEAD_BYTES);
     head.writeUInt8(last ? 1 : 0, 0);
     head.writeUInt32BE(content.length, LENGTH_AT);
-    head.writeUIntBE(this.#seals++, CHUNK_HEAD_BYTES - 6, 6);
+    head.writeUIntBE(this.#nextNonce++, CHUNK_HEAD_BYTES - 6, 6);
     const cipher = createCipheriv(ALGORITHM, this.#key, head.subarray(NONCE_AT)).setAAD(
-      boundTo(head, number),
+      associatedData(head, number),
     );
     return Buffer.concat([head, cipher.update(content), cipher.final(), cipher.getAuthTag()]);
   }
@@ -92,7 +92,7 @@ export class ChunkOpener {
   open(head: Buffer, sealed: Uint8Array, number: number): Uint8Array | null {
     const tagAt = sealed.length - TAG_BYTES;
     const decipher = createDecipheriv(ALGORITHM, this.#key, head.subarray(NONCE_AT))
-      .setAAD(boundTo(head, number))
+      .setAAD(associatedData(head, number))
       .setAuthTag(sealed.subarray(tagAt));
     const content = decipher.update(sealed.subarray(0, tagAt));
     try {
@@ -110,7 +110,7 @@ function fileKey(key: Buffer, salt: Uint8Array): { readonly key: Buffer; readonl
   return { key: derived.subarray(0, KEY_BYTES), check: derived.subarray(KEY_BYTES) };
 }
 
-function boundTo(head: Buffer, number: number): Buffer {
+function associatedData(head: Buffer, number: number): Buffer {
   const bound = Buffer.alloc(8 + NONCE_AT);
   bound.writeBigUInt64BE(BigInt(number));
   head.copy(bound, 8, 0, NONCE_AT);

@@ -30,7 +30,7 @@ export class HistorySpool implements Spool {
     }
     const bytes = await encryptObject(frame, this.#key);
     try {
-      this.#file ??= await nameless();
+      this.#file ??= await openUnlinkedFile();
       await this.#file.writeFile(bytes);
     } catch (cause) {
       const message = `cannot buffer the backup in ${tmpdir()} (set TMPDIR to use another directory)`;
@@ -61,7 +61,7 @@ export class HistorySpool implements Spool {
 }
 
 /** Opens an unlinked temporary file, which disappears however this process ends. */
-export async function nameless(): Promise<FileHandle> {
+export async function openUnlinkedFile(): Promise<FileHandle> {
   const folder = await mkdtemp(join(tmpdir(), "crema-backup-"));
   try {
     return await open(join(folder, "buffer"), "w+", 0o600);

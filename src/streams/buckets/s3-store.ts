@@ -31,7 +31,7 @@ export function s3Store(
   const connection = new AwsConnection(() =>
     openS3Clients(sdk, { bucket: Bucket, prefix, endpoint }, idleTimeoutMs, closing.signal),
   );
-  let hasConditions = true;
+  let hasConditionalWrites = true;
   const running = new Set<AbortController>();
 
   async function request<Result>(
@@ -84,7 +84,7 @@ export function s3Store(
 
   async function create(clients: S3Clients, Key: string, Body: Uint8Array, options: SendOptions) {
     try {
-      await upload(clients, hasConditions ? { Key, Body, IfNoneMatch: "*" } : { Key, Body }, options);
+      await upload(clients, hasConditionalWrites ? { Key, Body, IfNoneMatch: "*" } : { Key, Body }, options);
     } catch (error) {
       const status = statusOf(error);
       if (status === 412 || status === 409) {
@@ -96,7 +96,7 @@ export function s3Store(
       }
       if (status !== 501 && (error as Error).name !== "NotImplemented") throw error;
       await upload(clients, { Key, Body }, options);
-      hasConditions = false;
+      hasConditionalWrites = false;
     }
     return true;
   }

@@ -134,7 +134,7 @@ export function lacksChild({ topic, seen }: Follower, { halvings }: SourceState)
 }
 
 /** Marks `change` as delivered. Returns false if it was delivered before. */
-export function isNews(follower: Follower, { revision }: Change): boolean {
+export function markDelivered(follower: Follower, { revision }: Change): boolean {
   if (follower.seen !== null && revision <= follower.seen) return false;
   follower.seen = revision;
   return true;

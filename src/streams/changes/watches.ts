@@ -56,9 +56,9 @@ import {
   type FlowSource,
   Follower,
   forked,
-  isNews,
   lacksChild,
   lagged,
+  markDelivered,
   markStarted,
   newChildren,
   type Revisions,
@@ -684,7 +684,7 @@ export class Watches implements FlowProvider {
 
   #deliver(follower: Follower, change: Change): void {
     const { topic, shard } = follower;
-    if (!isNews(follower, change) || topic.isEnded) return;
+    if (!markDelivered(follower, change) || topic.isEnded) return;
     const matches =
       topic.prefix === null ? this.prefixes.matches(change.key) : change.key.startsWith(topic.prefix);
     if (matches || change.type === "clear")

@@ -6,7 +6,7 @@ import { parsePosition } from "../stream/position.ts";
 import { PREFIXES_MAX } from "../stream/protocol.ts";
 import { DEFAULT_STREAM_OPTIONS as DEFAULTS, type StreamOptions } from "../stream/stream-options.ts";
 
-const KNOWN: Readonly<Record<keyof ChangeOptions, true>> = Object.freeze({
+const KNOWN_OPTIONS: Readonly<Record<keyof ChangeOptions, true>> = Object.freeze({
   from: true,
   prefix: true,
   onGap: true,
@@ -22,7 +22,7 @@ const KNOWN: Readonly<Record<keyof ChangeOptions, true>> = Object.freeze({
 export function resolveChangeOptions(given: ChangeOptions): StreamOptions {
   if (typeof given !== "object" || given === null) throw new TypeError("the options must be an object");
   for (const name of Object.keys(given))
-    if (!Object.hasOwn(KNOWN, name)) throw new TypeError(`unknown option '${name}'`);
+    if (!Object.hasOwn(KNOWN_OPTIONS, name)) throw new TypeError(`unknown option '${name}'`);
   const { from = "snapshot", onGap = DEFAULTS.onGap, slowWriters = false } = given;
   if (typeof from !== "string")
     throw new TypeError("from must be 'snapshot', 'now' or the position of a batch");

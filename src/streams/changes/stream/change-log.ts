@@ -52,7 +52,7 @@ export class BacklogMemory {
   /** Takes the segment of a large entry, which its log already has. */
   addLarge(segment: Segment): void {
     this.#segments.add(segment);
-    this.#keep(segment);
+    this.#scheduleExpiry(segment);
     let bytes = [...this.#large.keys()].reduce((sum, { large }) => sum + (large?.bytes ?? 0), 0);
     for (const oldest of this.#large.keys()) {
       if (this.#large.size <= LARGE_ENTRIES.countMin || bytes <= LARGE_ENTRIES.backlogs * this.bytesMax)
@@ -62,10 +62,10 @@ export class BacklogMemory {
     }
   }
 
-  #keep(segment: Segment): void {
+  #scheduleExpiry(segment: Segment): void {
     const large = segment.large as LargeEntry;
     large.wasRead = false;
-    const expire = (): void => (large.wasRead ? this.#keep(segment) : this.#dropThrough(segment));
+    const expire = (): void => (large.wasRead ? this.#scheduleExpiry(segment) : this.#dropThrough(segment));
     this.#large.set(segment, this.#clock.setTimer(LARGE_ENTRY_KEEP_MS, expire));
   }
 

@@ -42,7 +42,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
   #isReading = false;
   #readAtMs: number;
   /** Batches no longer wait to be filled, and there are no heartbeats. */
-  #isHurried = false;
+  #isDraining = false;
   #firstEvents: StreamEvent[] = [];
   /** The id of the cut that the last batch reached. */
   #cut = 0;
@@ -127,7 +127,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
   /** Delivers without delay from now on. The returned function says whether the consumer has handled every write acknowledged so far. */
   hurry(): () => boolean {
     const cut = this.requestCut();
-    this.#isHurried = true;
+    this.#isDraining = true;
     return () => this.#session.isClosed || (this.#cut >= cut && this.#isReading);
   }
 
@@ -175,7 +175,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     for (;;) {
       while (this.#fill(this.#newDraft()) && !this.#intake.cuts.isConsistent);
       if (this.#intake.cuts.isConsistent) return this.#position;
-      await this.#news();
+      await this.#waitForInput();
     }
   }
 
@@ -189,17 +189,17 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
         this.#throwIfClosed();
         const isFull = this.#fill(draft) || this.#intake.partsBytes > 0;
         const { cuts, gap } = this.#intake;
-        if (this.#isHurried && draft.events.length === 0) this.#cut = cuts.reached?.id ?? 0;
+        if (this.#isDraining && draft.events.length === 0) this.#cut = cuts.reached?.id ?? 0;
         const hasNews =
           draft.events.length > 0 || (cuts.isConsistent && (cuts.reached?.id ?? 0) !== this.#cut);
-        if (isFull || (hasNews && (isDue || this.#isHurried || gap !== null))) return this.#finish(draft);
+        if (isFull || (hasNews && (isDue || this.#isDraining || gap !== null))) return this.#finish(draft);
         if (gap !== null) throw gap;
         if (hasNews)
           timer ??= clock.setTimer(this.#options.delayMs, () => {
             isDue = true;
             this.#wake?.();
           });
-        await this.#news();
+        await this.#waitForInput();
       }
     } finally {
       timer?.cancel();
@@ -251,7 +251,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     return parts.length === 0 ? batch : { ...batch, parts };
   }
 
-  async #news(): Promise<void> {
+  async #waitForInput(): Promise<void> {
     this.#throwIfClosed();
     await new Promise<void>((resolve) => {
       this.#wake = resolve;

@@ -119,7 +119,7 @@ export class Merger {
     this.#filled.delete(this.#queueOf(shard));
     this.#queues.restart(shard);
     const { birth } = this.#queueOf(shard);
-    return this.#queues.unbornOf(shard).map((child) => {
+    return this.#queues.pendingChildrenOf(shard).map((child) => {
       child.birth = birth;
       return child.shard;
     });
@@ -260,7 +260,7 @@ export class Merger {
 
   #releaseChildren(parent: ShardId, sequence: number): void {
     this.deliveredReshards++;
-    for (const child of this.#queues.unbornOf(parent))
+    for (const child of this.#queues.pendingChildrenOf(parent))
       if (child.birth?.sequence === sequence) child.birth = null;
   }
 

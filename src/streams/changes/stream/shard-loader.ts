@@ -9,7 +9,7 @@ import { type Barrier, readResponses } from "./protocol.ts";
 import type { GapReason } from "./stream-batch.ts";
 import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 
-const AT_ONCE = 3;
+const CONCURRENT_LOADS_MAX = 3;
 const QUEUE_BYTES_MAX = 2 * 1024 * 1024;
 
 export interface LoaderDeps {
@@ -45,7 +45,7 @@ export class ShardLoader {
     const load = { shard, reason };
     this.#loads.set(shard, load);
     this.#waiting.add(load);
-    if (this.#running < AT_ONCE) this.#deps.session.run(this.#work());
+    if (this.#running < CONCURRENT_LOADS_MAX) this.#deps.session.run(this.#work());
   }
 
   /** Cancels the load of `shard`, so that no more of its snapshot is queued. */

@@ -71,7 +71,7 @@ export class ShardQueues {
   }
 
   /** The children of `parent` whose birth has not been delivered. */
-  unbornOf(parent: ShardId): readonly ShardQueue[] {
+  pendingChildrenOf(parent: ShardId): readonly ShardQueue[] {
     return this.all.filter(({ birth }) => birth?.parent === parent);
   }
 

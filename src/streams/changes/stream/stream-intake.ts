@@ -33,18 +33,18 @@ export class StreamIntake {
   readonly #options: StreamOptions;
   readonly #readers: ShardReaders;
   readonly #loader: ShardLoader;
-  readonly #onNews: () => void;
+  readonly #onInput: () => void;
   /** Shards that are not read. `reason`: they continue at their next barrier; null: after their snapshot. */
   readonly #detached = new Map<ShardId, GapReason | null>();
   #roundTimer: Timer | null = null;
   #isRoundWanted = false;
 
-  /** `onNews`: the merger may be able to deliver something. `startReason`: why a shard has no watermark at the start. */
-  constructor(session: StreamSession, options: StreamOptions, onNews: () => void, startReason: GapReason) {
+  /** `onInput`: the merger may be able to deliver something. `startReason`: why a shard has no watermark at the start. */
+  constructor(session: StreamSession, options: StreamOptions, onInput: () => void, startReason: GapReason) {
     const { from, prefixes, slowsWriters } = options;
     this.#session = session;
     this.#options = options;
-    this.#onNews = onNews;
+    this.#onInput = onInput;
     const start = typeof from === "string" ? null : from;
     const watermarks = start?.shards ?? Array.from({ length: session.founding }, () => null);
     const merger = new Merger(watermarks);
@@ -62,7 +62,7 @@ export class StreamIntake {
       onPart: (part) => this.#addPart(part),
       onEntries: () => {
         this.#checkMerges();
-        onNews();
+        onInput();
       },
       onGap: (shard, reason) => this.#detach(shard, reason),
     });
@@ -72,7 +72,7 @@ export class StreamIntake {
       prefixes,
       slowsWriters,
       onBegun: (shard, reason, barrier) => this.#continueAt(shard, reason, barrier),
-      onRecords: onNews,
+      onRecords: onInput,
       onLoaded: (shard, mark) => this.#attach(shard, mark),
     });
     for (const [id, watermark] of watermarks.entries()) {
@@ -133,7 +133,7 @@ export class StreamIntake {
     if (policy === "fail") {
       const why = reason === "forked" ? "belongs to a history that was lost" : "is no longer in the backlog";
       this.gap ??= new CremaError("CREMA_WATCH_LAGGED", `the position of shard ${shard} ${why}`);
-      this.#onNews();
+      this.#onInput();
       return;
     }
     const children = this.merger.restart(shard);
@@ -192,7 +192,7 @@ export class StreamIntake {
     this.#checkMerges();
     if (this.#detached.size === 0) this.cuts.beginCatchingUp();
     this.#readers.dispatch();
-    this.#onNews();
+    this.#onInput();
   }
 
   #checkMerges(): void {
@@ -241,7 +241,7 @@ export class StreamIntake {
     const restMs = this.cuts.isSettling ? RETRY_MS : this.#options.heartbeatMs;
     this.#scheduleRound(this.#isRoundWanted || !isComplete ? 0 : restMs);
     this.#readers.dispatch();
-    this.#onNews();
+    this.#onInput();
   }
 
   #holdOf(shard: ShardId): number | null {
@@ -256,7 +256,7 @@ export class StreamIntake {
     if (isLost) this.#detach(shard, "forked");
     else if (this.#hasLostChild(shard, barrier.splitCount)) this.#detach(shard, "compacted");
     else this.merger.addBarrier(shard, round, barrier.sequence);
-    this.#onNews();
+    this.#onInput();
   }
 
   /** Reports a gap and continues `shard` at `barrier`. Returns the children that have split off meanwhile. */

@@ -8,8 +8,8 @@ export interface Write {
 }
 
 /** A batch of this size is sent. Larger ones are hardly faster, and hold their key locks longer. */
-const ARGUMENTS_ENOUGH = 12_000;
-const BYTES_ENOUGH = 1024 * 1024;
+const ARGUMENTS_TARGET = 12_000;
+const BYTES_TARGET = 1024 * 1024;
 /** A batch's hard limits. They leave space for the checkpoint below every release's transaction limits, 100,000 arguments and 24 MiB. */
 const ARGUMENTS_MAX = 99_000;
 const BYTES_MAX = 22 * 1024 * 1024;
@@ -22,7 +22,7 @@ export class Batch<Item extends Write = Write> {
   #bytes = 0;
 
   get isFull(): boolean {
-    return this.#arguments >= ARGUMENTS_ENOUGH || this.#bytes >= BYTES_ENOUGH;
+    return this.#arguments >= ARGUMENTS_TARGET || this.#bytes >= BYTES_TARGET;
   }
 
   /** Adds `write`, or returns false if it does not fit. An empty batch accepts any write. */

@@ -10,7 +10,7 @@ import type { Evictions } from "./evictions.ts";
 import { ImportFailed, quoted, Unavailable } from "./failures.ts";
 import type { Client } from "./resp/client.ts";
 import type { Command, Connection } from "./resp/connection.ts";
-import { accepted } from "./resp/endpoint.ts";
+import { checkedReply } from "./resp/endpoint.ts";
 import { type Reply, ReplyError } from "./resp/reply-parser.ts";
 import { ALL_KEYS, type Key, type KeyFilter } from "./selection.ts";
 
@@ -85,7 +85,7 @@ const PADDED_BYTES = 1024;
 const LEFT_OUT_KEYS_MAX = 10_000;
 const CONFLICTS_MAX = 100;
 /** The checkpoint before the first write. */
-export const INITIAL: Checkpoint = {
+export const INITIAL_CHECKPOINT: Checkpoint = {
   phase: "snapshot",
   layout: "all",
   replicationId: "",
@@ -107,7 +107,7 @@ export const INITIAL: Checkpoint = {
 };
 
 export async function readCheckpoint(target: Client, index: number): Promise<Checkpoint | null> {
-  return parsed(await target.call("GET", checkpointKey(index)));
+  return parseCheckpoint(await target.call("GET", checkpointKey(index)));
 }
 
 /** The checkpoints of an unfinished import by primary, with null for a missing one. Empty if there is no such import. */
@@ -142,7 +142,7 @@ export class CheckpointWriter {
 
   /** The checkpoint as of the last commit. */
   get checkpoint(): Checkpoint {
-    return this.#stored ?? INITIAL;
+    return this.#stored ?? INITIAL_CHECKPOINT;
   }
 
   /** Commits run in the order of the calls. Throws `Refused` if nothing was applied, and {@link PartlyApplied}. */
@@ -173,9 +173,9 @@ export class CheckpointWriter {
           ["WATCH", this.key],
           ["GET", this.key],
         ]);
-        const stored = parsed(text);
+        const stored = parseCheckpoint(text);
         if (!takesOver && stored?.commit !== commit && stored?.commit !== this.#stored?.commit)
-          throw this.#lost(stored);
+          throw this.#lostCheckpointError(stored);
         this.#stored = stored;
         if (stored?.commit === commit) {
           await connection.callAll([["UNWATCH"]]);
@@ -186,7 +186,7 @@ export class CheckpointWriter {
         const next = { ...this.checkpoint, ...change, hasFieldExpiry, commit };
         // The checkpoint must not move to another database.
         const removal = writes.some(({ args }) => args[0] === "SWAPDB") ? [["DEL", this.key]] : [];
-        const commands = [...removal, ...withSelects(writes), ["SET", this.key, encoded(next)]];
+        const commands = [...removal, ...withSelects(writes), ["SET", this.key, encodeCheckpoint(next)]];
         const replies = await execute(connection, commands);
         if (replies === null) continue;
         this.#stored = next;
@@ -197,7 +197,7 @@ export class CheckpointWriter {
     if (failure !== null) throw failure;
   }
 
-  #lost(stored: Checkpoint | null): ImportFailed {
+  #lostCheckpointError(stored: Checkpoint | null): ImportFailed {
     if (stored !== null) return new Superseded("another crema import has taken over");
     return new ImportFailed(
       `the checkpoint ${this.key} is gone: the import was finished, or a client of Crema deleted the key`,
@@ -214,7 +214,7 @@ async function execute(
   const failedAt = replies.findIndex((reply) => reply instanceof ReplyError);
   if (failedAt >= 0) {
     const command = failedAt === 0 ? ["MULTI"] : (commands[failedAt - 1] ?? ["EXEC"]);
-    accepted(replies[failedAt], commandLabel(command), connection.endpoint);
+    checkedReply(replies[failedAt], commandLabel(command), connection.endpoint);
   }
   return replies.at(-1) as readonly Reply[] | null;
 }
@@ -246,18 +246,18 @@ function setsFieldExpiry({ args: [name] }: Write): boolean {
   return name === "HPEXPIREAT" || name === "HSETEX";
 }
 
-function encoded(checkpoint: StoredCheckpoint): string {
+function encodeCheckpoint(checkpoint: StoredCheckpoint): string {
   if (checkpoint.leftOut.length > LEFT_OUT_KEYS_MAX)
     throw new ImportFailed(`the writes to more than ${LEFT_OUT_KEYS_MAX} keys would have to be skipped`);
   const text = JSON.stringify(checkpoint);
   return text.padEnd(Math.ceil(text.length / PADDED_BYTES) * PADDED_BYTES);
 }
 
-function parsed(text: Reply | undefined): StoredCheckpoint | null {
+function parseCheckpoint(text: Reply | undefined): StoredCheckpoint | null {
   if (typeof text !== "string") return null;
   try {
     const value = JSON.parse(text);
-    if (typeof value?.commit === "string") return { ...INITIAL, ...value };
+    if (typeof value?.commit === "string") return { ...INITIAL_CHECKPOINT, ...value };
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
   }

@@ -6,7 +6,7 @@ import { lossOnTarget } from "./cut-over.ts";
 import { ImportFailed } from "./failures.ts";
 import { Follower, type FollowOptions, RESYNC_ADVICE } from "./follower.ts";
 import type { Client } from "./resp/client.ts";
-import { cutOff, type Source } from "./source.ts";
+import { linkDownError, type Source } from "./source.ts";
 import { beginImport, readTargetState } from "./target.ts";
 
 /** The cut-over waits until the source has had no writes of clients for this long. */
@@ -66,7 +66,7 @@ export async function untilQuiet(followers: readonly Follower[], signal: AbortSi
     state === "following" && currentAtMs >= Math.max(startedAtMs, lastClientWriteAtMs) + QUIET_MS;
   for (; ; await sleep(POLL_MS, undefined, { signal })) {
     const stale = followers.find(({ isSourceCutOff }) => isSourceCutOff);
-    if (stale !== undefined) throw cutOff(stale.address);
+    if (stale !== undefined) throw linkDownError(stale.address);
     if (followers.every(isQuiet)) return;
   }
 }

@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { requestText } from "../../execution/resp/request-text.ts";
 import { ImportFailed, quoted, Refused, Unavailable } from "./failures.ts";
 import type { Command } from "./resp/connection.ts";
-import { accepted, addressOf, type Endpoint, loginCommands, openSocket } from "./resp/endpoint.ts";
+import { addressOf, checkedReply, type Endpoint, loginCommands, openSocket } from "./resp/endpoint.ts";
 import { ReplyError, ReplyParser } from "./resp/reply-parser.ts";
 
 export interface StreamPosition {
@@ -153,7 +153,7 @@ export class ReplicationLink {
     const end = text.indexOf("\r\n");
     this.#buffered = text.slice(end + 2) + this.#buffered;
     if (command !== null && text.startsWith("-"))
-      accepted(new ReplyError(text.slice(1, end)), command, this.#endpoint);
+      checkedReply(new ReplyError(text.slice(1, end)), command, this.#endpoint);
     return text.slice(0, end);
   }
 

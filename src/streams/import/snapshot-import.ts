@@ -3,7 +3,7 @@
  * a replication stream, with expiry held until the last one.
  */
 import type { Census } from "./census.ts";
-import { type Checkpoint, INITIAL } from "./checkpoint.ts";
+import { type Checkpoint, INITIAL_CHECKPOINT } from "./checkpoint.ts";
 import { releaseImport } from "./cut-over.ts";
 import { evictionSince } from "./evictions.ts";
 import { ImportFailed, UnreadableInput } from "./failures.ts";
@@ -27,7 +27,7 @@ export interface ImportOptions extends Omit<LoadOptions, "holdsExpiry"> {
 /** Counts the whole input into `census`, without writing to the cluster. */
 export async function inspect(input: Input, selection: Selection, census: Census): Promise<void> {
   const writer = {
-    checkpoint: INITIAL,
+    checkpoint: INITIAL_CHECKPOINT,
     async commit(_: unknown, change?: Partial<Checkpoint>): Promise<void> {
       this.checkpoint = { ...this.checkpoint, ...change };
     },

@@ -62,7 +62,7 @@ export class Source {
     const layout = primaries
       .map(({ slots }) => slots?.map((range) => range.join("-")).join(",") ?? "all")
       .join(" ");
-    if (this.layout !== "" && layout !== this.layout) throw resharded();
+    if (this.layout !== "" && layout !== this.layout) throw slotsMovedError();
     this.primaries = primaries;
     this.layout = layout;
   }
@@ -86,7 +86,7 @@ export class Source {
   /** Throws `ImportFailed` if the source reports that it is a replica without a link to its primary. */
   async checkLinks(): Promise<void> {
     for (const [index, { endpoint }] of this.primaries.entries())
-      if ((await unlessRefused(this.progressOf(index)))?.isCutOff) throw cutOff(addressOf(endpoint));
+      if ((await unlessRefused(this.progressOf(index)))?.isCutOff) throw linkDownError(addressOf(endpoint));
   }
 
   async #discover(connection: Connection): Promise<readonly Primary[]> {
@@ -133,7 +133,7 @@ async function isClusterNode(connection: Connection): Promise<boolean> {
 }
 
 /** The error for a source that is a replica without a link to its primary. Its data may be of any age. */
-export function cutOff(address: string): ImportFailed {
+export function linkDownError(address: string): ImportFailed {
   return new ImportFailed(
     `${address} is a replica whose link to its primary is down, so it may lack writes. ` +
       "Repair the link, name the primary, or promote the replica with REPLICAOF NO ONE",
@@ -141,7 +141,7 @@ export function cutOff(address: string): ImportFailed {
 }
 
 /** The error for moved slots. Two primaries' streams have no common order, so a moved key's removal could overtake its arrival. */
-export function resharded(): ImportFailed {
+export function slotsMovedError(): ImportFailed {
   return new ImportFailed(
     "slots of the source have moved, which an import cannot follow. Let the resharding end, and import again with --resync",
   );

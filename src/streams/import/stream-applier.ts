@@ -7,7 +7,7 @@ import { Batch, type Write } from "./batch.ts";
 import { isKnownWrite } from "./key-uses.ts";
 import type { StreamedCommand } from "./replication-link.ts";
 import type { Command } from "./resp/connection.ts";
-import { resharded } from "./source.ts";
+import { slotsMovedError } from "./source.ts";
 import {
   APPLIED_IN_PARTS,
   type CommitterDeps,
@@ -68,7 +68,7 @@ export class StreamApplier {
   async #addCommand(command: Command): Promise<void> {
     const { clearOwnKeys } = this.#deps;
     const name = command[0] as string;
-    if (clearOwnKeys !== null && SLOT_MIGRATION.has(name)) throw resharded();
+    if (clearOwnKeys !== null && SLOT_MIGRATION.has(name)) throw slotsMovedError();
     if (clearOwnKeys !== null && name.startsWith("FLUSH")) return await this.#flushOwnKeys(clearOwnKeys);
     // These cannot share a transaction with a cross-shard command.
     if (name === "SWAPDB" || name === "FUNCTION") await this.#commitBatch();

@@ -35,7 +35,7 @@ export const APPLIED_IN_PARTS =
   "a command or transaction of the source cannot be atomic on Crema; applying it in parts";
 
 /** Errors that the same writes may avoid in separate transactions. */
-const ABOUT_TRANSACTION = /^CROSSSLOT|would take too long|would need too much memory/;
+const TRANSACTION_ERROR = /^CROSSSLOT|would take too long|would need too much memory/;
 /** Commands that cannot be skipped, because that would leave an unknown set of keys wrong. */
 const UNSKIPPABLE = /^(SWAPDB|FLUSH)/;
 
@@ -63,7 +63,7 @@ export class StreamCommitter {
     } catch (error) {
       if (error instanceof PartlyApplied) return await this.#leaveOutFailed(writes, results, start, error);
       if (error instanceof Refused && isAboutWrite(error.reply))
-        return await this.#narrow(writes, end, error);
+        return await this.#bisect(writes, end, error);
       throw error;
     }
     this.#report(skips);
@@ -78,7 +78,7 @@ export class StreamCommitter {
     );
   }
 
-  async #narrow(writes: readonly StreamWrite[], end: Position, refusal: Refused): Promise<void> {
+  async #bisect(writes: readonly StreamWrite[], end: Position, refusal: Refused): Promise<void> {
     const [first] = writes;
     if (first === undefined) throw refusal;
     if (writes.length === 1) {
@@ -89,7 +89,7 @@ export class StreamCommitter {
       (at) => at > 0 && writes[at]?.before.offset !== writes[at - 1]?.before.offset,
     );
     if (unitStarts.length === 0) {
-      if (!this.#deps.skipsUnsupported && !ABOUT_TRANSACTION.test(refusal.reply))
+      if (!this.#deps.skipsUnsupported && !TRANSACTION_ERROR.test(refusal.reply))
         await this.#stopAt({ write: first, unsupported: `its transaction (${refusal.reply})` }, writes);
       if (first.before.writesDone === 0 && end.writesDone === 0) this.#deps.notify(APPLIED_IN_PARTS);
     }

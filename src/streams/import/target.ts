@@ -1,6 +1,6 @@
 /** The Crema cluster that an import writes to, through the Redis protocol. */
 import { DATABASES } from "../../foundation/base/databases.ts";
-import { type Checkpoint, CheckpointWriter, INITIAL, readCheckpoints } from "./checkpoint.ts";
+import { type Checkpoint, CheckpointWriter, INITIAL_CHECKPOINT, readCheckpoints } from "./checkpoint.ts";
 import { readEvictions } from "./evictions.ts";
 import { ImportFailed } from "./failures.ts";
 import { Client, infoField, type Session, unlessRefused, withFirstAvailable } from "./resp/client.ts";
@@ -72,7 +72,7 @@ export async function beginImport(
   initial: Partial<Checkpoint>,
   resets: boolean,
 ): Promise<CheckpointWriter> {
-  const checkpoint = { ...INITIAL, ...initial, evictions: await readEvictions(target) };
+  const checkpoint = { ...INITIAL_CHECKPOINT, ...initial, evictions: await readEvictions(target) };
   const writer = await CheckpointWriter.claim(target, 0, checkpoint);
   // Half a collection of an interrupted import must not count as an existing key.
   const { partialKey } = writer.checkpoint;

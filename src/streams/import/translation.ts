@@ -18,7 +18,7 @@ type Translator = (args: Command, nowMs: number) => Iterable<Command>;
 
 /** The maximum number of members or keys of one command. A transaction refuses a command with more than 10,000 keys. */
 const ITEMS_MAX = 5_000;
-const COMMAND_BYTES_ENOUGH = 4 * 1024 * 1024;
+const COMMAND_BYTES_TARGET = 4 * 1024 * 1024;
 /** Where the string is in the translated commands that write one. */
 const VALUE_POSITIONS: ReadonlyMap<string, number> = new Map(
   Object.entries({ SET: 2, SETNX: 2, GETSET: 2, APPEND: 2, SETRANGE: 3 }),
@@ -111,8 +111,8 @@ function* inPieces(commands: Iterable<Command>): Generator<Command, void> {
       for (let at = 1; at < args.length; at += 2) yield* inPieces([["SET", ...args.slice(at, at + 2)]]);
     else if (valueAt === 0 || !isLong(value)) yield args;
     else
-      for (let at = 0; at < value.length; at += COMMAND_BYTES_ENOUGH) {
-        const piece = value.slice(at, at + COMMAND_BYTES_ENOUGH);
+      for (let at = 0; at < value.length; at += COMMAND_BYTES_TARGET) {
+        const piece = value.slice(at, at + COMMAND_BYTES_TARGET);
         if (name === "SETRANGE") yield [name, key, `${Number(args[2]) + at}`, piece];
         else
           yield at > 0 || name === "APPEND" ? ["APPEND", key, piece] : ["SET", key, piece, ...args.slice(3)];
@@ -201,7 +201,7 @@ function* split(args: Command, fixed: number, width: number): Generator<Command,
   let start = fixed;
   let bytes = 0;
   for (let at = fixed; at < args.length; at += width) {
-    if (at - start === ITEMS_MAX * width || bytes >= COMMAND_BYTES_ENOUGH) {
+    if (at - start === ITEMS_MAX * width || bytes >= COMMAND_BYTES_TARGET) {
       yield [...args.slice(0, fixed), ...args.slice(start, at)];
       start = at;
       bytes = 0;

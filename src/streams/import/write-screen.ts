@@ -75,15 +75,15 @@ export class WriteScreen {
     if (parts !== null) return joined(parts.map((part) => this.#screenKeys(part)));
     if ((name === "DEL" || name === "UNLINK") && write.unsupported === undefined) return NOTHING;
     const removal = problem === undefined ? removalFromSource(write.args) : null;
-    if (removal === null) return this.#lose(written, problem ?? NOT_IMPORTED);
+    if (removal === null) return this.#leaveOut(written, problem ?? NOT_IMPORTED);
     return joined([
       this.#screenKeys({ ...write, args: removal }),
-      this.#lose(written.slice(1), NOT_IMPORTED),
+      this.#leaveOut(written.slice(1), NOT_IMPORTED),
     ]);
   }
 
   /** Leaves out the selected ones of `keys`. */
-  #lose(keys: readonly Key[], reason: string): Screened {
+  #leaveOut(keys: readonly Key[], reason: string): Screened {
     return joined(
       keys.map((key) => {
         if (!this.#selection.includes(key) || this.#leftOut.has(String(key))) return NOTHING;

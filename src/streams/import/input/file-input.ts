@@ -81,7 +81,7 @@ async function* readFiles(
       }
     } catch (error) {
       if (error instanceof TruncatedLog && path === paths.at(-1)) incomplete(error.message);
-      else throw explained(name, error);
+      else throw asImportError(name, error);
     } finally {
       file.destroy();
     }
@@ -120,11 +120,11 @@ async function pathsIn(manifest: string): Promise<readonly string[]> {
 
 function reading<Result>(name: string, work: Promise<Result>): Promise<Result> {
   return work.catch((error) => {
-    throw explained(name, error);
+    throw asImportError(name, error);
   });
 }
 
-function explained(name: string, error: unknown): unknown {
+function asImportError(name: string, error: unknown): unknown {
   const isAboutFile =
     error instanceof UnreadableInput ||
     error instanceof UnreadableRdb ||

@@ -2,7 +2,7 @@
 import type { Socket } from "node:net";
 import { requestText } from "../../../execution/resp/request-text.ts";
 import { Unavailable } from "../failures.ts";
-import { accepted, addressOf, type Endpoint, loginCommands, openSocket } from "./endpoint.ts";
+import { addressOf, checkedReply, type Endpoint, loginCommands, openSocket } from "./endpoint.ts";
 import { type Reply, ReplyParser } from "./reply-parser.ts";
 
 export type Command = readonly string[];
@@ -68,7 +68,7 @@ export class Connection {
   /** Like {@link sendAll}, but throws the first error. */
   async callAll(commands: readonly Command[]): Promise<Reply[]> {
     const replies = await this.sendAll(commands);
-    return replies.map((reply, at) => accepted(reply, commands[at]?.[0] ?? "", this.endpoint));
+    return replies.map((reply, at) => checkedReply(reply, commands[at]?.[0] ?? "", this.endpoint));
   }
 
   close(): void {

@@ -61,7 +61,7 @@ export function loginCommands({ user, password }: Endpoint): readonly (readonly 
 }
 
 /** Returns `reply` unless it is an error. Throws {@link Unavailable} or {@link ImportFailed}. */
-export function accepted(reply: Reply | undefined, command: string, endpoint: Endpoint): Reply {
+export function checkedReply(reply: Reply | undefined, command: string, endpoint: Endpoint): Reply {
   if (!(reply instanceof ReplyError)) return reply ?? null;
   const text = `${addressOf(endpoint)} refused ${command}: ${reply.message}`;
   if (isTemporary(reply)) throw new Unavailable(text);

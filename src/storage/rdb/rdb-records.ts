@@ -101,7 +101,7 @@ export async function* readLeadingRdb(
       else input.push(chunk.value);
     }
   } catch (error) {
-    throw explained(error, input);
+    throw asUnreadableRdb(error, input);
   }
   return { position: input.position, rest: REPLICATION_MARK.test(input.unread) ? "" : input.unread };
 }
@@ -122,11 +122,11 @@ export function* dumpRecords(key: RdbKey, dump: string): Generator<KeyRecord, vo
   try {
     for (const record of keyRecords(parts, key)) if (record !== null) yield record;
   } catch (error) {
-    throw explained(error, input);
+    throw asUnreadableRdb(error, input);
   }
 }
 
-function explained(error: unknown, { position }: RdbInput): unknown {
+function asUnreadableRdb(error: unknown, { position }: RdbInput): unknown {
   if (error instanceof TruncatedDump)
     return new UnreadableRdb(`it is truncated: the item at byte ${position} is incomplete`);
   if (error instanceof OversizedDump) return new UnreadableRdb(`the item at byte ${position} is too large`);

@@ -25,12 +25,12 @@ interface ShardLists {
   readonly ranks: readonly number[];
 }
 
-const kept = new Map<string, ShardLists>();
+const listsByLayout = new Map<string, ShardLists>();
 
 /** The lists that enumerate the shards of a layout. Every replica has a shard map, so copies would take memory in the square of the shards. */
 function shardLists(founding: number, count: number): ShardLists {
   const name = `${founding} ${count}`;
-  const known = kept.get(name);
+  const known = listsByLayout.get(name);
   if (known !== undefined) return known;
   const ids = Array.from({ length: count }, (_, shard) => shardId(shard));
   const groups = ids.map(groupOfShard);
@@ -38,8 +38,8 @@ function shardLists(founding: number, count: number): ShardLists {
   const ranks: number[] = [...ids];
   for (const [rank, shard] of ordered.entries()) ranks[shard] = rank;
   const lists = { ids, groups, allGroups: [SYSTEM_GROUP, ...groups], ordered, ranks };
-  if (kept.size >= CACHED_LAYOUTS_MAX) kept.clear();
-  kept.set(name, lists);
+  if (listsByLayout.size >= CACHED_LAYOUTS_MAX) listsByLayout.clear();
+  listsByLayout.set(name, lists);
   return lists;
 }
 

@@ -6,11 +6,11 @@ import type { ShardMap } from "./shard-map.ts";
 /** Bounds the search for names. If a placement rule keeps all names off some shard, that shard uses the first name. */
 const TRIES_PER_SHARD = 64;
 
-const known = new WeakMap<ShardMap, ReadonlyMap<ShardId, string>>();
+const namesByMap = new WeakMap<ShardMap, ReadonlyMap<ShardId, string>>();
 
 /** The lowest-numbered name that belongs to `shard`. After a split, the parent's name is therefore that of one of the halves. */
 export function tagIndexOf(map: ShardMap, shard: ShardId): string {
-  return (known.get(map) ?? findNames(map)).get(shard) ?? nameOf(0);
+  return (namesByMap.get(map) ?? findNames(map)).get(shard) ?? nameOf(0);
 }
 
 /** The names of all indexes that may exist, including those of shards that have merged. */
@@ -27,7 +27,7 @@ function findNames(map: ShardMap): ReadonlyMap<ShardId, string> {
     const shard = map.shardOf(nameOf(number));
     if (!names.has(shard)) names.set(shard, nameOf(number));
   }
-  known.set(map, names);
+  namesByMap.set(map, names);
   return names;
 }
 

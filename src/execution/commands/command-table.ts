@@ -15,7 +15,7 @@ const redisCommands: ShardCommands = new CommandIndex(
 );
 const internal = awaitReady(redisCommands);
 
-/** The commands that execute in the shard, for the state machine and for the code that routes requests to it. `entries` has those of Redis. */
+/** The commands that execute in the shard, for the state machine and the router. `entries` lists only the Redis commands. */
 export const SHARD_COMMANDS: ShardCommands = Object.freeze({
   entries: redisCommands.entries,
   find: (name: string) => redisCommands.find(name) ?? (name === internal.name ? internal : undefined),

@@ -28,9 +28,9 @@ export type Keys = {
 } & (
   | {
       readonly first: number;
-      /** A negative position counts from the end. */
+      /** The position of the last key. A negative position counts from the end. */
       readonly last: number;
-      /** Default: 1. */
+      /** The distance between two key positions. Default: 1. */
       readonly step?: number;
       /** Finds all keys, if options can add some. */
       readonly find?: FindPositions;
@@ -45,17 +45,17 @@ export function oneKey(flags: KeyFlagsSpec): Keys {
   return { first: 1, last: 1, flags };
 }
 
-/** Runs on the node that received the request, and reaches data through typed log operations and queries. */
+/** A command that runs on the node that received the request, and reaches data through typed log operations and queries. */
 interface NodeDeclaration<Context extends CommandContext> extends CommandDescription, NodeExecution<Context> {
   readonly executes: "node";
   readonly keys: Keys | typeof NO_KEYS;
 }
 
-/** Runs inside the state machine. The log carries its arguments, so every replica must know it. */
+/** A command that runs inside the state machine. The log carries its arguments, so every replica must know it. */
 interface ShardDeclaration extends CommandDescription, ShardExecution {
   readonly executes: "shard";
   readonly keys: Keys;
-  /** A new command needs the newest cluster version: replicas of older releases cannot apply it. */
+  /** The first cluster version with the command. A new command needs the newest, because older replicas cannot apply it. */
   readonly since: number;
 }
 
@@ -76,7 +76,7 @@ export type CommandDeclaration<Context extends CommandContext = CommandContext> 
   | ShardRead
   | ShardWrite;
 
-/** `Context`: what a command that executes on the node runs with. Only a command that needs a connection specifies it. */
+/** Builds a command's specification. Only a command that needs a connection specifies `Context`, the argument of its `run`. */
 export function defineCommand<Context extends CommandContext = CommandContext>(
   declaration: CommandDeclaration<Context>,
 ): CommandSpec<Context> {

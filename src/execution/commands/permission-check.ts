@@ -17,14 +17,14 @@ export interface Permissions extends WithSelectors<Permissions> {
   readonly mayReadAll: boolean;
 }
 
-/** The first thing that a request needs and its user lacks. */
+/** The first permission that a request needs and its user lacks. */
 export interface MissingPermission {
   readonly reason: "channel" | "command" | "key";
   /** The name of the command, key or channel. */
   readonly object: string;
 }
 
-/** The facts that decide access. `subcommands` is set for a family such as XGROUP. */
+/** The properties of a command that decide access. `subcommands` is set for a family such as XGROUP. */
 export type CheckedCommand = CommandFacts & { readonly subcommands?: unknown };
 
 /** Returns what forbids running `spec` with `args`, or null when the request is allowed. Keys in `args` carry no database prefix. */
@@ -35,7 +35,7 @@ export function missingPermission(
 ): MissingPermission | null {
   let missing = missingInRules(permissions, spec, args);
   if (missing === null) return null;
-  // As in Redis, the refusal is that of the rules which allowed the most arguments.
+  // As in Redis, the error comes from the selector that allowed the most arguments.
   const reach = ({ reason, object }: MissingPermission): number =>
     reason === "command" ? 0 : args.indexOf(object, 1);
   for (const selector of permissions.selectors ?? []) {

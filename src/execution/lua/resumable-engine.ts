@@ -10,7 +10,7 @@ type Functions = Readonly<Record<string, ResumableNative>>;
 export class ResumableEngine extends LuaEngine {
   readonly #calls = new ResumableCalls(this.interpreter);
 
-  /** `resumable`: by library, the resumable forms of some functions in `extensions`. */
+  /** `resumable` holds the resumable forms of some functions in `extensions`, by library name. */
   constructor(
     extensions: ConstructorParameters<typeof LuaEngine>[0],
     resumable: Readonly<Record<string, Functions>>,
@@ -22,7 +22,7 @@ export class ResumableEngine extends LuaEngine {
       this.#register(globals.get(name) as LuaTable, functions);
   }
 
-  /** As {@link run}. Yields whenever the script is suspended. */
+  /** The resumable form of {@link run}. Yields whenever the script is suspended. */
   *runResumably(
     script: Script,
     variables: Readonly<Record<string, LuaValue>>,
@@ -33,7 +33,7 @@ export class ResumableEngine extends LuaEngine {
     return yield* this.callResumably(script, []);
   }
 
-  /** As {@link call}, with the steps and bytes that {@link define} has left. */
+  /** The resumable form of {@link call}. It uses the steps and bytes that {@link define} has left. */
   *callResumably(callee: LuaFunction, args: LuaValue[]): Generator<undefined, LuaValue> {
     return firstOf(yield* this.#calls.run(callee, args));
   }

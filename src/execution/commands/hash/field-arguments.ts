@@ -15,17 +15,17 @@ const FIELDS_TWICE = refusal("ERR FIELDS keyword specified multiple times");
 const NO_FIELDS = refusal("ERR missing FIELDS argument");
 
 export interface ExpireArguments {
-  /** Since 1970. */
+  /** The expiry as a Unix time. */
   readonly momentMs: number;
   readonly condition: (typeof CONDITIONS)[number] | null;
   readonly fields: readonly string[];
 }
 
 export interface AccessArguments {
-  /** Since 1970; null if the command names no expiry. */
+  /** The expiry as a Unix time in milliseconds, or a keyword. Null if the command names no expiry. */
   readonly expiry: number | "PERSIST" | "KEEPTTL" | null;
   readonly condition: "FNX" | "FXX" | null;
-  /** Of HSETEX: each followed by its value. */
+  /** The field names. For HSETEX, each is followed by its value. */
   readonly fields: readonly string[];
 }
 
@@ -34,7 +34,7 @@ export function wallMsOf({ machineTimeMs, epochMs }: ShardClock): number {
   return Math.floor(machineTimeMs) + epochMs;
 }
 
-/** Checks a command that has nothing but its fields behind the key. */
+/** Validates a command whose key is followed only by the field list. */
 export function fieldListError(args: readonly string[]): ErrorReply | null {
   const [, , keyword = "", numfields = ""] = args;
   if (keyword.toUpperCase() !== "FIELDS")
@@ -47,7 +47,7 @@ export function fieldListError(args: readonly string[]): ErrorReply | null {
     : refusal("ERR The `numfields` parameter must match the number of arguments");
 }
 
-/** HEXPIRE and its variants. Options may also follow the fields. `nowMs`: since 1970. */
+/** Parses the arguments of HEXPIRE and its variants. Options may also follow the fields. `nowMs` is a Unix time. */
 export function expireArguments(
   args: readonly string[],
   unit: ExpiryUnit,
@@ -80,7 +80,7 @@ export function expireArguments(
   return { momentMs, condition: [...conditions][0] ?? null, fields };
 }
 
-/** HGETEX and HSETEX, in the same way. */
+/** Parses the arguments of HGETEX and HSETEX. Options may also follow the fields. `nowMs` is a Unix time. */
 export function accessArguments(args: readonly string[], nowMs: number): AccessArguments | ErrorReply {
   const name = (args[0] as string).toLowerCase();
   const isSet = name === "hsetex";

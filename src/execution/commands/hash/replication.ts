@@ -2,7 +2,7 @@
 import { type Aftermath, type Effect, onKeyWith } from "../../../storage/shard/effects/effect.ts";
 import type { Hash } from "../../../storage/store/collections/hash.ts";
 
-/** Gives `fields` the expiries that they have now, and removes those that are gone. `arePersistent`: the receiver has no expiries for them. */
+/** Returns commands that set the current expiries of `fields`, and remove deleted ones. `arePersistent`: the receiver has no expiries yet. */
 export function expiryEffects(
   after: Aftermath,
   name: string,
@@ -31,7 +31,7 @@ export function expiryEffects(
   return gone.length === 0 ? effects : [...effects, onKeyWith("HDEL", name, gone)];
 }
 
-/** Stores fields with their values, and then gives them the expiries that they have now. */
+/** Returns commands that store the field-value `pairs`, and then give the fields their current expiries. */
 export function setEffects(after: Aftermath, name: string, pairs: readonly string[]): Effect[] {
   const fields = pairs.filter((_, at) => at % 2 === 0);
   return [onKeyWith("HSET", name, pairs), ...expiryEffects(after, name, fields, true)];

@@ -33,7 +33,7 @@ export const USAGE = {
 
 const SUBCOMMANDS: Subcommands = { usage: { ...USAGE, run: answerUsage } };
 
-/** As scripts have it. Accounted bytes are equal on all replicas. */
+/** The MEMORY command for scripts, with USAGE only. It is deterministic, because accounted bytes are equal on all replicas. */
 export const MEMORY = defineCommand({
   ...MEMORY_FACTS,
   since: SINCE.scriptInspection,

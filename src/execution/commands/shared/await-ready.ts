@@ -9,7 +9,7 @@ import { READ_ONLY_EFFECTS, type ShardCommand } from "../../../storage/shard/exe
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
 import { ErrorReply } from "../../../storage/shard/reply.ts";
 
-/** `commands`: those that it can wait for. */
+/** Creates the `await-ready` command, which can wait for any blocking command in `commands`. */
 export function awaitReady(commands: ShardCommands): ShardCommand {
   const isServed = (context: ShardContext): boolean => {
     const args = context.args.slice(2);

@@ -11,12 +11,12 @@ const POP_OF_END: Readonly<Record<string, string>> = Object.freeze({
   MAX: "ZPOPMAX",
 });
 
-/** For a reply that begins with the key. */
+/** Replicates a pop whose reply begins with the key as `command` on that key. */
 export function asSinglePop(command: string): CommandReplication {
   return (_, reply) => [onKey(command, (reply as readonly string[])[0] as string)];
 }
 
-/** For LMPOP and its relatives, whose number of keys is at position `at`. The reply is the key and the popped elements. */
+/** Replicates a pop such as LMPOP, whose number of keys is at position `at`. The reply is the key and the popped elements. */
 export function asCountedPop(at: number): CommandReplication {
   return (args, reply) => {
     const [key, popped] = reply as readonly [string, readonly Reply[]];

@@ -5,17 +5,17 @@ import { copySteps } from "../../../storage/shard/metering/prices.ts";
 import type { ErrorReply } from "../../../storage/shard/reply.ts";
 import type { Stream } from "../../../storage/store/collections/stream.ts";
 
-/** Decoding one entry, or one record of a group, for a reply. */
+/** The price of decoding one entry, or one record of a group, for a reply. */
 export const STEPS_PER_RECORD = 100;
 export const STEPS_PER_FIELD = 3;
-/** Finding the last entry, which decodes its whole page. */
+/** The price of finding the last entry, which decodes its whole page. */
 export const LAST_ENTRY_STEPS = 2_500;
-/** Adding, moving or removing one pending entry. */
+/** The price of adding, moving or removing one pending entry. */
 const STEPS_PER_PENDING = 600;
 /** With names up to this length, pending entries take little more memory than the ids that they stand for. */
 const SHORT_NAMES_BYTES_MAX = 256;
 
-/** The price of changing `count` pending entries. `nameBytes`: of group and consumer together. */
+/** The price of changing `count` pending entries. `nameBytes` is the total length of the group and consumer names. */
 export function pendingSteps(count: number, nameBytes: number): number {
   return count * (STEPS_PER_PENDING + copySteps(16 * nameBytes));
 }

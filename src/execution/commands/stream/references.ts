@@ -1,6 +1,6 @@
 /**
- * What becomes of the references of consumer groups when entries are removed. KEEPREF leaves them, DELREF removes them, and ACKED removes only
- * entries that every group has read and acknowledged.
+ * The policies for the references of consumer groups when entries are removed. KEEPREF leaves them, DELREF removes them, and
+ * ACKED removes only entries that every group has read and acknowledged.
  */
 import { type Effect, onKeyWith } from "../../../storage/shard/effects/effect.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
@@ -14,10 +14,10 @@ const POLICIES = ["KEEPREF", "DELREF", "ACKED"] as const;
 
 export type ReferencePolicy = (typeof POLICIES)[number];
 
-/** The commands that repeat a trim, by the arguments of its command. They cannot be derived from the stream afterwards. */
+/** The replication commands of each trim, keyed by its arguments. They cannot be derived from the stream afterwards. */
 const trimEffects = new WeakMap<readonly string[], readonly Effect[]>();
 
-/** `word` in capitals. */
+/** Parses a reference policy. `word` must be in upper case. */
 export function policyOf(word: string): ReferencePolicy | undefined {
   return POLICIES.find((policy) => policy === word);
 }
@@ -58,7 +58,7 @@ export function prepareTrim(
   const excess =
     typeof keep === "number" ? stream.length + added - keep : entries.countRange("", keep) + added;
   const removedMax = Math.max(0, limit > 0 ? Math.min(limit, excess) : excess);
-  // As Redis does, ACKED looks a page further for entries that can go instead of referenced ones.
+  // As Redis does, ACKED looks a page further for entries that can be removed instead of referenced ones.
   const further = policy === "ACKED" && typeof keep === "number" && excess > 0 ? ENTRY_PAGES.membersMax : 0;
   const firstUnread = policy === "ACKED" ? readByAll(context, stream) : stream.length;
   if (firstUnread instanceof ErrorReply) return firstUnread;
@@ -86,7 +86,7 @@ export function prepareTrim(
   };
 }
 
-/** What Redis replicas are sent for the trim that a command has done by {@link prepareTrim}; undefined if it did none. */
+/** Returns the replication commands for a trim that {@link prepareTrim} has run, or undefined if the command did not trim. */
 export function effectsOfTrim(args: readonly string[]): readonly Effect[] | undefined {
   return trimEffects.get(args);
 }
@@ -100,7 +100,7 @@ function readByAll(context: ShardContext, stream: Stream): number | ErrorReply {
   return stream.entries.countRange("", `${lastId}\0`);
 }
 
-/** The first `leading` of `ids` are the first entries of the stream. */
+/** Removes the entries `ids`, and returns the replication commands. The first `leading` ids are the head of the stream. */
 function remove(key: string, stream: Stream, ids: readonly StreamId[], leading: number): Effect[] {
   const keep = stream.length - leading;
   stream.trim({ keep, isApproximate: false, limit: 0 });

@@ -109,7 +109,7 @@ function deleteEntries(context: ShardContext): Reply {
   return replies;
 }
 
-/** As XACK and XDEL, in the order in which the stream was changed. */
+/** Replicates the deletion as XACK and XDEL, in the order in which the stream was changed. */
 function replicateDeletion(args: readonly string[], reply: Reply, after: Aftermath): readonly Effect[] {
   const key = args[1] as string;
   const { group, policy, ids } = parseDeletion(args) as Deletion;

@@ -48,7 +48,7 @@ function keyPositions(args: readonly string[]): readonly number[] {
   return count < 1 || 2 + 2 * count > args.length ? [] : Array.from({ length: count }, (_, at) => 2 + 2 * at);
 }
 
-/** The operation for all keys, or the error to answer. */
+/** Returns the log operation for all keys, or an error message. */
 function parseOp(context: CommandContext): SetManyExpiringOp | string {
   const { args } = context;
   const count = Number(parseInteger(context.arg(1)) ?? 0);

@@ -7,7 +7,7 @@ import { invalidExpireTime } from "../replies/error-text.ts";
 
 export interface SetOptions {
   readonly condition: "always" | "if-absent" | "if-present";
-  /** Excludes a `condition`. */
+  /** A comparison with the current value, such as IFEQ. It cannot be combined with NX or XX. */
   readonly test: ValueTest | null;
   readonly returnOld: boolean;
   readonly keepTtl: boolean;
@@ -53,7 +53,7 @@ export function parseSetOptions(args: readonly string[], from = 3): SetOptions |
   return test !== null && condition !== "always" ? null : { condition, test, returnOld, keepTtl, unit, time };
 }
 
-/** Milliseconds, or the error to answer. Zero or less with a unit means that the time has passed. */
+/** Returns the TTL in milliseconds, or an error message. Zero or less with a unit means that the time has passed. */
 export function ttlOf(context: CommandContext, options: SetOptions): number | string {
   if (options.unit === null) return options.keepTtl ? KEEP_TTL : NO_TTL;
   const invalid = invalidExpireTime(context.spec.name);

@@ -1,6 +1,6 @@
 /**
- * What an unmetered script may use of the work and memory that release 0.2.0 did not count. Such a script must have the result that it has in
- * that release, so the allowance is large: several seconds, and half of the smallest default heap.
+ * An unmetered script's budget for the work and memory that release 0.2.0 did not count. Such a script must have the result that
+ * it has in that release, so the allowance is large: several seconds, and half of the smallest default heap.
  */
 
 /** Smaller objects do not count, because the limits of 0.2.0 bound their number. */

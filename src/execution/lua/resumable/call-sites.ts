@@ -6,7 +6,7 @@ type SyntaxNode = Expression | Statement;
 
 const known = new WeakMap<SyntaxNode, boolean>();
 
-/** The body of an inner function does not count. A generic `for` calls its iterator. */
+/** Whether `node` contains a call. The body of an inner function does not count. A generic `for` calls its iterator. */
 export function hasCall(node: SyntaxNode): boolean {
   if (node.type === "call" || node.type === "method" || node.type === "for-each") return true;
   const result =

@@ -23,7 +23,7 @@ export function withOperands<Result>(
     .slice(0, operands.findLastIndex(hasCall) + 1)
     .filter(({ type }) => type !== "constant" && type !== "varargs");
   const codes = early.map((operand) => resumableExpression(compilation, operand));
-  // Ordinary code never enters resumable code, so a recursion cannot overwrite this while it is read.
+  // Ordinary code never enters resumable code, so a recursion cannot overwrite `current` while it is read.
   let current: readonly LuaResults[] = [];
   compilation.evaluated = new Map(early.map((operand, at) => [operand, () => current[at]]));
   const finish = compile();
@@ -81,7 +81,7 @@ export function resumableList(
   return withOperands(compilation, list, () => listOfArguments(compileArguments(compilation, list)));
 }
 
-/** Code that evaluates the target and the arguments of `call`, and does not make it. */
+/** Code that evaluates the target and the arguments of `call`, without making the call. */
 export function preparedCall(compilation: Compilation, call: CallExpression): ResumableCode<CallRequest> {
   const { interpreter } = compilation;
   compilation.cost++;

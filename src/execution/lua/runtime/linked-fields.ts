@@ -2,7 +2,7 @@
  * The fields of a table for which a `Map` would not take constant time. V8 leaves deleted entries in a map's buckets and
  * in its order until the map is full, and it hashes a very long string by its length alone.
  *
- * The order is that of a `Map`, also for a walk during which fields come and go, so scripts cannot see the difference.
+ * The order is that of a `Map`, also for a walk during which fields are added and removed, so scripts cannot see the difference.
  */
 
 /** V8 hashes the content of strings up to this length. */
@@ -10,9 +10,9 @@ export const HASHED_LENGTH_MAX = 16_383;
 
 export class FieldNode<Value> {
   readonly key: Value | undefined;
-  /** Its key in the index. */
+  /** The field's key in the index. */
   readonly token: unknown;
-  /** nil: the field was removed. It keeps {@link previous}, so that a walk can continue from it. */
+  /** Undefined if the field was removed. The node then keeps {@link previous}, so that an iteration can continue from it. */
   value: Value | undefined;
   previous: FieldNode<Value> | null;
   next: FieldNode<Value> | null = null;
@@ -39,17 +39,17 @@ export class FieldNode<Value> {
 
 export class LinkedFields<Value> {
   size = 0;
-  /** Precedes all fields. */
+  /** A sentinel node before the first field. */
   readonly head = new FieldNode<Value>(undefined, undefined, undefined, null);
   /** The last of the fields that were taken over from the map. */
   readonly lastAdopted: FieldNode<Value>;
   #last = this.head;
-  /** Nothing is deleted from it: it is rebuilt when half of its nodes are removed ones. */
+  /** The nodes by token. Entries are never deleted: the index is rebuilt when half of its nodes are removed fields. */
   #index = new Map<unknown, FieldNode<Value>>();
   /** Numbers for the pieces of long keys, and a token for each sequence of these numbers. */
   #long: { readonly pieces: Map<string, number>; readonly tokens: Map<string, symbol> } | null = null;
 
-  /** Takes over the fields of `map`, and leaves their nodes in it for the walks that are under way. */
+  /** Takes over the fields of `map`, and leaves their nodes in it for the iterations in progress. */
   constructor(map: Map<Value | undefined, Value | undefined | FieldNode<Value>> | null) {
     map?.forEach((value, key) => {
       if (value !== undefined) this.set(key, value as Value | undefined);
@@ -62,7 +62,7 @@ export class LinkedFields<Value> {
     return this.#index.get(this.#tokenOf(key, false))?.value;
   }
 
-  /** `value` is not nil. */
+  /** Sets a field. `value` must not be nil. */
   set(key: Value | undefined, value: Value | undefined): void {
     const token = this.#tokenOf(key, true);
     const known = this.#index.get(token);
@@ -92,7 +92,7 @@ export class LinkedFields<Value> {
     for (let live = this.head.next; live !== null; live = live.next) this.#index.set(live.token, live);
   }
 
-  /** Undefined: a long key that was never stored, and `creates` is false. */
+  /** Returns the index key for `key`. Returns undefined for a long key that was never stored, unless `creates` is true. */
   #tokenOf(key: Value | undefined, creates: boolean): unknown {
     if (!isLongKey(key)) return key;
     this.#long ??= { pieces: new Map(), tokens: new Map() };

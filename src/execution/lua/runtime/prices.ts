@@ -1,7 +1,6 @@
 /**
- * What a metered script pays in addition to the base prices. A step stands for at most about 25 ns of
- * processor time, and a byte for a byte of heap. They decide at which point a script ends, so a change needs a new
- * cluster version.
+ * The prices that a metered script pays in addition to the base prices. A step stands for at most about 25 ns of processor time,
+ * and a byte for a byte of heap. They decide at which point a script ends, so a change needs a new cluster version.
  */
 
 /** Steps for calling a library function, beside those for the size of its arguments. */
@@ -25,35 +24,35 @@ export function callStepsOf(name: string): number {
   return CALL_STEPS.get(name) ?? 1;
 }
 
-/** An error that is thrown and caught, and each level of the stack that it unwinds. */
+/** The steps for throwing and catching an error, and for each stack level that it unwinds. */
 export const CATCH_STEPS = 300;
 export const UNWIND_STEPS = 40;
 
-/** Writing a number as text. */
+/** The steps for formatting a number as a string. */
 export function numberTextSteps(value: number): number {
   if ((value | 0) === value) return 6;
   return Number.isInteger(value) && Math.abs(value) < 1e14 ? 12 : FRACTION_STEPS;
 }
 export const FRACTION_STEPS = 200;
 
-/** Reading a number from a text. */
+/** The steps for parsing a number from a string. */
 export function numeralSteps({ length }: string): number {
   return length > 1_000 ? 0 : 10 + length;
 }
 
-/** Parsing and compiling one token of a text that a script loads. */
+/** The price of parsing and compiling one token of source code that a script loads. */
 export const TOKEN_STEPS = 100;
 export const TOKEN_BYTES = 256;
 
-/** A node of compiled code, and how many a script has for free. */
+/** The size of one node of compiled code, and the number of nodes that a script is not charged for. */
 export const NODE_BYTES = 300;
 export const FREE_NODES = 20_000;
 
-/** What a table takes beyond its base price: when empty, for its first named field, and when its list first grows. */
+/** The bytes that a table takes beyond its base price: when empty, for its first named field, and when its list first grows. */
 export const TABLE_EXTRA_BYTES = 24;
 export const MAP_BYTES = 160;
 export const LIST_RESERVE_BYTES = 136;
-/** A short string or a number. It is charged where it is stored, since most are garbage at once. */
+/** The size of a short string or a number. It is charged where it is stored, since most are garbage at once. */
 export const SMALL_VALUE_BYTES = 40;
-/** A table with one or two named fields, as libraries return it. */
+/** The size of a table with one or two named fields, as libraries return it. */
 export const RECORD_BYTES = 320;

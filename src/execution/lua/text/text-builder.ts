@@ -1,10 +1,10 @@
-/** Long strings from many pieces, without the heap that an array or a rope of all pieces would take. */
+/** Builds long strings from many pieces, without the heap that an array or a rope of all pieces would take. */
 import type { Interpreter } from "../runtime/interpreter.ts";
 
 const PIECES_MAX = 1_024;
 const SLICE_LENGTH = 4_096;
 
-/** The caller charges for each piece; the builder charges for the second copy that a text of many pieces needs. */
+/** Joins pieces into a string. The caller charges for each piece, and the builder for the second copy that many pieces need. */
 export class TextBuilder {
   length = 0;
   readonly #interpreter: Interpreter;
@@ -55,7 +55,7 @@ export class Escaper {
     });
   }
 
-  /** Ends the script before it builds a result that the caller could not allocate. */
+  /** Returns the escaped `text`. Ends the script before it builds a result that the caller could not allocate. */
   escape(interpreter: Interpreter, text: string): string {
     interpreter.requireBytes(text.length);
     interpreter.charge(text.length >>> 4);
@@ -74,7 +74,7 @@ export class Escaper {
     }
     escaped.add(text.slice(from));
     interpreter.requireBytes(escaped.length);
-    // The caller copies it into its own result.
+    // The caller copies the string into its own result.
     interpreter.chargeBytes(escaped.length);
     return escaped.finish();
   }

@@ -1,6 +1,6 @@
 /**
- * Commands that return to a shard what was taken for a caller that is gone. They have no deadline, so they keep their place ahead of later
- * commands through any outage, and are sent again if the shard refuses them for lack of room.
+ * Commands that put back the elements that were popped for a caller that has left. They have no deadline, so they keep their
+ * place ahead of later commands through any outage, and are sent again if the shard refuses them for lack of capacity.
  */
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";

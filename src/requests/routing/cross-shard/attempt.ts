@@ -31,10 +31,10 @@ export interface AttemptDeps extends Interpreters, StagingDeps {
   trialLimits(): Pick<WorkspaceDeps, "version" | "scriptSteps" | "growthBytesMax">;
 }
 
-/** Extra time for each round of queries, and the most rounds that earn it. */
+/** Extra time for each round of queries, and the maximum number of rounds that extend the deadline. */
 const ROUND_MS = 2;
 const ROUNDS_MAX = 15_000;
-/** Locks are extended beyond the need, so that it happens rarely. */
+/** Extra time added to each extension of the locks, so that extensions are rare. */
 const HOLD_RESERVE_MS = 2_000;
 
 export class Attempt {
@@ -48,7 +48,7 @@ export class Attempt {
   readonly #layoutVersion: number;
   #holds: Holds | null;
 
-  /** Takes `holds` over: they end with {@link commit} or {@link abandon}. */
+  /** Takes ownership of the locks in `holds`. They are released by {@link commit} or {@link abandon}. */
   constructor(deps: AttemptDeps, deadlineMs: number, holds: Holds | null, holdsAllShards: boolean) {
     this.#deps = deps;
     this.#usualDeadlineMs = deadlineMs;
@@ -78,7 +78,7 @@ export class Attempt {
     });
   }
 
-  /** The time that the work so far has earned. @see extraTimeMs */
+  /** The extension of the deadline for the work done so far. @see extraTimeMs */
   get extraMs(): number {
     return this.#staging === null ? 0 : this.trial.extraMs(Math.min(ROUNDS_MAX, this.#rounds) * ROUND_MS);
   }
@@ -104,8 +104,8 @@ export class Attempt {
   }
 
   /**
-   * Resolves false, with nothing changed, if a key has changed since it was copied. With `onOverdue`, a commit that may have been applied
-   * outlives its deadline. @see ReplySink.overdue
+   * Commits the parts. Resolves false, with nothing changed, if a key has changed since it was copied. With `onOverdue`, a commit
+   * that may have been applied outlives its deadline. @see ReplySink.overdue
    */
   async commit(planned: readonly ShardPart[], onOverdue: ReplySink["overdue"]): Promise<boolean> {
     const { router, commands } = this.#deps;
@@ -152,7 +152,7 @@ export class Attempt {
     return reply !== null;
   }
 
-  /** Releases what {@link commit} has not handed to a transaction. */
+  /** Releases the locks and staged data that {@link commit} has not handed to a transaction. */
   abandon(): void {
     this.#holds?.release();
     this.#holds = null;
@@ -185,7 +185,7 @@ export class Attempt {
 
   /**
    * Checks reads without a log entry. A version never recurs, so a key that still has it has had it ever since it was copied. An absent key may
-   * have existed in between: `withAbsent` is therefore asked first, and all reads take effect at that moment.
+   * have existed in between: `withAbsent` is therefore read first, and all reads take effect at that moment.
    */
   async #validate(parts: readonly ShardPart[], withAbsent: ShardPart | undefined): Promise<boolean> {
     const holds = async ({ shard, conditions }: ShardPart): Promise<boolean> => {

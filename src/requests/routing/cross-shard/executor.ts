@@ -23,18 +23,18 @@ import { CrossShardWaits } from "./waits.ts";
 
 const QUEUED_JOBS_MAX = 100_000;
 const BATCH_JOBS_MAX = 128;
-/** Failed attempts whose extra time the next one keeps. */
+/** The maximum number of failed attempts whose extra time extends the deadline of the batch. */
 const EXTENDED_ATTEMPTS_MAX = 3;
 /** After a conflict, a family takes locks first for this long. Competition for these locks renews that time. */
 const CONTENDED_MS = 1_000;
-/** How long the next batch waits for the shards to apply the last one, which spares it a conflict. */
+/** How long the next batch waits for the shards to apply the last one, which avoids a conflict. */
 const APPLY_WAIT_MS = 100;
 
 interface QueuedJob extends Job {
   readonly keys: readonly string[];
-  /** The number of shards by which its steps are addressed. */
+  /** The shard count with which the job's steps were routed. */
   readonly shardCount: number;
-  /** A local read, whose copies need no check. */
+  /** Whether the job is a local read, whose copies need no check. */
   readonly mayBeStale: boolean;
   readonly deadlineMs: number;
   readonly sink: ReplySink;
@@ -92,7 +92,7 @@ export class CrossShardExecutor implements CrossShardApi {
 
   async #drain(family: string): Promise<void> {
     const queue = this.#queues.get(family) as QueuedJob[];
-    // After a batch has failed, its jobs run one by one, so that only those fail that have a reason to.
+    // After a batch has failed, its jobs run one by one, so that one job's error does not fail the others.
     let singles = 0;
     while (queue.length > 0) {
       const jobsMax = singles > 0 ? 1 : BATCH_JOBS_MAX;
@@ -179,7 +179,7 @@ export class CrossShardExecutor implements CrossShardApi {
         // A larger batch fails, and its jobs are then tried singly.
         if (error instanceof LimitExceeded && batch.length === 1)
           return { replies: [error.reply], applied: null };
-        // Its locks have timed out before it could extend them.
+        // The attempt's locks have timed out before it could extend them.
         if (
           error instanceof CremaError &&
           error.code === "CREMA_BUSY" &&
@@ -260,9 +260,9 @@ export class CrossShardExecutor implements CrossShardApi {
   }
 }
 
-/** Families that are forgotten {@link CONTENDED_MS} after they were added. */
+/** A set of key families, each of which expires {@link CONTENDED_MS} after it was added. */
 class RecentFamilies {
-  /** In ascending order. */
+  /** The expiry time of each family, in ascending order. */
   readonly #untilMs = new Map<string, number>();
 
   add(family: string, nowMs: number): void {
@@ -287,7 +287,7 @@ interface Outcome {
   readonly publishes?: boolean;
   readonly replies: readonly Reply[];
   readonly applied: Promise<void> | null;
-  /** Set if it is not known yet whether the replies hold. */
+  /** Set if the commit's outcome, and so the validity of `replies`, is still unknown. */
   readonly overdue?: OverdueCommit;
 }
 
@@ -332,7 +332,7 @@ function asCremaError(cause: unknown): CremaError {
   return cause instanceof CremaError ? cause : new CremaError("CREMA_INTERNAL", String(cause), { cause });
 }
 
-/** A job with conditions must be the first of its batch. */
+/** Returns the jobs of the next batch. A job with conditions must be the first of its batch. */
 function nextBatch(queue: readonly QueuedJob[], jobsMax: number): QueuedJob[] {
   const jobs = queue.slice(0, jobsMax);
   const end = jobs.findIndex(({ conditions }, at) => at > 0 && conditions.length > 0);

@@ -1,4 +1,4 @@
-/** Locks the keys of a cross-shard attempt before it runs, so that it cannot lose to other writers again and again. */
+/** Locks the keys of a cross-shard attempt before it runs, so that conflicts with other writers cannot starve it. */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
@@ -13,16 +13,16 @@ import type { ShardPart } from "../transactions/shard-parts.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { inUse, OPEN_SESSION, releaseLocks, unchanged } from "../transactions/two-phase-coordinator.ts";
 
-/** After this many refusals the shards are asked one by one, which wastes no log entries. */
+/** After this many refusals the shards are locked one by one, which wastes no log entries. */
 const PARALLEL_ROUNDS_MAX = 3;
-/** A vote does not say whether it has waited. It counts as such if it takes this many times as long as the votes that cannot. */
+/** A vote does not report whether it waited. It is assumed to have waited if it took this many times as long as non-waiting votes. */
 const QUEUED_FACTOR = 2.5;
 
-/** Keys by shard, for at least one. An empty list stands for the whole shard. */
+/** The keys to lock, by shard. There is at least one shard. An empty list locks the whole shard. */
 export type WantedLocks = ReadonlyMap<ShardId, readonly string[]>;
 
 export class Holds {
-  /** The lowest shard decides. */
+  /** The transaction that owns the locks. The lowest shard decides its outcome. */
   readonly id: TransactionId;
   /** A lock was refused, or took so long that it was probably in use. */
   hasCompeted = false;
@@ -37,9 +37,9 @@ export class Holds {
   }
 
   /**
-   * Asks all shards at once. If one is in use, it releases those below, waits for that one, and continues with the rest. So it never waits while
-   * it holds a lower shard, as in two-phase commit. `queues`: it begins by waiting for the highest shard, where competing attempts queue.
-   * Rejects with CREMA_MISPLACED rather than ask for a lock after a split: the request could wait for a split that waits for these locks.
+   * Locks all shards in parallel. If one is in use, it releases the lower ones, waits for that one, and continues. So it never waits
+   * while it holds a lower shard, as in two-phase commit. With `queues`, it first waits for the highest shard, where competitors queue.
+   * Rejects with CREMA_MISPLACED after a split, because a lock request could wait for a split that waits for these locks.
    */
   static async acquire(
     writes: ShardWrites,
@@ -116,7 +116,7 @@ export class Holds {
     }
   }
 
-  /** `planned` with the steps that take the locks over, the deciding shard first. */
+  /** Returns `planned` plus the steps that take over the locks, with the deciding shard first. */
   takeOver(planned: readonly ShardPart[]): ShardPart[] {
     const parts = new Map(planned.map((part) => [part.shard, part]));
     for (const shard of this.#wanted.keys()) {

@@ -21,14 +21,14 @@ import type { ShardPart } from "../transactions/shard-parts.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { unchanged } from "../transactions/two-phase-coordinator.ts";
 
-/** A piece has this share of the largest part that is sent whole. */
+/** The size of a staged piece, as a fraction of `partBytesMax`. */
 const PIECE_SHARE = 1 / 24;
 const DISCARD_TIMEOUT_MS = 5_000;
 
 export interface StagingDeps {
   readonly commands: ShardCommands;
   readonly random: Random;
-  /** A larger part is staged. */
+  /** The maximum size of a part that is sent whole. A larger part is staged. */
   readonly partBytesMax: number;
 }
 
@@ -60,7 +60,7 @@ export class Staging {
     return staged.pieces === 0 ? part : { ...part, staged };
   }
 
-  /** As {@link stage}, for the long strings of `part` alone. Each piece must be stored within `timeoutMs`. */
+  /** Like {@link stage}, but stages only the long strings of `part`. Each piece must be stored within `timeoutMs`. */
   async stageValues(part: ShardPart, deadlineMs: number, timeoutMs: number): Promise<ShardPart> {
     const { steps, values } = detachValues(part.steps);
     if (values.length === 0) return part;
@@ -114,7 +114,7 @@ export class Staging {
     return { id, pieces };
   }
 
-  /** Drops the pieces that no transaction is prepared with. If that fails, they expire. */
+  /** Drops the pieces that no prepared transaction uses. If that fails, they expire. */
   discard(): void {
     for (const { shard, id } of this.#begun.splice(0))
       this.#writes.send(shard, discardOp(id), this.#writes.nowMs + DISCARD_TIMEOUT_MS, {

@@ -3,8 +3,8 @@
  * again when a shard reports that one of its keys is ready. Clients of this node that wait for the same thing share one `await-ready`, and are
  * tried oldest first.
  *
- * In a crowd of idle clients, a call that repeats a known one is not tried on arrival, because its keys are being watched already. It may time out only
- * when a linearizable check of its keys, begun after its arrival, has found nothing. One check thus serves the whole crowd.
+ * With many idle clients, a call that repeats a known one is not tried on arrival, because its keys are being watched already. It may time
+ * out only when a linearizable check of its keys, begun after its arrival, has found nothing. One check thus serves all these clients.
  */
 
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -37,7 +37,7 @@ interface Group {
   emptyUpTo: number;
   /** The attempts and checks in flight. */
   attempts: number;
-  /** Calls whose time is over, and that wait for the outcome of a check, or of another call's attempt. */
+  /** Calls whose timeout has passed, and that wait for the outcome of a check, or of another call's attempt. */
   readonly overdue: Set<Waiter>;
   /** This timer keeps the lines of an empty group until its clients poll again. */
   linger: Timer | null;
@@ -59,10 +59,10 @@ interface Line {
   /** The arguments of `await-ready`. */
   readonly args: readonly string[];
   readonly waiters: Set<Waiter>;
-  /** The number of groups that use it. */
+  /** The number of groups that wait in this queue. */
   groups: number;
   probe: WaitingCall | null;
-  /** `ready`: the key may have something, and a waiter is to be tried. `serving`: one is being tried. */
+  /** `ready`: the key may have data, and a waiter is to be tried. `serving`: one is being tried. */
   state: "idle" | "waiting" | "ready" | "serving";
 }
 
@@ -155,7 +155,7 @@ export class CrossShardWaits {
     return line;
   }
 
-  /** `cause`: the line that has reported its key. */
+  /** Runs the waiter's command once. `cause` is the queue whose key was reported ready, if any. */
   #try(waiter: Waiter, cause: Line | null): void {
     const { call, timeoutMs, sink, group } = waiter;
     const { arrivals } = group;
@@ -282,7 +282,7 @@ export class CrossShardWaits {
     for (const waiter of [...overdue]) if (overdue.has(waiter)) this.#timeOut(waiter);
   }
 
-  /** Reads whether the keys of `group` have anything, which unlike an attempt takes no log entry. If so, the oldest overdue call is tried. */
+  /** Reads whether the keys of `group` have data, which unlike an attempt takes no log entry. If so, the oldest overdue call is tried. */
   #check(group: Group, timeoutMs: number): void {
     const { arrivals, lines, overdue } = group;
     const router = this.#router;
@@ -329,7 +329,7 @@ export class CrossShardWaits {
     for (const line of lines) if (--line.groups === 0) this.#advance(line);
   }
 
-  /** The client has gone, or has received a timeout, while its attempt was committed. An element that was moved stays in its destination, as it would in Redis. */
+  /** Undoes a pop whose client left or timed out during the commit. A moved element stays in its destination, as in Redis. */
   #putBack({ args }: CommandInvocation, answer: Reply): void {
     const key = undoing(this.#router.commands, args, answer)?.[1];
     if (key !== undefined) this.#router.putBack(this.#router.shardOf(key), args, answer);

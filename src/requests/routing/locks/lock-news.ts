@@ -12,9 +12,9 @@ import type { RequestEncoder } from "../forwarding.ts";
 import type { LaneDeps } from "../lane-deps.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
 
-/** After a query that no leader accepted. */
+/** The delay before a query that no leader accepted is retried. */
 const RETRY_MS = 50;
-/** A leader answers within 1.1 s. */
+/** The timeout of a query. A leader responds within 1.1 s. */
 const SILENCE_MS = 1_500;
 const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
 
@@ -22,12 +22,12 @@ export type NewsSurroundings = Omit<LaneDeps, "batching" | "counters" | "finish"
 
 export interface TicketListener {
   granted(token: number, isOffer: boolean): void;
-  /** The shard may have dropped the waiting ticket. */
+  /** Called when the shard may have dropped the waiting ticket. */
   dropped(): void;
 }
 
 export interface NewsOwner {
-  /** The shard has granted a ticket that this process has given up. */
+  /** Called when the shard has granted a ticket that this process has given up. */
   onOrphan(id: number): void;
   /** Whether a merge has given the locks of the shard to its parent. */
   isMerged(): boolean;
@@ -57,29 +57,29 @@ export class LockNews implements RequestOwner, RequestEncoder {
     return this.#node.boot;
   }
 
-  /** To be called before the ticket is first sent: its grant may overtake the reply. */
+  /** Registers a listener. Must be called before the ticket is first sent, because its grant may overtake the reply. */
   add(id: number, listener: TicketListener): void {
     this.#listeners.set(id, listener);
   }
 
-  /** The shard has replied that the ticket waits. */
+  /** Starts polling for a ticket that the shard has reported as queued. */
   expect(id: number): void {
     this.#queued.add(id);
     this.#ask();
   }
 
-  /** Returns whether the ticket had a listener. */
+  /** Removes a ticket, and returns whether it had a listener. */
   delete(id: number): boolean {
     if (this.#queued.delete(id) && this.#queued.size === 0) this.#stopAsking();
     return this.#listeners.delete(id);
   }
 
-  /** Another node may lead now. */
+  /** Repeats the query at once, because the shard's leader may have changed. */
   routeChanged(): void {
     if (this.#queued.size > 0) this.#askAgainIn(0);
   }
 
-  /** Ignores answers that are still on their way. */
+  /** Stops polling. Responses that are still in flight will be ignored. */
   close(): void {
     this.#listeners.clear();
     this.#queued.clear();
@@ -90,7 +90,7 @@ export class LockNews implements RequestOwner, RequestEncoder {
     if (query !== null) encodeQuery(to, query);
   }
 
-  /** Grants are committed facts, so the answer to a superseded query counts too. */
+  /** Delivers the grants in `reply`. Grants are committed, so the response to a superseded query is valid too. */
   onReply(request: PendingRequest, reply: Reply): void {
     const news = reply as readonly (readonly [id: number, token: number, isOffer: number])[];
     if (reply instanceof ErrorReply) this.onAttemptFailed(request);
@@ -120,7 +120,7 @@ export class LockNews implements RequestOwner, RequestEncoder {
     else this.#askAgainIn(RETRY_MS);
   }
 
-  /** Has all waiting tickets sent again. The shard drops the waiters of an owner together. */
+  /** Notifies all waiting tickets that they must be sent again. The shard drops all waiters of an owner together. */
   dropAll(): void {
     const ids = [...this.#queued];
     this.#queued.clear();
@@ -128,7 +128,7 @@ export class LockNews implements RequestOwner, RequestEncoder {
     for (const id of ids) this.#listeners.get(id)?.dropped();
   }
 
-  /** Replies can arrive out of order, so the first ticket may have survived a drop that others have not. */
+  /** Probes the next ticket. Replies can arrive out of order, so the first ticket may have survived a drop that others have not. */
   #rotateProbe(): void {
     const [first] = this.#queued;
     if (first !== undefined && this.#queued.delete(first)) this.#queued.add(first);
@@ -167,7 +167,7 @@ export class LockNews implements RequestOwner, RequestEncoder {
     this.#question = null;
   }
 
-  /** The leader. After a failure every second query goes to another replica, whose refusal names the leader. */
+  /** Returns the leader. After a failure, every second query goes to another replica, whose refusal names the leader. */
   #target(): NodeId | null {
     const { self, shards, leaders, replicas } = this.#node;
     if (shards.group(this.#shard)?.isLeader === true) return self;

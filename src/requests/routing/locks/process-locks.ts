@@ -21,7 +21,7 @@ export interface LockUse {
    * `releases` false: a held lock is left to expire.
    */
   end(reason: CremaError, releases: boolean): Promise<void>;
-  /** Of a held lock: checks that its shard still knows it. */
+  /** Checks that the shard still has the lock. Only a held lock has this method. */
   verify?(): void;
 }
 
@@ -33,7 +33,7 @@ export class ProcessLocks {
   readonly #clock: Clock;
   readonly #uses = new Set<LockUse>();
   readonly #news = new Map<ShardId, LockNews>();
-  /** Ends the pauses before retries. */
+  /** Callbacks that end the current pauses before retries. */
   readonly #pauses = new Set<() => void>();
   #lastId = 0;
   #ballot = 0;
@@ -74,12 +74,12 @@ export class ProcessLocks {
     return news;
   }
 
-  /** The shards have split or merged. Waiting tickets ask again, each at the shard that has its lock now. */
+  /** Resends the waiting tickets after a split or a merge, each to the shard that now owns its lock. */
   followLayout(): void {
     for (const news of this.#news.values()) news.dropAll();
   }
 
-  /** A forced recovery, which shows in the version of the cluster map, may have lost locks. */
+  /** Verifies all held locks if `mapVersion` shows a forced recovery, which may have lost locks. */
   followRecovery(mapVersion: number): void {
     if (ballotOf(mapVersion) === this.#ballot) return;
     this.#ballot = ballotOf(mapVersion);
@@ -106,7 +106,7 @@ export class ProcessLocks {
 
   /**
    * Gives up every lock at once, for example because the cluster was replaced. Signals abort and waiting calls reject with `reason`;
-   * candidates of elections stand again. New locks can be taken afterwards.
+   * candidates of elections campaign again. New locks can be taken afterwards.
    */
   giveUpAll(reason: CremaError): void {
     // In another cluster, the version of a lease key may belong to another holder.
@@ -142,7 +142,7 @@ export class ProcessLocks {
     return Promise.all([...this.#uses].map((use) => use.end(reason, releases)));
   }
 
-  /** If this fails, the lease expires. */
+  /** Releases a lock that was granted to an abandoned ticket. If the release fails, the lease expires. */
   #releaseOrphan(shard: ShardId, id: number): void {
     const command = { type: "release-lock", owner: this.#node.boot, id } as const;
     this.#writes.send(shard, command, this.#writes.nowMs + ORPHAN_TIMEOUT_MS, { reply() {}, fail() {} });

@@ -1,6 +1,6 @@
 /**
- * Carries the requests of a router over a split or a merge. A write that may have reached its shard waits for that shard's reply, which is its
- * result or a refusal that is final. Everything else is addressed again at once.
+ * Reroutes a router's requests after a split or a merge. A write that may have reached its shard waits for that shard's reply,
+ * which is its result or a refusal that is final. Everything else is addressed again at once.
  *
  * Invariants:
  * - Ordered requests to a shard and its descendants are decided in the order in which they were made.
@@ -35,7 +35,7 @@ import type { RoutingLayout } from "./routing-layout.ts";
 import { gathered, spreadJob } from "./spread-requests.ts";
 
 const CONFIRMATION_TIMEOUT_MS = 5_000;
-/** Between two questions to a shard that has not split or merged yet. */
+/** The backoff between two polls of a shard that has not split or merged yet. */
 const PAUSE_MS = Object.freeze({ first: 2, max: 100 });
 
 export interface HandoverDeps {
@@ -46,7 +46,7 @@ export interface HandoverDeps {
   lanes(): Iterable<ShardLane>;
   /** Puts `request` into its lane. */
   submit(request: RoutedRequest): void;
-  /** A request is held, and its deadline has to be checked. */
+  /** Called when a request is held, so that the router checks its deadline. */
   onHeld(): void;
   /** Starts a transaction. `isExclusive`: earlier writes have ended and later requests wait for it, so it must not be held here again. */
   transact(job: Job, formerCount: number, deadlineMs: number, sink: ReplySink, isExclusive: boolean): void;
@@ -61,9 +61,9 @@ interface HeldJob {
 
 interface Held {
   request: RoutedRequest | HeldJob;
-  /** The number of shards by which it was addressed; 0: by an unknown one. */
+  /** The shard count with which the request was routed, or 0 if that is unknown. */
   readonly count: number;
-  /** `sent`: its shard may have it. `running`: it has become a transaction. */
+  /** `sent`: the request may have reached its shard. `running`: the request runs as a transaction. */
   state: "sent" | "waiting" | "running" | "done";
 }
 
@@ -71,22 +71,22 @@ export class Handover {
   readonly #deps: HandoverDeps;
   #held: Held[] = [];
   readonly #sent = new Map<PendingRequest, Held>();
-  /** Shards that are equal modulo this number are one family: all held requests were addressed by at least so many shards. */
+  /** Shards that are equal modulo this number are one family: all held requests were addressed by at least this many shards. */
   #familyCount = 1;
   /** Families with a held request that later ones must not overtake. */
   #blocked = new Set<number>();
-  /** By shard, the pause before the next question; null while one is in flight. */
+  /** The timer for the next layout confirmation of each shard, or null while a confirmation is in flight. */
   readonly #confirming = new Map<ShardId, Timer | null>();
   #isDraining = false;
   #isDrainDue = false;
-  /** A held request waits for writes that are in their lanes. */
+  /** Whether a held request waits for writes that are in their lanes. */
   #awaitsLanes = false;
 
   constructor(deps: HandoverDeps) {
     this.#deps = deps;
   }
 
-  /** Requests that are in no lane. */
+  /** The number of held requests that are in no lane. */
   get size(): number {
     return this.#held.length - this.#sent.size;
   }
@@ -99,7 +99,7 @@ export class Handover {
     );
   }
 
-  /** Takes `request` if it has to wait, and returns whether it did. */
+  /** Holds `request` if it has to wait, and returns whether it did. */
   holds(lane: ShardLane, request: RoutedRequest): boolean {
     if (this.admits(lane) || !this.#needsLayout(request)) return false;
     if (!request.isOrdered && lane.routedBy === this.#deps.layout.version) return false;
@@ -107,7 +107,7 @@ export class Handover {
     return true;
   }
 
-  /** As {@link holds} for a transaction on several shards. One on a single shard is held as a write. */
+  /** Like {@link holds}, for a transaction on several shards. A single-shard transaction is held as a write. */
   holdsJob(job: Job, deadlineMs: number, sink: ReplySink): boolean {
     if (this.#held.length === 0) return false;
     const shards = new Set([...job.steps, ...job.conditions].map(({ shard }) => shard));
@@ -119,7 +119,7 @@ export class Handover {
     return true;
   }
 
-  /** Takes a request that was addressed by `count` shards, which may no longer be their number. */
+  /** Holds a request for rerouting. It was routed with `count` shards, which may be outdated. */
   readdress(request: RoutedRequest | HeldJob, count: number): void {
     this.#hold(request, count);
   }
@@ -181,7 +181,7 @@ export class Handover {
     this.#fail(() => true, error);
   }
 
-  /** A caller may keep the shard of a key over a split. */
+  /** Holds `pending` for rerouting if its keys belong to another shard. A caller may have chosen the shard before a split. */
   #followsKeys(pending: PendingRequest): boolean {
     const { layout, commands } = this.#deps;
     const request = pending.asRouted();
@@ -219,7 +219,7 @@ export class Handover {
     this.#deps.clock.defer(() => this.#drain());
   }
 
-  /** Passes on whatever waits for nothing earlier. Requests that callers make meanwhile join at the end. */
+  /** Sends the held requests that wait for no earlier one. Requests that callers make meanwhile join at the end. */
   #drain(): void {
     this.#isDrainDue = false;
     this.#isDraining = true;
@@ -232,7 +232,7 @@ export class Handover {
     this.#isDraining = false;
   }
 
-  /** Adds to `kept` what has to wait. `busyShards` have writes in flight that were addressed by an earlier layout. */
+  /** Sends `held`, or adds it to `kept` if it must wait. `busyShards` have writes in flight from an earlier layout. */
   #pass(held: Held, kept: Held[], busyShards: ReadonlySet<ShardId>): void {
     const { layout } = this.#deps;
     const { request, count } = held;
@@ -269,7 +269,7 @@ export class Handover {
   /** Returns the requests that take the place of `request`, unless it is refused or becomes a transaction. */
   #replan(held: Held, request: RoutedRequest): readonly RoutedRequest[] {
     const { layout, commands } = this.#deps;
-    // These are steps of something larger, which begins again.
+    // These requests are steps of a larger operation, which restarts.
     if (!request.isOrdered || request.query?.type.startsWith("marked-")) {
       this.#refuse(request, misplacedError(request.shard));
       return [];
@@ -277,12 +277,12 @@ export class Handover {
     const { requests, merge } = replan(request, held.count, layout.map, commands);
     const { command } = request;
     const script = command !== null && "order" in command ? command.order : null;
-    // Only its former shard knows the predecessor.
+    // Only the script's former shard knows its predecessor.
     if (script?.after !== undefined) {
       request.sink.reply(OUT_OF_TURN);
       return [];
     }
-    // The sender of a script for the only shard has relied on it to stay there.
+    // With a single shard, the sender relied on the script using no other shard.
     const mayLeave = held.count === 1 && script !== null;
     const owner = requests[0]?.shard ?? request.shard;
     if (owner !== ANY_SHARD && !mayLeave && this.#staysWhole(request, held.count, owner))
@@ -341,8 +341,8 @@ export class Handover {
   }
 
   /**
-   * A local read of keys has no order among writes in flight, but a parent lacks the keys of its child until they have merged. One of a
-   * whole shard must count those keys once.
+   * Whether `request` must wait until its shard confirms the layout. A local read of keys is not ordered with writes in flight,
+   * but a parent lacks its child's keys until they have merged. A read of a whole shard must count those keys once.
    */
   #needsLayout(request: RoutedRequest): boolean {
     const { layout } = this.#deps;
@@ -353,7 +353,7 @@ export class Handover {
     );
   }
 
-  /** A split leaves an answer for each blocked call that it moves. A merge moves them all, so their ends have to follow. */
+  /** Whether `command` is rerouted. `end-waits` is after a merge, which moves all blocked calls; a split leaves a reply for each. */
   #isRouted(command: LogOp): boolean {
     return (
       isRouted(command) ||
@@ -361,7 +361,7 @@ export class Handover {
     );
   }
 
-  /** Tells the shard of `lane` the layout, until it has reached it. */
+  /** Sends the layout version to the shard of `lane` repeatedly, until the shard has reached that version. */
   #confirm(lane: ShardLane, backoff = new Backoff(PAUSE_MS.first, PAUSE_MS.max)): void {
     const { clock, layout } = this.#deps;
     const { shard } = lane;

@@ -1,4 +1,4 @@
-/** Where a request belongs that was addressed by another number of shards than there are now, and how the replies of several shards make one. */
+/** Reroutes requests that were routed with an outdated shard count, and merges the replies of several shards into one. */
 
 import { ANY_SHARD, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
@@ -15,7 +15,7 @@ import type { TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { heirOf } from "../../../storage/shard/split/split-routing.ts";
 import { isScript } from "../../../storage/shard/transactions/step.ts";
 
-/** Exactly one of `command` and `query` is set. */
+/** A request and its target shard. Exactly one of `command` and `query` is set. */
 export interface Addressed {
   readonly shard: ShardId;
   readonly command: LogOp | null;
@@ -25,7 +25,7 @@ export interface Addressed {
 export type Merge = (replies: readonly Reply[]) => Reply;
 
 export interface Plan<Request extends Addressed> {
-  /** A request whose keys are on several shards has `ANY_SHARD`. */
+  /** The rerouted requests. A request whose keys are on several shards has `ANY_SHARD`. */
   readonly requests: readonly Request[];
   readonly merge: Merge;
 }
@@ -45,8 +45,8 @@ function columns(...merges: readonly Merge[]): Merge {
 }
 
 /**
- * The requests without keys that concern everything that their shard held. All others without keys stay with their shard: a scan, for
- * example, reaches the children next.
+ * The merge functions of the keyless requests that concern a whole shard. All others without keys stay with their shard: a scan,
+ * for example, reaches the children next.
  */
 const MERGES: Readonly<Partial<Record<LogOp["type"] | Query["type"], Merge>>> = {
   clear: sum,
@@ -72,7 +72,7 @@ export function mergeOf({ command, query }: Omit<Addressed, "shard">): Merge | u
   return request === null ? undefined : MERGES[request.type];
 }
 
-/** `request` was addressed by `formerCount` shards; 0: only its keys tell where it belongs. */
+/** Reroutes `request`, which was routed with `formerCount` shards. If `formerCount` is 0, only its keys decide. */
 export function replan<Request extends Addressed>(
   request: Request,
   formerCount: number,
@@ -100,7 +100,7 @@ function unlessRefused(merge: Merge): Merge {
   return (replies) => replies.find((reply) => reply instanceof ErrorReply) ?? merge(replies);
 }
 
-/** One request for each run of keys on one shard; null unless `request` treats each of its keys alone. */
+/** Divides `request` into one per run of consecutive keys on one shard. Returns null unless its keys are independent. */
 function divide<Request extends Addressed>(
   request: Request,
   formerCount: number,
@@ -136,7 +136,7 @@ function divide<Request extends Addressed>(
   }));
 }
 
-/** `request` for the shard that has its keys now. */
+/** Returns `request` addressed to the shard that now owns its keys. */
 function readdress<Request extends Addressed>(
   request: Request,
   formerCount: number,
@@ -157,14 +157,14 @@ function readdress<Request extends Addressed>(
   return { ...request, shard };
 }
 
-/** As {@link replan} for a transaction. `merge` takes the replies of its new steps, and returns those of the former ones. */
+/** Reroutes a transaction's steps with {@link replan}. `merge` takes the replies of its new steps, and returns those of the former ones. */
 export function replanJob(
   { steps, conditions }: Job,
   formerCount: number,
   map: ShardMap,
   commands: ShardCommands,
 ): { readonly job: Job; readonly merge: Merge } {
-  // Cross-shard execution cannot run SWAPDB or FUNCTION, so a step beside them must not come to need it.
+  // Cross-shard execution cannot run SWAPDB or FUNCTION, so rerouting must not make another step require it.
   const divides = steps.some((step) => step.query?.type !== "stats" && !isSupported(step, { commands }));
   const plans = withoutRevisions(
     steps.map((step) => {
@@ -193,7 +193,7 @@ export function replanJob(
   };
 }
 
-/** Cross-shard execution knows no revisions. If the transaction may need it now, its `stats` steps are left out and reply null. */
+/** Removes the `stats` steps, which then reply null, if the transaction may need cross-shard execution, which has no revisions. */
 function withoutRevisions(plans: readonly Plan<TransactionStep>[]): readonly Plan<TransactionStep>[] {
   const maySpread = (step: TransactionStep): boolean => step.shard === ANY_SHARD || isScript(step);
   if (!plans.some(({ requests }) => requests.some(maySpread))) return plans;
@@ -202,7 +202,7 @@ function withoutRevisions(plans: readonly Plan<TransactionStep>[]): readonly Pla
   );
 }
 
-/** The shard among the request's own and its descendants that has all its keys; `ANY_SHARD` if they are apart, or may be. */
+/** Returns the request's shard or the descendant that owns all its keys, or `ANY_SHARD` if the keys may be on several shards. */
 export function ownerOf(
   { shard, command, query }: Addressed,
   map: ShardMap,

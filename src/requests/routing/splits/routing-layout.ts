@@ -66,12 +66,12 @@ export class RoutingLayout {
     return this.#map?.layout.halvings !== undefined && shard >= this.#map.count;
   }
 
-  /** Whether that merge is over, so that `shard` has no replicas any more. */
+  /** Whether the merge of `shard` is complete, so that it has no replicas any more. */
   hasEnded(shard: ShardId): boolean {
     return this.isMerged(shard) && shard >= (this.#source()?.shardCount ?? 0);
   }
 
-  /** A shard has said that it has `version`. Returns whether that is news. */
+  /** Records a layout version that a shard has reported. Returns whether it is newer than all earlier reports. */
   hear(version: number): boolean {
     if (version <= this.#heard) return false;
     this.#heard = version;

@@ -35,9 +35,7 @@ export function gathered(
   }));
 }
 
-/**
- * `request` as a transaction on its former shard, and the sink for that transaction, which calls `onEnd` first.
- */
+/** Wraps `request` in a transaction on its former shard. Also returns the sink for that transaction, which calls `onEnd` first. */
 export function spreadJob(
   { shard, command, query, sink, kind }: RoutedRequest,
   onEnd: () => void,

@@ -39,7 +39,7 @@ export function startTransaction(
   if (!router.allows(SINCE.transactions)) return needsUpgrade();
   const { steps, conditions } = job;
   if (steps.some(({ shard }) => shard === ANY_SHARD)) return execute(router, job, false, timeoutMs, sink);
-  // A script may use keys of any shard. A single shard can undo the transaction then, and a prepared part cannot.
+  // A script may use keys of any shard. A single-shard transaction can then be undone, but a prepared part cannot.
   const mayLeave =
     steps.some(isScript) &&
     router.allows(SINCE.crossShardExecution) &&
@@ -130,7 +130,7 @@ function optionsOf(steps: readonly Step[], partSizes: readonly number[]): Partia
   };
 }
 
-/** As {@link startTransaction} for a job that was addressed by `formerCount` shards. */
+/** Reroutes a job that was routed with `formerCount` shards, and passes it to {@link startTransaction}. */
 export function restartTransaction(
   router: RouteDeps,
   former: Job,
@@ -179,7 +179,7 @@ function overSplits(
   };
 }
 
-/** One command or query as a job, and the sink for that job. */
+/** Wraps one command or query in a job, and returns it with a sink that unwraps the reply. */
 export function spreadStep(
   step: Step,
   sink: ReplySink,

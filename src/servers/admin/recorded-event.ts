@@ -2,20 +2,20 @@
 import type { NodeEvent } from "../../fleet/member/node-events.ts";
 
 export interface RecordedEvent {
-  /** By the wall clock of the node that emitted it. */
+  /** The time of the event, by the wall clock of the node that emitted it. */
   readonly wallMs: number;
-  /** The node that emitted it. Of an event that many nodes emit, one of them. */
+  /** The node that emitted the event. If many nodes emitted it, this is one of them. */
   readonly nodeId: string;
-  /** Only if that node is a worker: the id of its machine. */
+  /** The machine id of the emitting node, if that node is a worker. */
   readonly machine?: string;
   readonly event: NodeEvent;
-  /** By id: the names that this node and those in the event had then. */
+  /** The names of the emitting node and of the nodes in the event at that time, by node id. */
   readonly names: Readonly<Record<string, string>>;
 }
 
 export interface RecentEvents {
-  /** The newest first. */
+  /** The events, newest first. */
   readonly events: readonly RecordedEvent[];
-  /** Living members whose events are missing: they did not respond, or run a release before 0.3.0. */
+  /** Live members whose events are missing: they did not respond, or run a release before 0.3.0. */
   readonly silent: readonly string[];
 }

@@ -8,7 +8,7 @@ export interface ClusterShape {
   readonly replicationFactor: number;
 }
 
-/** What {@link CremaNode.reshard} changes: one of the two, or both. */
+/** The target of {@link CremaNode.reshard}: the number of shards, the replication factor, or both. */
 export interface ReshardTarget {
   /** A number as in {@link ClusterShape}, which also ends automatic splits and merges; or `"auto"`, which starts them. */
   readonly shards?: number | "auto";
@@ -32,7 +32,7 @@ export interface ReplicaAmount {
   readonly bytes: number;
 }
 
-/** What {@link CremaNode.reshard} changes. */
+/** The changes that {@link CremaNode.reshard} makes. */
 export interface ReshardPlan {
   readonly from: ClusterShape;
   readonly to: ClusterShape;
@@ -49,11 +49,11 @@ export interface ReshardPlan {
 
 /** A split in progress. */
 export interface SplitStatus {
-  /** The number of shards at its end. */
+  /** The number of shards after the split. */
   readonly target: number;
   /**
    * `dividing`: replicas divide their keys for the next doubling. `splitting`: the number of shards has doubled, and the new ones elect
-   * leaders. `paused`: no doubling begins. `clients`: the split is done, but clients of release 0.2.0 may not have heard of it yet.
+   * leaders. `paused`: no doubling begins. `clients`: the split is done, but clients of release 0.2.0 may not have been notified yet.
    */
   readonly phase: "dividing" | "splitting" | "paused" | "clients";
   /** How many of the present shards have finished this phase. */
@@ -62,20 +62,20 @@ export interface SplitStatus {
 
 /** A merge in progress. */
 export interface MergeStatus {
-  /** The number of shards at its end. */
+  /** The number of shards after the merge. */
   readonly target: number;
   /**
-   * `copying`: half of the shards copy their keys to the others. `merging`: those have taken over, and the former wait for their last
-   * requests and readers. `waiting`: see `waitingFor`. `paused`: no halving begins.
+   * `copying`: half of the shards copy their keys to the others. `merging`: the targets have taken over, and the sources wait for
+   * their last requests and readers. `waiting`: see `waitingFor`. `paused`: no halving begins.
    */
   readonly phase: "copying" | "merging" | "waiting" | "paused";
   /** How many of the present shards have finished this phase. */
   readonly shardsReady: number;
-  /** What holds up the next halving, for people. */
+  /** Human-readable reasons why the next halving has not begun. */
   readonly waitingFor: readonly string[];
 }
 
-/** How far a change of the shards or of the replication factor has come. */
+/** The progress of a change of the shard count or of the replication factor. */
 export interface ReshardStatus {
   readonly replicationFactor: number;
   readonly shardCount: number;

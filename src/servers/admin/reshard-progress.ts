@@ -1,14 +1,14 @@
-/** How a change of the shards or of the replication factor is named, and when it is complete. The node and the CLI share it. */
+/** Describes a change of the shard count or replication factor, and detects its completion. The node and the CLI share this code. */
 import type { MergeStatus, ReshardStatus, ReshardTarget, SplitStatus } from "./reshard-api.ts";
 
 export interface ReshardProgress {
   /** `replaced`: another request has set a different target. */
   readonly state: "running" | "paused" | "complete" | "replaced";
-  /** For people. */
+  /** A human-readable description of the progress. */
   readonly text: string;
 }
 
-/** Such as "split into 64 shards". `from`: the present number of shards, if it is known. */
+/** Describes a target, such as "split into 64 shards". `from`: the present number of shards, if it is known. */
 export function reshardText({ shards, replicationFactor }: ReshardTarget, from?: number): string {
   const verb = from === undefined ? "change to" : `${Number(shards) < from ? "merge" : "split"} into`;
   const numbered = `${verb} ${shards} ${shards === 1 ? "shard" : "shards"}`;
@@ -19,7 +19,7 @@ export function reshardText({ shards, replicationFactor }: ReshardTarget, from?:
   return parts.join(" and ");
 }
 
-/** `status` must be of a map that has the change. `from`: the number of shards before it. */
+/** Returns the progress towards a target. `status` must come from a map that contains the change. `from` is the earlier shard count. */
 export function reshardProgress(
   { shards, replicationFactor }: ReshardTarget,
   status: ReshardStatus,

@@ -1,4 +1,4 @@
-/** What the Sentinel server needs of the cluster. */
+/** The cluster information that the Sentinel server needs. */
 
 /** A node, or all workers of a machine, as Sentinel clients see it. */
 export interface SentinelNode {
@@ -6,7 +6,7 @@ export interface SentinelNode {
   readonly id: string;
   readonly host: string;
   readonly respPort: number;
-  /** 0 if it has none. */
+  /** The Sentinel port, or 0 if the node has none. */
   readonly sentinelPort: number;
   readonly isSelf: boolean;
   /** Present if clients in this zone should prefer the node, which they do with read leases. */
@@ -15,11 +15,11 @@ export interface SentinelNode {
 
 /** A member with a Sentinel port, whatever its state. */
 export interface KnownSentinel extends SentinelNode {
-  /** `run_id` in its `INFO`; empty if its release does not report it. */
+  /** The `run_id` in the member's `INFO`, or empty if its release does not report it. */
   readonly runId: string;
-  /** It is unreachable, or about to close. */
+  /** Whether the member is unreachable or about to close. */
   readonly isDown: boolean;
-  /** The time since it was last known to be up. */
+  /** The time since the member was last known to be up. */
   readonly silentMs: number;
 }
 

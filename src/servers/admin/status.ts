@@ -54,11 +54,11 @@ export interface MemberStatus {
   readonly address: string;
   /** The advertised Redis port; 0 if it is closed. */
   readonly respPort: number;
-  /** Only of the responding node, and only if it advertises another Redis port: the one that it was told to listen on. */
+  /** The configured port of the Redis server. Present only for the responding node, and only if it advertises another port. */
   readonly boundRespPort?: number;
   readonly httpPort: number;
   readonly self: boolean;
-  /** Only of a worker of a node with `--workers`: the id that the workers of its machine share, and its number among them, from 1. */
+  /** The machine's id and the worker's number, starting at 1. Present only for a worker of a node with `--workers`. */
   readonly worker?: { readonly machine: string; readonly number: number };
   /**
    * The member's release, such as "0.2.0". "0.2.0+" means that release or newer, until this node has contacted the
@@ -69,7 +69,7 @@ export interface MemberStatus {
   readonly avoidsLeadership?: true;
   /** Present while the member leads no shards because it is or was slower than its peers. */
   readonly slowness?: Slowness;
-  /** Only in {@link ClusterStatus}. Absent if no problem is known. */
+  /** The member's current problem. Only in {@link ClusterStatus}. Absent if no problem is known. */
   readonly trouble?: MemberTrouble;
 }
 
@@ -81,7 +81,7 @@ export interface GroupStatus {
   readonly applyIndex: number;
   /** The replicas that count for acknowledged writes: the voters and the `standby`. */
   readonly voters: readonly NodeId[];
-  /** In a cluster of two nodes, the one that does not decide. Writes wait for it as long as it keeps up. */
+  /** In a cluster of two nodes, the node that does not decide. Writes wait for it as long as it keeps up. */
   readonly standby?: NodeId;
   /** The `voters` that cannot acknowledge a write now: silent, far behind, or without a working disk. Absent if there are none. */
   readonly unavailable?: readonly NodeId[];
@@ -105,7 +105,7 @@ export interface ShardStatus extends GroupStatus {
 export interface SettingDifference {
   /** A parameter of `CONFIG GET`, a flag, or `user NAME`. */
   readonly name: string;
-  /** The most common value first. */
+  /** The values and the nodes that have each, the most common value first. */
   readonly values: readonly { readonly value: string; readonly nodes: readonly NodeId[] }[];
 }
 
@@ -129,25 +129,25 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
   readonly system: GroupStatus;
   readonly shards: readonly ShardStatus[];
-  /** Absent before the node has joined a cluster, from a read replica, and from releases before 0.4.0. */
+  /** The cluster's capacity. Absent before the node has joined a cluster, from a read replica, and from releases before 0.4.0. */
   readonly capacity?: CapacityStatus;
   /** The latest forced recovery: its id, and its time in wall-clock milliseconds. Absent if there was none at cluster version 5 or later. */
   readonly recovery?: { readonly id: string; readonly beganAtMs: number };
-  /** What recoveries have discarded in the last 24 hours, unless it was acknowledged. Each is also among the `problems`. Absent if there is nothing. */
+  /** The writes that recoveries discarded in the last 24 hours, until acknowledged. Each is also in `problems`. Absent if there are none. */
   readonly discarded?: readonly DiscardedWrites[];
   /** All problems of the cluster, as `crema status` prints them. Absent from releases before 0.6.0. */
   readonly problemList?: readonly Problem[];
   /** The texts of the `problemList` entries that fail `crema status --check`, except those that `members` and the groups show. Absent if there are none. */
   readonly problems?: readonly string[];
-  /** Absent without `backupTo`. */
+  /** The state of automatic backups. Absent without `backupTo`. */
   readonly backup?: BackupStatus;
-  /** Absent if all responding members agree. Members of releases before 0.3.0 are not compared. */
+  /** The settings in which responding members differ; absent if all agree. Members of releases before 0.3.0 are not compared. */
   readonly differences?: readonly SettingDifference[];
   /** Placement rules that would avoid frequent cross-shard work. Absent if there are none. */
   readonly suggestedRules?: readonly PlacementSuggestion[];
-  /** Why the cluster would split if it had `--shards auto`. Absent if it has, or if more shards would not pay. */
+  /** Why the cluster would split if it had `--shards auto`. Absent if it has, or if more shards would not help. */
   readonly suggestedSplit?: string;
-  /** Only from a read replica, which reports no members and no shards. */
+  /** The state of a read replica. Only a read replica reports it, and then lists no members and no shards. */
   readonly replica?: ReplicaStatus;
 }
 

@@ -1,4 +1,4 @@
-/** Who may receive the TCP export, and what. */
+/** Authentication and authorisation for receivers of the TCP export. */
 import { createHash, timingSafeEqual } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_USER, type User } from "../../execution/access/user.ts";
@@ -23,14 +23,14 @@ export class ExportAccess {
     this.#tokenUser = tokenUser;
   }
 
-  /** For the collector, and for a subscriber with the token. */
+  /** Returns the grant for the collector, and for a subscriber that has the token. */
   async configured(): Promise<Grant> {
     await this.#usersKnown;
     if (this.#tokenUser === "") return { rights: null, guard: () => {} };
     const user = this.#users.find(binaryFromText(this.#tokenUser));
     if (user === undefined)
       throw new ExportRefused("NOT_ALLOWED", `user ${this.#tokenUser} of --changes-user does not exist`);
-    // The token is the credential. The user only lends its rules, so it may be one that cannot log in.
+    // The token is the credential. The user only supplies the rules, so it may be one that cannot log in.
     return this.#grantOf(user, () => this.#users.find(user.name) === user);
   }
 

@@ -15,10 +15,10 @@ import {
 import { drained } from "../redis/change-backpressure.ts";
 
 const REQUEST_MS_MAX = 10_000;
-/** The position of 4,096 shards and the longest prefixes fit. */
+/** The size limit of a request. It fits a position of 4,096 shards and the longest prefixes. */
 const REQUEST_BYTES_MAX = 256 * 1024;
 const KEEP_ALIVE_MS = 10_000;
-/** For the last frame to leave. */
+/** The time allowed for sending the final error frame before the socket is destroyed. */
 const FAREWELL_MS = 2_000;
 
 /** A refusal that is sent to the receiver. */
@@ -32,9 +32,9 @@ export class ExportRefused extends Error {
   }
 }
 
-/** What a receiver may get. */
+/** The permissions of a receiver. */
 export interface Grant {
-  /** null: everything. */
+  /** The keys that the receiver may read, or null for all keys. */
   readonly rights: ReadRights | null;
   /** Throws {@link ExportRefused} if the receiver may not follow, and passes it to `revoke` if that happens before `socket` closes. */
   guard(socket: Socket, slowsWriters: boolean, revoke: (error: Error) => void): void;
@@ -48,9 +48,9 @@ export interface Credentials {
 
 export interface ConnectionDeps {
   openChanges(options: ChangeOptions, rights: ReadRights | null): ChangeFeed;
-  /** Rejects with {@link ExportRefused}. */
+  /** Authenticates the receiver. Rejects with {@link ExportRefused}. */
   admit(credentials: Credentials): Promise<Grant>;
-  /** The first batch is about to be sent. */
+  /** Called before the first batch is sent. */
   onStarted(): void;
 }
 
@@ -109,7 +109,7 @@ function open(deps: ConnectionDeps, options: ChangeOptions, { rights }: Grant): 
   }
 }
 
-/** What follows the first line is read and ignored, so that the end of the connection is noticed. */
+/** Reads the request line. Later input is read and discarded, so that the end of the connection is noticed. */
 function readRequest(socket: Socket, signal: AbortSignal): Promise<Record<string, unknown>> {
   return new Promise<Buffer>((resolve, reject) => {
     const chunks: Buffer[] = [];

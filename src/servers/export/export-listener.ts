@@ -9,7 +9,7 @@ import { type TlsCertificate, TlsListener } from "../redis/resp-tls.ts";
 import type { ExportAccess } from "./export-access.ts";
 import { serveExport } from "./export-connection.ts";
 
-/** Including those that have not sent their request yet. Further ones are closed. */
+/** The connection limit, including connections that have not sent their request yet. Further ones are closed. */
 const CONNECTIONS_MAX = 64;
 
 export interface ListenerDeps {
@@ -49,7 +49,7 @@ export class ExportListener {
     this.#tls?.renew(certificate);
   }
 
-  /** Subscribers lose their connections, and resume through another node. */
+  /** Closes the port and all connections. Subscribers resume through another node. */
   async close(): Promise<void> {
     this.#accepting?.end();
     const closed = new Promise((resolve) => this.#server.close(resolve));

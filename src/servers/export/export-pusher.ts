@@ -17,7 +17,7 @@ import { jsonFrame, serveExport } from "./export-connection.ts";
 
 const CONNECT_MS_MAX = 5_000;
 const RETRY_MS = Object.freeze({ min: 100, max: 5_000 });
-/** While the collector fails, some node fails this often. An older failure means that another node has taken over. */
+/** How long a failure is reported. Retries fail more often than this, so an older failure means that another node has taken over. */
 const FAILURE_KEPT_MS = 20_000;
 
 export interface PusherDeps {
@@ -28,7 +28,7 @@ export interface PusherDeps {
   readonly logger: Logger;
   /** Called for each connection, so that renewed files are used. */
   tlsOptions(): Promise<SecureContextOptions>;
-  /** The whole cluster is stopping. Its locks are released before the end of the stream is sent. */
+  /** Whether the whole cluster is stopping. Its locks are released before the end of the stream is sent. */
   isClusterStopping(): boolean;
   /** Waits for a cluster-wide lock. Its `signal` aborts when it is lost. */
   lock(
@@ -56,7 +56,7 @@ export class ExportPusher {
     return `the export of the change stream to ${formatAddress(this.#deps.collector)} has stalled: ${this.#reported}`;
   }
 
-  /** The lock is released in the background, or when the node closes. */
+  /** Stops the export. The lock is released in the background, or when the node closes. */
   close(): void {
     this.#closing.abort();
   }
@@ -71,7 +71,7 @@ export class ExportPusher {
     }
   }
 
-  /** The lock is given up after each failure, because another node may be able to reach the collector. */
+  /** Takes the lock and pushes changes. Releases the lock after each failure, because another node may reach the collector. */
   async #takeTurn(closing: AbortSignal): Promise<void> {
     const lock = await this.#deps.lock(`crema:changes-to:${formatAddress(this.#deps.collector)}`, closing);
     const lost = new AbortController();

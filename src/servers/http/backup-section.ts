@@ -1,6 +1,6 @@
 /**
- * The section of one shard of the founding, with the keys of all its descendants. The sections of a backup therefore hold each key once,
- * whenever shards split, also for a client that knows nothing of splits.
+ * A backup section holds one founding shard, with the keys of all its descendants. The sections of a backup therefore hold each
+ * key once, whenever shards split, also for a client that knows nothing of splits.
  */
 
 import { replyArray } from "../../execution/commands/replies/reply-forms.ts";
@@ -19,7 +19,7 @@ import { BackupReader } from "../../streams/backup/format/backup-reader.ts";
 import type { BackupSink } from "../admin/admin-api.ts";
 import type { HttpServices } from "./http-services.ts";
 
-/** More versions than the descendants can plausibly use between the start of a section and their own turn. */
+/** An upper bound on the revisions that descendants use between the start of a section and their own backup. */
 const LATER_REVISIONS_MAX = 2 ** 32;
 
 /** The number of sections in a backup. Only a merge below the fewest shards so far changes it. */
@@ -33,7 +33,7 @@ export class BackupSection {
   readonly #shard: ShardId;
   readonly #sink: BackupSink;
   readonly #totals = { blocks: 0, entries: 0, bytes: 0 };
-  /** Grows while it is read, because each shard tells which children it has had by then. */
+  /** The shards of this section. The list grows during iteration, as each shard reports its children. */
   readonly #parts: ShardId[];
   #takenAtMs: number | null = null;
 
@@ -60,7 +60,7 @@ export class BackupSection {
       onSplitCount: (count) => {
         splitCount = count;
       },
-      // A shard that has never split is a section as it is.
+      // The backup of a shard that has never split is passed on unchanged.
       write: (chunk) => (splitCount === 0 ? this.#sink.write(chunk) : this.#merge(reader, chunk)),
     };
     await this.#services.admin.backupShard(part, sink, signal);
@@ -81,7 +81,7 @@ export class BackupSection {
     }
   }
 
-  /** A restore continues versions above the section's revision, so that has to cover the descendants too. */
+  /** Writes the section's first frame. A restore continues above its revision, which must therefore cover the descendants too. */
   async #begin(begin: BackupBegin): Promise<void> {
     const { shardApi, requestTimeoutMs } = this.#services;
     const replies = await Promise.all(

@@ -7,7 +7,7 @@ import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import { badRequest, HttpFailure } from "./http-failure.ts";
 import type { HttpRequest } from "./http-request.ts";
 
-/** From `?db=`. A database above 0 needs the right to SELECT it. */
+/** Returns the database given by `?db=`. A database above 0 needs the right to SELECT it. */
 export function databaseIn(request: HttpRequest, version: VersionGate): number {
   const text = request.query("db") ?? "0";
   const database = Number(text);
@@ -19,7 +19,7 @@ export function databaseIn(request: HttpRequest, version: VersionGate): number {
   return database;
 }
 
-/** The key in the path as the shards name it: a binary string with the mark of its database. */
+/** Returns the key in the path in its stored form: a binary string with its database prefix. */
 export function storedName(request: HttpRequest, version: VersionGate): string {
   const database = databaseIn(request, version);
   const key = binaryFromText(request.parameter);

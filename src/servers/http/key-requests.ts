@@ -29,12 +29,12 @@ export class KeyRequests {
     return this.readShard(this.#services.shardApi.shardOf(key), query, consistency);
   }
 
-  /** As {@link read}, but no cache hit or miss. */
+  /** Like {@link read}, but not counted as a cache hit or miss. */
   inspect(key: string, query: CountedQuery): Promise<Reply> {
     return this.read(key, uncounted(this.#services.shardApi, query));
   }
 
-  /** null: the key is absent. No cache hit or miss, except at cluster version 1. */
+  /** Returns the key's version, or null if it is absent. Not counted as a cache hit or miss, except at cluster version 1. */
   async version(key: string): Promise<number | null> {
     if (this.#services.shardApi.allows(SINCE.transactions))
       return Number(replyArray(await this.read(key, { type: "versions", keys: [key] }))[0]) || null;

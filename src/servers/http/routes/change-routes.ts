@@ -57,7 +57,7 @@ export function changeRoutes({ admin, changeFeeds, logger }: HttpServices): read
   return [{ method: "GET", path: "/changes", right: "sync", streams: true, run }];
 }
 
-/** Values that have the wrong type are passed on, and refused with the other invalid options. */
+/** Parses the query string. Values that have the wrong type are passed on, and refused with the other invalid options. */
 function optionsOf({ response }: HttpRequest): ChangeOptions {
   const query = new URL(response.req.url ?? "", "http://node").searchParams;
   const entries = [...new Set(query.keys())].map((name) => {

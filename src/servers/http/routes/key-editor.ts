@@ -19,7 +19,7 @@ import { KeyRequests } from "../key-requests.ts";
 
 const BODY_BYTES_MAX = 1024 * 1024;
 
-/** By the type of a key: the command that edits it. Members of sets and entries of streams have no value that could change. */
+/** The command that edits each type of key. Members of sets and entries of streams have no value that could change. */
 export const EDITED_BY: Readonly<Record<string, "set" | "hset" | "lset" | "zadd" | undefined>> =
   Object.freeze({
     string: "set",

@@ -41,7 +41,7 @@ class MemorySurvey {
   readonly #services: HttpServices;
   readonly #request: HttpRequest;
   readonly #database: number;
-  /** A binary string, as are the names in `#uses`. */
+  /** The requested prefix. Like the keys of `#uses`, it is a binary string. */
   readonly #prefix: string;
   readonly #uses = new Map<string, Use>();
   #sampledKeys = 0;

@@ -2,10 +2,10 @@
 import { once } from "node:events";
 import type { Writable } from "node:stream";
 
-/** A receiver that takes no batch for this long is cut off. It can resume from its position. */
+/** A receiver that accepts no batch for this long is disconnected. It can resume from its position. */
 const STALL_MS_MAX = 60_000;
 
-/** Resolves when `receiver` takes more, and rejects when `closed` aborts. One that slows the writers is never cut off. */
+/** Resolves when `receiver` drains, and rejects when `closed` aborts. With `slowsWriters`, a stalled receiver stays connected. */
 export async function drained(receiver: Writable, closed: AbortSignal, slowsWriters: boolean): Promise<void> {
   const cutOff = (): void =>
     void receiver.destroy(new Error(`the receiver read too little for ${STALL_MS_MAX / 1_000} s`));

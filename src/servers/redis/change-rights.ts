@@ -1,9 +1,9 @@
-/** Who may follow the change stream over HTTP and the TCP export. */
+/** The access check for following the change stream over HTTP and the TCP export. */
 import type { User } from "../../execution/access/user.ts";
 import { someRules } from "../../foundation/base/selectors.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 
-/** Why `user` may not follow the change stream, or no longer; null if they may. Slowing the writers affects all users. */
+/** Returns why `user` may not follow the change stream, or null. `slowsWriters` affects all users, so it needs a further right. */
 export function changeRefusal(user: User, slowsWriters: boolean): string | null {
   const lacking = !someRules(user, (rules) => rules.mayRun("sync"))
     ? "sync"

@@ -10,7 +10,7 @@ import { decodeLogin, type LoginProof } from "../../network/transport/format/log
 import type { Login, Logins } from "../../network/transport/logins.ts";
 import { strangerText, wrongPasswordDelayMs } from "./sign-in.ts";
 
-/** Hosts whose failed logins are remembered. */
+/** The maximum number of hosts whose failed logins are remembered. */
 const HOSTS_MAX = 1_024;
 
 export interface LoginCounters {
@@ -22,7 +22,7 @@ export class ClientLogins implements Logins {
   readonly counters: LoginCounters = { failed: 0, denied: 0 };
   readonly #users: Users;
   readonly #log: Pick<RequestNotes, "notLetIn">;
-  /** Failures in a row. A connection has one attempt, so they are counted by host. */
+  /** Consecutive failed logins. They are counted by host, because a connection has only one attempt. */
   readonly #failures = new Map<string, number>();
   #lastId = 0;
 

@@ -1,6 +1,6 @@
-/** What a Redis connection needs of its socket. A `net.Socket` provides it, and so does the simulator. */
+/** The socket interface of a Redis connection. A `net.Socket` provides it, and so does the simulator. */
 
-/** The members have the meaning that `net.Socket` gives them. */
+/** The subset of `net.Socket` that a connection uses, with the same semantics. */
 export interface ClientSocket {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;

@@ -1,6 +1,6 @@
 /** Requests per second, from samples of their count. */
 
-/** The rate covers one to two such intervals. */
+/** The interval between samples. The rate covers one to two intervals. */
 export const SAMPLE_INTERVAL_MS = 1_000;
 
 export class RequestRate {
@@ -17,7 +17,7 @@ export class RequestRate {
     this.#newer = { count, atMs };
   }
 
-  /** `count` may have been reset since the samples. */
+  /** Returns the current rate. `count` may have been reset since the samples. */
   perSecond(count: number, nowMs: number): number {
     const requests = count < this.#older.count ? count : count - this.#older.count;
     return Math.round((1_000 * requests) / Math.max(SAMPLE_INTERVAL_MS, nowMs - this.#older.atMs));

@@ -32,7 +32,7 @@ export function keySpecsOf(spec: ServerCommand): readonly KeySpec[] {
     : [...specs, { flags: ["RO", "access"], begin: UNKNOWN, find: UNKNOWN }];
 }
 
-/** A subcommand has no key, or one after its name. */
+/** Returns the key specifications of a subcommand, which has either no key or one after its name. */
 export function subcommandKeySpecs(spec: ServerCommand, name: string): readonly KeySpec[] {
   const args = [spec.name, name, "key"];
   if (name === "help" || !hasKeys(spec) || !keyPositions(spec, args).includes(2)) return [];
@@ -71,7 +71,7 @@ function flagsOf(spec: ServerCommand, args: readonly string[], ordinal: number):
     : flags;
 }
 
-/** The first key has a specification of its own if its flags differ from the others'. */
+/** Returns the searches for keys at fixed positions. The first key has its own if its flags differ from the others'. */
 function fixedPlaces({
   firstKey,
   lastKey,
@@ -85,7 +85,7 @@ function fixedPlaces({
     : [from(firstKey)];
 }
 
-/** Keys at fixed positions, keys after `numkeys`, and keys after a word such as `STORE` or `STREAMS`. */
+/** Derives key searches from the syntax: at fixed positions, after `numkeys`, and after a keyword such as `STORE` or `STREAMS`. */
 function placesInSyntax({ syntax }: ServerCommand): readonly (readonly [Search, Search])[] {
   const places: (readonly [Search, Search])[] = [];
   let position = 1;
@@ -103,7 +103,7 @@ function placesInSyntax({ syntax }: ServerCommand): readonly (readonly [Search, 
           ["keyword", { keyword: token, startfrom: position }],
           isMultiple ? range(-1, 1, 2) : range(0),
         ]);
-      // Words that cannot be left out are not searched, since they may equal the keyword.
+      // Mandatory arguments are not searched, since they may equal the keyword.
       if (arg.isOptional !== true && arg.token !== undefined) position += 1 + (arg.parts?.length ?? 1);
       continue;
     }

@@ -1,4 +1,4 @@
-/** Which member cluster clients are sent to for each slot, and the part of a SCAN that follows from it. */
+/** Assigns the slots to members for cluster clients, and limits their SCAN to the slots of this node. */
 import { keyOf } from "../../../foundation/base/databases.ts";
 import { type NodeId, nodeId } from "../../../foundation/base/ids.ts";
 import { slotOf } from "../../../foundation/base/slots.ts";
@@ -38,7 +38,7 @@ export function workersOfSelf(members: readonly MemberStatus[]): readonly NodeId
   return own.map(({ nodeId }) => nodeId);
 }
 
-/** By node id, the node that cluster clients see. The workers of a machine share its Redis port, so they are one node with the machine's id. */
+/** Maps node ids to the nodes that cluster clients see. A machine's workers share a Redis port, so they are one node with its id. */
 export function asMachines(members: readonly MemberStatus[]): ReadonlyMap<NodeId, MemberStatus> {
   const own = workersOfSelf(members);
   const machines = new Map<string, MemberStatus>();
@@ -60,8 +60,8 @@ export function asMachines(members: readonly MemberStatus[]): ReadonlyMap<NodeId
 }
 
 /**
- * Living members with an open Redis port, and the slots for which they are asked. Where shards are ranges of slots it is the leader of each; while nobody
- * knows it, any other.
+ * Assigns the slots to the live members that have an open Redis port. If shards are slot ranges, each range goes to its shard's
+ * leader, or to any member while the leader is unknown.
  */
 export function rangesOf({ admin, shardApi }: Services): readonly SlotRange<MemberStatus>[] {
   const byId = asMachines(
@@ -94,7 +94,7 @@ export function scanFilter(client: ScanningClient, isFirstPage: boolean): ((key:
   const own = all.filter(({ owner }) => owner.self);
   if (isFirstPage) client.scannedSlots = own;
   const ranges = [...own, ...client.scannedSlots];
-  // No client is sent here for any slot, as to a read replica.
+  // This node serves no slots, for example because it is a read replica.
   if (ranges.length === 0) return null;
   if (clusterEnabled === "auto" && own.length < all.length && !warnedServers.has(services)) {
     warnedServers.add(services);

@@ -1,4 +1,4 @@
-/** For commands that involve other members: changes of the cluster's users and settings, and `CLIENT`. */
+/** Reply handling for commands that involve other members: changes of the cluster's users and settings, and `CLIENT`. */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { SettingsApi } from "../../../requests/contracts/settings-api.ts";
 import type { Request } from "../request.ts";

@@ -1,4 +1,4 @@
-/** What a node reports about replication, in Redis' terms. Every node accepts writes for all shards, so each is a master. */
+/** A node's replication state, in Redis' terms. Every node accepts writes for all shards, so each is a master. */
 import { type Address, parseAddress } from "../../../foundation/base/address.ts";
 import type { ReplicaStatus } from "../../../requests/contracts/replica-api.ts";
 import type { ClientServices } from "../client.ts";
@@ -7,9 +7,9 @@ import type { ClientServices } from "../client.ts";
 export interface AttachedReplica {
   readonly host: string;
   readonly port: number;
-  /** It has all keys and follows the changes. */
+  /** Whether the replica has all keys and follows the changes. */
   readonly isOnline: boolean;
-  /** The offset that it acknowledged last. */
+  /** The offset that the replica acknowledged last. */
   readonly offset: number;
   readonly lagSeconds: number;
 }

@@ -1,6 +1,6 @@
 /**
- * The bytes that one Redis replica is sent after its file, under one replication id. The stream outlives the connection for a while, and
- * keeps its last bytes, so that PSYNC can continue where the replica stopped.
+ * The bytes that one Redis replica is sent after its RDB file, under one replication id. The stream outlives the connection for a
+ * while, and keeps its last bytes, so that PSYNC can continue where the replica stopped.
  */
 import { randomBytes } from "node:crypto";
 import type { Feed, FeedContent } from "../../../streams/changes/redis-feed/feed.ts";
@@ -8,11 +8,11 @@ import type { AdminApi } from "../../admin/admin-api.ts";
 import { CommandStream } from "./command-stream.ts";
 import type { ReplicaSettings } from "./replica-settings.ts";
 
-/** More than the sockets on both sides can hold. */
+/** The size of the backlog for PSYNC. It exceeds what the socket buffers on both sides can hold. */
 const TAIL_BYTES_MAX = 16 * 1024 * 1024;
 /** How long a stream waits for its replica to return. */
 const DETACHED_MS_MAX = 300_000;
-/** A new replica displaces the streams that wait beyond this number, which is the node's limit of feeds. */
+/** The node's limit of feeds. At this number, a new replica evicts detached streams. */
 const STREAMS_MAX = 4;
 
 /** The connection of a replica. */
@@ -20,12 +20,12 @@ export interface StreamSink {
   write(text: string): void;
   /** Resolves when more may be written; never, if the connection has closed. */
   drained(): Promise<void>;
-  /** The stream has ended, or another connection has taken it over. */
+  /** Called when the stream has ended, or another connection has taken it over. */
   fail(error: Error): void;
 }
 
 export class ReplicationStream {
-  /** No two replicas get the same bytes, so none can continue the stream of another. */
+  /** The replication id. No two replicas get the same bytes, so none can continue the stream of another. */
   readonly id = randomName();
   readonly feed: Feed;
   readonly #settings: ReplicaSettings;
@@ -55,7 +55,7 @@ export class ReplicationStream {
     return this.#sink === null;
   }
 
-  /** Starts to send commands, once the replica has its file. */
+  /** Starts to send commands, once the replica has its RDB file. */
   flow(): void {
     this.#isFlowing = true;
     const commands = new CommandStream(this.#settings);
@@ -72,7 +72,7 @@ export class ReplicationStream {
     if (this.#tailBytes > 2 * TAIL_BYTES_MAX) this.acknowledge(this.#offset - TAIL_BYTES_MAX);
   }
 
-  /** The replica will not ask for the first `offset` bytes again. */
+  /** Discards the backlog before `offset`, which the replica will not request again. */
   acknowledge(offset: number): void {
     let count = 0;
     for (const text of this.#tail) {
@@ -104,7 +104,7 @@ export class ReplicationStream {
     this.#wake();
   }
 
-  /** The connection of `sink` has closed. `mayReturn`: the replica knows the id. */
+  /** Detaches `sink` after its connection has closed. With `mayReturn`, the replica knows the id and can resume. */
   detach(sink: StreamSink, mayReturn: boolean): void {
     if (this.#sink !== sink) return;
     this.#sink = null;
@@ -113,7 +113,7 @@ export class ReplicationStream {
     else this.close();
   }
 
-  /** Idempotent. */
+  /** Closes the stream and its feed. Idempotent. */
   close(): void {
     clearTimeout(this.#expiry ?? undefined);
     this.feed.close();
@@ -168,7 +168,7 @@ export class ReplicationStreams {
   }
 }
 
-/** Forty characters, as both the mark of a file and the id of a stream have. */
+/** Returns 40 random characters, the length of both an RDB transfer's EOF mark and a replication id. */
 export function randomName(): string {
   return randomBytes(20).toString("hex");
 }

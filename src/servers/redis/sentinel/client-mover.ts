@@ -2,7 +2,7 @@
 import type { SentinelNode, SentinelView } from "../../admin/sentinel-api.ts";
 import type { Client } from "../client.ts";
 
-/** Other sentinels may name this node for a moment after it has withdrawn. Later connections are deliberate, and stay. */
+/** How long new connections are closed after this node withdraws, since other sentinels may still name it. Later ones are deliberate. */
 const LATE_ARRIVALS_MS = 1_000;
 /** How long a client may take to finish its transaction. */
 const TRANSACTION_MS = 2_000;
@@ -26,7 +26,7 @@ export class ClientMover {
     this.#clients = clients;
   }
 
-  /** Call it several times a second. */
+  /** Closes the connections that should move. Must be called several times a second. */
   update({ primaries, sentinels }: SentinelView, nowMs: number): void {
     if (primaries.some(({ isSelf }) => isSelf)) this.#wasPrimary = true;
     else if (primaries.length > 0) {
@@ -44,7 +44,7 @@ export class ClientMover {
     }
   }
 
-  /** A client whose node outlives all others that it knows would be lost with that node. It reconnects when most of them are replaced. */
+  /** Reconnects clients once most sentinels that they know are replaced. Otherwise they might reach none after this node fails. */
   #moveOutdated(current: readonly SentinelNode[], nowMs: number): void {
     // A new node hears of the other sentinels a moment after it has joined. Only a client that queried it meanwhile lacks them.
     if (this.#sentinels.length === 0 && !this.#wasQueried()) this.#sentinels = current;

@@ -1,6 +1,6 @@
 /**
- * Which node a client is told is the primary. A connection pool is closed whenever the answer changes, so all sentinels and workers must give
- * a host the same answer. Rendezvous hashing does that without shared state, and moves few hosts when a node comes or goes.
+ * Chooses the primary that is reported to a client. A connection pool is closed whenever the answer changes, so all sentinels and workers
+ * must give a host the same answer. Rendezvous hashing does that without shared state, and moves few hosts when a node comes or goes.
  */
 import { sha1 } from "../../../foundation/base/sha1.ts";
 import type { SentinelNode } from "../../admin/sentinel-api.ts";
@@ -30,7 +30,7 @@ export function choosePrimary<Node extends SentinelNode>(
   return chosen;
 }
 
-/** The protocol does not name a client's zone. It is presumed to be that of the nodes in its IPv4 subnet, if they all have the same. */
+/** Returns the primaries in the client's zone, or all. The protocol has no zones, so it is inferred from the nodes in its IPv4 subnet. */
 function inZoneOf<Node extends SentinelNode>(host: string, primaries: readonly Node[]): readonly Node[] {
   const zoned = primaries.filter(({ zone }) => zone !== undefined);
   for (const bits of SUBNET_BITS) {

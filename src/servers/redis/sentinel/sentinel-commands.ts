@@ -44,7 +44,7 @@ import {
 const NO_SUCH_NAME = "ERR No such master with that name";
 const NO_QUORUM =
   "Not enough available Sentinels to reach the specified quorum for this master. Not enough available Sentinels to reach the majority and authorize a failover";
-/** These concern only the caller's connection. */
+/** The CLIENT subcommands of the Sentinel port. They concern only the caller's connection. */
 const CLIENT_SUBCOMMANDS = ["getname", "id", "info", "setinfo", "setname"];
 
 export function sentinelCommands(state: SentinelState): readonly CommandSpec<Request>[] {

@@ -18,15 +18,15 @@ import { sentinelCommands } from "./sentinel-commands.ts";
 import { sentinelId } from "./sentinel-replies.ts";
 
 const REFRESH_MS = 100;
-/** For subscribers to receive the last events. */
+/** The time that subscribers get to receive the last events before the port closes. */
 const CLOSE_TIMEOUT_MS = 1_500;
-/** These cannot wait for the timer: a node may close, or be asked, right after them. */
+/** Events that trigger a refresh at once, because the node may close or be queried right after them. */
 const URGENT_EVENTS: ReadonlySet<string> = new Set(["ready", "map-changed", "leaving", "stopping"]);
 
 export interface SentinelDeps {
   readonly name: string;
   readonly directory: SentinelApi;
-  /** Of the Redis port. */
+  /** The services of the Redis port. */
   readonly redis: ClientServices;
 }
 
@@ -94,7 +94,7 @@ export class SentinelServer {
     if (view.primaries.length > 0) this.#publishChanges(view);
   }
 
-  /** A subscriber may have its primary from any sentinel, so each hears of every node that withdraws. */
+  /** Publishes changes of the view. A subscriber's primary may come from any sentinel, so all are notified of every withdrawn node. */
   #publishChanges(view: SentinelView): void {
     const { name } = this.#deps;
     const withdrawn = without(this.#published.primaries, view.primaries);

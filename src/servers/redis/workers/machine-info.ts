@@ -3,11 +3,11 @@
 /** Sections that describe the machine's clients and work. */
 export const SUMMED_SECTIONS = ["clients", "memory", "stats", "cpu", "commandstats", "errorstats"] as const;
 
-/** Settings, and counts that every worker has of the whole. */
+/** Fields that are not summed: settings, and counts that every worker already reports in full. */
 const NOT_SUMMED =
   /^(?:maxclients|maxmemory|pubsub_(?:channels|patterns)|pubsubshard_channels|number_of_cached_scripts)/;
 
-/** `own` with the figures of `others` added. Only its {@link SUMMED_SECTIONS} occur in those. */
+/** Adds the metrics in `others` to the INFO text `own`. `others` contain only {@link SUMMED_SECTIONS}. */
 export function machineInfo(
   own: string,
   others: readonly string[],
@@ -49,7 +49,7 @@ function sectionsOf(text: string): ReadonlyMap<string, Map<string, string>> {
   return sections;
 }
 
-/** Of two numbers, or of two lists such as `calls=2,usec=9,usec_per_call=4.50`. */
+/** Adds two numbers, or two lists such as `calls=2,usec=9,usec_per_call=4.50`. */
 function sum(left: string, right: string): string {
   const added = right.match(/\d+(?:\.\d+)?/g) ?? [];
   let at = 0;

@@ -1,4 +1,4 @@
-/** Makes the Redis servers of a machine's workers act as one: what each does when another asks, and how a command reaches the others. */
+/** Handles the calls from a machine's other workers, so that their Redis servers act as one. */
 import { formatAclFile, parseAclFile } from "../../../execution/access/acl-file.ts";
 import { assert, unreachable } from "../../../foundation/base/assert.ts";
 import type { OtherWorkers, ProcessChange } from "../../admin/other-workers.ts";
@@ -34,7 +34,7 @@ export class WorkerCallHandlers {
     workers.handle("kill-clients", (args) => killMatching(services, args));
   }
 
-  /** Takes over what `CONFIG SET` and `ACL` have changed on the workers that were running before this one. */
+  /** Copies what `CONFIG SET` and `ACL` have changed on the workers that were running before this one. */
   async copySettings(): Promise<void> {
     const { settings, users, logger } = this.#services;
     const changes = this.#changes;

@@ -8,9 +8,9 @@
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
 
-/** What the leader allows the shard to hold after an entry. Each limit may be infinite. */
+/** The leader's limits on the size of the shard after an entry. Each limit may be infinite. */
 export interface EntryLimits {
-  /** Accounted bytes. */
+  /** The limit on accounted bytes. */
   readonly bytesMax: number;
   readonly keysMax: number;
   /** Memory that the unacknowledged replies of one session may take before its next command is refused. */
@@ -23,9 +23,9 @@ export interface EntryLimits {
 export interface EntryRules extends EntryLimits {
   /** The leader's cluster version when it proposed the entry. */
   readonly version: number;
-  /** Steps of one script. Applies from `SINCE.largerScripts`. */
+  /** The step limit of one script. Applies from `SINCE.largerScripts`. */
   readonly scriptSteps: number;
-  /** 1 before `SINCE.scaledLimits`. @see limit-scale.ts */
+  /** The factor that scales the shard's limits; 1 before `SINCE.scaledLimits`. @see limit-scale.ts */
   readonly limitScale: number;
 }
 
@@ -39,14 +39,14 @@ export function unlimitedRules(version: number, scriptSteps: number = SCRIPT_STE
 export const UNVERSIONED_RULES: EntryRules = unlimitedRules(SINCE.meteredEntries - 1);
 
 export class CurrentEntry implements VersionGate {
-  /** The running step repeats an operation of a cross-shard trial, and must have the same effect. */
+  /** Whether the running step repeats an operation of a cross-shard trial, and must have the same effect. */
   isReplaying = false;
-  /** The highest version among the entries that this replica has applied. Replicas differ in it. */
+  /** The highest version among the entries that this replica has applied. It may differ between replicas. */
   highestVersion = 0;
   #rules = UNVERSIONED_RULES;
   #isApplying = false;
 
-  /** {@link UNVERSIONED_RULES} between entries. */
+  /** The rules of the current entry, or {@link UNVERSIONED_RULES} between entries. */
   get rules(): EntryRules {
     return this.#rules;
   }
@@ -62,8 +62,8 @@ export class CurrentEntry implements VersionGate {
   }
 
   /**
-   * Whether an option of cluster version `needed` may be used. Outside the log any may, because only one replica runs the command. So may a
-   * replayed step, whose trial has seen the version before this leader.
+   * Whether an option of cluster version `needed` may be used. Any option is allowed outside the log, where only one replica runs
+   * the command, and in a replayed step, whose trial saw the version before this leader did.
    */
   allowsOption(needed: number): boolean {
     return (

@@ -4,7 +4,7 @@
  */
 import { refusal } from "./reply.ts";
 
-/** No single command: decoding the entry, or the work after its last command. Skipping it skips the whole entry. */
+/** The step outside any command: decoding, or the work after its last command. Skipping it skips the whole entry. */
 export const WHOLE_ENTRY = -1;
 /** A step is `position * STEPS_PER_COMMAND`, plus 1, 2, 3, ... for the waiting commands that run after that command. */
 export const STEPS_PER_COMMAND = 2 ** 20;
@@ -15,7 +15,7 @@ export const SKIPPED = refusal("ERR the command could not be applied and was ski
 export class EntrySteps {
   /** The step that began last. */
   current = WHOLE_ENTRY;
-  /** The shard's revision when it began. */
+  /** The shard's revision when the current step began. */
   revision = 0;
   /** Called before each step; returning false skips it. null on the normal path. */
   guard: ((step: number) => boolean) | null = null;
@@ -30,7 +30,7 @@ export class EntrySteps {
     return this.#begin(this.current + 1, revision);
   }
 
-  /** All commands of the entry are done. */
+  /** Records that all commands of the entry are done. */
   end(revision: number): void {
     this.#begin(WHOLE_ENTRY, revision);
   }

@@ -1,6 +1,6 @@
 /**
- * Commands whose expiry was given as a time since 1970. The key ends by `ttlMs` like any other; the given time is stored beside that, so that it
- * is reported and compared exactly.
+ * Commands whose expiry was given as a time since 1970. The key expires by `ttlMs` like any other; the given time is stored
+ * beside that, so that it is reported and compared exactly.
  */
 import type { LogOpSpec } from "./log-op-spec.ts";
 
@@ -9,7 +9,7 @@ export interface WithMoment {
   readonly momentMs?: number;
 }
 
-/** `spec` with a second encoding for commands that have a moment: `tag`, the moment, and then the command as usual. */
+/** Extends `spec` with a second encoding for commands that have a moment: `tag`, the moment, and then the command as usual. */
 export function withMoment<Command extends WithMoment & { readonly type: string }>(
   tag: number,
   spec: LogOpSpec<Command>,

@@ -16,7 +16,7 @@ interface ExpiringShard {
   expireFields(key: string, entry: Entry, fields: readonly string[] | null): void;
 }
 
-/** Instead of the expiry of an {@link ExpiryItem}: the key is a hash whose expired fields are to be removed. */
+/** A sentinel for the expiry of an {@link ExpiryItem}: the key is a hash whose expired fields are to be removed. */
 export const EXPIRED_FIELDS = -1;
 
 /** A write removes the expired fields of its hash if there are no more than this. */
@@ -31,7 +31,7 @@ export function refusalOfFieldExpiry(shard: ExpiringShard): ErrorReply | null {
   return shard.clockMarks === null && shard.entry.isApplying ? NO_CLOCK : null;
 }
 
-/** Up to `max` keys that have expired at `nowMs`, or have fields that have. Neither kind can crowd out the other. */
+/** Returns up to `max` keys that have expired at `nowMs` or have expired fields. Neither kind can starve the other. */
 export function dueRemovals(keyspace: Keyspace, nowMs: number, max: number): ExpiryItem[] {
   const hashes = keyspace.fieldExpiries.dueKeys(nowMs, Math.ceil(max / 2));
   const items = keyspace.dueExpiries(nowMs, max - hashes.length);

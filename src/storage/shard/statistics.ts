@@ -1,4 +1,4 @@
-/** What happened on this replica since it started: counters that only rise. Replicas differ in them. */
+/** The monotonic counters of this replica since it started. They differ between replicas. */
 export interface CacheStatistics {
   /** Keys named by queries that were found, and that were not. */
   readonly hits: number;
@@ -9,7 +9,7 @@ export interface CacheStatistics {
   /** Keys removed because they were not used. */
   readonly idleExpirations: number;
   readonly commandsApplied: number;
-  /** Those of them that changed a key, and calls that had waited to. */
+  /** The applied commands that changed a key, including blocked calls that did so later. */
   readonly commandsChanging: number;
   /** Repeated commands that were answered from their session. */
   readonly commandsReplayed: number;

@@ -3,7 +3,7 @@ import { xxh3 } from "../store/xxh3.ts";
 import { copySteps } from "./metering/prices.ts";
 import { type ErrorReply, refusal } from "./reply.ts";
 
-/** The value equals the operand or does not; or its digest does. Positions are stored in the log. */
+/** Equality and inequality of a value or of its digest. The log stores indexes into this list, so its order is fixed. */
 export const COMPARISONS = ["IFEQ", "IFNE", "IFDEQ", "IFDNE"] as const;
 
 export interface ValueTest {
@@ -13,13 +13,13 @@ export interface ValueTest {
 
 const DIGEST_LENGTH = 16;
 
-/** `word` in any case; undefined if it names no comparison. */
+/** Parses a comparison, ignoring case. Returns undefined if `word` names none. */
 export function comparisonOf(word: string): ValueTest["comparison"] | undefined {
   const upper = word.toUpperCase();
   return COMPARISONS.find((comparison) => comparison === upper);
 }
 
-/** `value`: undefined if the key is absent, which is unequal to everything. */
+/** Whether `value` meets the condition. `value` is undefined for an absent key, which is unequal to everything. */
 export function passes({ comparison, operand }: ValueTest, value: string | undefined): boolean | ErrorReply {
   const wantsEqual = comparison.endsWith("EQ");
   if (value === undefined) return !wantsEqual;

@@ -20,11 +20,11 @@ export interface RecordOrigin {
 export interface KeyState extends RecordOrigin {
   readonly key: string;
   readonly version: number;
-  /** In milliseconds since 1970; 0: never. */
+  /** The key's expiry as a Unix time, or 0 if it has none. */
   readonly expiresAtMs: number;
 }
 
-/** The key has this value, whatever it had before. */
+/** A record that replaces the whole value of a key. */
 export interface SetRecord extends KeyState {
   readonly type: "set";
   readonly value: StoredValue;
@@ -37,7 +37,7 @@ export interface MoreRecord extends RecordOrigin {
   readonly value: Collection;
 }
 
-/** Redis commands changed a part of the value. They name only this key, without its database prefix. */
+/** A record of Redis commands that changed part of a value. They name only this key, without its database prefix. */
 export interface CommandRecord extends KeyState {
   readonly type: "command";
   readonly commands: readonly (readonly string[])[];
@@ -45,7 +45,7 @@ export interface CommandRecord extends KeyState {
   readonly atMs: number;
 }
 
-/** Only the expiry changed. */
+/** A record that changes only the expiry of a key. */
 export interface ExpireRecord extends KeyState {
   readonly type: "expire";
 }
@@ -84,7 +84,7 @@ export interface PlacementRecord extends RecordOrigin {
  */
 export interface SplitRecord extends RecordOrigin {
   readonly type: "split";
-  /** The number of shards before. Only after a forced recovery is it less than half of the new one. */
+  /** The shard count before the split. It is less than half of the new count only after a forced recovery. */
   readonly formerCount: number;
   readonly placement: ShardPlacement;
 }
@@ -99,7 +99,7 @@ export function isSplit(record: ChangeRecord): record is SplitRecord {
  */
 export interface MergeRecord extends RecordOrigin {
   readonly type: "merge";
-  /** The child has no changes after this sequence. 0: a forced recovery has lost some. */
+  /** The sequence after which the child has no changes, or 0 if a forced recovery has lost some. */
   readonly childSequence: number;
   readonly placement: ShardPlacement;
 }
@@ -108,12 +108,12 @@ export function isMerge(record: ChangeRecord): record is MergeRecord {
   return record.type === "merge";
 }
 
-/** The shard that ends with `merge`. */
+/** Returns the child shard that a merge removes. */
 export function mergedChildOf({ shard, placement }: MergeRecord): ShardId {
   return shardId(shard + placement.shardCount);
 }
 
-/** What a Redis replica is sent instead of the next `covers` records. Other consumers ignore it. */
+/** The commands that a Redis replica receives instead of the next `covers` records. Other consumers ignore it. */
 export interface RedisFormRecord extends RecordOrigin {
   readonly type: "redis";
   readonly covers: number;

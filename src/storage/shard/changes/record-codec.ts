@@ -217,7 +217,7 @@ function readStrings(reader: FieldReader): string[] {
   return readList(reader, 1, () => reader.latin1());
 }
 
-/** `record`, or for a larger value a `set` and the `more` records that continue it, each of about `bytesMax`. */
+/** Yields `record`, or for a larger value a `set` and the `more` records that continue it, each of about `bytesMax`. */
 export function* recordParts(record: RecordBody, bytesMax: number): Generator<RecordBody, void> {
   if (record.type !== "set" || typeof record.value === "string" || plainBytesOf(record.value) <= bytesMax) {
     yield record;

@@ -18,18 +18,18 @@ import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 
 export interface KeyCopy {
-  /** With `expiresAtMs`, the condition that the key has not changed. 0: it is absent. */
+  /** The key's version, or 0 if it is absent. The commit checks it and `expiresAtMs` to detect a change. */
   readonly version: number;
-  /** Machine time of its shard; 0: never. */
+  /** The expiry in the machine time of the key's shard, or 0 if there is none. */
   readonly expiresAtMs: number;
-  /** -1 without expiry. */
+  /** The remaining time to live, or -1 without an expiry. */
   readonly remainingMs: number;
   readonly momentMs: number;
-  /** When it was copied, in milliseconds since 1970 by the clock of its shard. Deadlines of hash fields use the same clock. */
+  /** When the key was copied, in milliseconds since 1970 by the clock of its shard. Deadlines of hash fields use the same clock. */
   readonly copiedAtMs: number;
-  /** May be changed by its receiver. null: the key is absent. */
+  /** The copied value, which the receiver may modify. Null if the key is absent. */
   readonly value: StoredValue | null;
-  /** Above 0: the value takes this many bytes and was not copied. `value` is an empty one of its kind. */
+  /** The size of the value if it was not copied, otherwise 0. `value` is then an empty value of the same type. */
   readonly omittedBytes: number;
 }
 
@@ -49,7 +49,7 @@ function liveEntry(shard: ShardState, key: string, nowMs: number | null): Entry 
   return entry === undefined || isExpired(shard, entry, nowMs) ? undefined : entry;
 }
 
-/** A collection shares its pages with the copy, so its size hardly matters. */
+/** Copies `key`. A collection shares its pages with the copy, so the cost hardly depends on its size. */
 export function copyOfKey(shard: ShardState, key: string, nowMs: number | null): KeyCopy {
   const entry = liveEntry(shard, key, nowMs);
   if (entry === undefined) return ABSENT;
@@ -69,7 +69,7 @@ export function copyOfKey(shard: ShardState, key: string, nowMs: number | null):
 
 const STRING = 0;
 
-/** Omits a collection of more than `bytesMax`, and a string of more than `stringBytesMax`. */
+/** Encodes a copy as a reply. Omits a collection of more than `bytesMax`, and a string of more than `stringBytesMax`. */
 export function packCopy(copy: KeyCopy, bytesMax: number, stringBytesMax: number): Reply {
   const { value } = copy;
   if (value === null) return [];

@@ -1,4 +1,4 @@
-/** KEYS, SCAN, DBSIZE and RANDOMKEY in cross-shard execution: what a locked shard holds, corrected by the writes of the attempt. */
+/** KEYS, SCAN, DBSIZE and RANDOMKEY in cross-shard execution: the keys of a locked shard, corrected by the writes of the attempt. */
 import { databaseOf, keyOf, nameIn } from "../../../foundation/base/databases.ts";
 import { Glob } from "../../../foundation/base/glob.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
@@ -12,12 +12,12 @@ import type { ShardState } from "../shard-state.ts";
 import type { Task } from "./task.ts";
 import type { WorkingSet } from "./working-set.ts";
 
-/** Scans of a trial that examine only as many keys as they ask for. */
+/** The number of scans in a trial that keep their COUNT. Later scans are enlarged. */
 const EXACT_SCANS = 4;
-/** Lua can unpack at most 8,000 values, which scripts do with a page. */
+/** The limit of an enlarged COUNT. Scripts often unpack a page, and Lua can unpack at most 8,000 values. */
 const ENLARGED_COUNT_MAX = 4_096;
 
-/** Each query is a round trip with all shards locked, so a loop over SCAN gets pages that double in size. COUNT is only a hint, as in Redis. */
+/** Doubles the COUNT of successive scans, because each is a round trip with all shards locked. COUNT is only a hint, as in Redis. */
 export function enlarged(listing: OfDatabaseQuery, earlierScans: number): OfDatabaseQuery {
   const { query } = listing;
   if (query.type !== "scan" || earlierScans < EXACT_SCANS) return listing;
@@ -25,7 +25,7 @@ export function enlarged(listing: OfDatabaseQuery, earlierScans: number): OfData
   return { ...listing, query: { ...query, count } };
 }
 
-/** null if `query` is no listing. */
+/** Returns a listing query with an explicit database, or null if `query` is not a listing. */
 export function asListing(query: Query): OfDatabaseQuery | null {
   if (query.type === "of-database") return query;
   const isListing = query.type === "count" || query.type === "scan" || query.type === "random-key";

@@ -25,12 +25,12 @@ export function exceedsEntry({ steps, conditions }: Part, bytesMax: number): boo
   );
 }
 
-/** About what `steps` take in log entries. */
+/** The approximate size of `steps` in log entries. */
 export function bytesOfSteps(steps: readonly Step[]): number {
   return steps.reduce((sum, { command }) => sum + (command === null ? 0 : plannedBytesOf(command)), 0);
 }
 
-/** Each piece has about `pieceBytes`, or one larger step or member. */
+/** Divides steps into pieces. Each piece has about `pieceBytes`, or one larger step or member. */
 export function* piecesOf(whole: readonly Step[], pieceBytes: number): Generator<Piece> {
   const { steps: all, values } = detachValues(whole);
   yield* piecesOfValues(values, pieceBytes);
@@ -61,7 +61,7 @@ export function* piecesOf(whole: readonly Step[], pieceBytes: number): Generator
   if (steps.length > 0) yield { steps, members: "" };
 }
 
-/** The pieces of long strings whose steps travel separately. */
+/** The pieces of long strings whose steps are sent separately. */
 export function* piecesOfValues(values: readonly DetachedValue[], pieceBytes: number): Generator<Piece> {
   for (const { slot, key, value } of values)
     for (const members of value.slices(pieceBytes)) yield { steps: [], members, target: { slot, key } };

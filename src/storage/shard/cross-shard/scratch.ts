@@ -1,4 +1,4 @@
-/** A private shard state in which commands run on copies of keys. Its machine time stands still, in milliseconds since 1970. */
+/** A private shard state in which commands run on copies of keys. Its machine time is fixed, in milliseconds since 1970. */
 import { Hash } from "../../store/collections/hash.ts";
 import { UNTOLD } from "../change.ts";
 import { unlimitedRules } from "../current-entry.ts";
@@ -18,7 +18,7 @@ export interface Interpreters {
   readonly onProgress?: CacheOptions["onProgress"];
 }
 
-/** All that runs in it shares the steps of one command. */
+/** Creates a scratch state. All operations in it share the step budget of one command. */
 export function createScratch(interpreters: Interpreters, wallMs: number, version: number): ShardState {
   return createScratchWith(interpreters, wallMs, version, () => NO_COMPONENTS);
 }
@@ -37,12 +37,12 @@ export function createScratchWith<Components extends ShardComponents>(
   return scratch;
 }
 
-/** Hash fields keep the time that they have left on their shard, whatever the clock of this node says. */
+/** Shifts the deadlines of hash fields, so that they keep their remaining time even if this node's clock differs. */
 export function alignFields(scratch: ShardState, { value, copiedAtMs }: KeyCopy): void {
   if (value instanceof Hash) value.shiftDeadlines(scratch.machineTimeMs - copiedAtMs);
 }
 
-/** `key` must be absent from `scratch`. */
+/** Inserts `copy` into `scratch`, which must not contain `key` yet. */
 export function loadCopy(scratch: ShardState, key: string, copy: KeyCopy): void {
   const { value, remainingMs, momentMs } = copy;
   if (value === null) return;

@@ -1,7 +1,7 @@
 /**
- * Runs a script in a workspace. When an operation has to wait for a query, there are two ways on. The pass can continue on empty keys to guess
- * which further ones it needs; the script then starts again, with the recorded replies of its earlier operations. Or the pass is suspended, which
- * needs the slower mode of the interpreter. Restarts are paid from a credit that grows with the round trips, so the total work stays linear.
+ * Runs a script in a workspace. If an operation must wait for a query, there are two options. The pass can continue on empty keys to
+ * guess which others it needs; the script then restarts with the recorded replies of its earlier operations. Or the pass is suspended,
+ * which needs the interpreter's slower mode. Restarts use a credit that grows with the round trips, so the total work stays linear.
  */
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { CallFunctionOp } from "../ops/functions.ts";
@@ -33,7 +33,7 @@ const ABANDONED = Symbol("abandoned");
 
 type ScriptOp = RunScriptOp | CallFunctionOp;
 
-/** What the passes of one script share. */
+/** The state that the passes of one script share. */
 interface Progress {
   readonly replies: Reply[];
   credit: number;
@@ -43,7 +43,7 @@ interface Progress {
 
 export class ScriptTrials {
   readonly #workspace: Workspace;
-  /** Holds no keys: it meters the scripts. */
+  /** A scratch state without keys, which meters the scripts. */
   readonly #host: ShardState;
   readonly #sources = new Map<string, string | null>();
   readonly #libraries = new Map<string, Library | ErrorReply>();
@@ -75,7 +75,7 @@ export class ScriptTrials {
     }
   }
 
-  /** The result has no meaning if the pass still waits. */
+  /** Runs the script once. The result has no meaning if the pass still waits. */
   *#runPass(pass: Pass, given: ScriptOrder, program: string | Library, isResumable: boolean): Task<Reply> {
     const host = this.#host;
     const { runner } = host;
@@ -117,7 +117,7 @@ export class ScriptTrials {
     return library;
   }
 
-  /** Asks the shard on which the script would have started. A source is confirmed during the commit, which saves its round trips. */
+  /** Fetches the source from the shard on which the script would have started. It is confirmed during the commit, to save round trips. */
   *#sourceOf({ type, order: { name, shard } }: ScriptOp): Task<string | null> {
     const id = `${type} ${shard} ${name}`;
     if (!this.#sources.has(id)) {

@@ -1,4 +1,4 @@
-/** `XREAD BLOCK` with streams on several shards. It takes nothing, so it can wait on each shard until the first one has entries. */
+/** `XREAD BLOCK` with streams on several shards. It removes nothing, so it can wait on each shard until the first one has entries. */
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import type { ShardCommand } from "../execution/shard-command.ts";

@@ -9,7 +9,7 @@ import type { KeyCopy } from "./key-copy.ts";
 export interface ShardRequest {
   readonly shard: ShardId;
   readonly query: Query;
-  /** Nothing checks the reply later, so it must be linearizable. Otherwise any replica may answer. */
+  /** Requires a linearizable read, because nothing checks the reply later. Otherwise any replica may answer. */
   readonly isFinal?: true;
 }
 
@@ -18,14 +18,14 @@ export interface Assumption extends ShardRequest {
   readonly reply: string;
 }
 
-/** An empty list of requests only lets other work run. */
+/** A computation that yields queries and is resumed with their replies. Yielding an empty list only lets other work run. */
 export type Task<Result> = Generator<readonly ShardRequest[], Result, readonly Reply[]>;
 
 /** The replicas in this process. */
 export interface KeySource {
   readonly shardMap: ShardMap;
   hasReplica(shard: ShardId): boolean;
-  /** undefined: there is no replica, or it is behind. */
+  /** Copies `key` from the local replica. Returns undefined if there is no replica, or if it is behind. */
   copyHere(shard: ShardId, key: string): KeyCopy | undefined;
 }
 

@@ -12,7 +12,7 @@ import { ScriptTrials } from "./script-trial.ts";
 import type { Assumption, Task } from "./task.ts";
 import { namedKeys, type PlannedPart, Workspace, type WorkspaceDeps } from "./workspace.ts";
 
-/** A trial takes no further job after about 40 ms of work, or this much to write. */
+/** A trial takes no further job after about 40 ms of work, or this many written bytes. */
 const STEPS_MAX = 2_000_000;
 const WRITTEN_BYTES_MAX = 1024 * 1024;
 
@@ -47,7 +47,7 @@ export class Trial {
     return this.#workspace.assumptions;
   }
 
-  /** The time that the size of this trial earns, with `otherMs` for its queries. */
+  /** The deadline extension for the size of this trial, including `otherMs` for its queries. */
   extraMs(otherMs: number): number {
     const { operations, writtenBytes, copies } = this.#workspace;
     return extraTimeMs(operations, writtenBytes + copies.receivedBytes, otherMs);
@@ -100,7 +100,7 @@ export class Trial {
     return reply;
   }
 
-  /** What the shards must check and do so that all jobs so far take effect. */
+  /** Returns the conditions and steps that each shard must apply to commit all jobs so far. */
   parts(): PlannedPart[] {
     return this.#workspace.parts();
   }

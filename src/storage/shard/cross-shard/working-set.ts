@@ -31,11 +31,11 @@ export interface CopiedKey {
   readonly shard: ShardId;
   readonly version: number;
   readonly expiresAtMs: number;
-  /** What TYPE said when it was copied; null: it was absent. */
+  /** The key's TYPE when it was copied, or null if it was absent. */
   readonly kind: string | null;
-  /** The result depends on this key, so the transaction must check that it has not changed. */
+  /** Whether the result depends on this key, so that the transaction must check that it has not changed. */
   isUsed: boolean;
-  /** Set while the scratch state has a placeholder. `spentBytes`: what could have been copied in the time of its queries. */
+  /** Set while the scratch state has a placeholder. `spentBytes` is the cost of the key's queries so far, in copied bytes. */
   remote: { readonly bytes: number; readonly writes: SeededCall[]; spentBytes: number } | null;
 }
 
@@ -49,10 +49,10 @@ export class WorkingSet {
   /** Shards whose local replica has been waited for. */
   readonly #awaited = new Set<ShardId>();
   readonly #written = new Map<ShardId, Set<string>>();
-  /** Keys that listings have returned, and that have not been asked for. A script that uses one of them probably uses the others. */
+  /** Keys that listings have returned, and that have not been fetched. A script that uses one of them probably uses the others. */
   readonly #listed = new Map<ShardId, Set<string>>();
   readonly #receivedBytesMax: number;
-  /** Of all replies of other nodes. */
+  /** The total size of the replies from other nodes. */
   receivedBytes = 0;
   /** The size of all copied values on their shards. */
   storedBytes = 0;
@@ -72,7 +72,7 @@ export class WorkingSet {
     for (const key of keys) (this.keys.get(key) as CopiedKey).isUsed = true;
   }
 
-  /** Copies keys that will probably be used, as far as one round of queries brings them. */
+  /** Copies keys that will probably be used, with at most one round of queries. */
   *prefetch(keys: readonly string[]): Task<void> {
     if (this.#copyLocal(keys).length === 0) return;
     // The pause lets a script name further keys, which are then fetched in the same round.
@@ -85,7 +85,7 @@ export class WorkingSet {
     return this.keys.get(key)?.remote != null;
   }
 
-  /** The scratch state has overwritten or removed `key`. */
+  /** Records that the scratch state has overwritten or removed `key`. */
   replaced(key: string): void {
     const copied = this.keys.get(key);
     if (copied === undefined) return;
@@ -186,7 +186,7 @@ export class WorkingSet {
     const transfer = this.#random.nextU32();
     let copy: KeyCopy | null = null;
     for (let piece = 0; ; piece++) {
-      // The leader, because one replica must answer all of them.
+      // The query goes to the leader, because one replica must return all pieces.
       const [answer] = yield [{ shard, query: { type: "copy-piece", key, transfer, piece }, isFinal: true }];
       if (answer === null) throw new Restart("changed");
       const next = unpackCopy(this.#received(answer));
@@ -197,7 +197,7 @@ export class WorkingSet {
     }
   }
 
-  /** Copies what this process has, and returns the keys that are still missing. */
+  /** Copies the keys that local replicas have, and returns the keys that are still missing. */
   #copyLocal(keys: readonly string[]): string[] {
     const missing = new Set<string>();
     for (const key of keys) {

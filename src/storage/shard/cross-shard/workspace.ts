@@ -1,7 +1,7 @@
 /**
- * Runs operations on copies of keys from any shards, and collects what each shard must do to make that real: the versions that were read as
- * conditions, and the writes as steps. An operation on one shard is replayed there. One that combines keys of several shards is split into
- * calls on single keys if it declares how, and otherwise computed here and stored by value.
+ * Runs operations on copies of keys from any shards, and collects what each shard must do to commit the result: the versions that
+ * were read as conditions, and the writes as steps. An operation on one shard is replayed there. One that combines keys of
+ * several shards is split into calls on single keys if it declares how, and otherwise computed here and stored by value.
  * @see docs/decisions/0033-transactions.md
  */
 
@@ -89,7 +89,7 @@ function partialCallOf({ command, query }: Step): CommandInvocation | null {
   }
 }
 
-/** What a step or a condition takes in a log entry besides its keys and values, at most. */
+/** The maximum overhead of a step or condition in a log entry, besides its keys and values. */
 const FIELD_BYTES = 32;
 /** Pieces of a long command between two pauses. Each takes about a millisecond. */
 const PIECES_PER_TURN = 4;
@@ -101,9 +101,9 @@ export interface WorkspaceDeps extends Interpreters {
   readonly wallMs: number;
   /** The trial runs like a log entry of this cluster version. */
   readonly version: number;
-  /** How much its writes may add to the copies; 0 on a read replica, which runs no writes. */
+  /** The bytes that the trial's writes may add to the copies; 0 on a read replica, which runs no writes. */
   readonly growthBytesMax: number;
-  /** Nothing else can change any shard until the attempt ends. */
+  /** Whether the attempt has locked all shards, so that nothing else can change them. */
   readonly holdsAllShards: boolean;
 }
 
@@ -164,7 +164,7 @@ export class Workspace {
     return COMMAND_MEMORY_BYTES_MAX + (this.#canStage ? this.deps.growthBytesMax : 0);
   }
 
-  /** By ascending shards. */
+  /** Returns the planned part of each shard, in ascending shard order. */
   parts(): PlannedPart[] {
     const parts = new Map<ShardId, PlannedPart>();
     for (const [shard, { steps }] of this.#writes) parts.set(shard, { shard, steps, conditions: [] });
@@ -177,7 +177,7 @@ export class Workspace {
     return [...parts.values()].sort((one, other) => one.shard - other.shard);
   }
 
-  /** Runs a step that is no script. `shard` matters only if it names no key. */
+  /** Runs a step that is not a script. `shard` matters only if it names no key. */
   *run(shard: ShardId, step: Step, isScripted: boolean): Task<Reply> {
     const { command, query } = step;
     this.operations++;
@@ -209,7 +209,7 @@ export class Workspace {
     }
     const reply = this.#runOnCopies(step, this.#commonShard(keys));
     const [long] = isScripted && hasReference(reply) ? referencesIn(reply) : [];
-    // The error is that of a limit, so it discards the trial with whatever the step has planned.
+    // This is a limit error, so the trial is discarded, including the writes that the step has planned.
     return long !== undefined
       ? tooLongToRead(rangeOf(long).length, true)
       : this.#scratch.pinned.resolve(reply);
@@ -250,7 +250,7 @@ export class Workspace {
     return reply;
   }
 
-  /** Tries `call` at a replica of `key`, and plans `write`, which does the same. undefined: the value has to be copied instead. */
+  /** Tries `call` at a replica of `key`, and plans the equivalent `write`. Returns undefined if the value must be copied instead. */
   *#tryRemotely(key: string, call: CommandInvocation, write: SingleOp | null): Task<Reply | undefined> {
     if (this.copies.isWorthCopying(key)) return undefined;
     const seed = this.deps.random.nextU32();
@@ -281,7 +281,7 @@ export class Workspace {
     return next.value;
   }
 
-  /** Runs the command without effect until it asks for no key that is missing. */
+  /** Copies the keys that a command's patterns reach, by dry-running the command until no key is missing. */
   *#copyPatternKeys(call: CallOp, spec: ShardCommand): Task<void> {
     const scratch = this.#scratch;
     for (;;) {
@@ -305,7 +305,7 @@ export class Workspace {
     }
   }
 
-  /** Goes through a long call with pauses, so that running it afterwards takes little time. */
+  /** Precomputes a long call with pauses, so that running it afterwards takes little time. */
   *#precompute(command: CallOp): Task<void> {
     const scratch = this.#scratch;
     const commands = [{ session: 0, sequence: 0, lowWater: 0, command }];
@@ -316,7 +316,7 @@ export class Workspace {
       yield [];
   }
 
-  /** `shard`: that of all its keys; null if there are several. */
+  /** Runs `step` on the copies, and plans its writes. `shard` owns all its keys, or is null if they are on several shards. */
   #runOnCopies(step: Step, shard: ShardId | null): Reply {
     const { command } = step;
     if (command === null) return runStep(this.#asked, step, 0);
@@ -413,7 +413,7 @@ export class Workspace {
   }
 }
 
-/** About what `command` takes in a log entry. */
+/** The approximate size of `command` in a log entry. */
 export function plannedBytesOf(command: SingleOp): number {
   const value = command.type === "put-value" || command.type === "restore" ? command.value : null;
   return (

@@ -15,7 +15,7 @@ const CLASS_LETTERS = Object.freeze({
 });
 
 export interface KeyEvent {
-  /** As Redis publishes it. */
+  /** The event's name, as Redis publishes it. */
   readonly name: string;
   readonly classLetter: string;
 }
@@ -28,7 +28,7 @@ export function events(
   return names.map((name) => ({ name, classLetter: CLASS_LETTERS[eventClass] }));
 }
 
-/** Publishes no event of its own. Operations nested in it, such as the steps of a transaction, declare theirs. */
+/** Declares that an operation publishes no event itself. Nested operations, such as a transaction's steps, declare their own. */
 export const NO_EVENTS: readonly KeyEvent[] = Object.freeze([]);
 
 /** Events that any write can cause, and that no declaration has to list. */

@@ -18,7 +18,7 @@ export type CommandReplication = (
 /** As {@link CommandReplication}, for a log operation. */
 export type OpReplication<Op> = (op: Op, reply: Reply, after: Aftermath) => readonly Effect[] | null;
 
-/** Sends the command itself. Right only if Redis 7.0 has it, and it does not block or depend on time, chance or rounding. */
+/** Sends the command itself. Correct only if Redis 7.0 has it, and it does not block or depend on time, randomness or rounding. */
 export const VERBATIM: CommandReplication = (args, _reply, _after, keys) => {
   const positions = keyPositions(keys, args);
   const database = databaseOf(args[positions[0] ?? 0] ?? "");
@@ -28,5 +28,5 @@ export const VERBATIM: CommandReplication = (args, _reply, _after, keys) => {
   return [{ database, args: unprefixed }];
 };
 
-/** Sends the whole value of each changed key, if there is any. Always right, and slow for large values. */
+/** Sends the whole value of each changed key, if there is any. Always correct, but slow for large values. */
 export const BY_VALUE = (): null => null;

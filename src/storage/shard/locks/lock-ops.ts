@@ -67,7 +67,7 @@ const BEGIN_ERA = 84;
 const RAISE = 85;
 const REFERENCE_BYTES = 8;
 const NONCE_BYTES = 8;
-/** Leaves enough safe integers to count on. */
+/** The cap on a raised revision. It leaves enough safe integers for later revisions. */
 const REVISION_MAX = 2 ** 52;
 /** Revisions and session ids that are set aside for each era, since a shard that restarts empty knows none of the earlier ones. */
 const ERA_SPAN = 2 ** 40;
@@ -211,7 +211,7 @@ function readTicket(reader: FieldReader): TicketName {
   return id === 0 ? reader.fail("a lock ticket with id 0") : { owner, id };
 }
 
-/** Looking for lease keys, and moving the queue. Each grant was paid for by the request that queued its ticket. */
+/** The price of finding lease keys and advancing the queue. Each grant was paid for by the request that queued its ticket. */
 function priceOfServing(shard: ShardState, name: string, permits: number): number {
   const perKey = STEPS_PER_LOOKUP + copySteps(name.length * REFERENCE_BYTES);
   return permits * perKey + copySteps(shard.locks.waitersOf(name) * REFERENCE_BYTES);

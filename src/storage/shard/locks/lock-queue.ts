@@ -1,4 +1,4 @@
-/** The holders and waiters of one lock, and the rule for who may hold it. */
+/** The holders and waiters of one lock, and the rule for granting it. */
 import { SHARED, type TicketRecord } from "./lock-records.ts";
 
 export type Ticket = { -readonly [Field in keyof TicketRecord]: TicketRecord[Field] } & {
@@ -7,9 +7,9 @@ export type Ticket = { -readonly [Field in keyof TicketRecord]: TicketRecord[Fie
 
 export class LockQueue {
   readonly name: string;
-  /** By token. Either all are readers or none is. */
+  /** The holders, in token order. Either all are readers or none is. */
   readonly holders = new Set<Ticket>();
-  /** By place. */
+  /** The waiters, ordered by `place`. */
   waiters: Ticket[] = [];
   /** The ticket that stands in for key-based clients, if any. */
   standIn: Ticket | null = null;

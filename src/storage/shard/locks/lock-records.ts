@@ -23,19 +23,19 @@ const STATES: readonly TicketState[] = ["waiting", "offered", "granted", "held"]
 
 /** One request for a lock, from its arrival until its release. */
 export interface TicketRecord {
-  /** The process that asked; null for the ticket that stands in for key-based clients. */
+  /** The requesting process; null for the ticket that stands in for key-based clients. */
   readonly owner: BootNonce | null;
-  /** Unique per owner and shard. */
+  /** The ticket's id, unique per owner and shard. */
   readonly id: number;
   /** The ticket is granted while the lock has fewer holders than this, or is {@link SHARED}. */
   readonly permits: number;
   readonly ttlMs: number;
-  /** Lower places are served first. */
+  /** The position in the queue. Lower positions are served first. */
   readonly place: number;
   readonly state: TicketState;
   /** The fencing token; 0 while waiting. */
   readonly token: number;
-  /** Machine time of its arrival while waiting, else of the end of its lease. */
+  /** In machine time, the arrival of a waiting ticket, or else the end of its lease. */
   readonly atMs: number;
 }
 

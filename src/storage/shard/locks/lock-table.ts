@@ -1,7 +1,7 @@
 /**
  * The locks, semaphores and elections of one shard: replicated state beside the keyspace, so that nothing which removes keys touches it.
  *
- * Invariant: a ticket that its owner may believe in (`granted` or `held`) ends only by its owner's release, or by a sweep after its lease
+ * Invariant: a ticket that its owner may rely on (`granted` or `held`) ends only by its owner's release, or by a sweep after its lease
  * has ended in machine time. Waiters and offers may be dropped at any time; their owner queues them again at their old place.
  * @see docs/decisions/0043-lock-table.md
  */
@@ -13,9 +13,9 @@ import { countKeyLeases, lineKeyOf } from "./key-leases.ts";
 import { LockQueue, type Ticket } from "./lock-queue.ts";
 import { type LockTableRecord, SHARED, type TicketRecord } from "./lock-records.ts";
 
-/** Covers tokens that only lost replicas knew, even if the wall clock is behind. */
+/** The increase of the token counter for a new era. It skips tokens that only lost replicas knew, even if the wall clock is behind. */
 const ERA_GAP = 2 ** 22;
-/** Reached by the wall clock in the year 2223. Leaves 10^15 safe integers to count on. */
+/** The cap on tokens taken from the wall clock, which reaches it in 2223. It leaves 10^15 safe integers for later tokens. */
 const FLOOR_MAX = 8e15;
 
 /**
@@ -23,17 +23,17 @@ const FLOOR_MAX = 8e15;
  * forced recovery. Each such era therefore starts at the leader's wall clock in microseconds, which grows faster than any shard counts.
  */
 class FencingTokens {
-  /** 0 until the first lock is requested. */
+  /** The current era, or 0 until the first lock is requested. */
   era = 0;
   last = 0;
 
-  /** `revision`: of the shard. Tokens of key-based locks are revisions. */
+  /** Returns the next token. It exceeds the shard's `revision`, because key-based locks use revisions as tokens. */
   next(revision: number): number {
     this.last = Math.max(this.last, revision) + 1;
     return this.last;
   }
 
-  /** Idempotent. */
+  /** Begins `era`, unless it or a later era has already begun. */
   beginEra(era: number, wallMs: number): void {
     if (era <= this.era) return;
     this.era = era;
@@ -41,32 +41,32 @@ class FencingTokens {
     this.raiseTo(wallMs);
   }
 
-  /** Later tokens are above those of every era that began before `wallMs`. */
+  /** Raises the counter, so that later tokens exceed those of every era that began before `wallMs`. */
   raiseTo(wallMs: number): void {
     this.last = Math.max(this.last, Math.min(wallMs * 1_000, FLOOR_MAX));
   }
 }
 
-/** Heap that a lock takes besides its name, and a ticket. */
+/** The heap size of a lock without its name, and of a ticket. */
 const LOCK_BYTES = 320;
 const TICKET_BYTES = 200;
 /** A ticket that arrived this recently gets its whole lease at once. The owner of an older one may have died, so it gets an offer. */
 const FRESH_MS = 200;
 const OFFER_MS = 2_000;
-/** Key-based clients poll every 100 ms when they are first in their line. */
+/** The duration of an offer to key-based clients, which poll every 100 ms when they are first in their queue. */
 const STAND_IN_OFFER_MS = 500;
-/** Per lock and command. Further readers follow with the next sweep. */
+/** The maximum number of grants per lock and command. Further readers follow with the next sweep. */
 const GRANTS_MAX = 1_000;
-/** Locks, and owners, that one sweep names. */
+/** The maximum number of locks, and of owners, in one sweep. */
 export const SWEEP_ITEMS_MAX = 256;
 const SWEEP_NAME_BYTES_MAX = 256 * 1024;
 
 /** While the lock with this name is held, no other is granted. No client can name it. */
 const GRANT_PAUSE = "recovery";
-/** Holders renew when their cluster map shows a recovery, and clients fetch that map every 5 s. */
+/** How long grants pause after a recovery. Holders renew when their cluster map shows it, and clients fetch that map every 5 s. */
 export const GRANT_PAUSE_MS = 7_000;
 
-/** What the table reads of its shard. */
+/** The shard state that the lock table reads. */
 export interface LockDeps {
   readonly keyspace: Keyspace;
   readonly machineTimeMs: number;
@@ -76,7 +76,7 @@ export interface LockDeps {
 
 export interface TicketName {
   readonly owner: BootNonce;
-  /** Above 0. */
+  /** The ticket's id, above 0. */
   readonly id: number;
 }
 
@@ -84,13 +84,13 @@ export interface LockRequest extends TicketName, Pick<TicketRecord, "permits" | 
   readonly name: string;
   /** The place that an earlier reply named for this ticket; 0: the end of the queue. */
   readonly place: number;
-  /** False: the request is not queued if the lock is taken. */
+  /** Whether the request is queued if the lock is taken. */
   readonly waits: boolean;
 }
 
 export interface LockNewsWanted {
   readonly owner: BootNonce;
-  /** The highest token that the owner has heard of by news. */
+  /** The highest token that the owner has received from a `lock-news` query. */
   readonly afterToken: number;
   /** A ticket that the owner believes to be waiting; 0: none. */
   readonly probe: number;
@@ -113,14 +113,14 @@ export class LockTable {
   /** Locks that have waiters. */
   readonly #contended = new Set<LockQueue>();
   #bytes = 0;
-  /** No lease ends earlier. Not replicated: it only spares the leader scans. */
+  /** A lower bound on the end of all leases. It is not replicated, and only saves the leader scans. */
   #nextExpiryMs = Number.POSITIVE_INFINITY;
 
   constructor(shard: LockDeps) {
     this.#shard = shard;
   }
 
-  /** Locks that are held or waited for. */
+  /** The number of locks that are held or waited for. */
   get size(): number {
     return this.#locks.size;
   }
@@ -143,7 +143,7 @@ export class LockTable {
     return this.#locks.get(name)?.waiters.length ?? 0;
   }
 
-  /** Reply: `[place, token, 1 if it is an offer]` with token 0 while it waits; null if it is taken and the request does not wait. */
+  /** Returns `[place, token, 1 if offered]`, with token 0 for a waiting ticket. Returns null if the lock is taken and `waits` is false. */
   acquire(request: LockRequest): Reply {
     const known = this.find(request);
     if (known !== undefined) return statusOf(known);
@@ -155,7 +155,7 @@ export class LockTable {
     const place = request.place === 0 ? last : Math.min(request.place, last);
     const ticket = this.#enqueue(name, { owner, id, permits, ttlMs, place });
     this.#advance(ticket.lock);
-    // This reply tells the owner.
+    // This reply notifies the owner of the grant.
     if (ticket.state === "granted") this.#confirm(ticket);
     if (ticket.state !== "waiting" || request.waits) return statusOf(ticket);
     this.release(request);
@@ -212,7 +212,7 @@ export class LockTable {
       }
     }
     for (const lock of this.#dropWaiters(owners)) touched.add(lock);
-    // The order decides tokens, and that of the set differs after a snapshot.
+    // The order determines the tokens, and the set's iteration order differs after a snapshot.
     const sorted = [...touched].sort((one, other) => (one.name < other.name ? -1 : 1));
     for (const [at, lock] of sorted.entries()) {
       if (at < SWEEP_ITEMS_MAX) this.#advance(lock);
@@ -380,7 +380,7 @@ export class LockTable {
     if (owner.tickets.size === 0) this.#owners.delete(ticket.owner);
   }
 
-  /** Returns the locks that have changed. Goes through each queue once. */
+  /** Drops the waiters and offers of `owners`, with one pass over each queue. Returns the locks that have changed. */
   #dropWaiters(owners: ReadonlySet<BootNonce>): ReadonlySet<LockQueue> {
     const changed = new Set<LockQueue>();
     for (const owner of owners)

@@ -5,7 +5,7 @@ import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { type SingleOp, type Step, singleOpSpec } from "../transactions/step.ts";
 
-/** Scripts are not meant: their growth cannot be estimated. */
+/** Whether `command` can store much more than its own size. Scripts are excluded, because their growth cannot be estimated. */
 export function amplifies(command: SingleOp, commands: ShardCommands): boolean {
   if (command.type !== "call") return singleOpSpec(command).makes !== undefined;
   const spec = commands.find(command.args[0] ?? "");

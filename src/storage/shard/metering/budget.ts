@@ -1,4 +1,4 @@
-/** How much work and memory a log entry may use. These figures decide results, so changing one needs a new cluster version. */
+/** How much work and memory a log entry may use. These limits decide results, so changing one needs a new cluster version. */
 import {
   COMMAND_MEMORY_BYTES_MAX,
   COMMAND_STEPS_MAX,
@@ -12,7 +12,7 @@ export interface Budget {
   /** Weighted steps after which the entry starts no further work that has a price. */
   readonly entrySteps: number;
   readonly scriptSteps: number;
-  /** The meter cannot refuse the part of a transaction whose replies were predicted, so only parts up to this price are. */
+  /** The highest price of a transaction part whose replies may be predicted. The meter cannot refuse such a part later. */
   readonly predictedSteps: number;
   /** Work that cannot pause blocks the event loop, so each of its steps counts this many times. */
   readonly blockingWeight: number;

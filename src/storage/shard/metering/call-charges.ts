@@ -4,7 +4,7 @@ import type { ErrorReply } from "../reply.ts";
 import { type EntryMeter, TOO_MUCH_MEMORY, TOO_MUCH_WORK } from "./entry-meter.ts";
 import { FREE_STEPS_PER_ARGUMENT } from "./prices.ts";
 
-/** Receives the work of a command before it is done. */
+/** Accounts for a command's work before the work is done. */
 export interface Charges {
   /** `bytes`: memory that the command keeps until it ends. Returns why the command has to stop; null if it may continue. */
   spend(steps: number, bytes: number): ErrorReply | null;
@@ -26,7 +26,7 @@ export class MeteredCharges implements Charges {
     this.#freeSteps = meter.isInScript ? 0 : argumentCount * FREE_STEPS_PER_ARGUMENT;
   }
 
-  /** Whether {@link spend} would accept this. */
+  /** Whether {@link spend} would accept `steps` and `bytes`. */
   admits(steps: number, bytes: number): boolean {
     const due = steps - this.#freeSteps;
     if (this.#bytes + bytes > this.#meter.memoryBytesMax) return false;

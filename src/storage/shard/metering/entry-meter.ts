@@ -35,7 +35,7 @@ const STEPS_PER_MS = 50_000;
 const REPORTED_STEPS = 5 * STEPS_PER_MS;
 /** A script starts only while its command has this many steps left. */
 const SCRIPT_START_STEPS = 20_000_000;
-/** What a script that has started may add in any case, beside twice its arguments. */
+/** The growth that a running script is always allowed, in addition to twice the size of its arguments. */
 const SCRIPT_GROWTH_BYTES_MIN = 1024 * 1024;
 const SCRIPT_GROWTH_KEYS_MIN = 1_000;
 
@@ -65,7 +65,7 @@ export class EntryMeter {
   #stepsBeforeCommand = 0;
   /** Why the current command may not begin any work that has a price; null if it may. */
   #busy: ErrorReply | null = null;
-  /** The replies of the current command were promised to its client, so nothing may be refused. */
+  /** Whether the current command's replies were promised to its client, so that nothing may be refused. */
   #isWaived = false;
   /** Memory of the replies that the steps of the current command have returned. */
   #replyBytes = 0;
@@ -117,7 +117,7 @@ export class EntryMeter {
     this.#script = null;
   }
 
-  /** A command that begins while the entry has steps left gets the full allowance: its result does not depend on its neighbours. */
+  /** Begins a command. If the entry has any steps left, it gets the full allowance, so its result is independent of other commands. */
   beginCommand(): void {
     const { rules } = this.entry;
     this.#stepsBeforeCommand = this.#steps;
@@ -135,7 +135,7 @@ export class EntryMeter {
     this.#isWaived = isWaived;
   }
 
-  /** The session of the current command stores `bytes` of replies, which every replica keeps until the sender has acknowledged them. */
+  /** Records that the command's session stores `bytes` of replies, which every replica keeps until the sender acknowledges them. */
   noteStoredReplies(bytes: number): void {
     if (bytes > this.entry.rules.replyBytesMax) this.#busy = REPLIES_PENDING;
   }
@@ -205,7 +205,7 @@ export class EntryMeter {
     return this.refusalOfSteps(SCRIPT_START_STEPS, false);
   }
 
-  /** From now on `script` pays for all work. `argumentBytes` and `keys` describe what the script was given. */
+  /** Charges all further work to `script`. `argumentBytes` and `keys` describe what the script was given. */
   beginScript(script: ScriptSteps, argumentBytes: number, keys: number): void {
     this.#script = script;
     this.#prepaidSteps = 0;
@@ -222,12 +222,12 @@ export class EntryMeter {
     this.#keysMax = keysMax;
   }
 
-  /** The script calls a Redis command and has paid `steps` for it. Only work beyond them is charged again. */
+  /** Begins a Redis command for which the script has paid `steps`. Only work beyond them is charged again. */
   beginScriptCommand(steps: number): void {
     this.#prepaidSteps = steps;
   }
 
-  /** The script has paid `steps` more for its current Redis command. */
+  /** Records that the script has paid `steps` more for its current Redis command. */
   prepay(steps: number): void {
     this.#prepaidSteps += steps;
   }

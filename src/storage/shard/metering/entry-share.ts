@@ -1,6 +1,6 @@
 /**
- * What a leader expects of a command before it proposes it. The estimate decides how many commands share a log entry, so that ordinary
- * traffic never exhausts the meter of an entry, and an entry blocks the event loop only briefly. It is no part of the replicated behaviour.
+ * Estimates a command's work before the leader proposes it. The estimate decides how many commands share a log entry, so that ordinary
+ * traffic never exhausts the meter of an entry, and an entry blocks the event loop only briefly. It is not part of the replicated behaviour.
  */
 
 import { checkedCommand } from "../execution/command-table.ts";
@@ -12,7 +12,7 @@ import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { amplifies } from "./amplifiers.ts";
 
-/** An entry holds commands that rewrite this much together: a few milliseconds. One command may have more. */
+/** The bytes that the commands of one entry may rewrite together, which takes a few milliseconds. A single command may exceed it. */
 const ENTRY_BYTES = 4 * 1024 * 1024;
 /**
  * Entries that are not applied yet can make any estimate wrong. An entry can pay for this many commands that each rewrite the largest
@@ -23,7 +23,7 @@ const COMMANDS_PER_ENTRY = 128;
 const SCRIPTS_PER_ENTRY = 2;
 const BYTES_PER_STEP = 64;
 
-/** Whether the work of such commands depends on more than their size. */
+/** Whether the work of operations of this type depends on more than their size. */
 export function hasEntryShare({ type, price, rewrites }: AnyLogOpSpec): boolean {
   return price !== undefined || rewrites !== undefined || type === "call-function" || type === "end";
 }

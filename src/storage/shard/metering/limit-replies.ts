@@ -1,6 +1,6 @@
 /**
- * Tells the errors of Crema's own limits from those that Redis has too. Programs written for Redis do not expect the former, so the script or
- * transaction around such an error is rolled back. Replies are compared by their text, because they may come from another node.
+ * Distinguishes the errors of Crema's own limits from those that Redis has too. Programs written for Redis do not expect the former, so the
+ * script or transaction around such an error is rolled back. Replies are compared by their text, because they may come from another node.
  */
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -12,7 +12,7 @@ export const TOO_LARGE_TO_DUMP = refusal(
   `ERR the value is too large to be dumped: a collection may take ${VALUE_BYTES_MAX} bytes. Use 'crema backup', or read it in parts`,
 );
 
-/** For an offset that Redis accepts. It begins like the error for an invalid one. */
+/** The error for a bit offset that only Redis accepts. It begins like the error for an invalid offset. */
 export const BIT_OFFSET_TOO_LARGE = refusal(
   `ERR bit offset is not an integer or out of range: a string has at most ${VALUE_BYTES_MAX} bytes`,
 );
@@ -56,7 +56,7 @@ export function tooLongToRead(bytes: number, namesSize: boolean): ErrorReply {
   );
 }
 
-/** An error that a script raises itself cannot end like this, because its location follows it. */
+/** The suffix of a rollback error. A script's own error cannot end with it, because the script's location follows its text. */
 const ROLLED_BACK = " (rolled back: nothing was changed)";
 
 /** The reply of a script that has exceeded the limit which `text` names. */
@@ -64,7 +64,7 @@ export function rolledBack(text: string): ErrorReply {
   return refusal(text + ROLLED_BACK);
 }
 
-/** `gate`: the entry that is being applied. Outside the state machine it is left out, and every limit counts. */
+/** Whether `reply` is a limit error. `gate` is the current entry; outside the state machine it is omitted, and every limit counts. */
 export function isLimitReply(reply: Reply, gate?: VersionGate): boolean {
   if (!(reply instanceof ErrorReply)) return false;
   const { code, text } = reply;

@@ -1,6 +1,6 @@
 /**
- * Tells which keys a shard must refuse: those of other shards, and those that a change of the placement rules in progress would move.
- * A sender's map may be old or know no rules at all, so only this check keeps a key on its shard.
+ * Decides which keys a shard must refuse: those of other shards, and those that a change of the placement rules in progress would
+ * move. A sender's map may be old or know no rules at all, so only this check keeps a key on its shard.
  * @see docs/decisions/0059-placement-rules.md
  */
 
@@ -19,7 +19,7 @@ interface Carrier<Request, Commands> {
 export class KeyFence {
   readonly placement: ShardPlacement;
   readonly map: ShardMap;
-  /** The shard has handed all its keys to its parent, and refuses every request. */
+  /** Whether the shard has handed all its keys to its parent, and refuses every request. */
   readonly isRetired: boolean;
   readonly #next: ShardMap | null;
   #isRefused = false;
@@ -38,7 +38,7 @@ export class KeyFence {
     this.#next = next === null ? null : new ShardMap({ ...placement, keyRules: next }, hashModulo);
   }
 
-  /** This shard if it may use `key` now; otherwise another one. */
+  /** Returns this shard if it may use `key` now, and otherwise the key's current or future owner. */
   shardOf(key: string): ShardId {
     const owner = this.map.shardOf(key);
     return this.#next === null || owner !== this.placement.shard ? owner : this.#next.shardOf(key);

@@ -1,4 +1,4 @@
-/** What a shard knows of the shard map. It is replicated state, and absent in a cluster that never had a placement rule, a split or a merge. */
+/** A shard's view of the shard map. It is replicated state, and absent in a cluster that never had a placement rule, a split or a merge. */
 
 import type { FieldReader, FieldWriter } from "../../../foundation/base/field-codec.ts";
 import { SHARDS_MAX } from "../../../foundation/base/ids.ts";
@@ -13,9 +13,9 @@ export interface ShardPlacement extends RuleState {
   readonly keyHash: "crc16" | undefined;
 }
 
-/** Leaves enough safe integers to count on. */
+/** The highest valid `movedRevision`. It leaves enough safe integers for later revisions. */
 const REVISION_MAX = 2 ** 52;
-/** Flags. */
+/** The flag bits of an encoded placement. */
 const CRC16 = 1;
 const SPLIT = 2;
 

@@ -14,9 +14,9 @@ const PIECE_BYTES = 1024 * 1024;
 export interface CopyPieceQuery {
   readonly type: "copy-piece";
   readonly key: string;
-  /** Random, and the same for all pieces. */
+  /** A random id that all pieces of one transfer share. */
   readonly transfer: number;
-  /** Counts from 0. */
+  /** The index of the piece, starting at 0. */
   readonly piece: number;
 }
 

@@ -15,7 +15,7 @@ import { type OfDatabaseQuery, ofDatabaseQuery } from "./of-database.ts";
 
 /** A reply ends with the first copy beyond this size. */
 const COPIES_BYTES_MAX = 4 * 1024 * 1024;
-/** A longer string is mostly read and written in parts. */
+/** The longest string that `copy-small-keys` copies. Longer ones are mostly read and written in parts. */
 const SMALL_STRING_BYTES_MAX = 256 * 1024;
 
 /** Reply: a packed `KeyCopy` for each of the first keys, at least one. Needs `SINCE.crossShardExecution`. */
@@ -113,7 +113,7 @@ export const tryCallsQuery: QuerySpec<TryCallsQuery> = {
   },
   answer({ shard }, { key, calls }, nowMs) {
     const copy = copyOfKey(shard, key, nowMs);
-    // The query names no version, so it has the one that introduced it for this type.
+    // The query carries no cluster version, so it runs with the version that introduced it for this value type.
     const version = isString(copy.value) ? SINCE.longStrings : SINCE.crossShardExecution;
     const scratch = createScratch(shard, copy.copiedAtMs, version);
     loadCopy(scratch, key, copy);
@@ -128,7 +128,7 @@ export const tryCallsQuery: QuerySpec<TryCallsQuery> = {
   },
 };
 
-/** `query` for the transaction that holds the whole shard. Needs `SINCE.crossShardExecution`. */
+/** Runs `query` for the transaction that holds the whole shard. Needs `SINCE.crossShardExecution`. */
 export interface HeldListingQuery {
   readonly type: "held-listing";
   readonly query: OfDatabaseQuery;
@@ -142,6 +142,6 @@ export const heldListingQuery: QuerySpec<HeldListingQuery> = {
   write: (writer, { query }) => ofDatabaseQuery.write(writer, query),
   read: (reader) => ({ type: "held-listing", query: ofDatabaseQuery.read(reader) }),
   carry: () => {},
-  // No expiry can be committed while the shard is held, so it is answered at machine time.
+  // No expiry can be committed while the shard is held, so the query is answered at machine time.
   answer: (asked, { query }) => ofDatabaseQuery.answer(asked, query, null),
 };

@@ -75,7 +75,7 @@ export const expiryQuery: QuerySpec<ExpiryQuery> = {
   },
 };
 
-/** Reply: the name of the kind of its value, or "none". */
+/** Reply: the type name of the key's value, or "none". */
 export interface TypeOfQuery {
   readonly type: "type-of";
   readonly key: string;

@@ -3,7 +3,7 @@ import { readDatabase } from "../../../foundation/base/field-codec.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import type { QuerySpec } from "../query-spec.ts";
 
-/** A sample ends when its keys have so many bytes. */
+/** A sample ends when its keys have this many bytes. */
 const KEY_BYTES_MAX = 1024 * 1024;
 
 /**

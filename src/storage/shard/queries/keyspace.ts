@@ -58,7 +58,7 @@ export const keysQuery: QuerySpec<KeysQuery> = {
   answer: ({ shard }, query, nowMs) => answerKeys(shard, query, nowMs),
 };
 
-/** Reply: a key, or null; `pick` is any integer >= 0 drawn by the asker. */
+/** Reply: a key, or null; `pick` is any integer >= 0 chosen by the caller. */
 export interface RandomKeyQuery {
   readonly type: "random-key";
   readonly pick: number;
@@ -84,11 +84,11 @@ export interface ScanQuery {
   readonly position: number;
   readonly count: number;
   readonly pattern: string | null;
-  /** Only keys whose values TYPE calls so. Left out: all. Needs `SINCE.collections`. */
+  /** Returns only keys of this TYPE. Default: all keys. Needs `SINCE.collections`. */
   readonly kind?: string;
 }
 
-/** Flags: what follows. */
+/** Flag bits for the optional fields of an encoded scan. */
 const WITH_PATTERN = 0b01;
 const WITH_KIND = 0b10;
 

@@ -15,7 +15,7 @@ import { type ErrorReply, FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { isUnreadable, longStringReply, stringReply } from "../string-values.ts";
 
-/** Reply: the value, null, or a fault when it is no string. */
+/** Reply: the value, null if the key is absent, or an error if it is not a string. */
 export interface GetQuery {
   readonly type: "get";
   readonly key: string;
@@ -37,7 +37,7 @@ export const getQuery: QuerySpec<GetQuery> = {
   },
 };
 
-/** Reply: an array in the order of `keys`: strings, and null for what is absent or no string. */
+/** Reply: an array in the order of `keys`: strings, and null for a key that is absent or not a string. */
 export interface GetManyQuery {
   readonly type: "get-many";
   readonly keys: readonly string[];
@@ -75,7 +75,7 @@ function copiedBytes(entries: readonly (Entry | undefined)[]): number {
   return bytes;
 }
 
-/** Reply: [value or null when it is no string, version, remaining milliseconds or -1], or null. */
+/** Reply: [value or null when it is not a string, version, remaining milliseconds or -1], or null. */
 export interface GetVersionedQuery {
   readonly type: "get-versioned";
   readonly key: string;

@@ -20,7 +20,7 @@ export const tagAgeQuery: QuerySpec<TagAgeQuery> = {
   read: (reader) => ({ type: "tag-age", key: readKey(reader) }),
   carry: ({ key }, payload) => payload.key(key),
   answer({ shard, isAlone }, { key }, nowMs) {
-    // Replicas differ in what they know of evicted marks, and a step of a transaction must be answered equally.
+    // Replicas know of different evicted marks, and a transaction's step must get the same reply on all of them.
     if (!isAlone) return 0;
     const entry = shard.keyspace.get(key);
     const setAtMs =

@@ -21,8 +21,8 @@ export type CountedQuery =
   | LengthQuery;
 
 /**
- * As `query`, but no cache hit or miss: a read that is part of a write, or an inspection. A call is answered in one piece, so it must be short.
- * Needs `SINCE.inspectionQueries`.
+ * Runs `query` without counting a cache hit or miss, for a read that is part of a write, or an inspection. A call is answered in
+ * one piece, so it must be short. Needs `SINCE.inspectionQueries`.
  */
 export interface UncountedQuery {
   readonly type: "uncounted";

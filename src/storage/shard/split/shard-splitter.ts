@@ -25,13 +25,13 @@ import type { ShardState } from "../shard-state.ts";
 import { heirOf } from "./split-routing.ts";
 import { childOf, NO_SPLITS, type SplitOrder, type SplitState } from "./split-state.ts";
 
-/** One step of the division takes well under a millisecond. */
+/** The bytes that one step of the division handles, which takes well under a millisecond. */
 const STEP_BYTES = 64 * 1024;
 
-/** What a child shard begins with. */
+/** The initial state of a child shard. */
 export interface ShardHalf {
   readonly placement: ShardPlacement;
-  /** To be read at once: the parent goes on changing. */
+  /** The parent's state. It must be read at once, because the parent keeps changing. */
   readonly parent: ShardState;
   readonly keyspace: Keyspace;
   readonly locks: readonly LockTableRecord[];
@@ -80,7 +80,7 @@ export class ShardSplitter {
     return this.#divisionIfFor(this.#withNewestRules(placement))?.keyspace.isDivided === true;
   }
 
-  /** One step of dividing the keys for a split to `placement`. No replica can tell from the results of commands. */
+  /** Runs one step of dividing the keys for a split to `placement`. It does not affect the result of any command. */
   divide(placement: ShardPlacement): void {
     if (!this.#isPreparing() && this.#merger.unite())
       this.#divisionFor(placement).keyspace.advance(STEP_BYTES);
@@ -143,7 +143,7 @@ export class ShardSplitter {
     return this.takeHalf() as ShardHalf;
   }
 
-  /** The state of the child that the last entry has split off, once. */
+  /** Returns and clears the state of the child that the last entry has split off. */
   takeHalf(): ShardHalf | null {
     const half = this.#half;
     this.#half = null;
@@ -184,7 +184,7 @@ export class ShardSplitter {
     return withNewestRules(placement, this.#shard.fence?.placement);
   }
 
-  /** A flush or a snapshot replaces the keyspace, and the division begins again. */
+  /** Returns the current division if it matches the placement. A flush or a snapshot replaces the keyspace, which discards it. */
   #divisionIfFor({ shardCount, rules }: ShardPlacement): Division | null {
     if (this.#division?.keyspace !== this.#shard.keyspace) this.#division = null;
     const known = this.#division?.placement;

@@ -16,8 +16,8 @@ export interface SplitOp extends SplitOrder {
 }
 
 /**
- * Declares that the later commands of its session are routed by `layoutVersion`. Reply: that of this shard, or 0 while it is as it
- * was founded. A sender that knows of no merge gets only the number of shards.
+ * Declares that the later commands of its session are routed by `layoutVersion`. Reply: this shard's layout version, or 0 if it
+ * has never split or merged. A sender that knows of no merge gets only the number of shards.
  */
 export interface FollowSplitOp {
   readonly type: "follow-split";

@@ -11,7 +11,7 @@ import type { LogOp } from "../log-op.ts";
 import { ANY_SHARD_COUNT, type Session } from "../sessions/session.ts";
 import type { ShardState } from "../shard-state.ts";
 
-/** They finish what was begun on this shard, and mean the same with any number of shards. */
+/** Operations that finish work begun on this shard, and mean the same with any number of shards. */
 const UNROUTED: ReadonlySet<LogOp["type"]> = new Set([
   "begin-copy",
   "close-session",
@@ -36,7 +36,7 @@ export function isRefusedWhenRetired(op: LogOp): boolean {
 }
 
 /**
- * The one of `shard` and its descendants that has `key`; `shard` if none has. A load guard follows its key, although its name does not
+ * Returns `former` or its descendant that owns `key`, and `former` if none does. A load guard follows its key, although its name does not
  * always hash to the same shard. With a `formerCount` of 1, every shard counts as a descendant. A shard that a merge has ended stands for its parent.
  */
 export function heirOf(map: ShardMap, former: ShardId, key: string, formerCount = 0): ShardId {
@@ -50,7 +50,7 @@ export function heirOf(map: ShardMap, former: ShardId, key: string, formerCount 
   return owner % modulus === shard ? owner : shard;
 }
 
-/** The one of `shard` and its own children that has `key` once `shard`, one of `formerCount`, has split to the shards of `map`. */
+/** Returns `shard` or its direct child that owns `key`, after a split from `formerCount` shards to those of `map`. */
 export function heirAfter(map: ShardMap, shard: ShardId, formerCount: number, key: string): ShardId {
   const heir = heirOf(map, shard, key);
   for (let count = 2 * formerCount; count <= map.count; count *= 2)
@@ -58,7 +58,7 @@ export function heirAfter(map: ShardMap, shard: ShardId, formerCount: number, ke
   return shard;
 }
 
-/** With crc16, a client that cannot follow splits knows one shard only. What it asks of that whole shard concerns all. */
+/** Whether `op` is a flush that must reach all shards. With crc16, a client that cannot follow splits knows only one shard. */
 export function concernsAllShards(shard: ShardState, session: Session, op: LogOp): boolean {
   const isClearing = op.type === "clear" || op.type === "clear-all" || op.type === "clear-database";
   const isRelayed = session.layoutVersion === ANY_SHARD_COUNT && shard.splitCount > 0;

@@ -1,4 +1,4 @@
-/** What a shard remembers of its splits. It is replicated state, and empty in a shard that has never split. */
+/** A shard's record of its splits. It is replicated state, and empty in a shard that has never split. */
 
 import { type FieldReader, type FieldWriter, readList } from "../../../foundation/base/field-codec.ts";
 import { SHARDS_MAX, type ShardId, shardId } from "../../../foundation/base/ids.ts";
@@ -6,7 +6,7 @@ import { isLayoutVersion } from "../../../foundation/sharding/layout-version.ts"
 import { readPlacement, type ShardPlacement, writePlacement } from "../placement/shard-placement.ts";
 
 export interface SplitOrder {
-  /** Of the shard after the split. */
+  /** The shard's placement after the split. */
   readonly placement: ShardPlacement;
   /** False after a forced recovery has set the shard back: its child exists already, and it only drops that child's keys. */
   readonly foundsChild: boolean;

@@ -13,7 +13,7 @@ import type { ShardState } from "../shard-state.ts";
 import { reachesNoLimit, undoableCount, usesScriptCache } from "./journaling.ts";
 import { runSteps, type Step } from "./step.ts";
 
-/** Every shard gets these steps. Alone, each succeeds on all shards or on none. */
+/** Step types that are sent to every shard. On its own, such a step succeeds on all shards or on none. */
 const IDENTICAL_ON_ALL_SHARDS: ReadonlySet<string> = new Set([
   "change-libraries",
   "clear-all",

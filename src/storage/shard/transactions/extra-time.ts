@@ -3,10 +3,10 @@ import { EXTRA_MS_MAX } from "./part-options.ts";
 
 const MS_PER_OPERATION = 0.2;
 const BYTES_PER_MS = 2_000;
-/** The usual timeouts cover this much. */
+/** The time that the usual timeouts already cover. */
 const INCLUDED_MS = 500;
 
-/** 0 for all ordinary requests. `otherMs`: the allowance for further work. */
+/** Returns the deadline extension for a request, which is 0 for all ordinary ones. `otherMs` is the allowance for further work. */
 export function extraTimeMs(operations: number, bytes: number, otherMs = 0): number {
   const allowedMs = Math.ceil(operations * MS_PER_OPERATION + bytes / BYTES_PER_MS + otherMs);
   return Math.min(EXTRA_MS_MAX, Math.max(0, allowedMs - INCLUDED_MS));

@@ -11,7 +11,7 @@ export interface StagedRef {
 }
 
 export interface PartOptions {
-  /** How much longer than usual leaders wait before they finish the transaction in place of a living coordinator. */
+  /** How much longer than usual leaders wait before they finish the transaction in place of a live coordinator. */
   readonly extraMs: number;
   /** The shard refuses the part with the error of a limit, if one of its steps would exceed it. From `SINCE.completeRollback` a part that writes is checked in any case. */
   readonly checksLimits: boolean;

@@ -10,16 +10,16 @@ import { carryStep, readStep, type Step, writeStep } from "./step.ts";
  */
 export interface StageOp {
   readonly type: "stage";
-  /** Random, and the same for all pieces. */
+  /** A random id that all pieces of one part share. */
   readonly id: number;
-  /** Counts from 0. */
+  /** The index of the piece, starting at 0. */
   readonly piece: number;
-  /** When all pieces are dropped unless a transaction is prepared with them. 0: now, and this is no piece. */
+  /** How long the pieces are kept unless a prepared transaction uses them. With 0, the operation only discards them. */
   readonly keepMs: number;
   /** By how much all pieces together may make the shard grow. */
   readonly growth: Growth;
   readonly steps: readonly Step[];
-  /** Unless empty: a packed part of a collection, which is added to the value of the last `put-value` step. */
+  /** Packed members to add to the collection of the last `put-value` step. May be empty. */
   readonly members: string;
   /** If set, `members` is instead the next bytes of the long string for this slot. Needs `SINCE.wholeLongStrings`. @see long-strings/op-values.ts */
   readonly target?: { readonly slot: number; readonly key: string };

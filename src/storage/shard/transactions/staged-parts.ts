@@ -1,6 +1,6 @@
 /**
- * The pieces of large transactions that a shard has received and not applied. They are replicated state, but no key shows them. A collection is
- * assembled as its pieces arrive, so that the commit only swaps it in.
+ * The pieces of large transactions that a shard has received and not applied. They are replicated state, but invisible to reads.
+ * A collection is assembled as its pieces arrive, so that the commit only swaps it in.
  * @see docs/decisions/0033-transactions.md
  */
 
@@ -26,7 +26,7 @@ interface StagedPart {
   /** Long strings by slot, and their total length. */
   readonly values: Map<number, DetachedValue>;
   valueBytes: number;
-  /** Machine time. */
+  /** The machine time at which the part expires. */
   untilMs: number;
 }
 
@@ -106,7 +106,7 @@ export class StagedParts {
     return steps;
   }
 
-  /** The parts whose time is over at `machineMs`. */
+  /** The parts that have expired at `machineMs`. */
   expired(machineMs: number): StagedRef[] {
     return [...this.#parts]
       .filter(([, { untilMs }]) => untilMs <= machineMs)

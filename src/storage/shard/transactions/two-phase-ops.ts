@@ -20,26 +20,26 @@ import {
 import { readShard, readTransactionId, type TransactionId, writeTransactionId } from "./transaction-id.ts";
 
 /**
- * One part of a transaction over several shards: its keys are claimed and its conditions checked, nothing is changed. From then on this shard
- * does what the deciding shard says. Reply: a {@link VOTE}; or, for "yes", an array of the replies that the steps will have, if it was to tell
- * them and they are known.
+ * Prepares one shard's part of a cross-shard transaction: locks its keys and checks its conditions, without changing any key. The
+ * shard must then follow the deciding shard's decision. Reply: a {@link VOTE}; or, instead of "yes", an array of the steps'
+ * predicted replies, if `predicts` is set and they are known.
  */
 export interface PrepareOp extends Part {
   readonly type: "prepare";
   readonly id: TransactionId;
-  /** Whether it may wait for its keys. Only who has prepared no shard below this one may, or two could wait for each other. */
+  /** Whether the part may wait for its locks. To prevent deadlocks, it may only if the transaction has prepared no lower shard. */
   readonly waits: boolean;
-  /** Whether the caller may be answered before the steps are done. The version that `set` answers is not told then. */
+  /** Whether the caller may get predicted replies before the steps are applied. They lack the version that `set` returns. */
   readonly predicts: boolean;
   readonly options?: PartOptions;
 }
 
-/** What a shard says to a transaction. */
+/** A shard's replies to `prepare`. */
 export const VOTE = Object.freeze({
   /** A condition does not hold. */
   no: 0,
   yes: 1,
-  /** Others claim a key, and it was not to wait. */
+  /** Another transaction has locked a key, and `waits` is false. */
   claimed: 2,
 });
 
@@ -73,8 +73,8 @@ export const prepareOp: StagedLogOpSpec<PrepareOp> = {
 };
 
 /**
- * Decides a transaction over several shards, when all others are prepared: does the part of this shard as `transaction` does, and remembers
- * that the others have to do theirs. Null, when a condition does not hold, or a fault is the decision that they must not.
+ * Decides a cross-shard transaction once all other shards are prepared. It applies this shard's part as `transaction` does, and
+ * records that the others must apply theirs. A reply of null (a condition failed) or an error aborts the transaction.
  */
 export interface CommitOp extends Part {
   readonly type: "commit";
@@ -110,8 +110,8 @@ export const commitOp: StagedLogOpSpec<CommitOp> = {
 };
 
 /**
- * Asks the deciding shard what became of the transaction that the command `sequence` of `session` commits. If it has not decided, it decides now
- * that the transaction does not commit, for good. Reply: 1 if it has committed, else 0. Only right for somebody who knows a shard that is prepared.
+ * Asks the deciding shard for the outcome of the transaction whose commit is command `sequence` of `session`. An undecided one is
+ * aborted for good. Reply: 1 if it has committed, else 0. The reply is valid only while some shard is still prepared.
  */
 export interface DecideOp {
   readonly type: "decide";
@@ -136,8 +136,8 @@ export const decideOp: StagedLogOpSpec<DecideOp> = {
 };
 
 /**
- * Ends what was prepared: does its steps if the transaction `commits`, and frees its keys. Reply: those of the steps in an array, which is empty
- * if it does not commit; null when nothing is prepared under this id, as when somebody else has ended it.
+ * Ends a prepared part: applies its steps if the transaction `commits`, and releases its locks. Reply: an array of the steps' replies,
+ * which is empty after an abort; or null if nothing is prepared under this id, for example because the part has already ended.
  */
 export interface EndOp {
   readonly type: "end";
@@ -162,8 +162,8 @@ export const endOp: StagedLogOpSpec<EndOp> = {
 };
 
 /**
- * All shards have done their parts of the transactions that the commands `sequences` of `session` have committed: the deciding one need not
- * remember them. Reply: null.
+ * Deletes the deciding shard's records of the transactions that the commands `sequences` of `session` have committed. It is sent
+ * after all shards have applied their parts. Reply: null.
  */
 export interface ForgetOp {
   readonly type: "forget";
@@ -194,8 +194,8 @@ export const forgetOp: StagedLogOpSpec<ForgetOp> = {
 };
 
 /**
- * A linearizable read that met a claim on its keys: it waits its turn behind it. Proposed by the leader that was asked, without a session,
- * because asking again does no harm. Reply: what the query answers.
+ * A linearizable read that found its keys locked, and queues behind the lock. The leader that received the read proposes it
+ * without a session, because repeating a read is harmless. Reply: that of the query.
  */
 export interface AskOp {
   readonly type: "ask";

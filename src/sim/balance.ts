@@ -7,7 +7,7 @@ import { groupOfShard, shardId } from "../foundation/base/ids.ts";
 import { whatIsMissing } from "./calm.ts";
 import type { Fleet } from "./fleet.ts";
 
-/** What is still to be done, for people; null when nothing is. */
+/** Describes the rebalancing that remains, or returns null if there is none. */
 export function whatIsUneven(fleet: Fleet): string | null {
   const missing = whatIsMissing(fleet);
   const map = fleet.lives[0]?.node.control.map;

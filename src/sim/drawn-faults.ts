@@ -4,7 +4,7 @@ import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";
 import { FEATURES, REDIS_FEATURES } from "./mix/features.ts";
 import type { RunOptions } from "./run-options.ts";
 
-/** Kinds of faults that came later have coins from a source of their own: where they do not happen, a seed keeps its history. */
+/** Fault kinds that were added later. They use a separate random source, so a seed that draws none of them keeps its history. */
 const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "late-network",
   "crash-loop",
@@ -54,7 +54,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "empty-return",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
-/** Kinds that make a run slower or weaken other checks need this many heads in a row. */
+/** The coin flips that must all succeed to enable a kind; default 1. Kinds that slow a run or weaken other checks need more. */
 const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   eviction: 2,
   workers: 2,
@@ -74,13 +74,13 @@ const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   "shared-machines": 4,
   "empty-return": 4,
 };
-/** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
+/** With fewer nodes, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
 const LARGE_FLEET_NODES = 5;
 
 /**
- * A coin for every kind there is, whether or not it may be used: so that leaving one out changes nothing else. A network is late
- * only for those who found on it together, and only who founded alone is started again without a seed: it is expected by its address, so
- * that has to stay.
+ * Draws the enabled fault kinds. It draws for every kind, even an excluded one, so that excluding one changes nothing else.
+ * `late-network` needs simultaneous founding, and `founder-restart` a single founder. That founder restarts without a seed and is
+ * found by its address, which rules out `address-change`.
  */
 export function drawFaults(random: Random, { seed, faults, swarm, nodes }: RunOptions): readonly FaultKind[] {
   const later = new Random(Number(seed & 0xffff_ffffn) ^ LATER_KINDS_SALT, Number(seed >> 32n));

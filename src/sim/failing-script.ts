@@ -1,6 +1,4 @@
-/**
- * The bug that has not been found yet: a script that writes a key, and then makes the replica that runs it fail.
- */
+/** Simulates an unknown bug: a script that writes a key, and then makes the replica that runs it fail. */
 
 import type { ClusterNode } from "../control/node/cluster-node.ts";
 import type { ShardId } from "../foundation/base/ids.ts";
@@ -13,7 +11,7 @@ export const HALF_WRITTEN = "half-written";
 export const FAILING_KEY = "failing";
 const NAME = "f".repeat(40);
 
-/** `key` must belong to `shard`. */
+/** Returns the command that runs the failing script. `key` must belong to `shard`. */
 export function failingCommand(shard: ShardId, layout: ShardLayout, key = FAILING_KEY): LogOp {
   return {
     type: "run-script",

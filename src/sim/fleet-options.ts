@@ -11,7 +11,7 @@ import type { Resolver } from "../network/transport/network.ts";
 import type { Life } from "./life.ts";
 import type { Machine } from "./machine.ts";
 
-/** Who watches the lives of a fleet. */
+/** Observes the node processes of a fleet. */
 export interface FleetObserver {
   probeFor(life: () => Life): HostProbe;
   started(life: Life): void;
@@ -19,7 +19,7 @@ export interface FleetObserver {
   after(life: Life): void;
 }
 
-/** What one command line says beyond that of all the others, and of which release its program is. */
+/** The options of one node in addition to the fleet's, and the release that it runs. */
 export interface BootOptions
   extends Partial<
     Pick<
@@ -50,7 +50,7 @@ export interface BootOptions
       | "snapshotBytesPerSecondMax"
     >
   > {
-  /** The caller sees to it that the program can read the disk. */
+  /** The cluster versions that the node supports. The caller must ensure that this release can read the disk. */
   readonly speaks?: VersionRange;
   readonly provider?: SeedProvider;
   readonly worker?: WorkerPlace;
@@ -59,7 +59,7 @@ export interface BootOptions
 export interface FleetParts {
   readonly seed: bigint;
   readonly keyHash: KeyHash;
-  /** For every node; seeds and names are added. */
+  /** The options of every node; seeds and names are added. */
   readonly nodeOptions: Partial<NodeOptions>;
   readonly host?: Partial<HostOptions>;
   /** @see NodePorts.partBytesMax */
@@ -68,11 +68,11 @@ export interface FleetParts {
   readonly workerAt?: (place: Machine) => WorkerPlace | undefined;
   /** How much data each process can hold. Default: any amount. */
   readonly memory?: DataBounds;
-  /** Whether machines have disks, and so nodes a memory. Default false. */
+  /** Whether machines have disks, so that nodes keep their state across restarts. Default false. */
   readonly durable?: boolean;
-  /** Default: a seed is the machine of this name, or else an address. */
+  /** Resolves seeds. By default, a seed is a machine's name, or else an address. */
   readonly resolver?: Resolver;
-  /** Whether machines may get other addresses while they run, so that nodes look out for that. Default false. */
+  /** Whether machines may get other addresses while they run, so that nodes watch for address changes. Default false. */
   readonly moves?: boolean;
   /** The number of zones that machines and clients are spread over. Default 0: none. */
   readonly zones?: number;

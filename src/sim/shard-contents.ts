@@ -26,7 +26,7 @@ export function contentsOf(cache: CacheMachine): Map<string, string> {
   return contents;
 }
 
-/** The first difference in words, or null. An expiry from before cluster version 3 has no exact time, and matches any. */
+/** Describes the first difference, or returns null. An expiry from before cluster version 3 has no exact time, and matches any. */
 export function differenceOf(source: CacheMachine, copy: CacheMachine): string | null {
   const [wanted, found] = [contentsOf(source), contentsOf(copy)];
   for (const key of new Set([...wanted.keys(), ...found.keys()])) {

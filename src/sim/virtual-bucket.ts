@@ -7,7 +7,7 @@ import { CHAINS } from "../streams/backup/archive/layout.ts";
 import type { BackupStores, ObjectStore, Spool } from "../streams/backup/object-store.ts";
 
 const LATENCY_MS_MAX = 40;
-/** Smaller uploads pass between the packets of larger ones. */
+/** Uploads up to this size do not queue behind larger ones. */
 const PACKET_BYTES = 4_096;
 
 /** The bytes of an upload, or the download of a segment. */

@@ -1,10 +1,10 @@
-/** The apply journal of a virtual disk. A power loss does the worst that it can: the last mark that was not synced away comes back. */
+/** The apply journal of a virtual disk. A power loss has the worst possible effect: it restores the last mark whose removal was not synced. */
 import type { JournalFile } from "../consensus/log-store/log-store.ts";
 
 export class VirtualJournal {
   #content = new Uint8Array(0);
   #afterPowerLoss = this.#content;
-  /** Counts the processes that have opened it: only the newest can write. */
+  /** Counts the processes that have opened the journal: only the newest can write. */
   #owner = 0;
 
   open(environment = "simulator"): JournalFile {
@@ -27,7 +27,7 @@ export class VirtualJournal {
     };
   }
 
-  /** The process has died at this very moment: what its code still does in this event is not written. */
+  /** Simulates the death of the process: later writes are ignored, even those of the current event. */
   crash(losesPower: boolean): void {
     this.#owner++;
     if (losesPower) this.#content = this.#afterPowerLoss;

@@ -1,6 +1,6 @@
 /**
- * At any moment, a restore contains every write that the reported age of the backup promises. This checker restores a copy of the
- * bucket, which is asynchronous, so its scenario calls it rather than the judge.
+ * Checks that a restore always contains every write that the reported age of the backup promises. This checker restores a copy of
+ * the bucket, which is asynchronous, so its scenario calls it rather than the judge.
  */
 
 import type { HashModulo } from "../../foundation/sharding/shard-map.ts";
@@ -14,7 +14,7 @@ export class BackupAge {
   readonly name = "backup-age";
   readonly #bucket: VirtualBucket;
   readonly #hashModulo: HashModulo;
-  /** In virtual time, by key. */
+  /** The virtual time at which each key's write was acknowledged. */
   readonly #acknowledgedAtMs = new Map<string, number>();
 
   constructor(bucket: VirtualBucket, hashModulo: HashModulo) {
@@ -22,12 +22,12 @@ export class BackupAge {
     this.#hashModulo = hashModulo;
   }
 
-  /** `key` is never deleted. */
+  /** Records an acknowledged write. `key` must never be deleted. */
   acknowledged(key: string, atMs: number): void {
     this.#acknowledgedAtMs.set(key, atMs);
   }
 
-  /** How the lowest age that one of `lives` reports is wrong; null if it is right. */
+  /** Checks the lowest backup age that any of `lives` reports. Returns the violation, or null. */
   violation(lives: readonly FleetLife[], nowMs: number): Promise<string | null> {
     const ages = lives.flatMap(({ node }) => node.automaticBackups.lastStatus?.ageMs ?? []);
     return this.lacking(nowMs - Math.min(...ages));

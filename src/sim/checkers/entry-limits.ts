@@ -14,7 +14,7 @@ import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerReplica } from "./per-replica.ts";
 
-/** Smaller growth is not looked at: it includes what the meter does not count, such as an expiry. */
+/** Smaller growth is not checked: it includes what the meter does not count, such as an expiry. */
 const GROWTH_BYTES_MIN = 512;
 
 export class EntryLimitsKept implements Checker {

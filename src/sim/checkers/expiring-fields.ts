@@ -3,25 +3,25 @@
  * TTL, vanishes at one moment soon after, and never returns. Only a field that was made persistent before then stays.
  */
 
-/** Times are real times. */
+/** Fields that one command writes. Its times come from the simulation's true clock. */
 export interface FieldBatch {
   readonly key: string;
   readonly fields: readonly string[];
   readonly ttlMs: number;
   readonly sentMs: number;
-  /** Infinite while it is not known to be written. */
+  /** When the write was acknowledged, or Infinity until then. */
   acknowledgedMs: number;
-  /** When the first reply came that showed it gone. */
+  /** When a reply first showed the batch as expired. */
   seenGoneMs: number;
-  /** Its first field may be persistent, and certainly is since `persistedMs`. */
+  /** Whether the batch's first field may be persistent. It certainly is from `persistedMs` on. */
   mayPersist: boolean;
   persistedMs: number;
 }
 
 export interface FieldTolerances {
-  /** As a fraction. */
+  /** The maximum clock drift, as a fraction. */
   readonly clockDriftMax: number;
-  /** For the changes of leaders. */
+  /** How late a field may expire, to allow for leader changes. */
   readonly lateMs: number;
 }
 
@@ -29,7 +29,7 @@ export class ExpiringFields {
   readonly batches: FieldBatch[] = [];
   /** The first violation. */
   problem: string | null = null;
-  /** Batches that reads have found present, and gone. */
+  /** How often requests have found a batch present, and expired. */
   readonly sightings = { present: 0, gone: 0 };
   readonly #tolerances: FieldTolerances;
 
@@ -46,7 +46,7 @@ export class ExpiringFields {
     return batch;
   }
 
-  /** A linearizable read of all fields of `key`. */
+  /** Checks a linearizable read of all fields of `key`. */
   read(key: string, fields: readonly string[], sentMs: number, answeredMs: number): void {
     const found = new Set(fields);
     for (const batch of this.batches) {
@@ -61,7 +61,7 @@ export class ExpiringFields {
     }
   }
 
-  /** A request has found the fields of `batch` present or absent. */
+  /** Checks a request that has found the fields of `batch` present or absent. */
   saw(batch: FieldBatch, isPresent: boolean, sentMs: number, answeredMs: number): void {
     const { clockDriftMax, lateMs } = this.#tolerances;
     if (isPresent) {

@@ -16,7 +16,7 @@ import type { Checker, CheckerContext } from "./checker.ts";
 export class MachinePlacement implements Checker {
   readonly name = "machine-placement";
   readonly #context: CheckerContext;
-  /** Of every worker that has ever run. */
+  /** The machine of every worker that has ever run. */
   readonly #machines = new Map<NodeId, NodeId>();
   readonly #checkedMaps = new WeakSet<ClusterMap>();
 

@@ -26,7 +26,7 @@ interface Before {
 
 interface Layout {
   readonly version: number;
-  /** 0: a merge has ended the shard. */
+  /** The shard count in this layout, or 0 if a merge has ended the shard. */
   readonly count: number;
 }
 
@@ -35,7 +35,7 @@ export class OneOwner implements Checker {
   readonly #context: CheckerContext;
   /** By cluster and shard, the newest layout that any replica has had. */
   readonly #layouts = new Map<string, Map<number, Layout>>();
-  /** By cluster, shard and layout version. */
+  /** The contents of retired shards, by cluster, shard and layout version. */
   readonly #retired = new Map<string, ReadonlyMap<string, string>>();
   readonly #before = new PerReplica<Before>();
   /** The contents of the child that the entry being applied has opened. */
@@ -72,7 +72,7 @@ export class OneOwner implements Checker {
     this.#before.dropLife(life);
   }
 
-  /** `founding`: the number of shards if this is the first change of the cluster. */
+  /** Returns the layouts in the node's cluster. On the cluster's first change, they are initialised to `founding` shards. */
   #layoutsOf({ node }: Life, founding = 0): Map<number, Layout> {
     const layouts =
       this.#layouts.get(node.clusterId ?? "") ??
@@ -81,7 +81,7 @@ export class OneOwner implements Checker {
     return layouts;
   }
 
-  /** Returns whether the layout of `cache` is news. */
+  /** Records the layout of `cache`, and checks a merge. Returns whether the layout is new. */
   #note(life: Life, shard: ShardId, cache: CacheMachine): boolean {
     const { layoutVersion: version, splitter, merger, fence } = cache;
     const { count } = splitter;

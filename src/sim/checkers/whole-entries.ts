@@ -1,6 +1,6 @@
 /**
  * An entry is applied whole or not at all, and only an entry that fails halts a replica: no kill or power loss does. The write of the
- * failing script is never in a machine, whether that has applied on, was rebuilt, or came from a checkpoint or another replica.
+ * failing script is never in a machine, whether that kept applying, was rebuilt, or came from a checkpoint or another replica.
  * @see ../failing-script.ts
  */
 import type { Halt } from "../../consensus/host/quarantine/entry-guard.ts";
@@ -14,7 +14,7 @@ import type { Checker, CheckerContext } from "./checker.ts";
 export class WholeEntries implements Checker {
   readonly name = "whole-entries";
   readonly #context: CheckerContext;
-  /** Until a replica has halted, the script has not run anywhere. */
+  /** Whether any replica has halted. Until then, the failing script has not run anywhere. */
   #isArmed = false;
 
   constructor(context: CheckerContext) {

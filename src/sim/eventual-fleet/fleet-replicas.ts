@@ -17,15 +17,15 @@ import { VirtualEventualDisk } from "./virtual-eventual-disk.ts";
 export type Durability = "disk" | "memory" | "unchecked";
 
 export class FleetReplicas {
-  /** Records that moved to their owners. */
+  /** The number of records that moved to their owners. */
   released = 0;
   readonly #world: ScenarioWorld;
   readonly #durabilityOf: (keyspace: string) => Durability;
   readonly #disks = new Map<Machine, VirtualEventualDisk>();
   readonly #current = new Map<Machine, Replica>();
-  /** Those of ended processes, too: a member may die right after its confirmation. */
+  /** All replicas, including those of ended processes, because a member may die right after its confirmation. */
   readonly #all: Replica[] = [];
-  /** By value; the workload writes each value once. */
+  /** The timestamp of each value. The workload writes each value once. */
   readonly #stamps = new Map<string, Stamp>();
 
   constructor(world: ScenarioWorld, durabilityOf: (keyspace: string) => Durability) {

@@ -1,13 +1,13 @@
-/** What programs have asked of one eventual keyspace and were answered, and so what it may contain in the end. Every key and set member has one writer. */
+/** Records the writes to one eventual keyspace and their outcomes, to check its final contents. Each key and set member has one writer. */
 
 /** `confirmed`: resolved. `open`: unanswered or ambiguous. `refused`: failed with `ambiguous: false`. */
 export type Outcome = "confirmed" | "open" | "refused";
 
 export interface Write {
-  /** null deletes. */
+  /** The written value, or null for a deletion. */
   readonly value: string | null;
   outcome: Outcome;
-  /** When it was answered, in virtual time. */
+  /** When the write ended, in virtual time. */
   endedMs: number;
 }
 
@@ -21,7 +21,7 @@ export class KeyspaceBooks {
   readonly #writes = new Map<string, Write[]>();
   readonly #steps: Write[] = [];
 
-  /** Notes a write that begins; null as `key` is a step of the counter. */
+  /** Records the start of a write. A null `key` stands for an increment of the counter. */
   begin(key: string | null, value: string | null): Write {
     const write: Write = { value, outcome: "open", endedMs: Number.POSITIVE_INFINITY };
     if (key === null) this.#steps.push(write);

@@ -60,7 +60,7 @@ export class KeyspaceWorkload implements ProgramWorkload {
     return { replicas: this.#world.pick(REPLICAS), storage };
   }
 
-  /** A key is written and perhaps replaced or deleted, and then left alone: no later write hides what went wrong. */
+  /** Writes a new key, and may replace or delete it. The key is not used again, so no later write can hide an error. */
   async #value(program: Program, name: KeyspaceName, keyspace: EventualKeyspace): Promise<void> {
     const key = this.#unique("key");
     const then = this.#world.pick([[], [null], [this.#unique("value")]]);
@@ -122,7 +122,7 @@ export class KeyspaceWorkload implements ProgramWorkload {
     );
   }
 
-  /** Random faults rarely hit the few milliseconds of a call, so some are aimed at it. */
+  /** Sometimes resets a client's connections during a call, because random faults rarely hit those few milliseconds. */
   #perhapsReset(program: Program): void {
     const { fleet, random } = this.#world;
     if (!isClient(program) || random.nextBelow(4) > 0) return;

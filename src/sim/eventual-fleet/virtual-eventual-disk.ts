@@ -19,7 +19,7 @@ export class VirtualEventualDisk {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #values = new Map<string, Uint8Array>();
-  /** The same contents, decoded, by collection and key. */
+  /** The decoded contents of `#values`, by collection and key. */
   readonly #records = new Map<string, KeyedRecord>();
   #opened = 0;
 

@@ -40,7 +40,7 @@ class Copy {
   mirror: Mirror;
   /** Only this consumer may change the mirror. */
   stream: ChangeStream | null = null;
-  /** Of the last change of each account, since the last snapshot. */
+  /** The version of the last change of each account, since the last snapshot. */
   readonly versions = new Map<string, number>();
 
   readonly #hashModulo: HashModulo;
@@ -102,7 +102,7 @@ export class ChangeWorkload implements CheckedWorkload {
     if (dice < 14)
       return async ({ cache }) => void (await outcomeOf(cache.list("changes:list").push(`${dice}`)));
     if (dice < 17) {
-      // Enough to push consumers out of a small backlog.
+      // Large enough to push consumers out of a small backlog.
       const value = "x".repeat(random.nextBelow(2) === 0 ? 10 : random.nextBetween(1, 12_000));
       const key = `changes:filler${random.nextBelow(3)}`;
       return async ({ cache }) => void (await outcomeOf(cache.put(key, value, { ...CALL, ttlMs: 2_000 })));
@@ -184,7 +184,7 @@ export class ChangeWorkload implements CheckedWorkload {
       mirror.position?.isConsistent === true &&
       position.isConsistent &&
       events.every(({ type }) => type === "commit");
-    // First, because it names the shards that a split in this batch adds.
+    // The position is set first, because it names the shards that a split in this batch adds.
     mirror.position = position;
     try {
       for (const event of events) {

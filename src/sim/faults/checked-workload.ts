@@ -1,4 +1,4 @@
-/** A workload on the data API that records what its callers were told and checks that at the end of a run. */
+/** A workload on the data API that records the results of its calls, and checks them at the end of a run. */
 
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
@@ -11,9 +11,9 @@ import type { ProgramOptions, ProgramWorkload } from "./program-faults.ts";
 
 export interface CheckedWorkload extends ProgramWorkload {
   readonly options: ProgramOptions;
-  /** What must hold, for the failure report. */
+  /** The invariant that is checked, for the failure report. */
   readonly promise: string;
-  /** A leader has chosen `key` for eviction. */
+  /** Called when a leader has chosen `key` for eviction. */
   evicted(key: string): void;
   /** Reads back through `program` once the fleet has healed. Returns the first violation, or null. */
   check(program: Program): Promise<string | null>;

@@ -21,14 +21,14 @@ const PUT = -1;
 const MISSING_EVERY = 4;
 const RECORDS_END_WITHIN_MS = 15_000;
 const LOOK_MS = 500;
-/** More than a shard holds under small limits. */
+/** The number of filler keys, which is more than a shard holds under small limits. */
 const FILLERS = 32;
 
 interface Row {
   readonly key: string;
-  /** Given in the options. */
+  /** The tag that is passed in the options of `getOrSet`. */
   readonly tag: string;
-  /** Added by the loader. */
+  /** The tag that the loader adds. */
   readonly lateTag: string;
   version: number;
   /** The newest version whose invalidation was acknowledged. */
@@ -54,7 +54,7 @@ export class ComputedWorkload implements CheckedWorkload {
   }));
   #violation: string | null = null;
 
-  /** Eviction excuses nothing here. */
+  /** Ignores evictions, because the invariants must hold despite them. */
   evicted(): void {}
 
   draw(random: Random): ProgramStep {

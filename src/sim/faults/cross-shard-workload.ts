@@ -1,7 +1,7 @@
 /**
  * Scripts and commands whose keys are on several shards, beside plain reads and writes of the same keys. Three things are checked: scripts that
- * read texts and write them back longer are strictly serializable; elements that move between lists are neither lost nor doubled; and a key that
- * is renamed repeatedly appears exactly once in every key listing.
+ * read strings and write them back longer are strictly serializable; elements that move between lists are neither lost nor
+ * doubled; and a key that is renamed repeatedly appears exactly once in every key listing.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
@@ -18,7 +18,7 @@ import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import { numbersIn } from "./list-steps.ts";
 import type { ProgramStep } from "./program-faults.ts";
 
-/** Of several families, so that batches of one node compete too. Some share a shard. */
+/** The string keys. They are of several key families, so that batches of one node compete too. Some share a shard. */
 const TEXTS = ["x:{a}1", "y:{a}2", "z:{a}3", "x:{b}4", "y:{b}5", "z:6"];
 const LISTS = ["belt:1", "belt:2", "belt:3"];
 const MINTED = "belt:minted";
@@ -26,7 +26,7 @@ const BATONS = ["baton:1", "baton:2", "baton:3", "baton:4"];
 const TIMEOUT_MS = 3_000;
 
 const SKIPPED = "-";
-/** ARGV: a number, how many texts get it, and the texts. Which of the others are read depends on the first, so a retry may need other keys. */
+/** ARGV: a number, how many keys it is appended to, and the keys. The first value selects further reads, so a retry may need other keys. */
 const APPEND = `local seen, choice = {}, (redis.call('GET', ARGV[3]) or ''):byte(-2) or 0
 for at = 3, #ARGV do
   local appends = at - 2 <= tonumber(ARGV[2])
@@ -35,7 +35,7 @@ for at = 3, #ARGV do
   seen[#seen + 1] = text
 end
 return table.concat(seen, '|')`;
-/** A few elements make a list too large to be copied to another node. Returns how many elements are missing. */
+/** A script that adds or moves an element, and counts the missing ones. A few elements make a list too large to copy to another node. */
 const MINT = `if tonumber(redis.call('GET', ARGV[1]) or 0) < 12 then
   redis.call('RPUSH', ARGV[2], string.rep('e', 6000)) redis.call('INCR', ARGV[1])
 else redis.call('RPOPLPUSH', ARGV[2], ARGV[3]) end
@@ -126,7 +126,7 @@ export class CrossShardWorkload implements CheckedWorkload {
     ]);
   }
 
-  /** `run` resolves with the texts of `reads`. */
+  /** Runs a transaction and records it in the history. `run` resolves with the values of `reads`. */
   async #record(
     reads: readonly string[],
     appends: readonly string[],
@@ -183,7 +183,7 @@ function rename(router: Router, from: string, to: string): Promise<Reply> {
   );
 }
 
-/** As the Redis port does. The script returns a text. */
+/** Runs a script as the Redis server does. The script must return a string. */
 async function runScript(
   router: Router,
   source: string,

@@ -17,7 +17,7 @@ const GROUP = "workers";
 const SHARED_STREAM = "outbox";
 /** A shard drops the blocking calls of a silent process after 5 s. */
 const STALL_MS = 7_000;
-/** For a consumer to begin waiting. */
+/** The time allowed for a consumer to begin waiting. */
 const START_MS = 300;
 
 interface Job {
@@ -35,7 +35,7 @@ export class GroupWorkload implements CheckedWorkload {
   readonly promise = "a consumer skips no entry and gets no deleted one";
   readonly #world: () => Pick<Clock, "setTimer">;
   readonly #evicted = new Set<string>();
-  /** By stream. */
+  /** The first violation on each stream. */
   readonly #violations = new Map<string, string>();
   #lastNumber = 0;
 

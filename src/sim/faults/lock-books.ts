@@ -1,6 +1,6 @@
 /**
- * Judges what simulated programs observe of their locks, at the virtual moment at which they observe it. The rules for order and for failed
- * calls also look at the lock table of the most advanced replica.
+ * Checks what simulated programs observe of their locks, at the virtual moment at which they observe it. The rules for order and
+ * for failed calls also look at the lock table of the most advanced replica.
  */
 import type { ClusterId } from "../../foundation/base/ids.ts";
 import type { TicketRecord } from "../../storage/shard/locks/lock-records.ts";
@@ -8,7 +8,7 @@ import type { LockTable, TicketName } from "../../storage/shard/locks/lock-table
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
 
-/** Failed calls whose tickets are still looked for. */
+/** The maximum number of failed calls whose tickets are still checked. */
 const WITHDRAWN_MAX = 32;
 
 export const LOCK_RULES = Object.freeze({
@@ -61,7 +61,7 @@ export class LockBooks {
   /** The first violation. */
   wrong: { readonly rule: LockRule; readonly details: string } | null = null;
   readonly #lives: () => readonly FleetLife[];
-  /** By cluster and name: a second cluster has locks of its own. */
+  /** The lock histories, by cluster and name, because a second cluster has locks of its own. */
   readonly #books = new Map<string, Book>();
   readonly #withdrawn: Withdrawn[] = [];
 
@@ -75,7 +75,7 @@ export class LockBooks {
     return { ...call, tokenBefore: this.#bookOf(call).highest, ahead };
   }
 
-  /** `isQueued`: the call went through the lock table, which promises order. */
+  /** Checks a grant. `isQueued`: the call went through the lock table, which promises order. */
   granted(holding: Holding, isQueued: boolean): void {
     const { call, token } = holding;
     const book = this.#bookOf(call);
@@ -102,7 +102,7 @@ export class LockBooks {
     for (const { holdings } of this.#books.values()) holdings.delete(holding);
   }
 
-  /** The call has ended without a grant and without `ambiguous`. */
+  /** Records a call that has ended without a grant and without `ambiguous`. */
   refused(call: LockCall, ticket: TicketName): void {
     const { router } = call.program.source;
     this.#withdrawn.push({ call, ticket, index: router.floorOf(router.shardOf(call.tableName)) });
@@ -122,7 +122,7 @@ export class LockBooks {
     return holders.some(({ call }) => holders.length > call.permits);
   }
 
-  /** A waiter that was dropped and has come back has another time of arrival, and may have been passed meanwhile. */
+  /** Checks that a grant overtook no earlier waiter. A dropped and requeued waiter has a new arrival time, and may be overtaken. */
   #checkOrder({ call, token }: Holding): void {
     const locks = this.#newest(call)?.locks;
     if (locks === undefined || locks.tokens.last < token) return;

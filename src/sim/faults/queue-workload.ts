@@ -17,7 +17,7 @@ const PUT_BACK_LIMIT_MS = 120_000;
 class QueueRecord {
   readonly pushed = new Map<number, "acknowledged" | "ambiguous" | "refused">();
   readonly taken: number[] = [];
-  /** Takes that may have an element which nobody has seen. */
+  /** Takes that may have removed an element which no caller has received. */
   unsettledTakes = 0;
   wasEvicted = false;
 }

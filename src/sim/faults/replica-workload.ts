@@ -79,7 +79,7 @@ export class ReplicaWorkload implements CheckedWorkload {
     if (dice < 26)
       return async ({ cache }) => void (await outcomeOf(cache.list("replicas:list").push(`${dice}`)));
     if (dice < 33) {
-      // Enough to push a replica out of one shard's backlog.
+      // Large enough to push a replica out of one shard's backlog.
       const value = "x".repeat(random.nextBetween(1, 12_000));
       return async ({ cache }) =>
         void (await outcomeOf(cache.put("replicas:filler", value, { ...CALL, ttlMs: 2_000 })));
@@ -192,7 +192,7 @@ export class ReplicaWorkload implements CheckedWorkload {
     const unchecked = new Set(source.router.shardMap.ids);
     for (let attempt = 0; attempt < FINAL_ATTEMPTS && unchecked.size > 0; attempt++) {
       await outcomeOf(replica.catchUp(CALL));
-      // It has copied a node that had founded a second cluster.
+      // The replica has copied a node that had founded a second cluster.
       if (copy.wasComplete && lives.every(({ node }) => node.clusterId !== copy.source?.clusterId))
         return null;
       for (const shard of unchecked) {
@@ -212,7 +212,7 @@ export class ReplicaWorkload implements CheckedWorkload {
   }
 }
 
-/** As a client reads them; null if the replica refuses. */
+/** Sums the values of `keys` as a client reads them. Returns null if the replica refuses. */
 function sumOf({ requests }: ReadReplica, keys: readonly string[]): number | null {
   try {
     return keys.reduce(

@@ -1,8 +1,8 @@
 /**
  * Scripts that move an amount from a declared key to an undeclared one, alone and inside transactions over several shards, while other
- * transactions and reads claim the same shards. Checks that no script or transaction is half applied, that a transaction without conditions never resolves null,
- * that no two increments of a counter return the same sum, that no replaced function runs,
- * and that a snapshot for a backup holds each transaction that was acknowledged before it.
+ * transactions and reads lock the same shards. Checks that no script or transaction is half applied, that a transaction without
+ * conditions never resolves null, that no two increments of a counter return the same sum, that no replaced function runs, and
+ * that a snapshot for a backup holds each transaction that was acknowledged before it.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
@@ -20,7 +20,7 @@ import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";
 
 const MOVE = "redis.call('DECR', KEYS[1]) return redis.call('INCR', ARGV[1])";
-/** Exceeds the memory of a script between its two writes. */
+/** A script that exceeds its memory limit between its two writes. */
 const OVERSIZED_MOVE = "redis.call('DECR', KEYS[1]) string.rep('x', 2^30) return redis.call('INCR', ARGV[1])";
 const COUNT = "return redis.call('INCR', ARGV[1])";
 const TAGS = ["{north}", "{east}", "{south}", "{west}"];
@@ -160,7 +160,7 @@ async function runScript(program: Program, tag: string, source: string): Promise
   await outcomeOf(promisedReply((sink) => program.source.router.write(shard, command, TIMEOUT_MS, sink)));
 }
 
-/** As MULTI does. */
+/** Runs one script per tag in a single transaction, as MULTI does. */
 async function runScriptsTogether(program: Program, tags: readonly string[], source: string): Promise<void> {
   const steps = tags.map((tag) => scriptStep(program, source, `${tag}from`, `${tag}to`));
   await outcomeOf(program.source.cache.transactionWith([], steps, { timeoutMs: TIMEOUT_MS }));

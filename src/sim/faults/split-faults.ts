@@ -8,7 +8,7 @@ import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";
 
-/** Further groups only make a run slower. */
+/** The maximum factor by which the shard count grows. More groups would only slow a run. */
 const GROWTH_MAX = 8;
 const PAUSE_MS_MAX = 2_000;
 const SETTLE_LIMIT_MS = 60_000;
@@ -21,7 +21,7 @@ export class SplitWorkload {
     { kind: "merge", inject: (tools) => this.#request(tools, "merge") },
     { kind: "auto-shards", inject: (tools) => this.#automate(tools) },
   ];
-  /** The number of shards may have fallen. */
+  /** Whether the number of shards may have fallen. */
   #mayHaveMerged = false;
   readonly #foundingShards: number;
   /** The highest target that was committed, by cluster. */
@@ -75,7 +75,7 @@ export class SplitWorkload {
         : Math.max(map.shardCount / factor, fewestShardsOf(map));
     if (shards === map.shardCount) return null;
     this.#mayHaveMerged ||= kind === "merge";
-    // Straight into the map: the plan would refuse most requests while faults happen.
+    // The target is proposed directly, because the plan would refuse most requests while faults happen.
     const command = {
       type: "set-shard-target",
       target: shards,
@@ -103,7 +103,7 @@ export class SplitWorkload {
   }
 }
 
-/** A merge waits for as long as its copies do not fit. */
+/** Cancels a merge whose copies do not fit in memory, because it would wait indefinitely. */
 async function cancelWaitingMerge({ control, options, resharding }: FleetLife["node"]): Promise<void> {
   const { merge, shardCount: target, mapVersion } = await resharding.status();
   if (merge?.waitingFor.some((reason) => reason.includes("with the copies")) !== true) return;

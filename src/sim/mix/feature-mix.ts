@@ -31,7 +31,7 @@ import { BUCKET, checkBackup } from "./restored-backup.ts";
 import { WatchWorkload } from "./watch-workload.ts";
 
 const EPISODE_EVERY_MS = { min: 5_000, max: 25_000 };
-/** Until the cluster is founded. */
+/** The delay between attempts to start an episode, until the cluster is founded. */
 const RETRY_MS = 250;
 const OVERLAP_MS = 300;
 const WORKLOADS: readonly FaultKind[] = ["redis", "watches", "near-caches"];
@@ -79,7 +79,7 @@ export class FeatureMix {
   readonly workloads: readonly CheckedWorkload[];
   readonly faults: readonly Fault[];
   readonly #deps: FeatureMixDeps;
-  /** The newest of the fleet's cluster. */
+  /** The newest map of the fleet's cluster. */
   #map: ClusterMap | null = null;
   readonly #leaderTerms = new Map<GroupId, number>();
   #phase: "founding" | "storm" | "healing" = "founding";
@@ -122,7 +122,7 @@ export class FeatureMix {
     };
   }
 
-  /** The storm has begun. */
+  /** Called when fault injection begins. */
   begin(): void {
     const { enabled, storm } = this.#deps;
     this.#phase = "storm";
@@ -135,20 +135,20 @@ export class FeatureMix {
       storm().later(RETRY_MS, () => this.#episode());
   }
 
-  /** The storm has ended. */
+  /** Called when fault injection ends. */
   end(): void {
     this.#phase = "healing";
     this.redis.stop();
   }
 
-  /** A leader has evicted `key`. */
+  /** Called when a leader has evicted `key`. */
   evicted(key: string): void {
     this.redis.evicted(key);
     this.meetings.use("eviction");
     if (this.#deps.enabled.includes("eviction")) this.#deps.storm().count("eviction", 1);
   }
 
-  /** The final checks, through `life` in a healthy fleet. */
+  /** Runs the final checks, through `life` in a healthy fleet. */
   async check(life: FleetLife): Promise<void> {
     const { fleet, judge, enabled } = this.#deps;
     if (enabled.includes("redis")) {

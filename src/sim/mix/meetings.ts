@@ -4,7 +4,7 @@ import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { servingLayout } from "../../fleet/cluster/split-commands.ts";
 import type { Feature, Meeting, Transition } from "./features.ts";
 
-/** A use and a transition meet if they are at most this far apart: a few round trips on the slowest network. */
+/** A use and a transition overlap if they are at most this far apart: a few round trips on the slowest network. */
 const WINDOW_MS = 250;
 
 export class Meetings {
@@ -17,14 +17,14 @@ export class Meetings {
     this.#nowMs = nowMs;
   }
 
-  /** `feature` is in use now, and for `durationMs`. */
+  /** Records that `feature` is in use from now on for `durationMs`. */
   use(feature: Feature, durationMs = 0): void {
     this.#usedAtMs.set(feature, this.#nowMs() + durationMs);
     for (const [transition, atMs] of this.#passedAtMs)
       if (this.#nowMs() - atMs <= WINDOW_MS) this.met.add(`${feature} ${transition}`);
   }
 
-  /** `transition` happens now. */
+  /** Records that `transition` happens now. */
   pass(transition: Transition): void {
     this.#passedAtMs.set(transition, this.#nowMs());
     for (const [feature, atMs] of this.#usedAtMs)

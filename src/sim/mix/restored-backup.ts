@@ -9,7 +9,7 @@ import { VirtualBucket } from "../virtual-bucket.ts";
 
 /** The value of `backupTo` and `restoreFrom`. */
 export const BUCKET = "bucket";
-/** The digest of a collection depends on its encoding, which a restore may change. By type, the command that reads it instead. */
+/** The command that reads each collection type. Digests are unusable: they depend on the encoding, which a restore may change. */
 const READS: Readonly<Record<string, string>> = {
   list: "lrange 0 -1",
   set: "smembers",
@@ -59,7 +59,7 @@ function lastingData({ lives }: Fleet): Map<string, string> {
   return data;
 }
 
-/** `content`: as `contentsOf` describes the key. */
+/** Describes a value independently of its encoding. `content` is the key's entry in `contentsOf`. */
 function valueText(cache: CacheMachine, key: string, content: string): string {
   const [type = "", digest = ""] = content.split(/[ ,]/);
   const [name, ...rest] = READS[type]?.split(" ") ?? [];

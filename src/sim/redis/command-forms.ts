@@ -1,17 +1,17 @@
 /** The commands that simulated Redis clients draw from. `RedisModel` implements each of these forms. */
 
-/** Gets two different keys of one type, a unique value and a field name. Arguments are separated by spaces. */
+/** Builds a command from two different keys of one type, a unique value and a field name. Arguments are separated by spaces. */
 export type Form = (key: string, other: string, value: string, field: string) => string;
 
 export interface KeyType {
   readonly keys: readonly string[];
   /** Reads the whole key. */
   readonly read: (key: string) => string;
-  /** These name one key. */
+  /** Commands that name one key. */
   readonly single: readonly Form[];
-  /** These name several keys, and each shard can do its part alone. */
+  /** Commands that name several keys, where each shard can do its part alone. */
   readonly scattered: readonly Form[];
-  /** These need cross-shard execution if their keys are on several shards. */
+  /** Commands that need cross-shard execution if their keys are on several shards. */
   readonly combining: readonly Form[];
 }
 

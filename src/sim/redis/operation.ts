@@ -17,7 +17,7 @@ export type Outcome = "replied" | "refused" | "rolled-back" | "unknown";
 /** The errors that faults and full nodes explain. */
 const REFUSAL = /^(CLUSTERDOWN|BUSY|TIMEOUT|MISCONF|OOM|EXECABORT) |^ERR the node (is |was )?closed/;
 
-/** `mayBeMisplaced`: placement rules change. A split alone must never cause TRYAGAIN. */
+/** Classifies a reply. `mayBeMisplaced` is set if placement rules change; a split alone must never cause TRYAGAIN. */
 export function outcomeOfReply(reply: Reply, mayBeMisplaced: boolean): Outcome {
   // At the memory limit, single commands of a script or transaction fail, as in Redis.
   if (Array.isArray(reply)) return textOf(reply).includes('"-OOM ') ? "unknown" : "replied";
@@ -28,12 +28,12 @@ export function outcomeOfReply(reply: Reply, mayBeMisplaced: boolean): Outcome {
   return REFUSAL.test(message) || (mayBeMisplaced && message.startsWith("TRYAGAIN")) ? "refused" : "replied";
 }
 
-/** For {@link Operation.check}. */
+/** Returns a message for {@link Operation.check} if `reply` differs from `expected`, and otherwise null. */
 export function mismatch(reply: Reply, expected: Reply): string | null {
   return textOf(reply) === textOf(expected) ? null : `expected ${textOf(expected)}`;
 }
 
-/** Equal for equal replies. */
+/** Serialises a reply, so that equal replies give equal strings. */
 export function textOf(reply: Reply): string {
   return JSON.stringify(reply, (_, value) => (value instanceof ReplyError ? `-${value.message}` : value));
 }

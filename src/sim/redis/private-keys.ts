@@ -43,11 +43,11 @@ interface Step {
 }
 
 export class PrivateKeys {
-  /** Of all these keys. */
+  /** The common prefix of the keys. */
   readonly prefix: string;
-  /** Unless it is 0, this database and the next hold no other keys. */
+  /** The database of the keys. Unless it is 0, this database and the next hold no other keys. */
   readonly database: number;
-  /** A write has an unknown outcome, or a key was evicted. */
+  /** Whether a write has an unknown outcome, or a key was evicted. */
   isUnknown = false;
   readonly #name: string;
   readonly #random: Random;

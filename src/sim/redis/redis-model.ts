@@ -12,7 +12,7 @@ interface Field {
   readonly hasTtl: boolean;
 }
 
-/** Immutable, so that keys can share one. Lists, sets and sorted sets with equal scores are arrays. */
+/** A stored value. It is immutable, so that keys can share it. Lists, sets and sorted sets with equal scores are arrays. */
 type Value = string | readonly string[] | ReadonlyMap<string, Field>;
 
 export class RedisModel {

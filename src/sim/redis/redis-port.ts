@@ -28,7 +28,7 @@ export class RedisPort {
   readonly users = new Users(RIGHTS);
   readonly settings: ClusterSettings;
   readonly server: UnboundRespServer;
-  /** The open ones. */
+  /** The open connections. */
   readonly connections = new Set<RedisConnection>();
 
   /** The node of `life` must have joined its cluster. */

@@ -28,7 +28,7 @@ const COMPETING_CONNECTIONS = 6;
 const BURST_CONNECTIONS = 6;
 const PIPELINES_MAX = 4;
 const DRAWS_MAX = 4;
-/** The lower ones belong to other workloads. */
+/** The first database that Redis clients may flush. Lower ones belong to other workloads. */
 const FIRST_DATABASE = 4;
 const FIELD_TTL_MS_MAX = 300;
 const SHOWN_OPERATIONS = 25;
@@ -40,7 +40,7 @@ const MODES = [
   "CLIENT TRACKING ON NOLOOP OPTIN",
 ];
 const EXPIRING_HASH = `${SHARED_PREFIX}expiring`;
-/** A new connection runs as many requests at once as one that has had small replies for a while. */
+/** Limits with which a new connection runs as many requests at once as one that has had small replies for a while. */
 const WIDE_LIMITS = { outputHighWaterBytes: 2 ** 36, outputBytesMax: 2 ** 40 };
 const TIGHT_LIMITS: readonly Partial<RespLimits>[] = [
   { ...WIDE_LIMITS, pendingRequestsMax: 4, pendingBytesMax: 512, runningRequestsMax: 3 },
@@ -75,7 +75,7 @@ export class RedisWorkload {
     this.#counters.isUnknown = deps.mayBeFull;
   }
 
-  /** A leader has evicted the key with this name. */
+  /** Called when a leader has evicted the key with this name. */
   evicted(name: string): void {
     if (name.startsWith(SHARED_PREFIX)) this.#counters.isUnknown = true;
     for (const keys of this.#histories.keys()) if (name.includes(keys.prefix)) keys.isUnknown = true;
@@ -86,7 +86,7 @@ export class RedisWorkload {
     this.#ports.delete(life);
   }
 
-  /** No further pipeline is drawn. */
+  /** Stops generating pipelines. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -138,7 +138,7 @@ export class RedisWorkload {
     void outcomeOf(this.#portOf(admin).settings.setConfig(values, BY_PROGRAM));
   }
 
-  /** `competes`: it mostly uses the shared counters. */
+  /** Runs the pipelines of one client. With `competes`, the client mostly uses the shared counters. */
   async #runClient(connection: RedisConnection, admin: Life, competes: boolean): Promise<void> {
     const { fleet, random, enabled, onUse } = this.#deps;
     const used = this.#idle.shift();
@@ -240,7 +240,7 @@ function expecting(text: string, expected: Reply = "OK"): Operation {
   return { commands: [text.split(" ")], check: (reply) => mismatch(reply, expected) };
 }
 
-/** Without the padding of large values and the inner lines of scripts. */
+/** Removes the padding of large values and the inner lines of scripts. */
 function shortened(text: string): string {
   return text.replace(/x{20,}/g, "...").replace(/\n[^;]*\n/g, " ... ");
 }

@@ -11,7 +11,7 @@ import { pick } from "../pick.ts";
 import type { Operation } from "./operation.ts";
 import type { Command } from "./redis-model.ts";
 
-/** Of the keys that all connections use. */
+/** The prefix of the keys that all connections use. */
 export const SHARED_PREFIX = "redis-shared:";
 const PAIRS = [0, 1, 2];
 const SIDES = ["left", "right"];
@@ -29,9 +29,9 @@ return reply`;
 export type SeenCounts = Map<string, number>;
 
 export class SharedCounters {
-  /** A counter was evicted, or a full node may refuse one increment of a pair. */
+  /** Whether a counter was evicted, or a full node may refuse one increment of a pair. */
   isUnknown = false;
-  /** By pair. */
+  /** The highest acknowledged count of each pair. */
   readonly #acknowledged = PAIRS.map(() => 0);
   readonly #increments = new Set<string>();
 
@@ -40,7 +40,7 @@ export class SharedCounters {
     return PAIRS.map((pair) => this.#read("MGET", pair, keysOf(pair), new Map()));
   }
 
-  /** The operations must be sent at once. */
+  /** Draws operations on the counters. They must be sent at once. */
   draw(random: Random, seen: SeenCounts): Operation[] {
     const pair = pick(random, PAIRS);
     const keys = keysOf(pair);
@@ -61,7 +61,7 @@ export class SharedCounters {
     };
   }
 
-  /** `known`: the pair, unless the reply begins with it. */
+  /** Builds an increment of a pair. `known` holds the pair's number, or is empty if the reply begins with it. */
   #increment(commands: readonly Command[], known: readonly number[], seen: SeenCounts): Operation {
     const before = [...this.#acknowledged];
     const check = (reply: Reply): string | null => {

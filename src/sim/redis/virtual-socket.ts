@@ -44,7 +44,7 @@ export class VirtualSocket implements ClientSocket {
     return this.#output.length;
   }
 
-  /** The client sends `text`. */
+  /** Queues `text` from the client for delivery to the server. */
   receive(text: string): void {
     this.#input += text;
     this.#scheduleInput();
@@ -59,7 +59,7 @@ export class VirtualSocket implements ClientSocket {
     this.#output += text;
   }
 
-  /** The writes of one turn leave together in any case. */
+  /** Does nothing, because the writes of one turn are sent together anyway. */
   cork(): void {}
 
   uncork(): void {}

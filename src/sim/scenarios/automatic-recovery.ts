@@ -1,6 +1,6 @@
 /**
  * `--auto-recover`. A recovery gives up acknowledged writes on purpose, so the checkers of one unbroken history do not apply. These scripts
- * demand what must hold instead: it waits its time, only one side does it, and afterwards nothing of the lost history is reused.
+ * demand what must hold instead: it waits for its delay, only one side does it, and afterwards nothing of the lost history is reused.
  */
 
 import { ballotOf } from "../../fleet/cluster/recovery/recovery.ts";
@@ -14,11 +14,11 @@ import type { ScenarioWorld } from "./scenario-world.ts";
 
 const AFTER_MS = 15_000;
 const OPTIONS = { autoRecoverMs: AFTER_MS } as const;
-/** Suspicion, the wait, a second wait under another coordinator, and new replicas. */
+/** Covers suspicion, the wait, a second wait under another coordinator, and new replicas. */
 const HEALED_LIMIT_MS = 2 * AFTER_MS + 60_000;
 const CALLS_LIMIT_MS = 30_000;
 
-/** What one shard had handed out before the loss. */
+/** The version and the fencing token that one shard had issued before the loss. */
 export interface Past {
   readonly group: GroupId;
   readonly key: string;

@@ -14,7 +14,7 @@ const WRITERS = 4;
 const WRITE_EVERY_MS = 60;
 const DOWN_MS = 8_000;
 const ANSWER_LIMIT_MS = 15_000;
-/** After the new cluster is whole: a few probes that time out, and the pauses between them. */
+/** The time to rejoin once the new cluster is healthy: a few probes that time out, and the pauses between them. */
 const REJOIN_LIMIT_MS = 15_000;
 
 /** One increment of a key of its own, so that the key's value is the number of times it was applied. */

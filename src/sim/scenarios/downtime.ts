@@ -47,7 +47,7 @@ export const downtime: Scenario = {
     const lasting = await write(world, "lasting", LONG_TTL_MS);
     if (fleet.machines.length > 1) await loseIdleLeader(world, lasting);
     const short = await write(world, "short", SHORT_TTL_MS);
-    // Its replicas have applied the keys when it is left alone.
+    // Let the survivor's replicas apply the keys before the other nodes are killed.
     await world.pass(1_000);
     const [survivor, ...others] = random.shuffle([...fleet.lives]) as [FleetLife, ...FleetLife[]];
     if (random.nextBelow(2) === 0) {
@@ -72,7 +72,7 @@ async function write(world: ScenarioWorld, name: string, ttlMs: number): Promise
   return { keys, ttlMs, sentMs, answeredMs: world.nowMs };
 }
 
-/** No entry is written for a while, so the next leader finds only an old stamp in the log. */
+/** Kills a node after an idle period, so that the next leader finds only an old stamp in the log. */
 async function loseIdleLeader(world: ScenarioWorld, written: Written): Promise<void> {
   const { fleet, random } = world;
   await world.pass(random.nextBetween(IDLE_MS.min, IDLE_MS.max));
@@ -84,7 +84,7 @@ async function loseIdleLeader(world: ScenarioWorld, written: Written): Promise<v
   await demandRemaining(world, written, "after a change of leaders");
 }
 
-/** `expired` must stay hidden from local reads at every moment of the start. */
+/** Restarts the whole fleet. `expired` must stay hidden from local reads at every moment of the start. */
 async function stopAndStart(world: ScenarioWorld, expired: Written): Promise<void> {
   const { fleet, random } = world;
   const seeds = fleet.machines.slice(0, 3).map(({ address }) => address);

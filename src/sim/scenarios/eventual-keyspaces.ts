@@ -31,7 +31,7 @@ const STORM_MS = 20_000;
 const WHOLE_LIMIT_MS = 180_000;
 /** Calls that are under way when the storm ends may try every member. */
 const CALLS_END_MS = 15_000;
-/** After the last call: a hand-off, and then a comparison among the owners. */
+/** The time for replicas to converge after the last call: a hand-off, and then a comparison among the owners. */
 const EQUAL_LIMIT_MS = 3 * REPAIR_INTERVAL_MS;
 const READ_LIMIT_MS = 60_000;
 const CLOCK_ERROR_MS_MAX = 500;
@@ -57,7 +57,7 @@ export const eventualKeyspaces: Scenario = {
     world.workload.start();
     await prepare(world, workload);
     world.workload.stop();
-    // A node that had to leave without reaching anybody says so, and may take the only copy with it.
+    // A node that had to leave without reaching any member logs that, and may take the only copy with it.
     let isAbandoned = false;
     fleet.onLog = (message) => {
       isAbandoned ||= message.includes("not confirmed by another member");
@@ -115,7 +115,7 @@ export const eventualKeyspaces: Scenario = {
   },
 };
 
-/** Creates the keyspaces with some old keys, and sets the clocks a little wrong. */
+/** Creates the keyspaces with some old keys, and skews the clocks slightly. */
 async function prepare(world: ScenarioWorld, workload: KeyspaceWorkload): Promise<void> {
   const { node } = world.reader();
   const keyspaces = new Keyspaces(new LocalKeyspaces(() => node));
@@ -137,7 +137,7 @@ async function prepare(world: ScenarioWorld, workload: KeyspaceWorkload): Promis
     process.wallSkewMs = world.random.nextBetween(-CLOCK_ERROR_MS_MAX, CLOCK_ERROR_MS_MAX);
 }
 
-/** A random part of the faults that lose no machine. Crashes need disks: otherwise they may take every copy of a key. */
+/** Draws a random subset of the faults that lose no machine. Crashes need disks: otherwise they may take every copy of a key. */
 function drawFaults(world: ScenarioWorld, replicas: FleetReplicas, crashes: boolean): readonly Fault[] {
   const diskTrouble = (kind: "slow-disk" | "broken-disk"): Fault => ({
     kind,

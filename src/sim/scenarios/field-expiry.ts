@@ -1,6 +1,6 @@
 /**
  * Clients give hash fields a TTL and read them, while wall clocks are wrong and jump, nodes restart or are cut off, and a new node receives
- * snapshots. Afterwards every replica must have removed the expired fields, although nobody asks for them.
+ * snapshots. Afterwards every replica must have removed the expired fields, although no client reads them.
  */
 
 import { shardId } from "../../foundation/base/ids.ts";
@@ -16,7 +16,7 @@ import type { ScenarioWorld } from "./scenario-world.ts";
 const HOUR_MS = 3_600_000;
 const SHARDS = 2;
 const KEYS = ["fields-1", "fields-2", "fields-3", "fields-4", "fields-5", "fields-6"];
-/** More than one removal takes. Only the first key gets such batches, so the others stay small. */
+/** More fields than one removal handles. Only the first key gets such batches, so the others stay small. */
 const LARGE_BATCH = 1_100;
 const TTL_MS = { min: 50, max: 6_000 };
 const LATE_MS = 2_000;
@@ -61,7 +61,7 @@ export const fieldExpiry: Scenario = {
   },
 };
 
-/** Each fault returns its repair. */
+/** Kills `victim`. Like the other faults, it returns a function that repairs the fault. */
 function restart(world: ScenarioWorld, victim: FleetLife): () => void {
   world.fleet.kill(victim, "killed");
   return () => void world.fleet.boot(victim.host, world.livingSeeds());

@@ -7,7 +7,7 @@ import type { Scenario } from "./scenario.ts";
 
 const SMALL = 3;
 const MIB = 1024 * 1024;
-/** Of the memory of the whole fleet. */
+/** The size of the loaded data, as a fraction of the fleet's memory. */
 const FILL = 0.8;
 const VALUE_BYTES = 8 * 1024;
 const KEYS_AT_ONCE = 4;

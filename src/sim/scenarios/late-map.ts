@@ -10,7 +10,7 @@ const KEYS = Array.from({ length: 32 }, (_, at) => `resident-${at}`);
 const VALUE = "here";
 const CUT_MS = 1_000;
 const READ_EVERY_MS = 10;
-/** Shorter than the delay of the network, so the cut comes before the doubled map has arrived. */
+/** The polling interval. It is below the network delay, so the partition begins before the doubled map arrives. */
 const LOOK_EVERY_MS = 0.05;
 const LIMIT_MS = 30_000;
 

@@ -10,10 +10,10 @@ import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
 
 const STARTS_WITHIN_MS = 4_000;
-/** Well above the founding delay, so that a node that would found without its silent seeds does so. */
+/** How long lists stay wrong. It is well above the founding delay, so a node that would found without its silent seeds does so. */
 const CONFUSION_MS = 12_000;
 const LAG_MS = 6_000;
-/** A call that hangs (10 s), the longest back-off of a node without a cluster (20 s), the lag, and a founding. */
+/** Covers a call that hangs (10 s), the longest back-off of a node without a cluster (20 s), the lag, and a founding. */
 const JOINED_LIMIT_MS = 60_000;
 const WHOLE_LIMIT_MS = 60_000;
 /** Members poll every 30 s, and back off after failures. */

@@ -1,6 +1,6 @@
 /**
  * A leaving node is cut off for longer than it takes to be declared dead, together with another voter, so its replicas cannot be
- * replaced meanwhile. When both are heard again, it must still get away.
+ * replaced meanwhile. When both are reachable again, it must still finish leaving.
  */
 import type { Scenario } from "./scenario.ts";
 

@@ -62,7 +62,7 @@ export const faultyBucket: Scenario = {
   },
 };
 
-/** The faults. Clients keep writing new keys, and the checker looks at every change of the bucket. */
+/** Injects the bucket faults. Clients keep writing new keys, and the checker runs at every change of the bucket. */
 class BucketRun {
   readonly #world: ScenarioWorld;
   readonly #bucket: VirtualBucket;
@@ -113,7 +113,7 @@ class BucketRun {
     await world.pass(NOTICED_WITHIN_MS);
   }
 
-  /** A restore drill with the fleet's options, for longer than a lease. */
+  /** Runs a second cluster with the fleet's options, as in a restore drill, for longer than a lease. */
   async rival(options: BootOptions): Promise<void> {
     const { fleet } = this.#world;
     const rival = fleet.boot(fleet.addMachine(), [], options);
@@ -128,7 +128,7 @@ class BucketRun {
     await this.#watch(pauseMs + 1_000);
   }
 
-  /** Afterwards, every moment of the seconds before the step can still be restored. */
+  /** Steps the writer's clock, and checks that every moment of the seconds before the step can still be restored. */
   async stepClock(): Promise<void> {
     const world = this.#world;
     const { process } = this.#writer;
@@ -145,7 +145,7 @@ class BucketRun {
       );
   }
 
-  /** During an outage that ends in time. */
+  /** Stops the fleet during a bucket outage that ends in time for the final backup. */
   async stopFleet(): Promise<void> {
     const world = this.#world;
     this.#bucket.failureRate = 1;

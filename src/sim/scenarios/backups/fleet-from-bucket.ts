@@ -142,7 +142,7 @@ class Bank {
   }
 }
 
-/** Straight into the map, because the plan would refuse while a node is paused. The scenario holds whether it succeeds or not. */
+/** Proposes a split directly, because the plan would refuse while a node is paused. The scenario does not depend on its success. */
 function doubleShards(world: ScenarioWorld): void {
   const { control } = world.pick(world.fleet.lives.filter(({ process }) => process.running)).node;
   if (control.map === null || isRestoring(control.map)) return;

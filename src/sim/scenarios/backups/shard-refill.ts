@@ -75,7 +75,7 @@ export const shardRefill: Scenario = {
     );
 
     world.measure("refilled (ms)", refillMs);
-    // Beyond the pause in which a recovered shard grants no locks.
+    // Wait out the pause in which a recovered shard grants no locks.
     await world.pass(7_500);
     const rivals = await each((key) => cache.tryLock(key));
     world.demand(!locks.some((lock, at) => lock.isHeld && rivals[at]), "a lock has one holder");

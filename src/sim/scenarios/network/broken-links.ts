@@ -67,7 +67,7 @@ async function writeEverywhere(world: ScenarioWorld, timeoutMs: number): Promise
   await world.settled(Promise.all(writes), "the writes end", timeoutMs + 500);
 }
 
-/** Every node's status names a relayed link, and no relay calls itself safe to stop. */
+/** Checks that every node's status names a relayed link, and no relay calls itself safe to stop. */
 async function checkVerdicts(world: ScenarioWorld): Promise<void> {
   const { lives } = world.fleet;
   const relays = lives.flatMap(({ node }) => node.relays.inUse);

@@ -11,7 +11,7 @@ import type { Scenario } from "../scenario.ts";
 import type { ScenarioWorld } from "../scenario-world.ts";
 
 const IMPAIRED_MS = 40_000;
-/** Covers a failover. */
+/** The timeout of a write, which covers a failover. */
 const WRITE_LIMIT_MS = 8_000;
 const IDLE_MS = 8_000;
 const WHOLE_LIMIT_MS = 60_000;
@@ -100,7 +100,7 @@ async function checkService(world: ScenarioWorld, asked: FleetLife): Promise<voi
   world.demand(verdicts.downInGauge === failed, "the alert counts the shards whose writes fail", details);
 }
 
-/** Writes to every shard. */
+/** Writes to every shard, and returns the number of failures. */
 async function failedWrites(world: ScenarioWorld, { name, node }: FleetLife): Promise<number> {
   const writes = world.view.groups
     .filter((group) => group !== SYSTEM_GROUP)

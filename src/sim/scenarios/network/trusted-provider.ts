@@ -12,9 +12,9 @@ import type { Scenario } from "../scenario.ts";
 import type { ScenarioWorld } from "../scenario-world.ts";
 
 const PERIOD_MS = 10_000;
-/** The dead stay members, so that every partition meets the same fleet. */
+/** Dead nodes stay members, so that every partition affects the same fleet. */
 const OPTIONS = { autoRecoverMs: PERIOD_MS, trustSeedProvider: true, deadGraceMs: 600_000 } as const;
-/** Suspicion, the period, and some rounds of votes. */
+/** Covers suspicion, the period, and some rounds of votes. */
 const DECIDED_MS = PERIOD_MS + 30_000;
 const HEALED_LIMIT_MS = 120_000;
 

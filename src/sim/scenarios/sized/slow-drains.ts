@@ -8,7 +8,7 @@ const OPTIONS = { drainTimeoutMs: 6_000, snapshotBytesPerSecondMax: 65_536 } as 
 const SHORT_LOGS = { logBytesMin: 1_024, logBytesMax: 128 * 1_024, logEntriesMax: 10_000 } as const;
 const DATA_BYTES = 2 * 1024 * 1024;
 const SIGNALS_WITHIN_MS = 1_000;
-/** For the last steps of a node after its timeout. */
+/** The time allowed for the last steps of a node after its timeout. */
 const CLOSE_MS = 2_500;
 const COPIED_LIMIT_MS = 180_000;
 

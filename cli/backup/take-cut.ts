@@ -18,7 +18,7 @@ import { type BackupTotals, mayPass, reasonOf } from "./take-backup.ts";
 
 const SETTLE_BYTES = 4 * 1024 * 1024;
 
-/** One backup in progress; its fields show how far it is. */
+/** One backup in progress; its fields show its progress. */
 export class CutRun {
   shardsDone = 0;
   keys = 0;

@@ -38,7 +38,7 @@ export function readYamlFields(text: string): readonly ConfigField[] {
   });
 }
 
-/** Text is double-quoted, so that any YAML version reads it as text and control characters can be escaped. */
+/** Formats `fields`. Strings are double-quoted, so that any YAML version reads them as strings and control characters can be escaped. */
 export function yamlText(fields: Readonly<Record<string, unknown>>): string {
   return onDemand<Yaml>("yaml").stringify(fields, {
     defaultKeyType: "PLAIN",

@@ -3,7 +3,7 @@ import { CremaError, type CremaErrorCode } from "../../src/foundation/base/error
 import { UnusableSetting } from "../../src/foundation/config/unusable-setting.ts";
 import type { Logger } from "./log.ts";
 
-/** Another start with the same settings ends the same way. */
+/** Errors that the settings cause, so that a restart with the same settings would fail again. */
 const SETTINGS_AT_FAULT: ReadonlySet<CremaErrorCode> = new Set([
   "CREMA_CERTIFICATE_INVALID",
   "CREMA_INSECURE_HOST",

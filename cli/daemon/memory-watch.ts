@@ -14,14 +14,14 @@ const LOOK_INTERVAL_MS = 1_000;
 /** A collection must free this much, and this share of what remains. */
 const DROPPED_BYTES_MIN = 32 * MEBIBYTE;
 const DROPPED_SHARE_MIN = 1 / 8;
-/** The collection blocks the thread, for about 10 ms if little data is on the heap. */
+/** The most heap data with which a collection is forced. A collection blocks the thread, for about 10 ms with little data. */
 const HEAP_DATA_BYTES_MAX = 64 * MEBIBYTE;
-/** So a rebalance causes one collection at its end, and none for each shard. */
+/** The number of unchanged samples before a collection, so that a rebalance causes one at its end and not one per shard. */
 const STEADY_LOOKS_MIN = 4;
 const TIGHT_USED_RATIO_MIN = 0.75;
-/** Above this, the 50 MiB that a slower growth saves do not matter. */
+/** Above this data size, the 50 MiB that a slower growth saves do not matter. */
 const TIGHT_BYTES_MAX = 1_024 * MEBIBYTE;
-/** Large values need the fast growth. @see heap-growth.ts */
+/** The largest average entry size for slow heap growth. Large values need the fast growth. @see heap-growth.ts */
 const TIGHT_ENTRY_BYTES_MAX = 16 * 1_024;
 
 type Gauges = Readonly<Record<string, number>>;
@@ -30,14 +30,14 @@ export class MemoryWatch {
   readonly #growth: Pick<HeapGrowth, "isTight">;
   readonly #collect: () => void;
   readonly #transit: TransitGarbage;
-  /** The most that was held since the last collection. */
+  /** The peak sizes since the last collection. */
   #dataBytesMax = 0;
   #logBytesMax = 0;
   #droppedBytes = 0;
   #steadyLooks = 0;
   /** The first collection finds the dropped keyspaces, and the second frees the arenas that they have left empty. */
   #isSecondDue = false;
-  /** The number of looks that have found memory tight. */
+  /** The number of samples that have found memory tight. */
   #tightLooks = 0;
 
   constructor(growth: Pick<HeapGrowth, "isTight">, collect: () => void = collectGarbage) {
@@ -46,7 +46,7 @@ export class MemoryWatch {
     this.#transit = new TransitGarbage(collect);
   }
 
-  /** Looks from time to time while the process lives, without keeping it alive. */
+  /** Samples `gauges` periodically, without keeping the process alive. */
   watch(gauges: () => Gauges): void {
     this.look(gauges());
     setInterval(() => this.look(gauges()), LOOK_INTERVAL_MS).unref();
@@ -65,8 +65,8 @@ export class MemoryWatch {
   }
 
   /**
-   * V8 sets the limit of its heap only in a full collection, so one is due when memory first becomes tight. It waits for the second look, by
-   * which {@link HeapGrowth} has lowered the growth.
+   * V8 sets the limit of its heap only in a full collection, so one is due when memory first becomes tight. It waits for the
+   * second sample, by which {@link HeapGrowth} has lowered the growth.
    */
   #hasBecomeTight(gauges: Gauges): boolean {
     if (!this.#growth.isTight) return false;

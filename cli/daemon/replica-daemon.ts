@@ -1,4 +1,4 @@
-/** The part of a `crema-node` process's life in which it is a read replica. */
+/** Runs a `crema-node` process as a read replica, until it stops or is promoted. */
 import {
   type CremaNode,
   CremaReplica,

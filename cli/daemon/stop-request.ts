@@ -7,10 +7,10 @@ import type { Logger } from "./log.ts";
 export const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 /** Time for closing the data directory, after the steps that `--drain-timeout` limits. */
 const CLOSE_MS = 5_000;
-/** The final backup may exceed that timeout by this much. */
+/** The final backup may exceed `--drain-timeout` by this much. */
 const FINAL_BACKUP_MS = 5_000;
 
-/** Tells once that the node shall stop; a second signal ends the process at once. */
+/** Turns the first stop signal into a graceful stop. A second signal ends the process at once. */
 export class StopRequest {
   readonly requested: Promise<void>;
   /** Resolves at the first signal, also if a stop was requested earlier. */
@@ -46,13 +46,13 @@ export class StopRequest {
     return this.#signal !== null;
   }
 
-  /** Includes SIGHUP, so that closing the terminal stops the node. */
+  /** Handles the stop signals, including SIGHUP, so that closing the terminal stops the node. */
   watchSignals(): void {
     for (const signal of STOP_SIGNALS) process.on(signal, () => this.#take(signal));
   }
 
   #take(signal: NodeJS.Signals): void {
-    // A terminal that closes may say so more than once, and be followed by the shell's own word.
+    // A closing terminal may send SIGHUP more than once, and the shell may then send a signal of its own.
     if (this.#signal !== null && signal === "SIGHUP") return;
     if (this.#signal !== null && this.#signal !== "SIGHUP") {
       if (signal === this.#signal && !isSecondRequest(this.#signalledAtMs)) return;
@@ -90,7 +90,7 @@ export class StopRequest {
     );
   }
 
-  /** In a worker, the parent's order to stop takes the place of the signal. */
+  /** In a worker, treats the parent's stop command like a signal. */
   takeOrder(): void {
     this.#resolveSignalled();
   }
@@ -99,7 +99,7 @@ export class StopRequest {
     this.#resolve();
   }
 
-  /** Nobody is left who could look after this process: no time for manners. */
+  /** Exits without a graceful stop when the parent process exits, because nothing supervises this process any more. */
   watchParent(): void {
     if (!process.connected) {
       this.#log.warn("--exit-with-parent has no effect: this process was not started over an IPC channel");
@@ -117,7 +117,7 @@ export function waitsForMajority({ keepMajority, dataDir, leaveOnStop }: Partial
   return keepMajority === true && dataDir != null && leaveOnStop !== true;
 }
 
-/** `process.exit` waits for threads that are blocked on the disk. It remains for process 1 of a container, which ignores its own SIGKILL. */
+/** Sends SIGKILL, as `process.exit` waits for threads blocked on the disk. A container's process 1 ignores it, and needs `process.exit`. */
 function killProcess(): never {
   process.kill(process.pid, "SIGKILL");
   process.exit(1);

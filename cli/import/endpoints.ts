@@ -21,7 +21,7 @@ const CREMA_PORT = 6380;
 const SOURCE_HINT =
   "Set the password of the source in CREMA_SOURCE_PASSWORD or CREMA_SOURCE_PASSWORD_FILE, and its user in the URL: redis://user@host.";
 
-/** Throws `UsageError`, which never quotes the URL, since that may hold a password. */
+/** Parses the source. Throws `UsageError`, which never quotes the URL, since that may hold a password. */
 export function sourceEndpoint(text: string, flags: Settings, environment: Settings): Endpoint {
   const { isTls, ...url } = parseUrl(text, REDIS_PORT, "the source");
   const { "source-ca": caPath, "source-name": serverName = null } = flags;
@@ -127,7 +127,7 @@ function explaining<Result>(what: string, read: () => Result): Result {
   }
 }
 
-/** `asked`: the HTTP address of the member that is `self`. Its host may be reachable where the advertised one is not. */
+/** Returns a member's Redis address. For `self`, it prefers the host of the HTTP address `asked`, which is known to be reachable. */
 function respAddressOf(member: MemberStatus, asked: string): Address {
   const { self, address, respPort, boundRespPort, httpPort } = member;
   const via = self ? parseAddress(asked) : null;

@@ -1,4 +1,4 @@
-/** What a command line of `crema import` asks for, and which flags go together. */
+/** The modes of `crema import`, and which flags go together. */
 
 import { DATABASES } from "../../src/foundation/base/databases.ts";
 import { binaryFromText } from "../../src/storage/shard-codec/binary-text.ts";
@@ -26,7 +26,7 @@ export function isUrl(source: string): boolean {
   return source.includes("://");
 }
 
-/** Throws `UsageError`. */
+/** Returns the mode that the flags select. Throws `UsageError`. */
 export function modeOf({ flags, positional: { source } }: CommandArguments): ImportMode {
   const mode = (["dry-run", "follow", "finish", "verify"] as const).find((name) => name in flags) ?? "once";
   for (const [name, modes] of Object.entries(MODES_OF_FLAG))
@@ -54,7 +54,7 @@ export function modeOf({ flags, positional: { source } }: CommandArguments): Imp
   return mode;
 }
 
-/** null without `--db` and `--prefix`. Throws `UsageError`. */
+/** Returns the key filter, or null without `--db` and `--prefix`. Throws `UsageError`. */
 export function filterOf({ db, prefix }: CommandArguments["flags"]): KeyFilter | null {
   if (db === undefined && prefix === undefined) return null;
   const numbers = db?.split(",").map((text) => (/^\d+$/.test(text.trim()) ? Number(text) : DATABASES));

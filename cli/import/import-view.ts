@@ -1,11 +1,11 @@
-/** What `crema import` shows. Pure: numbers in, lines out. */
+/** The output of `crema import`, as pure formatting functions. */
 import type { Census } from "../../src/streams/import/census.ts";
 import type { Follower } from "../../src/streams/import/follower.ts";
 import type { Verification } from "../../src/streams/import/verify/verification.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import { counted, countText, spanText } from "../sim/figures.ts";
 
-/** `totalBytes`: null if the size of the input is unknown. */
+/** Formats a progress line. `totalBytes` is null if the size of the input is unknown. */
 export function readingText(doing: string, { keys, bytes }: Census, totalBytes: number | null): string {
   const share =
     totalBytes === null || totalBytes === 0

@@ -48,7 +48,7 @@ export async function runImport(
   context: CommandContext,
 ): Promise<number> {
   const controller = new AbortController();
-  // Each connection listens.
+  // Each connection adds an abort listener.
   setMaxListeners(0, controller.signal);
   const run = new ImportRun(given, context, controller.signal);
   const stopListening = onInterrupt(() => controller.abort());

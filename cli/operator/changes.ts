@@ -129,7 +129,7 @@ class Progress {
     }
   }
 
-  /** Ends with a `consistent` line if the batch completes the snapshots. */
+  /** Formats a batch, and appends a `consistent` line if the batch completes the snapshots. */
   linesOf({ changes, consistent }: ChangeBatch): string {
     this.#isInconsistent ||= !consistent || changes.some((change) => !("sequence" in change));
     const lines = changes.map((change) => `${JSON.stringify(change)}\n`);
@@ -143,7 +143,7 @@ class Progress {
     if (performance.now() - this.#savedAtMs >= SAVE_EVERY_MS) await this.save();
   }
 
-  /** Replaces the file in one step. */
+  /** Replaces the position file atomically. */
   async save(): Promise<void> {
     if (this.#path === null || this.position === this.#saved) return;
     this.#saved = this.position;

@@ -76,7 +76,7 @@ export async function changeText({ unconfirmed }: SettingsChange, cluster: Clust
   return `OK; not confirmed by ${await nodesText(unconfirmed, cluster)}, where it applies once the node is reachable`;
 }
 
-/** Names, or ids if the user may not read the status. */
+/** Returns the names of `nodes`, or their ids if the user may not read the status. */
 export async function nodesText(nodes: readonly string[], cluster: ClusterHttp): Promise<string> {
   try {
     return labelsOf(await cluster.status()).all(nodes);

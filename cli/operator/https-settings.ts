@@ -8,7 +8,7 @@ import { httpAddresses } from "./http-addresses.ts";
 
 type Settings = Readonly<Record<string, string | undefined>>;
 
-/** null: plain HTTP. An `https://` address, a CA or a server name turns HTTPS on for all nodes. Throws `UsageError`. */
+/** Returns null for plain HTTP. An `https://` address, a CA or a server name turns HTTPS on for all nodes. Throws `UsageError`. */
 export function serverTrust(flags: Settings, environment: Settings): ServerTrust | null {
   const urls = (flags.http ?? environment.CREMA_HTTP ?? "").split(",").map((part) => part.trim());
   const caPath = flags["server-ca"] ?? (environment.CREMA_SERVER_CA || null);

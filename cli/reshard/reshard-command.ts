@@ -121,7 +121,7 @@ function refuseBeside({ flags }: CommandArguments, name: string, others: readonl
     throw new UsageError(`--${name} cannot be combined with --${other}`);
 }
 
-/** null if the flags name no change. */
+/** Returns the target that the flags name, or null if they name no change. */
 function targetOf({ flags }: CommandArguments): ReshardTarget | null {
   const field = (key: keyof ReshardTarget, flag: string, most: number): ReshardTarget => {
     const text = flags[flag];

@@ -9,10 +9,10 @@ import type { ProgressScreen } from "../terminal/progress-screen.ts";
 
 export const RESHARD_PATH = "/admin/reshard";
 const POLL_MS = 500;
-/** Long enough for the node to restart. */
+/** How long the node may be unreachable, which is enough for a restart. */
 const UNREACHABLE_MS_MAX = 60_000;
 
-/** `mapVersion` and `shardCount`: of the first cluster map that has the change. Returns the status that shows it complete. */
+/** Polls until the change is complete, and returns that status. `mapVersion` and `shardCount` are from the first map with the change. */
 export async function untilComplete(
   target: ReshardTarget,
   { mapVersion, shardCount }: Pick<ReshardStatus, "mapVersion" | "shardCount">,

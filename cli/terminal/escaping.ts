@@ -5,9 +5,9 @@
 
 /** C0 and C1 controls, line and paragraph separators, and the marks that reorder text. */
 const CONTROL = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
-/** The same without line feeds and tabs. */
+/** {@link CONTROL} without line feeds and tabs. */
 const CONTROL_IN_LINES = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
-/** What `colours.ts` and `screen.ts` write. */
+/** The escape sequences that `colours.ts` and `screen.ts` write. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these sequences begin with the escape character
 const OWN_SEQUENCE = /(\x1b\[(?:(?:1|2|22|31|32|33|36|39)m|\d+F\x1b\[J))/;
 

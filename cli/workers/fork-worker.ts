@@ -15,7 +15,7 @@ export function forkWorker(
 ): WorkerProcess {
   const worker = cluster.fork();
   const { number } = start.launch;
-  /** What waits until the worker listens; null afterwards. */
+  /** The messages that are queued until the worker listens; null afterwards. */
   let queued: (WorkerStart | ToWorker)[] | null = [start];
   // A message fails only if the worker has ended, which is reported below.
   const send = (message: WorkerStart | ToWorker): void => void worker.send(message, () => {});

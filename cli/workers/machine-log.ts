@@ -1,7 +1,7 @@
 /** Events and warnings of workers go through their parent, which logs once what several of them report. */
 import type { EntryFields, Logger } from "../daemon/log.ts";
 
-/** The workers of a machine notice the same thing within this time. */
+/** The window in which equal reports from a machine's workers count as one. */
 const TOGETHER_MS = 30_000;
 const SUBJECTS_MAX = 1_000;
 
@@ -17,7 +17,7 @@ export interface SharedLine extends EntryFields {
 /** Logs repetitions by other workers at the level `debug`. What one worker reports twice has happened twice. */
 export class MachineLog {
   readonly #log: Pick<Logger, "debug" | "info" | "warn">;
-  /** By subject, the oldest first. */
+  /** The recent reports by subject, oldest first. */
   readonly #recent = new Map<string, { readonly atMs: number; readonly workers: Set<number> }>();
 
   constructor(log: Pick<Logger, "debug" | "info" | "warn">) {

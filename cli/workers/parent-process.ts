@@ -1,4 +1,4 @@
-/** The life of the parent process of `crema-node --workers`. It loads no node, and has the exit codes of one. */
+/** Runs the parent process of `crema-node --workers`. It loads no node, and has the exit codes of one. */
 import cluster from "node:cluster";
 import { formatAddress } from "../../src/foundation/base/address.ts";
 import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";

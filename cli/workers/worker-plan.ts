@@ -13,7 +13,7 @@ export interface WorkerPlan {
   readonly stored: readonly number[];
 }
 
-/** null: one process. Throws `UsageError`. */
+/** Plans the workers, or returns null for a single process. Throws `UsageError`. */
 export async function planWorkers({ workers, node }: DaemonSettings): Promise<WorkerPlan | null> {
   if (node.replicaOf !== undefined) return null;
   const count = workers === "auto" ? autoWorkerCount() : workers;

@@ -1,4 +1,4 @@
-/** The life of one worker process. `node:cluster` ends it at once when its parent has gone. */
+/** Runs one worker process. `node:cluster` ends it at once when its parent exits. */
 
 import { eventSubject } from "../../src/control/status/events/event-subject.ts";
 import type { LogEntry } from "../../src/index.ts";
@@ -14,7 +14,7 @@ import { eventLevel } from "../event-level.ts";
 import type { SharedLine } from "./machine-log.ts";
 import { HELLO, type WorkerStart } from "./worker-start.ts";
 
-/** For so long after it has joined, a worker hears of members that were there before it. */
+/** For this long after joining, a worker is still discovering the existing members. */
 const INTRODUCTIONS_MS = 2_000;
 
 export function runWorker(): void {
@@ -29,7 +29,7 @@ export function runWorker(): void {
   send(HELLO);
 }
 
-/** A message that cannot be sent has lost its parent, and this process is about to end. */
+/** Sends `message` to the parent. A failure is ignored: the parent has exited, so this process is about to end. */
 function send(message: unknown): void {
   process.send?.(message, undefined, undefined, () => {});
 }
@@ -97,6 +97,6 @@ async function follow(worker: RunningWorker, order: Order, log: Logger): Promise
     log.error(errorFields(error), "graceful shutdown failed");
     process.exit(1);
   }
-  // Messages that are still queued go first.
+  // Exit only after the queued messages have been sent.
   process.send?.(HELLO, undefined, undefined, () => process.exit(0));
 }

@@ -1,4 +1,4 @@
-/** How a worker process and its parent begin to talk. */
+/** The handshake between a worker process and its parent. */
 import type { Launch } from "../../src/runtime/run/workers/messages.ts";
 import type { LogFormat, LogLevel } from "../daemon/settings.ts";
 

@@ -5,7 +5,7 @@ import type { ClusterStatus } from "../src/index.ts";
 import type { RecordedEvent } from "../src/servers/admin/recorded-event.ts";
 import { namesIn, withoutRepeatedAddress } from "./remembered.ts";
 
-/** These say the same whichever node has emitted them. */
+/** Event types whose text is the same whichever node has emitted them. */
 const OF_CLUSTER = /^(member-|leader-changed$|shard-moved$)/;
 
 export function recordText(

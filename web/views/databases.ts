@@ -8,7 +8,7 @@ import { plain } from "./numbers.ts";
 
 const DATABASES = 16;
 
-/** Without counts, such as while a shard is down, all databases are offered, and the next request reports what is wrong. */
+/** Loads the key counts. If that fails, as when a shard is down, all databases are offered, and the next request reports the error. */
 export async function loadDatabases(): Promise<void> {
   change({ databases: await node.databases().catch(() => []) });
 }

@@ -19,7 +19,7 @@ export async function openKey(key: string): Promise<void> {
   if (request !== requests || database !== picture().database) return;
   if (typeof found === "string") return change({ key: null, edit: null, keysRefused: found });
   change({ key: found, edit: null, keysRefused: null });
-  // After the page is drawn.
+  // Focus after the page is drawn.
   setTimeout(() => document.querySelector<HTMLElement>("#value")?.focus());
 }
 
@@ -28,7 +28,7 @@ export function beginEdit(member: string | null, text: string): void {
   setTimeout(() => document.querySelector<HTMLElement>("#edited")?.focus());
 }
 
-/** What was typed stays in the field when saving fails. */
+/** Renders the edit form. The input stays in the field when saving fails. */
 export function editor(value: KeyValue, edit: Edit): Content {
   const { member, text, isSaving, failure } = edit;
   const label =

@@ -84,7 +84,7 @@ export function expireArguments(
 export function accessArguments(args: readonly string[], nowMs: number): AccessArguments | ErrorReply {
   const name = (args[0] as string).toLowerCase();
   const isSet = name === "hsetex";
-  const timeless = isSet ? "KEEPTTL" : "PERSIST";
+  const noTimeKeyword = isSet ? "KEEPTTL" : "PERSIST";
   let expiry: AccessArguments["expiry"] = null;
   let condition: AccessArguments["condition"] = null;
   let fields: readonly string[] | null = null;
@@ -101,11 +101,11 @@ export function accessArguments(args: readonly string[], nowMs: number): AccessA
       fields = args.slice(at + 2, at + 2 + length);
       if (fields.length < length) return TOO_FEW_FIELDS;
       at += 1 + length;
-    } else if (unit !== null || word === timeless) {
+    } else if (unit !== null || word === noTimeKeyword) {
       if (expiry !== null)
-        return refusal(`ERR Only one of EX, PX, EXAT, PXAT or ${timeless} arguments can be specified`);
+        return refusal(`ERR Only one of EX, PX, EXAT, PXAT or ${noTimeKeyword} arguments can be specified`);
       if (unit !== null && ++at === args.length) return refusal("ERR missing expire time");
-      const given = unit === null ? timeless : momentArgument(args, at, unit, nowMs);
+      const given = unit === null ? noTimeKeyword : momentArgument(args, at, unit, nowMs);
       if (given instanceof ErrorReply) return given;
       expiry = given;
     } else if (isSet && (word === "FNX" || word === "FXX")) {

@@ -15,7 +15,7 @@ import { drawable } from "../../../storage/store/collections/hash-view.ts";
 import { hashKind } from "../../../storage/store/values/hash.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
-import { chargeHiding } from "../shared/hidden-fields.ts";
+import { chargeExpiryChecks } from "../shared/hidden-fields.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
 
@@ -98,7 +98,7 @@ export const HRANDFIELD = defineCommand({
     const hash = found === undefined ? found : yield* drawable(found);
     if (hash === undefined) return count === null ? null : [];
     const members = count === null ? hash.draw(context.random) : yield* drawMembers(context, hash, count);
-    const drawn = chargeHiding(context, found) ?? members;
+    const drawn = chargeExpiryChecks(context, found) ?? members;
     if (drawn instanceof ErrorReply) return drawn;
     if (count === null) return drawn[0] ?? null;
     return withValues ? drawn : drawn.filter((_, at) => at % 2 === 0);

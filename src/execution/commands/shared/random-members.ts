@@ -8,7 +8,7 @@ import type { ErrorReply } from "../../../storage/shard/reply.ts";
 import { NamePlaces } from "../../../storage/store/collections/name-places.ts";
 import type { TextTable } from "../../../storage/store/collections/text-table.ts";
 import { PIECE_MEMBERS, type Work } from "../../../storage/store/work.ts";
-import { chargeHiding } from "./hidden-fields.ts";
+import { chargeExpiryChecks } from "./hidden-fields.ts";
 
 /** Where more than this part of all members is wanted, it is quicker to look at all than to draw from the table. */
 const DRAWN_PART_MAX = 1 / 3;
@@ -48,7 +48,7 @@ function* drawn(context: ShardContext, table: TextTable, count: number): Work<st
     if (tries % (PIECE_MEMBERS / 4) === 0) yield;
     // Finding out whether a member was drawn before hashes it.
     const refused =
-      chargeHiding(context, table) ??
+      chargeExpiryChecks(context, table) ??
       (count > 0 ? context.spend(scanSteps((member[0] as string).length)) : null);
     if (refused !== null) return refused;
     if (count > 0 && names.placeOf(member[0] as string, tries) !== tries) continue;

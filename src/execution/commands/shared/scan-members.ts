@@ -8,7 +8,7 @@ import { STEPS_PER_RETURNED } from "../../../storage/shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../../storage/shard/reply.ts";
 import type { CollectionKind } from "../../../storage/store/value-kind.ts";
 import type { Collection } from "../../../storage/store/value-table.ts";
-import { chargeHiding } from "./hidden-fields.ts";
+import { chargeExpiryChecks } from "./hidden-fields.ts";
 
 const COUNT_DEFAULT = 10;
 /** Members looked at in one call, whatever the client says. */
@@ -46,7 +46,8 @@ export function scanTable<Value extends Collection & Scannable>(
   );
   if (refused !== null) return refused;
   const next = table.scan(Number(context.arg(2)), options.count, members);
-  const found = chargeHiding(context, table) ?? matching(context, members, table.shape.width, options.glob);
+  const found =
+    chargeExpiryChecks(context, table) ?? matching(context, members, table.shape.width, options.glob);
   if (found instanceof ErrorReply) return found;
   return [String(next), options.withValues ? found : found.filter((_, at) => at % 2 === 0)];
 }

@@ -59,18 +59,19 @@ export function prepareTrim(
     typeof keep === "number" ? stream.length + added - keep : entries.countRange("", keep) + added;
   const removedMax = Math.max(0, limit > 0 ? Math.min(limit, excess) : excess);
   // As Redis does, ACKED looks a page further for entries that can be removed instead of referenced ones.
-  const further = policy === "ACKED" && typeof keep === "number" && excess > 0 ? ENTRY_PAGES.membersMax : 0;
-  const firstUnread = policy === "ACKED" ? readByAll(context, stream) : stream.length;
+  const lookahead = policy === "ACKED" && typeof keep === "number" && excess > 0 ? ENTRY_PAGES.membersMax : 0;
+  const firstUnread = policy === "ACKED" ? countReadByAll(context, stream) : stream.length;
   if (firstUnread instanceof ErrorReply) return firstUnread;
-  const looks = Math.min(removedMax + further, firstUnread + added);
-  const groups = context.spend(entrySteps(stream, looks)) ?? chargedGroups(context, stream, looks);
+  const examinedMax = Math.min(removedMax + lookahead, firstUnread + added);
+  const groups =
+    context.spend(entrySteps(stream, examinedMax)) ?? chargedGroups(context, stream, examinedMax);
   if (groups instanceof ErrorReply) return groups;
   return () => {
     const seen: StreamId[] = [];
-    if (looks > 0)
+    if (examinedMax > 0)
       entries.ascend(
         FIRST_ID,
-        ({ key }) => (typeof keep === "number" || key < keep) && seen.push(key) < looks,
+        ({ key }) => (typeof keep === "number" || key < keep) && seen.push(key) < examinedMax,
       );
     const free = policy === "ACKED" ? seen.filter((id) => !isReferenced(stream, groups, id)) : seen;
     const ids = free.slice(0, removedMax);
@@ -92,7 +93,7 @@ export function effectsOfTrim(args: readonly string[]): readonly Effect[] | unde
 }
 
 /** How many entries every group has read. */
-function readByAll(context: ShardContext, stream: Stream): number | ErrorReply {
+function countReadByAll(context: ShardContext, stream: Stream): number | ErrorReply {
   const groups = chargedGroups(context, stream, 0);
   if (groups instanceof ErrorReply) return groups;
   if (groups.length === 0) return stream.length;

@@ -47,7 +47,7 @@ export class LinkedFields<Value> {
   /** The nodes by token. Entries are never deleted: the index is rebuilt when half of its nodes are removed fields. */
   #index = new Map<unknown, FieldNode<Value>>();
   /** Numbers for the pieces of long keys, and a token for each sequence of these numbers. */
-  #long: { readonly pieces: Map<string, number>; readonly tokens: Map<string, symbol> } | null = null;
+  #longKeys: { readonly pieces: Map<string, number>; readonly tokens: Map<string, symbol> } | null = null;
 
   /** Takes over the fields of `map`, and leaves their nodes in it for the iterations in progress. */
   constructor(map: Map<Value | undefined, Value | undefined | FieldNode<Value>> | null) {
@@ -95,8 +95,8 @@ export class LinkedFields<Value> {
   /** Returns the index key for `key`. Returns undefined for a long key that was never stored, unless `creates` is true. */
   #tokenOf(key: Value | undefined, creates: boolean): unknown {
     if (!isLongKey(key)) return key;
-    this.#long ??= { pieces: new Map(), tokens: new Map() };
-    const { pieces, tokens } = this.#long;
+    this.#longKeys ??= { pieces: new Map(), tokens: new Map() };
+    const { pieces, tokens } = this.#longKeys;
     const numbers: number[] = [];
     for (let at = 0; at < key.length; at += HASHED_LENGTH_MAX) {
       const piece = key.slice(at, at + HASHED_LENGTH_MAX);

@@ -10,7 +10,7 @@ export class TextBuilder {
   readonly #interpreter: Interpreter;
   #pieces: string[] = [];
   #blocks: string[] | null = null;
-  #blockedLength = 0;
+  #joinedLength = 0;
 
   constructor(interpreter: Interpreter) {
     this.#interpreter = interpreter;
@@ -20,8 +20,8 @@ export class TextBuilder {
     if (piece === "") return;
     this.length += piece.length;
     if (this.#pieces.push(piece) < PIECES_MAX) return;
-    this.#interpreter.chargeBytes(this.length - this.#blockedLength);
-    this.#blockedLength = this.length;
+    this.#interpreter.chargeBytes(this.length - this.#joinedLength);
+    this.#joinedLength = this.length;
     this.#blocks ??= [];
     this.#blocks.push(this.#pieces.join(""));
     this.#pieces = [];

@@ -16,7 +16,7 @@ export class UndoQueue {
   readonly #writes: ShardWrites;
   readonly #clock: Clock;
   readonly #retries = new Set<Timer>();
-  #sent = 0;
+  #inFlight = 0;
 
   constructor(shard: ShardId, writes: ShardWrites, clock: Clock) {
     this.#shard = shard;
@@ -25,17 +25,17 @@ export class UndoQueue {
   }
 
   get isBusy(): boolean {
-    return this.#sent + this.#retries.size > 0;
+    return this.#inFlight + this.#retries.size > 0;
   }
 
   /** Sends `command` until it is applied, then calls `done`. After an ambiguous failure it is not repeated: an element could be added twice. */
   send(command: LogOp, done: () => void = () => {}): void {
     const ended = (repeats: boolean): void => {
-      this.#sent--;
+      this.#inFlight--;
       if (repeats) this.#retryLater(command, done);
       else done();
     };
-    this.#sent++;
+    this.#inFlight++;
     // A placement rule may have moved the key since its last element was taken.
     const shard = command.type === "call" ? this.#writes.shardOf(command.args[1] ?? "") : this.#shard;
     this.#writes.sendInOrder(shard, command, Number.POSITIVE_INFINITY, {

@@ -42,7 +42,7 @@ export class Attempt {
   /** After a commit, resolves when all shards have applied their parts. */
   applied: Promise<void> | null = null;
   readonly #deps: AttemptDeps;
-  readonly #usualDeadlineMs: number;
+  readonly #baseDeadlineMs: number;
   readonly #staging: Staging | null;
   #rounds = 0;
   readonly #layoutVersion: number;
@@ -51,7 +51,7 @@ export class Attempt {
   /** Takes ownership of the locks in `holds`. They are released by {@link commit} or {@link abandon}. */
   constructor(deps: AttemptDeps, deadlineMs: number, holds: Holds | null, holdsAllShards: boolean) {
     this.#deps = deps;
-    this.#usualDeadlineMs = deadlineMs;
+    this.#baseDeadlineMs = deadlineMs;
     this.#staging = deps.router.allows(SINCE.largeTransactions)
       ? new Staging(deps.router.writes, deps)
       : null;
@@ -84,7 +84,7 @@ export class Attempt {
   }
 
   get #deadlineMs(): number {
-    return this.#usualDeadlineMs + this.extraMs;
+    return this.#baseDeadlineMs + this.extraMs;
   }
 
   /** Runs a task of the trial to its end. */
@@ -94,7 +94,7 @@ export class Attempt {
       if (this.#deps.clock.nowMs() >= this.#deadlineMs) throw timedOut();
       if (next.value.length === 0) await new Promise<void>((resolve) => this.#deps.clock.defer(resolve));
       else this.#rounds++;
-      if (this.#outgrowsHolds) await this.#extendHolds();
+      if (this.#needsLongerLocks) await this.#extendHolds();
       const replies = next.value.map(({ shard, query, isFinal }) =>
         this.#read(shard, query, isFinal ? "linearizable" : "local"),
       );
@@ -111,7 +111,7 @@ export class Attempt {
     const { router, commands } = this.#deps;
     const holds = this.#holds;
     const parts = holds?.takeOver(planned) ?? [...planned];
-    if (this.#outgrowsHolds) await this.#extendHolds();
+    if (this.#needsLongerLocks) await this.#extendHolds();
     for (const [at, part] of parts.entries()) {
       const isStaged = this.#staging?.isNeeded(part) === true;
       const refused = limitError(wholeOf(isStaged ? { ...part, steps: [] } : part), commands, router);
@@ -170,7 +170,7 @@ export class Attempt {
     return checks.length === 0 ? null : Promise.all(checks).then((all) => all.every(Boolean));
   }
 
-  get #outgrowsHolds(): boolean {
+  get #needsLongerLocks(): boolean {
     return this.#holds !== null && this.extraMs > this.#holds.extraMs;
   }
 

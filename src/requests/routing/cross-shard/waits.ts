@@ -24,9 +24,9 @@ import { RETURN_MS, Timeouts } from "../blocking/timeouts.ts";
 import type { Router } from "../router.ts";
 
 /** The calls that have the same arguments. */
-interface Group {
+interface CallGroup {
   readonly name: string;
-  readonly lines: readonly Line[];
+  readonly queues: readonly KeyQueue[];
   /** Whether the command can be undone from its reply. */
   readonly canPutBack: boolean;
   size: number;
@@ -39,7 +39,7 @@ interface Group {
   attempts: number;
   /** Calls whose timeout has passed, and that wait for the outcome of a check, or of another call's attempt. */
   readonly overdue: Set<Waiter>;
-  /** This timer keeps the lines of an empty group until its clients poll again. */
+  /** This timer keeps the queues of an empty group until its clients poll again. */
   linger: Timer | null;
 }
 
@@ -47,14 +47,14 @@ interface Waiter {
   readonly call: CommandInvocation;
   readonly timeoutMs: number;
   readonly sink: ReplySink;
-  readonly group: Group;
+  readonly group: CallGroup;
   readonly number: number;
   timer: Timer | null;
   isTrying: boolean;
   end: "none" | "time" | "over";
 }
 
-interface Line {
+interface KeyQueue {
   readonly name: string;
   /** The arguments of `await-ready`. */
   readonly args: readonly string[];
@@ -69,8 +69,8 @@ interface Line {
 export class CrossShardWaits {
   readonly #router: Router;
   readonly #clock: Clock;
-  readonly #lines = new Map<string, Line>();
-  readonly #groups = new Map<string, Group>();
+  readonly #queues = new Map<string, KeyQueue>();
+  readonly #groups = new Map<string, CallGroup>();
   readonly #timeouts: Timeouts;
   /** The calls that have an attempt whose outcome is not known yet. */
   readonly #unanswered = new Set<Waiter>();
@@ -91,7 +91,7 @@ export class CrossShardWaits {
     if (!spec.flags.includes("write"))
       return waitForStreams(this.#router, spec, call, forMs, timeoutMs, sink);
     const group = this.#groupOf(spec, call.args);
-    const isWatched = group.isValid && group.lines.every(({ state }) => state === "waiting");
+    const isWatched = group.isValid && group.queues.every(({ state }) => state === "waiting");
     const isTrying = !(isWatched && forMs > 0 && sink.runsAlone === true && this.#timeouts.isCrowded);
     const waiter: Waiter = {
       call,
@@ -105,7 +105,7 @@ export class CrossShardWaits {
     };
     group.size++;
     group.linger?.cancel();
-    for (const line of group.lines) line.waiters.add(waiter);
+    for (const queue of group.queues) queue.waiters.add(waiter);
     if (forMs > 0) waiter.timer = this.#timeouts.set(forMs, () => this.#stop(waiter));
     if (isTrying) this.#try(waiter, null);
     return {
@@ -117,16 +117,16 @@ export class CrossShardWaits {
     };
   }
 
-  #groupOf(spec: ShardCommand, args: readonly string[]): Group {
+  #groupOf(spec: ShardCommand, args: readonly string[]): CallGroup {
     const name = JSON.stringify(args);
     const known = this.#groups.get(name);
     if (known !== undefined) return known;
     const waits = spec.waits as Waiting;
     const keys = new Set((waits.keys?.(args) ?? keyPositions(spec, args)).map((at) => args[at] as string));
-    const lines = [...keys].map((key) => this.#join([AWAIT_READY, key, ...waits.ofKey(args, key)]));
-    const group: Group = {
+    const queues = [...keys].map((key) => this.#joinQueue([AWAIT_READY, key, ...waits.ofKey(args, key)]));
+    const group: CallGroup = {
       name,
-      lines,
+      queues,
       canPutBack: waits.undo !== undefined,
       size: 0,
       isValid: false,
@@ -140,9 +140,9 @@ export class CrossShardWaits {
     return group;
   }
 
-  #join(args: readonly string[]): Line {
+  #joinQueue(args: readonly string[]): KeyQueue {
     const name = JSON.stringify(args);
-    const line = this.#lines.get(name) ?? {
+    const queue = this.#queues.get(name) ?? {
       name,
       args,
       waiters: new Set(),
@@ -150,13 +150,13 @@ export class CrossShardWaits {
       probe: null,
       state: "idle",
     };
-    this.#lines.set(name, line);
-    line.groups++;
-    return line;
+    this.#queues.set(name, queue);
+    queue.groups++;
+    return queue;
   }
 
   /** Runs the waiter's command once. `cause` is the queue whose key was reported ready, if any. */
-  #try(waiter: Waiter, cause: Line | null): void {
+  #try(waiter: Waiter, cause: KeyQueue | null): void {
     const { call, timeoutMs, sink, group } = waiter;
     const { arrivals } = group;
     group.attempts++;
@@ -168,7 +168,7 @@ export class CrossShardWaits {
       // The next waiter may find something too.
       if (cause !== null) cause.state = isServed ? "ready" : "idle";
       if (settle !== null) this.#finish(waiter);
-      for (const line of group.lines) this.#advance(line);
+      for (const queue of group.queues) this.#advance(queue);
       settle?.();
       this.#endOverdue(group);
     };
@@ -205,34 +205,34 @@ export class CrossShardWaits {
     });
   }
 
-  #advance(line: Line): void {
-    if (line.groups === 0) {
-      if (this.#lines.get(line.name) === line) this.#lines.delete(line.name);
-      line.probe?.leave();
-      line.probe = null;
+  #advance(queue: KeyQueue): void {
+    if (queue.groups === 0) {
+      if (this.#queues.get(queue.name) === queue) this.#queues.delete(queue.name);
+      queue.probe?.leave();
+      queue.probe = null;
       return;
     }
-    if (line.state === "waiting" || line.state === "serving") return;
-    for (const waiter of line.waiters) {
+    if (queue.state === "waiting" || queue.state === "serving") return;
+    for (const waiter of queue.waiters) {
       if (waiter.isTrying) continue;
-      if (line.state === "idle") {
-        this.#probe(line, waiter.timeoutMs);
+      if (queue.state === "idle") {
+        this.#probe(queue, waiter.timeoutMs);
       } else {
-        line.state = "serving";
-        this.#try(waiter, line);
+        queue.state = "serving";
+        this.#try(waiter, queue);
       }
       return;
     }
   }
 
-  #probe(line: Line, timeoutMs: number): void {
-    const { args } = line;
-    line.state = "waiting";
+  #probe(queue: KeyQueue, timeoutMs: number): void {
+    const { args } = queue;
+    queue.state = "waiting";
     const fail = (error: CremaError): void => {
-      line.probe = null;
-      line.state = "idle";
+      queue.probe = null;
+      queue.state = "idle";
       this.#failUntried(
-        [...line.waiters].filter(({ isTrying }) => !isTrying),
+        [...queue.waiters].filter(({ isTrying }) => !isTrying),
         error,
       );
     };
@@ -242,13 +242,13 @@ export class CrossShardWaits {
           fail(faultError(value));
           return;
         }
-        line.probe = null;
-        line.state = "ready";
-        this.#advance(line);
+        queue.probe = null;
+        queue.state = "ready";
+        this.#advance(queue);
       },
       fail,
     });
-    if (line.state === "waiting") line.probe = probe;
+    if (queue.state === "waiting") queue.probe = probe;
   }
 
   /** Fails calls that have no attempt in flight, and have therefore taken nothing. */
@@ -278,16 +278,16 @@ export class CrossShardWaits {
     if (group.attempts === 0) this.#check(group, waiter.timeoutMs);
   }
 
-  #endOverdue({ overdue }: Group): void {
+  #endOverdue({ overdue }: CallGroup): void {
     for (const waiter of [...overdue]) if (overdue.has(waiter)) this.#timeOut(waiter);
   }
 
   /** Reads whether the keys of `group` have data, which unlike an attempt takes no log entry. If so, the oldest overdue call is tried. */
-  #check(group: Group, timeoutMs: number): void {
-    const { arrivals, lines, overdue } = group;
+  #check(group: CallGroup, timeoutMs: number): void {
+    const { arrivals, queues, overdue } = group;
     const router = this.#router;
     group.attempts++;
-    const reads = lines.map(({ args }) => {
+    const reads = queues.map(({ args }) => {
       const [, key = "", name = ""] = args;
       // An existing key of the wrong type is never ready, but makes a pop fail.
       const isPop = router.commands.find(name)?.group !== "stream";
@@ -317,16 +317,16 @@ export class CrossShardWaits {
     waiter.end = "over";
     waiter.timer?.cancel();
     group.overdue.delete(waiter);
-    for (const line of group.lines) line.waiters.delete(waiter);
+    for (const queue of group.queues) queue.waiters.delete(waiter);
     if (--group.size > 0) return;
     if (end === "time" && this.#timeouts.isCrowded)
       group.linger = this.#clock.setTimer(RETURN_MS, () => this.#drop(group));
     else this.#drop(group);
   }
 
-  #drop({ name, lines }: Group): void {
+  #drop({ name, queues }: CallGroup): void {
     this.#groups.delete(name);
-    for (const line of lines) if (--line.groups === 0) this.#advance(line);
+    for (const queue of queues) if (--queue.groups === 0) this.#advance(queue);
   }
 
   /** Undoes a pop whose client left or timed out during the commit. A moved element stays in its destination, as in Redis. */

@@ -15,10 +15,10 @@ import { PendingRequest, type RequestOwner } from "../pending-request.ts";
 /** The delay before a query that no leader accepted is retried. */
 const RETRY_MS = 50;
 /** The timeout of a query. A leader responds within 1.1 s. */
-const SILENCE_MS = 1_500;
+const QUERY_TIMEOUT_MS = 1_500;
 const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
 
-export type NewsSurroundings = Omit<LaneDeps, "batching" | "counters" | "finish" | "reply">;
+export type LockNewsDeps = Omit<LaneDeps, "batching" | "counters" | "finish" | "reply">;
 
 export interface TicketListener {
   granted(token: number, isOffer: boolean): void;
@@ -35,18 +35,18 @@ export interface NewsOwner {
 
 export class LockNews implements RequestOwner, RequestEncoder {
   readonly #shard: ShardId;
-  readonly #node: NewsSurroundings;
+  readonly #node: LockNewsDeps;
   readonly #clock: Clock;
   readonly #locks: NewsOwner;
   readonly #listeners = new Map<number, TicketListener>();
   /** Tickets that the shard has queued. The first is the next probe. */
   readonly #queued = new Set<number>();
   #afterToken = 0;
-  #question: PendingRequest | null = null;
+  #openQuery: PendingRequest | null = null;
   #timer: Timer | null = null;
   #failures = 0;
 
-  constructor(shard: ShardId, node: NewsSurroundings, clock: Clock, locks: NewsOwner) {
+  constructor(shard: ShardId, node: LockNewsDeps, clock: Clock, locks: NewsOwner) {
     this.#shard = shard;
     this.#node = node;
     this.#clock = clock;
@@ -65,25 +65,25 @@ export class LockNews implements RequestOwner, RequestEncoder {
   /** Starts polling for a ticket that the shard has reported as queued. */
   expect(id: number): void {
     this.#queued.add(id);
-    this.#ask();
+    this.#poll();
   }
 
   /** Removes a ticket, and returns whether it had a listener. */
   delete(id: number): boolean {
-    if (this.#queued.delete(id) && this.#queued.size === 0) this.#stopAsking();
+    if (this.#queued.delete(id) && this.#queued.size === 0) this.#stopPolling();
     return this.#listeners.delete(id);
   }
 
   /** Repeats the query at once, because the shard's leader may have changed. */
   routeChanged(): void {
-    if (this.#queued.size > 0) this.#askAgainIn(0);
+    if (this.#queued.size > 0) this.#pollAgainIn(0);
   }
 
   /** Stops polling. Responses that are still in flight will be ignored. */
   close(): void {
     this.#listeners.clear();
     this.#queued.clear();
-    this.#stopAsking();
+    this.#stopPolling();
   }
 
   encode({ query }: PendingRequest, to: ByteWriter): void {
@@ -103,28 +103,28 @@ export class LockNews implements RequestOwner, RequestEncoder {
       if (listener === undefined) this.#locks.onOrphan(id);
       else listener.granted(token, isOffer === 1);
     }
-    if (request === this.#question) {
+    if (request === this.#openQuery) {
       this.#failures = 0;
-      this.#stopAsking();
+      this.#stopPolling();
       if (news.some(([id, token]) => token === 0 && this.#queued.has(id))) this.dropAll();
       else if (news.length === 0) this.#rotateProbe();
     }
-    if (this.#queued.size === 0) this.#stopAsking();
-    else this.#ask();
+    if (this.#queued.size === 0) this.#stopPolling();
+    else this.#poll();
   }
 
   onAttemptFailed(request: PendingRequest): void {
-    if (request !== this.#question) return;
+    if (request !== this.#openQuery) return;
     this.#failures++;
     if (this.#locks.isMerged()) this.dropAll();
-    else this.#askAgainIn(RETRY_MS);
+    else this.#pollAgainIn(RETRY_MS);
   }
 
   /** Notifies all waiting tickets that they must be sent again. The shard drops all waiters of an owner together. */
   dropAll(): void {
     const ids = [...this.#queued];
     this.#queued.clear();
-    this.#stopAsking();
+    this.#stopPolling();
     for (const id of ids) this.#listeners.get(id)?.dropped();
   }
 
@@ -134,16 +134,16 @@ export class LockNews implements RequestOwner, RequestEncoder {
     if (first !== undefined && this.#queued.delete(first)) this.#queued.add(first);
   }
 
-  #ask(): void {
+  #poll(): void {
     const [probe] = this.#queued;
-    if (this.#question !== null || probe === undefined) return;
+    if (this.#openQuery !== null || probe === undefined) return;
     const { self, shards, forwarding } = this.#node;
     const query = { type: "lock-news", owner: this.owner, afterToken: this.#afterToken, probe } as const;
     const request = new PendingRequest(this, "read", this.#shard, null, query, Infinity, NO_SINK);
-    this.#question = request;
+    this.#openQuery = request;
     request.inFlight++;
     request.uncertain++;
-    this.#timer = this.#clock.setTimer(SILENCE_MS, () => this.onAttemptFailed(request));
+    this.#timer = this.#clock.setTimer(QUERY_TIMEOUT_MS, () => this.onAttemptFailed(request));
     const target = this.#target();
     if (target === self) {
       shards.read(this.#shard, query, request);
@@ -153,18 +153,18 @@ export class LockNews implements RequestOwner, RequestEncoder {
     if (channel === null || !forwarding.send(channel, request, this)) this.onAttemptFailed(request);
   }
 
-  #askAgainIn(delayMs: number): void {
+  #pollAgainIn(delayMs: number): void {
     this.#timer?.cancel();
     this.#timer = this.#clock.setTimer(delayMs, () => {
-      this.#stopAsking();
-      this.#ask();
+      this.#stopPolling();
+      this.#poll();
     });
   }
 
-  #stopAsking(): void {
+  #stopPolling(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#question = null;
+    this.#openQuery = null;
   }
 
   /** Returns the leader. After a failure, every second query goes to another replica, whose refusal names the leader. */

@@ -8,7 +8,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
-import { LockNews, type NewsSurroundings } from "./lock-news.ts";
+import { LockNews, type LockNewsDeps } from "./lock-news.ts";
 
 /** How long closing waits for releases. Locks that remain expire. */
 const RELEASE_ALL_MS = 1_000;
@@ -28,7 +28,7 @@ export interface LockUse {
 export class ProcessLocks {
   /** Set when a node closes to continue under a new id. Resolves when the new node runs, or will not. */
   succession: Promise<void> | null = null;
-  readonly #node: NewsSurroundings;
+  readonly #node: LockNewsDeps;
   readonly #writes: ShardWrites;
   readonly #clock: Clock;
   readonly #uses = new Set<LockUse>();
@@ -39,7 +39,7 @@ export class ProcessLocks {
   #ballot = 0;
   #isClosed = false;
 
-  constructor(node: NewsSurroundings, writes: ShardWrites, clock: Clock) {
+  constructor(node: LockNewsDeps, writes: ShardWrites, clock: Clock) {
     this.#node = node;
     this.#writes = writes;
     this.#clock = clock;

@@ -32,7 +32,7 @@ import type { ShardLane } from "../shard-lane.ts";
 import { attributeTimeout } from "../stalled-client-error.ts";
 import { type Merge, mergeOf, ownerOf, replan } from "./replan.ts";
 import type { RoutingLayout } from "./routing-layout.ts";
-import { gathered, spreadJob } from "./spread-requests.ts";
+import { mergingSinks, spreadJob } from "./spread-requests.ts";
 
 const CONFIRMATION_TIMEOUT_MS = 5_000;
 /** The backoff between two polls of a shard that has not split or merged yet. */
@@ -153,7 +153,7 @@ export class Handover {
   /** `pending` has left its lane with `reply`. Returns whether it will be sent again, so that its caller must not be answered. */
   retries(pending: PendingRequest, reply: Reply): boolean {
     const held = this.#sent.size === 0 ? undefined : this.#sent.get(pending);
-    if (held === undefined) return isMisplaced(reply) && this.#followsKeys(pending);
+    if (held === undefined) return isMisplaced(reply) && this.#holdIfKeysMoved(pending);
     this.#sent.delete(pending);
     this.#drainSoon();
     const isRefused = isShardSplit(reply) || isMisplaced(reply);
@@ -171,7 +171,7 @@ export class Handover {
   /** Fails the requests whose deadline has passed. `lateMs` is the time for which a client's event loop was blocked. */
   sweep(nowMs: number, lateMs: number): void {
     const late = (held: Held): boolean => held.request.deadlineMs <= nowMs;
-    if (this.#held.length > 0) this.#fail(late, attributeTimeout(unsplitError(), lateMs));
+    if (this.#held.length > 0) this.#fail(late, attributeTimeout(noLeaderError(), lateMs));
   }
 
   /** Fails all requests that are in no lane. */
@@ -182,7 +182,7 @@ export class Handover {
   }
 
   /** Holds `pending` for rerouting if its keys belong to another shard. A caller may have chosen the shard before a split. */
-  #followsKeys(pending: PendingRequest): boolean {
+  #holdIfKeysMoved(pending: PendingRequest): boolean {
     const { layout, commands } = this.#deps;
     const request = pending.asRouted();
     if (layout.version === 0 || !request.isOrdered) return false;
@@ -227,13 +227,13 @@ export class Handover {
     this.#blocked = new Set();
     const kept: Held[] = [];
     const busyShards = new Set([...this.#sent.keys()].map(({ shard }) => shard));
-    for (const held of this.#held) this.#pass(held, kept, busyShards);
+    for (const held of this.#held) this.#dispatch(held, kept, busyShards);
     this.#held = kept;
     this.#isDraining = false;
   }
 
   /** Sends `held`, or adds it to `kept` if it must wait. `busyShards` have writes in flight from an earlier layout. */
-  #pass(held: Held, kept: Held[], busyShards: ReadonlySet<ShardId>): void {
+  #dispatch(held: Held, kept: Held[], busyShards: ReadonlySet<ShardId>): void {
     const { layout } = this.#deps;
     const { request, count } = held;
     let parts: readonly RoutedRequest[] = [];
@@ -249,7 +249,7 @@ export class Handover {
       this.#block(held);
     }
     for (const part of parts)
-      this.#pass({ request: part, count: layout.map.count, state: "waiting" }, kept, busyShards);
+      this.#dispatch({ request: part, count: layout.map.count, state: "waiting" }, kept, busyShards);
   }
 
   #isBehind(request: RoutedRequest | HeldJob): boolean {
@@ -289,7 +289,7 @@ export class Handover {
       return this.#withSinks(requests, merge, request.sink);
     // A blocking command cannot be a step. Its owner begins it again across shards.
     if (command?.type === "wait") request.sink.reply(SHARD_SPLIT);
-    else this.#runSpread(held, request);
+    else this.#runAsTransaction(held, request);
     return [];
   }
 
@@ -313,12 +313,12 @@ export class Handover {
 
   #withSinks(requests: readonly RoutedRequest[], merge: Merge, sink: ReplySink): readonly RoutedRequest[] {
     if (requests.length === 1) return requests;
-    const sinks = gathered(requests, merge, sink);
+    const sinks = mergingSinks(requests, merge, sink);
     return requests.map((request, at) => ({ ...request, sink: sinks[at] as ReplySink }));
   }
 
   /** Runs `request` alone in its family. A further split could otherwise send an earlier write again after it. */
-  #runSpread(held: Held, request: RoutedRequest): void {
+  #runAsTransaction(held: Held, request: RoutedRequest): void {
     if (this.#hasWritesInLanes(request.shard % this.#familyCount)) {
       held.state = "waiting";
       this.#awaitsLanes = true;
@@ -425,7 +425,7 @@ function isOrdered(request: RoutedRequest | HeldJob): boolean {
   return "job" in request || request.isOrdered;
 }
 
-function unsplitError(): CremaError {
+function noLeaderError(): CremaError {
   return new CremaError(
     "CREMA_NO_LEADER",
     "no leader could be reached within the deadline; nothing was changed",

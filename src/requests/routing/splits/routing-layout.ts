@@ -24,7 +24,7 @@ export class RoutingLayout {
   readonly #maps: ShardMapCache;
   #known: KnownLayout | null = null;
   #map: ShardMap | null = null;
-  #heard = 0;
+  #reportedVersion = 0;
 
   constructor(
     source: () => KnownLayout | null,
@@ -73,8 +73,8 @@ export class RoutingLayout {
 
   /** Records a layout version that a shard has reported. Returns whether it is newer than all earlier reports. */
   hear(version: number): boolean {
-    if (version <= this.#heard) return false;
-    this.#heard = version;
+    if (version <= this.#reportedVersion) return false;
+    this.#reportedVersion = version;
     return true;
   }
 
@@ -89,8 +89,9 @@ export class RoutingLayout {
 
   #newestVersion(known: KnownLayout): number {
     const fits =
-      this.#heard !== 0 && rootCountOf(shardCountIn(this.#heard)) === rootCountOf(known.shardCount);
-    return Math.max(servingVersion(known), fits ? this.#heard : 0);
+      this.#reportedVersion !== 0 &&
+      rootCountOf(shardCountIn(this.#reportedVersion)) === rootCountOf(known.shardCount);
+    return Math.max(servingVersion(known), fits ? this.#reportedVersion : 0);
   }
 
   #use(known: KnownLayout, version: number): ShardMap {

@@ -8,7 +8,7 @@ import type { RoutedRequest } from "../pending-request.ts";
 import type { Merge } from "./replan.ts";
 
 /** A sink for each of `requests`. After the last outcome, `sink` gets the merged replies or the first failure. */
-export function gathered(
+export function mergingSinks(
   requests: readonly RoutedRequest[],
   merge: Merge,
   sink: ReplySink,

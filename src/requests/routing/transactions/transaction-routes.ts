@@ -58,7 +58,7 @@ export function startTransaction(
     if (refused === null && !mayLeave) {
       const { extraMs = 0, ...options } = optionsOf(steps, sizes);
       const deadlineMs = router.writes.nowMs + Math.min(EXTRA_MS_MAX, timeoutMs + extraMs);
-      const retrying = overSplits(router, job, deadlineMs, sink, isExclusive);
+      const retrying = retryingSink(router, job, deadlineMs, sink, isExclusive);
       upload(router, { ...job, parts, options, timeoutMs, deadlineMs }).then(retrying.reply, retrying.fail);
       return null;
     }
@@ -88,7 +88,7 @@ export function startTransaction(
         first.shard,
         wholeOf(first),
         deadlineMs,
-        overSplits(router, job, deadlineMs, own, true),
+        retryingSink(router, job, deadlineMs, own, true),
       );
   } else if (mayLeave) {
     return execute(router, job, false, timeoutMs, sink);
@@ -97,7 +97,7 @@ export function startTransaction(
     if (refused !== null) return refused;
     router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
     const deadlineMs = router.writes.nowMs + timeoutMs;
-    const retrying = overSplits(router, job, deadlineMs, sink, isExclusive);
+    const retrying = retryingSink(router, job, deadlineMs, sink, isExclusive);
     const options = router.allows(SINCE.largeTransactions) ? optionsOf(steps, sizes) : {};
     new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying, null, options).begin();
   }
@@ -151,7 +151,7 @@ export function restartTransaction(
 }
 
 /** A sink that starts `job` again if a split or a merge has made a shard refuse it. */
-function overSplits(
+function retryingSink(
   router: RouteDeps,
   job: Job,
   deadlineMs: number,

@@ -19,7 +19,7 @@ const REQUEST_MS_MAX = 10_000;
 const REQUEST_BYTES_MAX = 256 * 1024;
 const KEEP_ALIVE_MS = 10_000;
 /** The time allowed for sending the final error frame before the socket is destroyed. */
-const FAREWELL_MS = 2_000;
+const CLOSE_GRACE_MS = 2_000;
 
 /** A refusal that is sent to the receiver. */
 export class ExportRefused extends Error {
@@ -154,6 +154,6 @@ function refuse(socket: Socket, error: Error): Error {
     ? error
     : { code: "CREMA_INTERNAL", message: "internal error; see the node's log" };
   socket.end(jsonFrame({ error: { code, message } }));
-  setTimeout(() => socket.destroy(), FAREWELL_MS).unref();
+  setTimeout(() => socket.destroy(), CLOSE_GRACE_MS).unref();
   return error;
 }

@@ -42,7 +42,7 @@ export class ExportPusher {
   readonly #closing = new AbortController();
   readonly #backoff = new Backoff(RETRY_MS.min, RETRY_MS.max);
   /** The last failure that was logged. It is not logged again until a connection has worked. */
-  #reported = "";
+  #lastFailure = "";
   #failedAtMs = 0;
 
   constructor(deps: PusherDeps) {
@@ -52,8 +52,8 @@ export class ExportPusher {
 
   /** Why the collector gets no changes; null if it does, as far as this node knows. */
   get problem(): string | null {
-    if (this.#reported === "" || performance.now() - this.#failedAtMs > FAILURE_KEPT_MS) return null;
-    return `the export of the change stream to ${formatAddress(this.#deps.collector)} has stalled: ${this.#reported}`;
+    if (this.#lastFailure === "" || performance.now() - this.#failedAtMs > FAILURE_KEPT_MS) return null;
+    return `the export of the change stream to ${formatAddress(this.#deps.collector)} has stalled: ${this.#lastFailure}`;
   }
 
   /** Stops the export. The lock is released in the background, or when the node closes. */
@@ -66,13 +66,13 @@ export class ExportPusher {
     while (!signal.aborted) {
       // Before the node has joined, there is no lock to ask for.
       if (this.#deps.admin.clusterId !== null)
-        await this.#takeTurn(signal).catch((error: Error) => this.#report(error));
+        await this.#pushWhileLocked(signal).catch((error: Error) => this.#report(error));
       await sleep(this.#backoff.delayMs, undefined, { signal }).catch(() => {});
     }
   }
 
   /** Takes the lock and pushes changes. Releases the lock after each failure, because another node may reach the collector. */
-  async #takeTurn(closing: AbortSignal): Promise<void> {
+  async #pushWhileLocked(closing: AbortSignal): Promise<void> {
     const lock = await this.#deps.lock(`crema:changes-to:${formatAddress(this.#deps.collector)}`, closing);
     const lost = new AbortController();
     lock.signal.addEventListener("abort", () => {
@@ -94,7 +94,7 @@ export class ExportPusher {
       admit: () => access.configured(),
       onStarted: () => {
         this.#backoff.reset();
-        this.#reported = "";
+        this.#lastFailure = "";
         logger.info({ collector: formatAddress(collector) }, "pushing the change stream");
       },
     });
@@ -126,8 +126,8 @@ export class ExportPusher {
   #report({ message: reason }: Error): void {
     this.#backoff.next();
     this.#failedAtMs = performance.now();
-    if (this.#closing.signal.aborted || reason === this.#reported) return;
-    this.#reported = reason;
+    if (this.#closing.signal.aborted || reason === this.#lastFailure) return;
+    this.#lastFailure = reason;
     this.#deps.logger.warn(
       { collector: formatAddress(this.#deps.collector), reason },
       "cannot push the change stream; retrying",

@@ -21,8 +21,8 @@ const UNKNOWN: Search = ["unknown", {}];
 
 export function keySpecsOf(spec: ServerCommand): readonly KeySpec[] {
   if (!hasKeys(spec) || spec.subcommands !== undefined) return [];
-  const places = spec.findKeys === undefined ? fixedPlaces(spec) : placesInSyntax(spec);
-  const specs = places.map(([begin, find], ordinal) => ({
+  const searches = spec.findKeys === undefined ? fixedSearches(spec) : searchesInSyntax(spec);
+  const specs = searches.map(([begin, find], ordinal) => ({
     flags: flagsOf(spec, [spec.name], ordinal),
     begin,
     find,
@@ -72,7 +72,7 @@ function flagsOf(spec: ServerCommand, args: readonly string[], ordinal: number):
 }
 
 /** Returns the searches for keys at fixed positions. The first key has its own if its flags differ from the others'. */
-function fixedPlaces({
+function fixedSearches({
   firstKey,
   lastKey,
   keyStep,
@@ -86,8 +86,8 @@ function fixedPlaces({
 }
 
 /** Derives key searches from the syntax: at fixed positions, after `numkeys`, and after a keyword such as `STORE` or `STREAMS`. */
-function placesInSyntax({ syntax }: ServerCommand): readonly (readonly [Search, Search])[] {
-  const places: (readonly [Search, Search])[] = [];
+function searchesInSyntax({ syntax }: ServerCommand): readonly (readonly [Search, Search])[] {
+  const searches: (readonly [Search, Search])[] = [];
   let position = 1;
   let isFixed = true;
   const args = parseSyntax(syntax);
@@ -99,7 +99,7 @@ function placesInSyntax({ syntax }: ServerCommand): readonly (readonly [Search, 
       arg.parts === undefined;
     if (!isFixed) {
       for (const { token = "", isMultiple } of keywordsIn(arg))
-        places.push([
+        searches.push([
           ["keyword", { keyword: token, startfrom: position }],
           isMultiple ? range(-1, 1, 2) : range(0),
         ]);
@@ -107,11 +107,11 @@ function placesInSyntax({ syntax }: ServerCommand): readonly (readonly [Search, 
       if (arg.isOptional !== true && arg.token !== undefined) position += 1 + (arg.parts?.length ?? 1);
       continue;
     }
-    if (arg.name === "numkeys") places.push([at(position), counted(args[ordinal + 1]?.parts?.length ?? 1)]);
-    else if (arg.type === "key") places.push([at(position), range(0)]);
+    if (arg.name === "numkeys") searches.push([at(position), counted(args[ordinal + 1]?.parts?.length ?? 1)]);
+    else if (arg.type === "key") searches.push([at(position), range(0)]);
     position++;
   }
-  return places;
+  return searches;
 }
 
 function keywordsIn(arg: Argument): readonly Argument[] {

@@ -42,7 +42,7 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
       const { key, value } = record;
       // Later records change a collection in place, and the caller may keep this one.
       const entry = store(shard, key, shard.keyspace.get(key), kindOf(value).freeze(value));
-      finish(shard, record, entry);
+      setKeyState(shard, record, entry);
       return;
     }
     case "more":
@@ -51,12 +51,12 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
     case "command":
       for (const args of record.commands) {
         const reply = run(shard, record.key, args, record.atMs);
-        if (reply instanceof ErrorReply) throw misfit(record, `${args[0]} failed: ${reply.text}`);
+        if (reply instanceof ErrorReply) throw applyError(record, `${args[0]} failed: ${reply.text}`);
       }
-      finish(shard, record, existing(shard, record));
+      setKeyState(shard, record, existing(shard, record));
       return;
     case "expire":
-      finish(shard, record, existing(shard, record));
+      setKeyState(shard, record, existing(shard, record));
       return;
     case "delete":
       remove(shard, record);
@@ -69,7 +69,7 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
       shard.libraries = new LibraryStore(
         record.sources.map((source) => {
           const library = shard.runner.readLibrary(source);
-          if (library instanceof ErrorReply) throw misfit(record, `invalid library: ${library.text}`);
+          if (library instanceof ErrorReply) throw applyError(record, `invalid library: ${library.text}`);
           return library;
         }),
       );
@@ -79,7 +79,7 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
       return;
     case "split":
     case "merge":
-      throw misfit(record, "it concerns more than one shard");
+      throw applyError(record, "it concerns more than one shard");
     case "redis":
       return;
     default:
@@ -87,7 +87,7 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
   }
 }
 
-function finish(shard: ShardState, { key, version, expiresAtMs }: KeyState, entry: Entry): void {
+function setKeyState(shard: ShardState, { key, version, expiresAtMs }: KeyState, entry: Entry): void {
   if (expiresAtMs !== 0) shard.setExpiry(key, entry, expiresAtMs, expiresAtMs);
   else if (entry.hasExpiry) shard.setExpiry(key, entry, NEVER_MS);
   entry.version = version;
@@ -109,7 +109,7 @@ function addMembers(shard: ShardState, record: MoreRecord): void {
   const kind = collectionKindOf(record.value);
   keyspace.willChange(record.key, entry);
   const { value, valueBytes } = entry;
-  if (!kind.is(value)) throw misfit(record, "the key holds another type");
+  if (!kind.is(value)) throw applyError(record, "the key holds another type");
   kind.join(value, record.value);
   shard.rebase(value);
   keyspace.changed(record.key, entry, valueBytes, entry.version);
@@ -126,11 +126,11 @@ function remove(shard: ShardState, { key, reason }: DeleteRecord): void {
 
 function existing(shard: ShardState, record: ChangeRecord & { readonly key: string }): Entry {
   const entry = shard.keyspace.get(record.key);
-  if (entry === undefined) throw misfit(record, "its key is missing");
+  if (entry === undefined) throw applyError(record, "its key is missing");
   return entry;
 }
 
-function misfit({ type, shard, sequence }: ChangeRecord, why: string): CremaError {
+function applyError({ type, shard, sequence }: ChangeRecord, why: string): CremaError {
   const message = `cannot apply the '${type}' record ${sequence} of shard ${shard}: ${why}`;
   return new CremaError("CREMA_PROTOCOL", message);
 }

@@ -18,7 +18,7 @@ const EXACT_SCANS = 4;
 const ENLARGED_COUNT_MAX = 4_096;
 
 /** Doubles the COUNT of successive scans, because each is a round trip with all shards locked. COUNT is only a hint, as in Redis. */
-export function enlarged(listing: OfDatabaseQuery, earlierScans: number): OfDatabaseQuery {
+export function enlargeScan(listing: OfDatabaseQuery, earlierScans: number): OfDatabaseQuery {
   const { query } = listing;
   if (query.type !== "scan" || earlierScans < EXACT_SCANS) return listing;
   const count = Math.max(query.count, Math.min(ENLARGED_COUNT_MAX, 2 ** earlierScans));

@@ -38,7 +38,7 @@ import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 import { payloadBytes } from "../transactions/keys-of.ts";
 import { carryStep, isScript, runStep, type SingleOp, type Step } from "../transactions/step.ts";
 import type { Condition } from "../transactions/transaction.ts";
-import { asListing, enlarged, list } from "./listings.ts";
+import { asListing, enlargeScan, list } from "./listings.ts";
 import { createScratchWith, type Interpreters } from "./scratch.ts";
 import { type Assumption, type KeySource, Restart, type Task } from "./task.ts";
 import { TrialRation } from "./trial-ration.ts";
@@ -125,7 +125,7 @@ export class Workspace {
   /** Whether a planned step publishes a message. */
   publishes = false;
   readonly #scratch: ShardState<ShardComponents & { readonly precomputed: Precomputations }>;
-  readonly #asked: { readonly shard: ShardState; readonly cursors: ScanCursors };
+  readonly #queryContext: { readonly shard: ShardState; readonly cursors: ScanCursors };
   readonly #writes = new Map<ShardId, { readonly steps: Step[]; bytes: number }>();
   #grownBytes = 0;
   #scans = 0;
@@ -140,7 +140,7 @@ export class Workspace {
     }));
     this.#scratch = scratch;
     this.ration = new TrialRation(scratch, deps.version);
-    this.#asked = { shard: scratch, cursors: new ScanCursors() };
+    this.#queryContext = { shard: scratch, cursors: new ScanCursors() };
     this.copies = new WorkingSet(scratch, deps.source, deps.random, this.#bytesMax);
     scratch.observers.add({
       changed: (change) => {
@@ -319,7 +319,7 @@ export class Workspace {
   /** Runs `step` on the copies, and plans its writes. `shard` owns all its keys, or is null if they are on several shards. */
   #runOnCopies(step: Step, shard: ShardId | null): Reply {
     const { command } = step;
-    if (command === null) return runStep(this.#asked, step, 0);
+    if (command === null) return runStep(this.#queryContext, step, 0);
     if (shard === null) return this.#runByValue(step);
     const scratch = this.#scratch;
     const { revision } = scratch;
@@ -338,7 +338,7 @@ export class Workspace {
   #write(step: Step): Reply {
     const { keyspace, costs } = this.#scratch;
     const bytesBefore = keyspace.accountedBytes(costs);
-    const reply = runStep(this.#asked, step, 0);
+    const reply = runStep(this.#queryContext, step, 0);
     this.#grownBytes += keyspace.accountedBytes(costs) - bytesBefore;
     if (this.#grownBytes > this.deps.growthBytesMax) throw new LimitExceeded(OUT_OF_MEMORY);
     return reply;
@@ -383,7 +383,7 @@ export class Workspace {
         this.#scratch,
         this.copies,
         shard,
-        listing.query.type === "scan" ? enlarged(listing, this.#scans++) : listing,
+        listing.query.type === "scan" ? enlargeScan(listing, this.#scans++) : listing,
       );
     this.copies.flush(shard, command?.type === "clear-database" ? command.database : null);
     this.#plan(shard, command as SingleOp, 0);

@@ -16,7 +16,7 @@ import { type LockTableRecord, SHARED, type TicketRecord } from "./lock-records.
 /** The increase of the token counter for a new era. It skips tokens that only lost replicas knew, even if the wall clock is behind. */
 const ERA_GAP = 2 ** 22;
 /** The cap on tokens taken from the wall clock, which reaches it in 2223. It leaves 10^15 safe integers for later tokens. */
-const FLOOR_MAX = 8e15;
+const CLOCK_TOKEN_MAX = 8e15;
 
 /**
  * The counter from which a shard draws fencing tokens. It must also rise where the log has no continuity: in a new cluster, and after a
@@ -43,7 +43,7 @@ class FencingTokens {
 
   /** Raises the counter, so that later tokens exceed those of every era that began before `wallMs`. */
   raiseTo(wallMs: number): void {
-    this.last = Math.max(this.last, Math.min(wallMs * 1_000, FLOOR_MAX));
+    this.last = Math.max(this.last, Math.min(wallMs * 1_000, CLOCK_TOKEN_MAX));
   }
 }
 
@@ -51,7 +51,7 @@ class FencingTokens {
 const LOCK_BYTES = 320;
 const TICKET_BYTES = 200;
 /** A ticket that arrived this recently gets its whole lease at once. The owner of an older one may have died, so it gets an offer. */
-const FRESH_MS = 200;
+const DIRECT_GRANT_MS = 200;
 const OFFER_MS = 2_000;
 /** The duration of an offer to key-based clients, which poll every 100 ms when they are first in their queue. */
 const STAND_IN_OFFER_MS = 500;
@@ -216,7 +216,7 @@ export class LockTable {
     const sorted = [...touched].sort((one, other) => (one.name < other.name ? -1 : 1));
     for (const [at, lock] of sorted.entries()) {
       if (at < SWEEP_ITEMS_MAX) this.#advance(lock);
-      else this.#tidy(lock);
+      else this.#removeIfUnused(lock);
     }
   }
 
@@ -232,7 +232,7 @@ export class LockTable {
     if (standIn !== null) {
       if (standIn.state === "waiting") return 0;
       this.#remove(standIn);
-      this.#tidy(lock);
+      this.#removeIfUnused(lock);
       return this.#nextNumber();
     }
     const permits = Math.max(1, (lock.firstHolder ?? lock.waiters[0])?.permits ?? 1);
@@ -412,12 +412,12 @@ export class LockTable {
       else this.#grant(ticket);
     }
     if (served > 0) lock.waiters.splice(0, served);
-    this.#tidy(lock);
+    this.#removeIfUnused(lock);
   }
 
   #grant(ticket: Ticket): void {
     const owner = this.#ownerOf(ticket);
-    const isFresh = owner !== undefined && this.#shard.machineTimeMs - ticket.atMs <= FRESH_MS;
+    const isFresh = owner !== undefined && this.#shard.machineTimeMs - ticket.atMs <= DIRECT_GRANT_MS;
     ticket.state = isFresh ? "granted" : "offered";
     ticket.token = this.#nextNumber();
     ticket.lock.holders.add(ticket);
@@ -440,7 +440,7 @@ export class LockTable {
     this.#nextExpiryMs = Math.min(this.#nextExpiryMs, ticket.atMs);
   }
 
-  #tidy(lock: LockQueue): void {
+  #removeIfUnused(lock: LockQueue): void {
     if (lock.waiters.length === 0) this.#contended.delete(lock);
     if (lock.isEmpty && this.#locks.delete(lock.name)) this.#bytes -= LOCK_BYTES + lock.name.length;
   }

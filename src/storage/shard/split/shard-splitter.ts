@@ -77,7 +77,7 @@ export class ShardSplitter {
 
   /** Whether a split to `placement` would take no time. */
   isDividedFor(placement: ShardPlacement): boolean {
-    return this.#divisionIfFor(this.#withNewestRules(placement))?.keyspace.isDivided === true;
+    return this.#matchingDivision(this.#withNewestRules(placement))?.keyspace.isDivided === true;
   }
 
   /** Runs one step of dividing the keys for a split to `placement`. It does not affect the result of any command. */
@@ -88,7 +88,7 @@ export class ShardSplitter {
 
   /** Divides the keys until `isTimeUp`, if the entry with `commands` may split the shard. Returns whether nothing is left to do. */
   prepare(commands: readonly SessionOp[], isTimeUp: () => boolean): boolean {
-    const placement = (this.#shard.split.pending ?? orderAmong(commands))?.placement;
+    const placement = (this.#shard.split.pending ?? findSplitOrder(commands))?.placement;
     if (placement === undefined || placement.shardCount <= this.count) return true;
     while (!this.#merger.unite(false)) if (isTimeUp()) return false;
     const { keyspace } = this.#divisionFor(placement);
@@ -185,7 +185,7 @@ export class ShardSplitter {
   }
 
   /** Returns the current division if it matches the placement. A flush or a snapshot replaces the keyspace, which discards it. */
-  #divisionIfFor({ shardCount, rules }: ShardPlacement): Division | null {
+  #matchingDivision({ shardCount, rules }: ShardPlacement): Division | null {
     if (this.#division?.keyspace !== this.#shard.keyspace) this.#division = null;
     const known = this.#division?.placement;
     return known?.shardCount === shardCount && known.rules === rules ? this.#division : null;
@@ -193,7 +193,7 @@ export class ShardSplitter {
 
   #divisionFor(wanted: ShardPlacement): Division {
     const placement = this.#withNewestRules(wanted);
-    const known = this.#divisionIfFor(placement);
+    const known = this.#matchingDivision(placement);
     if (known !== null) return known;
     while (!this.#merger.unite(false));
     const shard = this.#shard;
@@ -207,7 +207,7 @@ export class ShardSplitter {
   }
 }
 
-function orderAmong(commands: readonly SessionOp[]): SplitOrder | null {
+function findSplitOrder(commands: readonly SessionOp[]): SplitOrder | null {
   for (const sent of commands)
     if (sent.session === 0 && !(sent instanceof EncodedSet) && sent.command.type === "split")
       return sent.command;

@@ -8,7 +8,7 @@ import { whatIsMissing } from "./calm.ts";
 import type { Fleet } from "./fleet.ts";
 
 /** Describes the rebalancing that remains, or returns null if there is none. */
-export function whatIsUneven(fleet: Fleet): string | null {
+export function findImbalance(fleet: Fleet): string | null {
   const missing = whatIsMissing(fleet);
   const map = fleet.lives[0]?.node.control.map;
   if (missing !== null || map == null) return missing;

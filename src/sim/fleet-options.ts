@@ -56,7 +56,7 @@ export interface BootOptions
   readonly worker?: WorkerPlace;
 }
 
-export interface FleetParts {
+export interface FleetOptions {
   readonly seed: bigint;
   readonly keyHash: KeyHash;
   /** The options of every node; seeds and names are added. */

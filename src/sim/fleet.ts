@@ -30,7 +30,7 @@ import type { KeyHash } from "../foundation/sharding/key-hash.ts";
 import type { Replica } from "../keyspaces/eventual/replica.ts";
 import { NameCache, type NameDone } from "../network/transport/name-cache.ts";
 import { DriftingClock } from "./drifting-clock.ts";
-import type { BootOptions, FleetObserver, FleetParts } from "./fleet-options.ts";
+import type { BootOptions, FleetObserver, FleetOptions } from "./fleet-options.ts";
 import type { Life } from "./life.ts";
 import { type FleetLife, type Machine, releaseOn, whereaboutsOf } from "./machine.ts";
 import { Trace } from "./trace.ts";
@@ -71,7 +71,7 @@ export class Fleet {
   bucket: VirtualBucket | null = null;
   /** Draws the rate of the clock by which a new process times its read leases. null: it uses its ordinary clock. */
   drawLeaseRate: (() => number) | null = null;
-  readonly #parts: FleetParts;
+  readonly #parts: FleetOptions;
   readonly #byProcess = new Map<number, FleetLife>();
   /** Of the latest process of each machine. */
   readonly #supervisors = new Map<Machine, NodeSupervisor>();
@@ -88,7 +88,7 @@ export class Fleet {
   #touched: FleetLife | null = null;
   #alsoTouched: FleetLife[] = [];
 
-  constructor(parts: FleetParts) {
+  constructor(parts: FleetOptions) {
     this.#parts = parts;
     this.random = new Random(Number(parts.seed >> 32n), Number(parts.seed & 0xffff_ffffn));
     this.network = new VirtualNetwork(this.clock, this.random.fork());

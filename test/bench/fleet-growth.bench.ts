@@ -6,7 +6,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { bench } from "vitest";
 import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
-import { whatIsUneven } from "../../src/sim/balance.ts";
+import { findImbalance } from "../../src/sim/balance.ts";
 import { Fleet } from "../../src/sim/fleet.ts";
 
 const SEED = 2_026n;
@@ -34,7 +34,7 @@ class GrowingFleet {
 
   async found(): Promise<void> {
     const { node } = this.#fleet.boot(this.#fleet.addMachine(), []);
-    await this.#until(() => whatIsUneven(this.#fleet));
+    await this.#until(() => findImbalance(this.#fleet));
     for (let first = 0; first < KEYS; first += KEYS_AT_ONCE) {
       const keys = Array.from({ length: KEYS_AT_ONCE }, (_, at) => `key-${first + at}`);
       await this.#settle(Promise.all(keys.map((key) => node.cache.put(key, key))));
@@ -55,7 +55,7 @@ class GrowingFleet {
       );
     const shards = (): number => node.control.map?.shardCount ?? 0;
     await this.#until(() =>
-      fleet.lives.length < size || shards() < 2 * size ? "growing" : whatIsUneven(fleet),
+      fleet.lives.length < size || shards() < 2 * size ? "growing" : findImbalance(fleet),
     );
     stop();
     const settledMs = fleet.nowMs - beganMs;

@@ -17,7 +17,7 @@ import type { Checker, CheckerContext } from "./checker.ts";
 import { PerReplica } from "./per-replica.ts";
 
 /** A replica after an entry, while its node knows of a split. */
-interface Before {
+interface PreSplitState {
   readonly cache: CacheMachine;
   readonly count: number;
   readonly revision: number;
@@ -37,7 +37,7 @@ export class OneOwner implements Checker {
   readonly #layouts = new Map<string, Map<number, Layout>>();
   /** The contents of retired shards, by cluster, shard and layout version. */
   readonly #retired = new Map<string, ReadonlyMap<string, string>>();
-  readonly #before = new PerReplica<Before>();
+  readonly #before = new PerReplica<PreSplitState>();
   /** The contents of the child that the entry being applied has opened. */
   #child: ReadonlyMap<string, string> | null = null;
 
@@ -47,7 +47,7 @@ export class OneOwner implements Checker {
 
   opened(life: Life, { id, machine, raft }: RaftGroup<unknown>): void {
     if (!(machine instanceof ShardMachine) || machine.splitCount === 0) return;
-    this.#note(life, shardOfGroup(id), machine.cache);
+    this.#recordLayout(life, shardOfGroup(id), machine.cache);
     if (raft.applied === machine.cache.appliedIndex) this.#child = contentsOf(machine.cache);
   }
 
@@ -63,7 +63,7 @@ export class OneOwner implements Checker {
     const before = this.#before.get(life, id);
     if (before?.cache === cache && before.count < count && child !== null)
       this.#compare(life, shardOfGroup(id), before, child);
-    if (count > 0 && this.#note(life, shardOfGroup(id), cache)) this.#checkCover(life);
+    if (count > 0 && this.#recordLayout(life, shardOfGroup(id), cache)) this.#checkCover(life);
     if (life.node.control.map?.split === undefined) this.#before.delete(life, id);
     else this.#before.set(life, id, { cache, count, revision: cache.revision, contents: contentsOf(cache) });
   }
@@ -82,7 +82,7 @@ export class OneOwner implements Checker {
   }
 
   /** Records the layout of `cache`, and checks a merge. Returns whether the layout is new. */
-  #note(life: Life, shard: ShardId, cache: CacheMachine): boolean {
+  #recordLayout(life: Life, shard: ShardId, cache: CacheMachine): boolean {
     const { layoutVersion: version, splitter, merger, fence } = cache;
     const { count } = splitter;
     const name = (child: number): string => `${life.node.clusterId} ${child} ${version}`;
@@ -121,7 +121,7 @@ export class OneOwner implements Checker {
     }
   }
 
-  #compare(life: Life, shard: ShardId, before: Before, child: ReadonlyMap<string, string>): void {
+  #compare(life: Life, shard: ShardId, before: PreSplitState, child: ReadonlyMap<string, string>): void {
     const changes = before.cache.changesSince(before.revision);
     if (changes === "compacted" || changes.some(({ type }) => type === "clear")) return;
     const changed = new Set(changes.map(({ key }) => key));

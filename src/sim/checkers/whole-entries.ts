@@ -15,38 +15,38 @@ export class WholeEntries implements Checker {
   readonly name = "whole-entries";
   readonly #context: CheckerContext;
   /** Whether any replica has halted. Until then, the failing script has not run anywhere. */
-  #isArmed = false;
+  #hasHalted = false;
 
   constructor(context: CheckerContext) {
     this.#context = context;
   }
 
   halted(life: Life, group: RaftGroup<unknown>, { entry, reason }: Halt): void {
-    this.#isArmed = true;
-    this.#look(life, group);
+    this.#hasHalted = true;
+    this.#check(life, group);
     if (commandsIn(entry.data).some(({ command }) => isFailing(command))) return;
     const found = { group: group.id, index: entry.index, reason };
     this.#context.report("only an entry that fails halts a replica", found, [life]);
   }
 
   opened(life: Life, group: RaftGroup<unknown>): void {
-    this.#look(life, group);
+    this.#check(life, group);
   }
 
   applied(life: Life, group: RaftGroup<unknown>): void {
-    this.#look(life, group);
+    this.#check(life, group);
   }
 
   installed(life: Life, group: RaftGroup<unknown>): void {
-    this.#look(life, group);
+    this.#check(life, group);
   }
 
   rebuilt(life: Life, group: RaftGroup<unknown>): void {
-    this.#look(life, group);
+    this.#check(life, group);
   }
 
-  #look(life: Life, { id, machine, raft }: RaftGroup<unknown>): void {
-    if (!this.#isArmed || !(machine instanceof ShardMachine)) return;
+  #check(life: Life, { id, machine, raft }: RaftGroup<unknown>): void {
+    if (!this.#hasHalted || !(machine instanceof ShardMachine)) return;
     if (machine.cache.query({ type: "get", key: FAILING_KEY }, null) !== HALF_WRITTEN) return;
     this.#context.report("no machine holds a half-applied entry", { group: id, applied: raft.applied }, [
       life,

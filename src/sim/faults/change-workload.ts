@@ -72,8 +72,8 @@ export class ChangeWorkload implements CheckedWorkload {
   readonly #lives: () => readonly FleetLife[];
   readonly #copies: readonly Copy[];
   #acknowledged = 0;
-  #wrong: string | null = null;
-  #isVoid = false;
+  #violation: string | null = null;
+  #wasEvicted = false;
 
   constructor(lives: () => readonly FleetLife[], hashModulo: HashModulo) {
     this.#copies = Array.from({ length: 3 }, () => new Copy(hashModulo));
@@ -81,7 +81,7 @@ export class ChangeWorkload implements CheckedWorkload {
   }
 
   evicted(key: string): void {
-    if (key === COUNTER || ACCOUNTS.includes(key)) this.#isVoid = true;
+    if (key === COUNTER || ACCOUNTS.includes(key)) this.#wasEvicted = true;
   }
 
   draw(random: Random): ProgramStep {
@@ -128,12 +128,12 @@ export class ChangeWorkload implements CheckedWorkload {
       const isDone = (batch: StreamBatch): boolean => {
         for (const shard of batch.position.isConsistent ? this.#compare(copy) : [])
           unchecked.delete(shardId(shard));
-        return unchecked.size === 0 || this.#wrong !== null;
+        return unchecked.size === 0 || this.#violation !== null;
       };
       if (!(await this.#follow(copy, program, { heartbeatMs: 50 }, FINAL_MS / this.#copies.length, isDone)))
-        this.#wrong ??= `a consumer does not catch up with shards ${[...unchecked].join(", ")}`;
+        this.#violation ??= `a consumer does not catch up with shards ${[...unchecked].join(", ")}`;
     }
-    return this.#wrong;
+    return this.#violation;
   }
 
   async #count({ cache }: Program): Promise<void> {
@@ -170,7 +170,7 @@ export class ChangeWorkload implements CheckedWorkload {
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
       if (!["CREMA_CLOSED", "CREMA_NOT_READY", "CREMA_CLUSTER_MISMATCH"].includes(error.code))
-        this.#wrong ??= `a consumer failed: ${error.message}`;
+        this.#violation ??= `a consumer failed: ${error.message}`;
     } finally {
       timer.cancel();
     }
@@ -194,7 +194,7 @@ export class ChangeWorkload implements CheckedWorkload {
       }
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
-      this.#wrong ??= error.message;
+      this.#violation ??= error.message;
       copy.discard();
       return false;
     }
@@ -207,15 +207,15 @@ export class ChangeWorkload implements CheckedWorkload {
     for (const record of event.type === "commit" ? event.records : []) {
       if (record.type !== "set" || !ACCOUNTS.includes(record.key)) continue;
       if (record.version <= (versions.get(record.key) ?? 0))
-        this.#wrong ??= `version ${record.version} of ${record.key} came twice or out of order`;
+        this.#violation ??= `version ${record.version} of ${record.key} came twice or out of order`;
       versions.set(record.key, record.version);
     }
   }
 
   #checkTotal(copy: Copy): void {
     const total = this.#sumOf(copy, ACCOUNTS);
-    if (total !== 0 && !this.#isVoid)
-      this.#wrong ??= `the accounts of a consistent copy have a total of ${total}`;
+    if (total !== 0 && !this.#wasEvicted)
+      this.#violation ??= `the accounts of a consistent copy have a total of ${total}`;
   }
 
   #requestCut(stream: ChangeStream): RequestedCut {
@@ -234,11 +234,11 @@ export class ChangeWorkload implements CheckedWorkload {
     for (const { clusterId, shard, index } of applied) {
       const mark = position?.cluster === clusterId ? position.shards[shard] : null;
       if (mark != null && mark !== INHERITED && mark.sequence < index)
-        this.#wrong ??= `a cut ends at entry ${mark.sequence} of shard ${shard}, but ${index} was applied before it`;
+        this.#violation ??= `a cut ends at entry ${mark.sequence} of shard ${shard}, but ${index} was applied before it`;
     }
     const count = this.#sumOf(copy, [COUNTER]);
-    if (count < acknowledged && !this.#isVoid)
-      this.#wrong ??= `a cut has counted to ${count}, but ${acknowledged} was acknowledged before it`;
+    if (count < acknowledged && !this.#wasEvicted)
+      this.#violation ??= `a cut has counted to ${count}, but ${acknowledged} was acknowledged before it`;
   }
 
   #sumOf({ mirror }: Copy, keys: readonly string[]): number {
@@ -263,7 +263,7 @@ export class ChangeWorkload implements CheckedWorkload {
       if (source === undefined) return [];
       const difference = differenceOf(source, mirror.shard(shard));
       if (difference !== null)
-        this.#wrong ??= `at entry ${source.appliedIndex} of shard ${shard}, ${difference}`;
+        this.#violation ??= `at entry ${source.appliedIndex} of shard ${shard}, ${difference}`;
       return [number];
     });
   }

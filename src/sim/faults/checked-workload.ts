@@ -37,7 +37,7 @@ export function abortAfter({ process }: Program, delayMs: number): AbortSignalLi
 }
 
 /** Draws a deadline and, half of the time, an abort. Both are often shorter than a round trip. */
-export function drawImpatience(random: Random): (program: Program) => CallOptions {
+export function drawCallOptions(random: Random): (program: Program) => CallOptions {
   const timeoutMs = 1 + Math.floor(drawDurationMs(random, 600, 4_000));
   const abortMs =
     random.nextBelow(2) === 0 ? drawDurationMs(random, random.nextBelow(2) === 0 ? 5 : 200, 2_000) : null;

@@ -10,7 +10,7 @@ import type { Random } from "../../foundation/base/random.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import type { Namespace } from "../../library/api/namespace.ts";
 import type { Program } from "../program.ts";
-import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
+import { type CheckedWorkload, drawCallOptions, outcomeOf } from "./checked-workload.ts";
 import { drawDurationMs } from "./fault.ts";
 import type { ProgramStep } from "./program-faults.ts";
 
@@ -20,7 +20,7 @@ const PUT = -1;
 /** A row is missing from the database in every version that is a multiple of this. */
 const MISSING_EVERY = 4;
 const RECORDS_END_WITHIN_MS = 15_000;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** The number of filler keys, which is more than a shard holds under small limits. */
 const FILLERS = 32;
 
@@ -77,11 +77,11 @@ export class ComputedWorkload implements CheckedWorkload {
     for (const row of this.#rows) await this.#read(program, row);
     if (this.#violation !== null) return this.#violation;
     let left = "";
-    for (let waitedMs = 0; waitedMs < RECORDS_END_WITHIN_MS; waitedMs += LOOK_MS) {
+    for (let waitedMs = 0; waitedMs < RECORDS_END_WITHIN_MS; waitedMs += POLL_MS) {
       const records = await outcomeOf(this.#recordsAfterClear(program));
       left = records instanceof CremaError ? records.message : records.join(", ");
       if (left === "") return null;
-      await sleep(program.process, LOOK_MS);
+      await sleep(program.process, POLL_MS);
     }
     return `tag records outlive their values: ${left}`;
   }
@@ -95,7 +95,7 @@ export class ComputedWorkload implements CheckedWorkload {
 
   #drawLoad(random: Random, rows: readonly Row[]): ProgramStep {
     const loadMs = drawDurationMs(random, random.nextBelow(4) === 0 ? 1_500 : 80, 6_000);
-    const impatience = random.nextBelow(4) === 0 ? drawImpatience(random) : () => ({});
+    const optionsFor = random.nextBelow(4) === 0 ? drawCallOptions(random) : () => ({});
     const terms = {
       tags: [...new Set(rows.map(({ tag }) => tag))],
       ttlMs: random.nextBetween(200, 20_000),
@@ -115,14 +115,14 @@ export class ComputedWorkload implements CheckedWorkload {
             for (const { key, lateTag } of asked) addTags(key, [lateTag]);
             return read;
           },
-          { ...terms, ...impatience(program) },
+          { ...terms, ...optionsFor(program) },
         ),
       );
       if (values instanceof CremaError) return;
       for (const [at, row] of rows.entries()) {
         // A miss stands for the newest version in which the row was missing.
         const version = values[at] ?? row.version - (row.version % MISSING_EVERY);
-        this.#judge(`getOrSet on ${program.name}`, row, version, floors[at] as number);
+        this.#checkVersion(`getOrSet on ${program.name}`, row, version, floors[at] as number);
       }
     };
   }
@@ -139,8 +139,8 @@ export class ComputedWorkload implements CheckedWorkload {
           async ({ addTags }) => {
             const { version } = row;
             await this.#invalidate(program, row.lateTag);
-            await Promise.all(fillers.map((key) => outcomeOf(filler.put(key, 0, { ttlMs: 2 * LOOK_MS }))));
-            await sleep(program.process, LOOK_MS);
+            await Promise.all(fillers.map((key) => outcomeOf(filler.put(key, 0, { ttlMs: 2 * POLL_MS }))));
+            await sleep(program.process, POLL_MS);
             addTags([row.lateTag]);
             return version;
           },
@@ -167,10 +167,11 @@ export class ComputedWorkload implements CheckedWorkload {
   async #read(program: Program, row: Row): Promise<void> {
     const { floor } = row;
     const version = await outcomeOf(rowsOf(program).consistentGet(row.key));
-    if (typeof version === "number") this.#judge(`consistentGet on ${program.name}`, row, version, floor);
+    if (typeof version === "number")
+      this.#checkVersion(`consistentGet on ${program.name}`, row, version, floor);
   }
 
-  #judge(call: string, { key }: Row, version: number, floor: number): void {
+  #checkVersion(call: string, { key }: Row, version: number, floor: number): void {
     if (version !== PUT && version < floor)
       this.#violation ??= `${call} returned version ${version} of ${key} after the invalidation for version ${floor}`;
   }

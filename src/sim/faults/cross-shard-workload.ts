@@ -60,14 +60,14 @@ export class CrossShardWorkload implements CheckedWorkload {
   #lastId = 0;
   #hasBaton = false;
   #violation: string | null = null;
-  #isVoid = false;
+  #isUncheckable = false;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
   }
 
   evicted(key: string): void {
-    this.#isVoid ||= [...TEXTS, ...LISTS, MINTED, ...BATONS].includes(key);
+    this.#isUncheckable ||= [...TEXTS, ...LISTS, MINTED, ...BATONS].includes(key);
   }
 
   draw(random: Random): ProgramStep {
@@ -90,11 +90,11 @@ export class CrossShardWorkload implements CheckedWorkload {
   }
 
   async check({ source: { router } }: Program): Promise<string | null> {
-    if (this.#lastId === 0 || this.#isVoid) return null;
+    if (this.#lastId === 0 || this.#isUncheckable) return null;
     await this.#read(router, TEXTS);
     await this.#mint(router, LISTS, true);
     await this.#findBaton(router, BATONS[0] as string);
-    return this.#isVoid ? null : (this.#violation ?? findAnomaly([...this.#history.values()]));
+    return this.#isUncheckable ? null : (this.#violation ?? findAnomaly([...this.#history.values()]));
   }
 
   #append(router: Router, keys: readonly string[], appends: number, declaresAll: boolean): Promise<void> {
@@ -149,7 +149,7 @@ export class CrossShardWorkload implements CheckedWorkload {
     const keys = [MINTED, ...lists];
     const missing = await outcomeOf(runScript(router, MINT, declaresAll ? keys : [lists[0] as string], keys));
     if (missing instanceof CremaError)
-      this.#isVoid ||= missing.code === "CREMA_CAPACITY" && missing.ambiguous;
+      this.#isUncheckable ||= missing.code === "CREMA_CAPACITY" && missing.ambiguous;
     if (typeof missing === "string" && missing !== "0")
       this.#violation ??= `the lists lack ${missing} elements`;
   }

@@ -6,7 +6,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { Router } from "../../requests/routing/router.ts";
 import type { Program } from "../program.ts";
-import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
+import { type CheckedWorkload, drawCallOptions, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";
 
 const QUEUES = ["queue-1", "queue-2"];
@@ -38,10 +38,10 @@ export class QueueWorkload implements CheckedWorkload {
     if (random.nextBelow(5) < 2) return (program) => this.#push(program, key, queue);
     const end = random.nextBelow(4) === 0 ? "pop" : "shift";
     const waitMs = random.nextBelow(3) === 0 ? 0 : random.nextBetween(1, WAIT_MS_MAX);
-    const impatience = drawImpatience(random);
+    const optionsFor = drawCallOptions(random);
     return async (program) => {
       queue.unsettledTakes++;
-      const taken = await outcomeOf(program.cache.list<number>(key)[end]({ waitMs, ...impatience(program) }));
+      const taken = await outcomeOf(program.cache.list<number>(key)[end]({ waitMs, ...optionsFor(program) }));
       if (typeof taken === "number") queue.taken.push(taken);
       if (!(taken instanceof CremaError && taken.ambiguous) || (await hasPutBack(program, key)))
         queue.unsettledTakes--;

@@ -9,7 +9,7 @@ import type { CremaCache } from "../../library/api/crema-cache.ts";
 import type { CallOptions } from "../../requests/contracts/call-options.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { Program } from "../program.ts";
-import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
+import { type CheckedWorkload, drawCallOptions, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";
 
 const FIELDS = ["a", "b", "c"];
@@ -98,7 +98,7 @@ export class RefusalWorkload implements CheckedWorkload {
     const isSeveral = random.nextBelow(3) === 0;
     const kinds = Object.entries(CALLS).filter(([kind]) => !isSeveral || kind.startsWith("namespace."));
     const [kind, [call, setUp]] = kinds[random.nextBelow(kinds.length)] as (typeof kinds)[number];
-    const impatience = drawImpatience(random);
+    const optionsFor = drawCallOptions(random);
     return async (program) => {
       const { cache } = program;
       const name = `call-${++this.#calls}`;
@@ -109,7 +109,7 @@ export class RefusalWorkload implements CheckedWorkload {
       };
       const before = await outcomeOf(prepare());
       if (before instanceof CremaError) return;
-      const outcome = await outcomeOf(call(cache, name, impatience(program)));
+      const outcome = await outcomeOf(call(cache, name, optionsFor(program)));
       if (outcome instanceof CremaError && !outcome.ambiguous)
         this.#refusals.push({
           what: `${kind} on ${program.name} failed with "${outcome.message}"`,

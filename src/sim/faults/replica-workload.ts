@@ -46,15 +46,15 @@ export class ReplicaWorkload implements CheckedWorkload {
   readonly promise = "a read replica equals its source, and shows no half of a transaction";
   readonly #fleet: () => Fleet;
   #slots: readonly Slot[] = [];
-  #wrong: string | null = null;
-  #isVoid = false;
+  #violation: string | null = null;
+  #wasEvicted = false;
 
   constructor(fleet: () => Fleet) {
     this.#fleet = fleet;
   }
 
   evicted(key: string): void {
-    if (key === COUNTER || ACCOUNTS.includes(key)) this.#isVoid = true;
+    if (key === COUNTER || ACCOUNTS.includes(key)) this.#wasEvicted = true;
   }
 
   draw(random: Random): ProgramStep {
@@ -92,7 +92,7 @@ export class ReplicaWorkload implements CheckedWorkload {
   async check(program: Program): Promise<string | null> {
     const results = await Promise.all(this.#slots.map((slot) => this.#compare(slot, program)));
     for (const slot of this.#slots) this.#kill(slot);
-    return this.#wrong ?? results.find((result) => result !== null) ?? null;
+    return this.#violation ?? results.find((result) => result !== null) ?? null;
   }
 
   #start(slot: Slot): Life {
@@ -118,16 +118,17 @@ export class ReplicaWorkload implements CheckedWorkload {
     );
     const read = (): void => {
       const total = sumOf(replica, ACCOUNTS) ?? 0;
-      if (total !== 0 && !this.#isVoid) this.#wrong ??= `the accounts on a replica have a total of ${total}`;
+      if (total !== 0 && !this.#wasEvicted)
+        this.#violation ??= `the accounts on a replica have a total of ${total}`;
       const { stored, problems } = replica.status();
       slot.wasStored ||= stored;
-      this.#wrong ??= problems.find((problem) => problem.startsWith("cannot apply")) ?? null;
+      this.#violation ??= problems.find((problem) => problem.startsWith("cannot apply")) ?? null;
       process.setTimer(READ_EVERY_MS, read);
     };
     void outcomeOf(replica.start()).then((outcome) => {
-      if (outcome instanceof CremaError) this.#wrong ??= `a replica does not start: ${outcome.message}`;
+      if (outcome instanceof CremaError) this.#violation ??= `a replica does not start: ${outcome.message}`;
       else if (slot.wasStored && replica.copy.served === null)
-        this.#wrong ??= "a replica has lost its stored copy";
+        this.#violation ??= "a replica has lost its stored copy";
       read();
     });
     slot.life = { replica, process, address };
@@ -174,11 +175,11 @@ export class ReplicaWorkload implements CheckedWorkload {
     // Not awaited: the replica may be killed meanwhile.
     void outcomeOf(position === null ? replica.catchUp(CALL) : replica.waitFor(position, CALL)).then(
       (outcome) => {
-        if (outcome instanceof CremaError || replica.copy.source?.clusterId !== cluster || this.#isVoid)
+        if (outcome instanceof CremaError || replica.copy.source?.clusterId !== cluster || this.#wasEvicted)
           return;
         const seen = sumOf(replica, [COUNTER]) ?? 0;
         if (seen < count)
-          this.#wrong ??= `after a wait, a replica has counted to ${seen} instead of ${count}`;
+          this.#violation ??= `after a wait, a replica has counted to ${seen} instead of ${count}`;
       },
     );
   }

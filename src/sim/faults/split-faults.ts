@@ -13,7 +13,7 @@ const GROWTH_MAX = 8;
 const PAUSE_MS_MAX = 2_000;
 const SETTLE_LIMIT_MS = 60_000;
 const POLL_MS = 100;
-const OBSTACLE_LOOK_MS = 2_000;
+const OBSTACLE_POLL_MS = 2_000;
 
 export class SplitWorkload {
   readonly faults: readonly Fault[] = [
@@ -34,14 +34,14 @@ export class SplitWorkload {
   /** Ends `auto`, resumes what is paused, and waits until it is complete on every node. Returns what is wrong, or null. */
   async check(fleet: Fleet): Promise<string | null> {
     const endMs = fleet.nowMs + SETTLE_LIMIT_MS;
-    let nextLookMs = fleet.nowMs + OBSTACLE_LOOK_MS;
+    let nextPollMs = fleet.nowMs + OBSTACLE_POLL_MS;
     while (this.#problem(fleet) !== null && fleet.nowMs < endMs) {
       const node = fleet.lives[0]?.node;
       if (node?.control.map?.split?.isPaused === true)
         node.resharding.setSplitPaused(false).catch(ignoreFailure);
       if (node !== undefined && shardModeOf(node.control.map ?? {}) === "auto") setMode(node, "pinned");
-      if (node !== undefined && fleet.nowMs >= nextLookMs) {
-        nextLookMs = fleet.nowMs + OBSTACLE_LOOK_MS;
+      if (node !== undefined && fleet.nowMs >= nextPollMs) {
+        nextPollMs = fleet.nowMs + OBSTACLE_POLL_MS;
         cancelWaitingMerge(node).catch(ignoreFailure);
       }
       await fleet.clock.runFor(POLL_MS);

@@ -8,7 +8,7 @@
 import { assert } from "../../foundation/base/assert.ts";
 import { type GroupId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { ClusterStatus } from "../../servers/admin/status.ts";
-import { whatIsUneven } from "../balance.ts";
+import { findImbalance } from "../balance.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { FleetLife } from "../machine.ts";
 import { pick } from "../pick.ts";
@@ -36,7 +36,7 @@ const LIMIT_MS = 120_000;
 export async function playDrills(episode: Episode, kinds: readonly FaultKind[]): Promise<void> {
   const { fleet, history } = episode;
   const nodes = new DrillFleet(episode, kinds);
-  await history.until(() => whatIsUneven(fleet) === null, BALANCED_LIMIT_MS);
+  await history.until(() => findImbalance(fleet) === null, BALANCED_LIMIT_MS);
   await until(episode, "a new cluster becomes healthy", () => nodes.whatIsDegraded());
   await new Drills(episode, nodes, kinds).play();
 }

@@ -3,7 +3,7 @@
  * `fault-tolerance` watches the voters of every group meanwhile.
  */
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
-import { whatIsUneven } from "../balance.ts";
+import { findImbalance } from "../balance.ts";
 import type { FleetLife } from "../machine.ts";
 import { FleetGroups } from "../scenarios/fleet-groups.ts";
 import { type Episode, runningSeeds } from "./episode.ts";
@@ -20,7 +20,7 @@ export async function playRestartingJoiner(episode: Episode): Promise<void> {
   const view = new FleetGroups(fleet);
   if (view.groups.some((group) => view.votersOf(group).length < 3)) return;
   if (fleet.lives.some(({ node }) => node.worker !== undefined)) return;
-  await history.until(() => whatIsUneven(fleet) === null, BALANCED_LIMIT_MS);
+  await history.until(() => findImbalance(fleet) === null, BALANCED_LIMIT_MS);
   history.startWriting();
   // The cluster must know that it has data, because the members of an empty one count as founders.
   await history.pass(3_000);

@@ -6,7 +6,7 @@
 import { findMember, SLOW_CAUSES, type SlowCause, type Slowness } from "../../fleet/cluster/cluster-map.ts";
 import { type GroupId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
-import { whatIsUneven } from "../balance.ts";
+import { findImbalance } from "../balance.ts";
 import { stallRepeatedly } from "../faults/slow-faults.ts";
 import type { FleetLife } from "../machine.ts";
 import { pick } from "../pick.ts";
@@ -179,7 +179,7 @@ async function latencies(
 async function untilBalanced(episode: Episode, promise: string): Promise<void> {
   const { fleet, history } = episode;
   const missing = (): string | null =>
-    fleet.lives.find((life) => slownessOf(episode, life) !== undefined)?.name ?? whatIsUneven(fleet);
+    fleet.lives.find((life) => slownessOf(episode, life) !== undefined)?.name ?? findImbalance(fleet);
   await history.until(() => missing() === null, RETURNED_WITHIN_MS);
   demand(episode, missing() === null, promise, `${missing()}`);
 }

@@ -25,14 +25,14 @@ export class NearWorkload implements CheckedWorkload {
   readonly #onUse: () => void;
   readonly #programs = new Set<Program>();
   #violation: string | null = null;
-  #isVoid = false;
+  #wasEvicted = false;
 
   constructor(onUse: () => void) {
     this.#onUse = onUse;
   }
 
   evicted(key: string): void {
-    this.#isVoid ||= key.includes(NAMESPACE);
+    this.#wasEvicted ||= key.includes(NAMESPACE);
   }
 
   draw(random: Random): ProgramStep {
@@ -63,7 +63,7 @@ export class NearWorkload implements CheckedWorkload {
     const count = (await outcomeOf(nearOf(program).get(key))) ?? 0;
     if (typeof count !== "number") return null;
     this.#onUse();
-    return count >= least || this.#isVoid
+    return count >= least || this.#wasEvicted
       ? null
       : `${program.name} read ${count} from ${key}, which had reached ${least}`;
   }

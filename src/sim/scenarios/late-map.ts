@@ -11,7 +11,7 @@ const VALUE = "here";
 const CUT_MS = 1_000;
 const READ_EVERY_MS = 10;
 /** The polling interval. It is below the network delay, so the partition begins before the doubled map arrives. */
-const LOOK_EVERY_MS = 0.05;
+const POLL_MS = 0.05;
 const LIMIT_MS = 30_000;
 
 export const lateMap: Scenario = {
@@ -33,7 +33,7 @@ export const lateMap: Scenario = {
     const command = { type: "set-shard-target", target: 2 * SHARDS, isPaused: false, mapVersion } as const;
     const ordered = control.system.propose(command, LIMIT_MS);
     const limitMs = world.nowMs + LIMIT_MS;
-    while (control.map?.shardCount === SHARDS && world.nowMs < limitMs) await world.pass(LOOK_EVERY_MS);
+    while (control.map?.shardCount === SHARDS && world.nowMs < limitMs) await world.pass(POLL_MS);
     fleet.network.partition(planner.address, reader.address, true);
     const reads: Promise<unknown>[] = [];
     for (let passedMs = 0; passedMs < CUT_MS; passedMs += READ_EVERY_MS) {

@@ -11,7 +11,7 @@ import type { ScenarioWorld } from "./scenario-world.ts";
 
 const STARTS_WITHIN_MS = 4_000;
 /** How long lists stay wrong. It is well above the founding delay, so a node that would found without its silent seeds does so. */
-const CONFUSION_MS = 12_000;
+const WRONG_LISTS_MS = 12_000;
 const LAG_MS = 6_000;
 /** Covers a call that hangs (10 s), the longest back-off of a node without a cluster (20 s), the lag, and a founding. */
 const JOINED_LIMIT_MS = 60_000;
@@ -35,7 +35,7 @@ export const disjointLists: Scenario = {
     platform.shows = (asker, listed) =>
       isSplit ? sides.get(asker) === sides.get(listed) : world.random.nextBelow(3) > 0;
     if (world.random.nextBelow(3) > 0) platform.partition(sides);
-    await world.pass(STARTS_WITHIN_MS + world.drawMs(CONFUSION_MS));
+    await world.pass(STARTS_WITHIN_MS + world.drawMs(WRONG_LISTS_MS));
     await platform.recover("a fleet with arbitrary lists");
     world.workload.start();
     await world.pass(2_000);
@@ -60,7 +60,7 @@ export const overlappingLists: Scenario = {
     const sides = new Map(first.map((machine, at) => [machine, at % 2]));
     platform.shows = (asker, listed) => listed === anchor || sides.get(asker) === sides.get(listed);
     platform.partition(new Map([...sides, ...(random.nextBelow(2) === 0 ? [] : [[anchor, 0] as const])]));
-    await world.pass(CONFUSION_MS);
+    await world.pass(WRONG_LISTS_MS);
     await platform.recover("a fleet with overlapping lists");
     world.workload.start();
 
@@ -71,7 +71,7 @@ export const overlappingLists: Scenario = {
     platform.partition(
       new Map([...old, ...newcomers].map((machine) => [machine, Number(old.includes(machine))])),
     );
-    await world.pass(STARTS_WITHIN_MS + CONFUSION_MS);
+    await world.pass(STARTS_WITHIN_MS + WRONG_LISTS_MS);
     await platform.recover("a fleet that grew behind a partition");
 
     for (const { life } of old) {
@@ -79,7 +79,7 @@ export const overlappingLists: Scenario = {
       await world.whole("the cluster recovers after a node has left", WHOLE_LIMIT_MS);
     }
     world.workload.stop();
-    [platform.unlucky] = platform.launch(1);
+    [platform.unlisted] = platform.launch(1);
     await world.pass(STARTS_WITHIN_MS);
     await platform.recover("a fleet whose first machines are gone");
     await world.until("no member warns of its seeds", RELISTED_LIMIT_MS, () => {
@@ -94,7 +94,7 @@ class Platform {
   /** Whether the list of `asker` has `listed`, once the lag has passed. */
   shows: (asker: Machine, listed: Machine) => boolean = () => true;
   /** No list has this machine, and its first call fails: only its own retry can lead it to the cluster. */
-  unlucky: Machine | undefined;
+  unlisted: Machine | undefined;
   readonly #hasAsked = new Set<Machine>();
   readonly #world: ScenarioWorld;
   readonly #listedFromMs = new Map<Machine, number>();
@@ -148,12 +148,12 @@ class Platform {
   async #list(asker: Machine): Promise<readonly Address[]> {
     const world = this.#world;
     const luck = world.random.nextFloat();
-    const mustFail = asker === this.unlucky && !this.#hasAsked.has(asker);
+    const mustFail = asker === this.unlisted && !this.#hasAsked.has(asker);
     this.#hasAsked.add(asker);
     if (luck < HANG_RATE) return new Promise(() => {});
     if (luck < FAILURE_RATE || mustFail) throw new Error("the platform is throttling requests");
     return [...this.#listedFromMs].flatMap(([machine, fromMs]) => {
-      if (machine === this.unlucky) return [];
+      if (machine === this.unlisted) return [];
       if (machine.lost && !this.#listedUntilMs.has(machine))
         this.#listedUntilMs.set(machine, world.nowMs + world.drawMs(LAG_MS));
       const isCurrent =

@@ -1,7 +1,7 @@
 /** Whole fleets in virtual time. The simulator's episode `slow-member` bounds latencies and moves. */
 import { expect, test } from "vitest";
 import { memberState, troublesIn } from "../../../src/control/status/health/status-problems.ts";
-import { whatIsUneven } from "../../../src/sim/balance.ts";
+import { findImbalance } from "../../../src/sim/balance.ts";
 import { SimulatedFleet } from "../../support/simulated-fleet.ts";
 
 const led = ({ life }) => [...life.node.groups.groups()].filter(({ isLeader }) => isLeader).length;
@@ -10,7 +10,7 @@ async function balancedFleet(nodes, options = {}) {
   const fleet = new SimulatedFleet({ shards: 3, ...options });
   const machines = await fleet.add(nodes);
   await fleet.clock.runFor(6_000);
-  await fleet.until(() => whatIsUneven(fleet) === null);
+  await fleet.until(() => findImbalance(fleet) === null);
   return { fleet, machines };
 }
 
@@ -95,7 +95,7 @@ test.each([false, true])(
   async (durable) => {
     const { fleet, machines } = await balancedFleet(2, { durable });
     const [far] = await fleet.add(1, machines, { avoidLeadership: true });
-    await fleet.until(() => whatIsUneven(fleet) === null);
+    await fleet.until(() => findImbalance(fleet) === null);
     expect([...far.life.node.groups.groups()].map(({ raft }) => raft.configuration.voters.length)).toEqual([
       3, 3, 3, 3,
     ]);

@@ -10,14 +10,14 @@ import type { HeapGrowth } from "./heap-growth.ts";
 import { TransitGarbage } from "./transit-garbage.ts";
 
 const MEBIBYTE = 1_024 ** 2;
-const LOOK_INTERVAL_MS = 1_000;
+const SAMPLE_INTERVAL_MS = 1_000;
 /** A collection must free this much, and this share of what remains. */
 const DROPPED_BYTES_MIN = 32 * MEBIBYTE;
 const DROPPED_SHARE_MIN = 1 / 8;
 /** The most heap data with which a collection is forced. A collection blocks the thread, for about 10 ms with little data. */
 const HEAP_DATA_BYTES_MAX = 64 * MEBIBYTE;
 /** The number of unchanged samples before a collection, so that a rebalance causes one at its end and not one per shard. */
-const STEADY_LOOKS_MIN = 4;
+const STEADY_SAMPLES_MIN = 4;
 const TIGHT_USED_RATIO_MIN = 0.75;
 /** Above this data size, the 50 MiB that a slower growth saves do not matter. */
 const TIGHT_BYTES_MAX = 1_024 * MEBIBYTE;
@@ -34,11 +34,11 @@ export class MemoryWatch {
   #dataBytesMax = 0;
   #logBytesMax = 0;
   #droppedBytes = 0;
-  #steadyLooks = 0;
+  #steadySamples = 0;
   /** The first collection finds the dropped keyspaces, and the second frees the arenas that they have left empty. */
   #isSecondDue = false;
   /** The number of samples that have found memory tight. */
-  #tightLooks = 0;
+  #tightSamples = 0;
 
   constructor(growth: Pick<HeapGrowth, "isTight">, collect: () => void = collectGarbage) {
     this.#growth = growth;
@@ -48,11 +48,11 @@ export class MemoryWatch {
 
   /** Samples `gauges` periodically, without keeping the process alive. */
   watch(gauges: () => Gauges): void {
-    this.look(gauges());
-    setInterval(() => this.look(gauges()), LOOK_INTERVAL_MS).unref();
+    this.sample(gauges());
+    setInterval(() => this.sample(gauges()), SAMPLE_INTERVAL_MS).unref();
   }
 
-  look(gauges: Gauges): void {
+  sample(gauges: Gauges): void {
     const { cache_accounted_bytes: accountedBytes = 0, cache_replica_keys: keys = 0 } = gauges;
     this.#growth.isTight =
       (gauges.capacity_used_ratio ?? 0) >= TIGHT_USED_RATIO_MIN &&
@@ -70,7 +70,7 @@ export class MemoryWatch {
    */
   #hasBecomeTight(gauges: Gauges): boolean {
     if (!this.#growth.isTight) return false;
-    return ++this.#tightLooks === 2 && (gauges.cache_heap_bytes ?? 0) <= HEAP_DATA_BYTES_MAX;
+    return ++this.#tightSamples === 2 && (gauges.cache_heap_bytes ?? 0) <= HEAP_DATA_BYTES_MAX;
   }
 
   #collectIfDropped(gauges: Gauges): boolean {
@@ -84,8 +84,8 @@ export class MemoryWatch {
     // A running snapshot may still hold the dropped data.
     const isMoving = (gauges.cache_snapshots_open ?? 0) + (gauges.snapshots_receiving ?? 0) > 0;
     const isSteady = !isMoving && Math.abs(this.#droppedBytes - droppedBefore) < MEBIBYTE;
-    this.#steadyLooks = isSteady ? this.#steadyLooks + 1 : 0;
-    if (this.#droppedBytes < bytesMin || this.#steadyLooks < STEADY_LOOKS_MIN) return false;
+    this.#steadySamples = isSteady ? this.#steadySamples + 1 : 0;
+    if (this.#droppedBytes < bytesMin || this.#steadySamples < STEADY_SAMPLES_MIN) return false;
     if (heapBytes > HEAP_DATA_BYTES_MAX) return false;
     this.#dataBytesMax = dataBytes;
     this.#logBytesMax = logBytes;

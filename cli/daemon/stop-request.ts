@@ -48,10 +48,10 @@ export class StopRequest {
 
   /** Handles the stop signals, including SIGHUP, so that closing the terminal stops the node. */
   watchSignals(): void {
-    for (const signal of STOP_SIGNALS) process.on(signal, () => this.#take(signal));
+    for (const signal of STOP_SIGNALS) process.on(signal, () => this.#onSignal(signal));
   }
 
-  #take(signal: NodeJS.Signals): void {
+  #onSignal(signal: NodeJS.Signals): void {
     // A closing terminal may send SIGHUP more than once, and the shell may then send a signal of its own.
     if (this.#signal !== null && signal === "SIGHUP") return;
     if (this.#signal !== null && this.#signal !== "SIGHUP") {

@@ -56,13 +56,13 @@ export async function runImport(
     return await run[mode]();
   } catch (error) {
     if (controller.signal.aborted) {
-      process.stderr.write(`crema: interrupted${run.aftermath === "" ? "" : `. ${run.aftermath}`}\n`);
+      process.stderr.write(`crema: interrupted${run.exitNote === "" ? "" : `. ${run.exitNote}`}\n`);
       return EXIT_INTERRUPTED;
     }
     const isUnreadable = error instanceof UnreadableRdb || error instanceof UnreadableInput;
     if (!(error instanceof ImportFailed || error instanceof Unavailable || isUnreadable)) throw error;
     const reason = isUnreadable ? `cannot read ${run.inputName}: ${error.message}` : error.message;
-    throw new CommandFailed(`${reason}\n${run.aftermath}`.trim(), { cause: error });
+    throw new CommandFailed(`${reason}\n${run.exitNote}`.trim(), { cause: error });
   } finally {
     stopListening();
     controller.abort();
@@ -71,7 +71,7 @@ export async function runImport(
 
 class ImportRun {
   /** What the operator should know if the run ends now. */
-  aftermath = "";
+  exitNote = "";
   readonly #source: string | undefined;
   readonly #flags: CommandArguments["flags"];
   readonly #filter: KeyFilter | null;
@@ -104,7 +104,7 @@ class ImportRun {
 
   async once(): Promise<number> {
     const flags = this.#flags;
-    this.aftermath = "Nothing was written.";
+    this.exitNote = "Nothing was written.";
     const input = await this.#openInput(new Selection(this.#filter ?? ALL_KEYS, true));
     const target = await this.#openTarget();
     const options: ImportOptions = {
@@ -124,10 +124,10 @@ class ImportRun {
     const census = new Census(Date.now());
     if (found !== null && found.writes !== null) census.writes = 0;
     const startedAtMs = performance.now();
-    const { written, kept } = await this.#during(
+    const { written, kept } = await this.#withProgress(
       () => [readingText("importing", census, input.bytes)],
       importInput(input, target, options, census, () => {
-        this.aftermath =
+        this.exitNote =
           census.writes === null
             ? `The keys written so far remain; run again with --merge to import the rest${options.merges ? "" : ", or with --resync to start over"}.`
             : "The keys written so far remain, and do not expire; run again with --resync to start over.";
@@ -151,12 +151,12 @@ class ImportRun {
   async follow(): Promise<number> {
     const followers = await this.#claim(await this.#openSource(), await this.#openTarget());
     try {
-      return await this.#during(
+      return await this.#withProgress(
         () => followers.map(followerText),
         Promise.race(followers.map((follower) => follower.run())),
       );
     } catch (error) {
-      if (error instanceof ReplicationRefused) this.aftermath = "";
+      if (error instanceof ReplicationRefused) this.exitNote = "";
       if (!(error instanceof Superseded)) throw error;
       const writes = followers.reduce((sum, follower) => sum + follower.writes, 0);
       this.#report([`stopped after ${counted(writes, "write")}: ${error.message}`], { writes });
@@ -193,13 +193,13 @@ class ImportRun {
     if (comparison !== null) this.#screen.print(comparison.lines);
     const startedAtMs = performance.now();
     let keys = 0;
-    const { gap, skipped } = await this.#during(
+    const { gap, skipped } = await this.#withProgress(
       () => [`starting expiry: ${counted(keys, "key")}`],
       finishImport(
         target,
         { acceptsPartial, isCaughtUp: this.#source !== undefined, isVerified: comparison !== null },
         (more) => {
-          this.aftermath = "Some keys do not expire yet; run crema import --finish again.";
+          this.exitNote = "Some keys do not expire yet; run crema import --finish again.";
           keys += more;
         },
       ),
@@ -231,7 +231,7 @@ class ImportRun {
     const followers = await this.#claim(source, target.fork(0, { ...this.#session, signal }));
     const last = async (): Promise<Comparison | null> => {
       const quiet = (): Promise<void> =>
-        this.#during(
+        this.#withProgress(
           () => [...followers.map(followerText), "waiting until the source receives no more writes"],
           untilQuiet(followers, signal),
         );
@@ -255,14 +255,14 @@ class ImportRun {
       mayResync: "resync" in this.#flags,
     };
     const followers = await claimFollowers(source, target, options);
-    this.aftermath = HELD_NOTE;
+    this.exitNote = HELD_NOTE;
     return followers;
   }
 
   async #compare(source: Source, target: Client): Promise<Comparison> {
     const verification = new Verification(source, target, await this.#liveSelection(target));
     const startedAtMs = performance.now();
-    await this.#during(
+    await this.#withProgress(
       () => [
         `comparing: ${counted(verification.keys, "key")}, ${counted(verification.differences, "difference")}`,
       ],
@@ -276,7 +276,7 @@ class ImportRun {
 
   async #inspect(input: Input, selection: Selection): Promise<Census> {
     const census = new Census(Date.now());
-    await this.#during(
+    await this.#withProgress(
       () => [readingText("checking", census, input.bytes)],
       inspect(input, selection, census),
     );
@@ -313,7 +313,7 @@ class ImportRun {
     return await openTarget(await targetEndpoints(this.#context.cluster, this.#flags), this.#session);
   }
 
-  async #during<Result>(lines: () => readonly string[], work: Promise<Result>): Promise<Result> {
+  async #withProgress<Result>(lines: () => readonly string[], work: Promise<Result>): Promise<Result> {
     this.#screen.follow({ lines, text: () => lines().join("\n") });
     try {
       return await work;

@@ -2,7 +2,7 @@
 import type { EntryFields, Logger } from "../daemon/log.ts";
 
 /** The window in which equal reports from a machine's workers count as one. */
-const TOGETHER_MS = 30_000;
+const DUPLICATE_WINDOW_MS = 30_000;
 const SUBJECTS_MAX = 1_000;
 
 /** A worker's message to its parent. */
@@ -26,7 +26,7 @@ export class MachineLog {
 
   write(worker: number, { level, message, event, nodes, subject }: SharedLine, nowMs: number): void {
     for (const [oldest, { atMs }] of this.#recent) {
-      if (nowMs - atMs < TOGETHER_MS && this.#recent.size < SUBJECTS_MAX) break;
+      if (nowMs - atMs < DUPLICATE_WINDOW_MS && this.#recent.size < SUBJECTS_MAX) break;
       this.#recent.delete(oldest);
     }
     const workers = this.#recent.get(subject)?.workers;

@@ -15,7 +15,7 @@ import type { SharedLine } from "./machine-log.ts";
 import { HELLO, type WorkerStart } from "./worker-start.ts";
 
 /** For this long after joining, a worker is still discovering the existing members. */
-const INTRODUCTIONS_MS = 2_000;
+const DISCOVERY_MS = 2_000;
 
 export function runWorker(): void {
   // A terminal and systemd signal all processes of the node. The parent then stops the workers together.
@@ -75,7 +75,7 @@ function entryLogger(log: Logger, worker: number): (entry: LogEntry) => void {
     const { type } = event;
     if (type === "joined" || type === "founded") joinedAtMs = performance.now();
     // Without a cluster map, workers cannot be told from machines. The first worker has logged the members that a further one finds.
-    const quietMs = type === "member-joined" && worker > 1 ? INTRODUCTIONS_MS : 0;
+    const quietMs = type === "member-joined" && worker > 1 ? DISCOVERY_MS : 0;
     const isEarly = type.startsWith("member-") && performance.now() < joinedAtMs + quietMs;
     const level = isEarly ? "debug" : eventLevel(event);
     if (level === "debug") log.debug(fields, message);

@@ -4,13 +4,14 @@ import { MemoryWatch } from "../../cli/daemon/memory-watch.ts";
 
 const MIB = 2 ** 20;
 
-/** The looks at which garbage is collected. The last size stays. */
+/** The samples at which garbage is collected. The last size stays. */
 function collectedAt(gauge, mebibytes, others = {}): number[] {
-  const looks = [];
-  let look = 0;
-  const watch = new MemoryWatch({ isTight: false }, () => looks.push(look));
-  for (; look < 20; look++) watch.look({ [gauge]: (mebibytes[look] ?? mebibytes.at(-1)) * MIB, ...others });
-  return looks;
+  const samples = [];
+  let sample = 0;
+  const watch = new MemoryWatch({ isTight: false }, () => samples.push(sample));
+  for (; sample < 20; sample++)
+    watch.sample({ [gauge]: (mebibytes[sample] ?? mebibytes.at(-1)) * MIB, ...others });
+  return samples;
 }
 
 test.each(["cache_off_heap_bytes", "cache_heap_bytes", "raft_log_bytes"])(
@@ -36,7 +37,7 @@ test.each([
   ({ ratio, mebibytes, keys, percent }) => {
     const set = [];
     const growth = new HeapGrowth({ usedBytes: () => 40 * MIB, setGrowingPercent: (each) => set.push(each) });
-    new MemoryWatch(growth).look({
+    new MemoryWatch(growth).sample({
       capacity_used_ratio: ratio,
       cache_accounted_bytes: mebibytes * MIB,
       cache_replica_keys: keys,
@@ -50,7 +51,7 @@ test("one collection follows when memory first becomes tight, so that the lower 
   let collections = 0;
   const watch = new MemoryWatch({ isTight: false }, () => collections++);
   const counts = [0.5, 0.8, 0.9, 1, 0.7, 1, 1].map((ratio) => {
-    watch.look({ capacity_used_ratio: ratio, cache_accounted_bytes: 1_000, cache_replica_keys: 10 });
+    watch.sample({ capacity_used_ratio: ratio, cache_accounted_bytes: 1_000, cache_replica_keys: 10 });
     return collections;
   });
   expect(counts).toEqual([0, 0, 1, 1, 1, 1, 1]);

@@ -7,6 +7,8 @@ import { SuspendedTime } from "./suspended-time.ts";
 
 /** Node.js fires a longer timer at once. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
+/** A timer of at least this length is set a millisecond late. That is cheaper than waking the process twice when it fires early. */
+const PADDED_MS_MIN = 50;
 
 /** Monotonic time from `performance.now` plus the time in suspend, wall time from `Date.now`. Its timers keep the process alive. */
 export class SystemClock implements Clock {
@@ -67,7 +69,10 @@ class SystemTimer implements Timer {
 
   #arm(delayMs: number): void {
     // The process may have been descheduled past the due time.
-    const timeoutMs = Math.min(Math.max(0, Math.ceil(delayMs)), TIMEOUT_MS_MAX);
+    const timeoutMs = Math.min(
+      Math.max(0, Math.ceil(delayMs) + (delayMs < PADDED_MS_MIN ? 0 : 1)),
+      TIMEOUT_MS_MAX,
+    );
     this.#handle = setTimeout(() => this.#fire(), timeoutMs);
   }
 

@@ -63,6 +63,8 @@ const FORCE_OPTION = Object.freeze({ force: true });
 
 /** For the promotion of a read replica. The package does not export it. */
 export let nodeOf: (running: RunningNode) => CremaNode;
+/** Returns the gauges by which the daemon tunes garbage collection. The package does not export it. */
+export let replicaGaugesOf: (node: CremaNode) => NodeMetrics["gauges"];
 
 /** A cluster member that runs inside this process. */
 export class CremaNode extends CremaCache {
@@ -92,6 +94,7 @@ export class CremaNode extends CremaCache {
 
   static {
     nodeOf = (running) => new CremaNode(running);
+    replicaGaugesOf = (node) => node.#running.node.replicaGauges();
   }
 
   /** The id of this node. */
@@ -326,7 +329,7 @@ export class CremaNode extends CremaCache {
     while (timeoutMs === undefined && !isReady() && isCopying());
     if (isReady()) {
       // Whoever listens hears it first.
-      this.#running.node.sweep.checkReadiness();
+      this.#running.node.checkReadiness();
       return;
     }
     throw new CremaError(

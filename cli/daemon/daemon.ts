@@ -3,6 +3,7 @@
  * Exit codes: 0 left as told, 1 failed or told twice, 2 asked for something impossible.
  */
 
+import { replicaGaugesOf } from "../../src/crema-node.ts";
 import { withoutArguments } from "../../src/foundation/config/seed-source.ts";
 import { CremaNode, formatAddress, type LogEntry, type NodeEvent } from "../../src/index.ts";
 import { eventLevel } from "../event-level.ts";
@@ -55,7 +56,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
     log.info(replicaOf.length > 0 ? "stopped" : "stopped before joining a cluster");
     process.exit(0);
   }
-  new MemoryWatch(growth).watch(() => node.metrics().gauges);
+  new MemoryWatch(growth).watch(() => replicaGaugesOf(node));
   if (await Promise.race([untilReady(node), stop.requested.then(() => false)]))
     announce(log, node, settings.node.serverCert != null);
   await stop.requested;

@@ -50,7 +50,7 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
     onLogEntry: entryLogger(log, link.number),
     onFatal,
   }).catch((error: unknown) => startFailed(log, error));
-  new MemoryWatch(growth).watch(() => worker.metrics().gauges);
+  new MemoryWatch(growth).watch(() => worker.replicaGauges());
   link.onOrder = (order) => {
     if (order === "stop") stop.takeOrder();
     void follow(worker, order, log);

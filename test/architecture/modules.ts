@@ -68,7 +68,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `index sim run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
+    `index crema-node sim run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts
      status/activity/activity-tables.ts status/events/event-subject.ts status/health/status-problems.ts status/machine-status.ts
      status/node-labels.ts admin/reshard-progress.ts admin/status.ts import buckets backup changes/format/change-frame.ts
@@ -115,7 +115,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     deterministic(`placement-rules/rule-suggestions.ts client-access/connected-clients.ts client-access/redis/cluster-pause.ts admin backup changes routing replica traffic pubsub
      eventual member cluster placement host raft transport swim shard-codec shard config scheduler ports sharding encoding base`),
   "placement-rules": deterministic(
-    "routing replica contracts member cluster transport shard-codec shard sharding base",
+    "routing replica contracts member cluster transport shard-codec shard scheduler sharding base",
   ),
 
   http: system(
@@ -196,8 +196,8 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   routing:
     deterministic(`replica contracts member cluster host raft transport swim shard-codec shard store/collections/paged-string.ts ports sharding
-     encoding base`),
-  pubsub: deterministic("cursor transport ports sharding encoding base"),
+     scheduler/tasks.ts encoding base`),
+  pubsub: deterministic("cursor transport scheduler ports sharding encoding base"),
   cursor: deterministic("replica contracts cluster raft transport ports encoding base"),
   replica:
     deterministic(`contracts member cluster placement/planner.ts placement/usage.ts host log-store raft transport shard-codec shard store config
@@ -212,7 +212,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   eventual: deterministic("crdt placement transport store/memory-cost.ts ports encoding base"),
   crdt: pure("base"),
 
-  member: deterministic("cluster host transport config ports base"),
+  member: deterministic("cluster host transport config scheduler ports base"),
   cluster: deterministic(
     "placement host log-store raft transport swim-codec shard-codec config/presets.ts config/seed-provider.ts scheduler ports sharding encoding base",
   ),

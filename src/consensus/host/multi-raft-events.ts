@@ -14,25 +14,27 @@ export interface MultiRaftEvents {
   onConfiguration(group: GroupId, configuration: Configuration): void;
   /** `node` needs a snapshot of `group`. */
   onSnapshotWanted(group: GroupId, node: NodeId): void;
-  /** A message for a group that is not here. Whoever knows may open the group and return true. */
+  /** A message has arrived for a group without a replica here. Returns true if the listener has opened one. */
   onUnknownGroup(group: GroupId, from: NodeId, message: RaftMessage): boolean;
-  /** Nothing came from `node`, asked or unasked, for longer than an election timeout. The groups know already. */
+  /** `node` has been silent for longer than an election timeout, despite pings. The groups have been notified. */
   onSilent(node: NodeId): void;
   /** An invariant broke: the group has stopped on this node. */
   onGroupFailed(group: GroupId, error: unknown): void;
   /** The machine of a group has halted at an entry; `error`: what was thrown, or null. @see quarantine/entry-guard.ts */
   onHalt?(group: GroupId, error: unknown): void;
-  /** The group lost, with the power of others, what was committed here. Its replica was destroyed, to be filled again. */
+  /** The group has lost entries that were committed here, in a power loss of other nodes. The replica was destroyed, and its leader restores it. */
   onOverruled(group: GroupId, error: OverruledError): void;
   /** The replica belonged to a group that a merge has ended, and was destroyed. */
   onOutdated(group: GroupId): void;
   onCheckpoint(taken: TakenCheckpoint): void;
-  /** It will be tried again. */
+  /** A checkpoint has failed, and will be retried. */
   onCheckpointFailed(group: GroupId, error: Error): void;
-  /** Writes wait for the store for an election timeout; or again none did for several. */
+  /** A write has waited for the store for an election timeout (true), or none has for several timeouts (false). */
   onStoreStalled(stalled: boolean): void;
   /** A durable store has confirmed a write after `tookMs`. Only one write at a time is timed. */
   onWriteTimed?(tookMs: number): void;
+  /** The tick timer, which was set for `tickMs`, has fired. */
+  onTick?(tickMs: number): void;
 }
 
 /**

@@ -217,12 +217,15 @@ export class MultiRaft {
   /** The other nodes that have a replica of one of this node's groups, of one that is awake, or of one of its shards. */
   coReplicas(of: "all" | "awake" | "shards" = "all"): readonly NodeId[] {
     const nodes = new Set<NodeId>();
+    const add = (node: NodeId): void => void nodes.add(node);
     for (const { id, raft } of this.#groups.values()) {
       if ((of === "awake" && raft.quiesced) || (of === "shards" && id === SYSTEM_GROUP)) continue;
       const { voters, votersOutgoing, learners } = raft.configuration;
-      for (const node of [...voters, ...votersOutgoing, ...learners])
-        if (node !== this.#self) nodes.add(node);
+      voters.forEach(add);
+      votersOutgoing.forEach(add);
+      learners.forEach(add);
     }
+    nodes.delete(this.#self);
     return [...nodes];
   }
 
@@ -523,6 +526,7 @@ export class MultiRaft {
   }
 
   #tick(): void {
+    this.#events.onTick?.(this.#options.tickMs);
     this.#writeWatch.tick();
     this.#updateLeases();
     this.splits.tick();

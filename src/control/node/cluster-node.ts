@@ -10,7 +10,7 @@ import { randomBootNonce, randomNodeId } from "../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { NodeMetrics } from "../../servers/admin/status.ts";
 import { notReadyReason, notServingReason } from "../status/health/readiness.ts";
-import { collectMetrics } from "../status/node-metrics.ts";
+import { collectMetrics, replicaGauges } from "../status/node-metrics.ts";
 import type { BaseLayer } from "./assembly/base-layer.ts";
 import { createBaseLayer } from "./assembly/base-layer.ts";
 import type { ListenerSlots, NodeLayers } from "./assembly/connect-layers.ts";
@@ -25,7 +25,35 @@ import type { CloseServers, DrainOptions } from "./lifecycle/shutdown.ts";
 import { startNode } from "./lifecycle/startup.ts";
 import type { NodePorts } from "./node-ports.ts";
 
-export interface ClusterNode extends NodeLayers {
+/** The parts that only other parts of the node use. */
+type InnerPart =
+  | "bulk"
+  | "cacheCounters"
+  | "clockSkew"
+  | "connectedClients"
+  | "forwarding"
+  | "knownLeaders"
+  | "linkIdentity"
+  | "loneStarts"
+  | "lookout"
+  | "memberAddresses"
+  | "memberEvents"
+  | "oldClients"
+  | "olderClients"
+  | "orphanWatch"
+  | "outages"
+  | "ownAddress"
+  | "portWatch"
+  | "releases"
+  | "responsiveness"
+  | "serverPorts"
+  | "shardClocks"
+  | "splitWatch"
+  | "splits"
+  | "storeVersion"
+  | "transfers";
+
+export interface ClusterNode extends Omit<NodeLayers, InnerPart> {
   readonly address: Address;
   /** The port of the cluster address on this machine. */
   readonly boundPort: number;
@@ -39,6 +67,8 @@ export interface ClusterNode extends NodeLayers {
   /** Returns why the node should not be sent requests, or null. It serves even while some shards are down. */
   notServingReason(): string | null;
   metrics(): NodeMetrics;
+  /** Returns only the gauges of the replicas and their memory. */
+  replicaGauges(): NodeMetrics["gauges"];
   /** @see Shutdown.leave */
   leave(closeServers: CloseServers, options?: DrainOptions): Promise<void>;
   /** @see Shutdown.stop */
@@ -149,6 +179,7 @@ function withOperations(node: NodeLayers, ports: NodePorts): ClusterNode {
     notReadyReason: metered.notReadyReason,
     notServingReason: () => notServingReason(node),
     metrics: () => collectMetrics(metered),
+    replicaGauges: () => replicaGauges(metered),
     leave: (closeServers, options) => shutdown.leave(closeServers, options),
     stop: (closeServers) => shutdown.stop(closeServers),
     close: () => lifecycle.close(),

@@ -2,6 +2,7 @@
 
 import { ruleChange, ruleStateOf } from "../../fleet/cluster/settings/rule-state.ts";
 import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
+import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 import type { RuleState } from "../../foundation/sharding/key-rules.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import { ShardMachine } from "../../requests/replica/shard-machine.ts";
@@ -20,10 +21,10 @@ export class RuleSweep {
     this.#node = node;
   }
 
-  /** Called ten times a second. */
-  look(): void {
+  /** Starts the requests that are needed. Returns the delay until its next run. */
+  look(): number {
     const { control, groups, clock } = this.#node;
-    if (control.map === null) return;
+    if (control.map === null) return IDLE;
     const state = ruleStateOf(control.map.shared);
     if (state.epoch !== this.#seen.epoch) this.#seen = { epoch: state.epoch, sinceMs: clock.nowMs() };
     const isAbandoned = state.next !== null && clock.nowMs() - this.#seen.sinceMs > ABANDONED_MS;
@@ -35,6 +36,7 @@ export class RuleSweep {
       if ((own?.epoch ?? 0) < state.epoch) this.#install(shardOfGroup(id), state);
       else if (own !== undefined && own.epoch > state.epoch) this.#adopt(own);
     }
+    return state.next !== null || this.#busy.size > 0 ? SOON : IDLE;
   }
 
   /** Bypasses the router's refusal, because a cluster that restores its backup needs the rules too. */
@@ -46,7 +48,7 @@ export class RuleSweep {
     );
   }
 
-  /** Usually this node's map is only late, and nothing changes. After a promotion or a forced recovery the shards know better. */
+  /** Copies a shard's newer rules to the map, as needed after a promotion or a forced recovery. Changes nothing if the map is only late. */
   #adopt(own: RuleState): void {
     this.#start("map", () =>
       this.#node.control.settings.change(

@@ -29,6 +29,7 @@ import type { Resharding as Proposal, ShardLimits } from "../../fleet/placement/
 import type { Usage } from "../../fleet/placement/usage.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { IDLE } from "../../foundation/scheduler/tasks.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import {
@@ -71,17 +72,19 @@ export class AutoSplit {
   constructor(node: Member, deps: AutoSplitDeps) {
     this.#node = node;
     this.#deps = deps;
+    node.tasks.add(() => this.#reconcile());
     deps.calls.handle(GROWTH_CALL.method, () => encodeGrowthReport(this.#ownReport(), this.#ledSizes()));
   }
 
   /**
-   * Starts a round of measurements if one is due and this node leads the system group. A founder first stores the mode. This runs
-   * every 100 ms.
+   * Starts a round of measurements if one is due and this node leads the system group. A founder first stores the mode. Returns
+   * the delay until its next run.
    */
-  reconcile(): void {
+  #reconcile(): number {
     const { clock, control, nodeId } = this.#node;
     const { map } = control;
-    if (map === null || this.#isBusy || clock.nowMs() < this.#nextRoundMs || !this.#mayBeAuto(map)) return;
+    if (map === null || !this.#mayBeAuto(map)) return IDLE;
+    if (this.#isBusy || clock.nowMs() < this.#nextRoundMs) return this.#nextRoundMs - clock.nowMs();
     const { min, perMember, max, perShard } = ROUND_MS;
     this.#nextRoundMs =
       clock.nowMs() +
@@ -92,6 +95,7 @@ export class AutoSplit {
       this.#run(this.#store(map, combineLimits([this.#ownReport().limits])));
     else if (control.system.isLeader && (map.split === undefined || isMerging(map)) && !isRestoring(map))
       this.#run(this.#round(map, null));
+    return this.#nextRoundMs - clock.nowMs();
   }
 
   /**

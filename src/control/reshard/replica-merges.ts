@@ -45,10 +45,12 @@ export class ReplicaMerges {
     return this.#halvingSinceMs === null ? 0 : this.#node.clock.nowMs() - this.#halvingSinceMs;
   }
 
-  /**
-   * Proposes the next merge step for each shard that this node leads. It runs every 100 ms, and after a change of the cluster
-   * map.
-   */
+  /** Whether an operation is in flight. */
+  get isBusy(): boolean {
+    return this.#proposed.size > 0;
+  }
+
+  /** Proposes the next merge step for each shard that this node leads. */
   reconcile(): void {
     const { control, clock, groups } = this.#node;
     const { map } = control;

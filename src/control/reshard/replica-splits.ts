@@ -36,7 +36,12 @@ export class ReplicaSplits {
     this.#children = new ChildSearch(node);
   }
 
-  /** Called ten times a second, and when the map has changed. */
+  /** Whether a replica is dividing its keys or waits for its split. */
+  get isBusy(): boolean {
+    return this.#dividing.size + this.#proposed.size > 0;
+  }
+
+  /** Starts the next step of each replica that has to split. */
   look(): void {
     const { map } = this.#node.control;
     if (map === null || (map.foundingShards === undefined && map.split === undefined)) return;

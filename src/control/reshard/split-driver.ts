@@ -10,6 +10,7 @@ import { isMerging, isSplitting, servingVersion } from "../../fleet/cluster/spli
 import { askMembers } from "../../fleet/member/ask-members.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 import { halvingsIn } from "../../foundation/sharding/layout-version.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { mergeObstacles } from "./merge-obstacles.ts";
@@ -59,6 +60,11 @@ export class SplitDriver {
     this.#node = node;
     this.#calls = calls;
     this.#clients = clients;
+    node.tasks.add(() => {
+      this.#reconcile();
+      const isBusy = this.#isBusy || this.replicas.isBusy || this.#merges.isBusy;
+      return isBusy || node.control.map?.split !== undefined || this.#outdatedSinceMs !== null ? SOON : IDLE;
+    });
     calls.handle(REPORT_CALL.method, () => encodeSplitReport(this.#ownReport()));
   }
 
@@ -96,9 +102,9 @@ export class SplitDriver {
 
   /**
    * Advances the splits and merges of the local replicas. On the leader of the system group, it also proposes the next step for
-   * the cluster map. It runs every 100 ms.
+   * the cluster map.
    */
-  reconcile(): void {
+  #reconcile(): void {
     const { control, clock, shards } = this.#node;
     const { map } = control;
     this.#merges.reconcile();

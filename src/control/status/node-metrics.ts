@@ -126,7 +126,8 @@ function counters(node: MeteredNode): Record<string, number> {
   };
 }
 
-function gauges(node: MeteredNode): Record<string, number> {
+/** The gauges of the replicas and their memory. The daemon reads them every second, so they must stay cheap. */
+export function replicaGauges(node: MeteredNode): Record<string, number> {
   let led = 0;
   let quiesced = 0;
   let keys = 0;
@@ -173,6 +174,12 @@ function gauges(node: MeteredNode): Record<string, number> {
     cache_off_heap_bytes: offHeapBytes,
     capacity_used_ratio: node.capacity.usedShare,
     transit_bytes: node.transit.usedBytes,
+  };
+}
+
+function gauges(node: MeteredNode): Record<string, number> {
+  return {
+    ...replicaGauges(node),
     answers_waiting: node.forwarding.answersWaiting,
     requests_outstanding: node.router.outstanding,
     rebalance_paused: node.control.map?.settings.rebalancePaused === true ? 1 : 0,

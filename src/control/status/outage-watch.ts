@@ -32,7 +32,6 @@ export interface WatchedMember extends Member {
 export class OutageWatch {
   readonly #node: WatchedMember;
   readonly #outages: Outages;
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: WatchedMember) {
     const { tickMs, electionTimeoutTicks } = node.options;
@@ -43,19 +42,14 @@ export class OutageWatch {
       settledMs: patienceMs,
       notBeforeMs: node.clock.nowMs() + STARTING_MS,
     });
+    node.tasks.every(LOOK_EVERY_MS, () => {
+      if (this.#minds()) this.#tell(this.#outages.look(node.clock.nowMs(), this.#leaderless()));
+    });
   }
 
   /** A request of this node's clients found nobody who could decide it. */
   requestFailed(shard: ShardId): void {
     this.#outages.requestFailed(groupOfShard(shard), this.#node.clock.nowMs());
-  }
-
-  /** To be called again and again. */
-  look(): void {
-    const nowMs = this.#node.clock.nowMs();
-    if (nowMs - this.#lookedAtMs < LOOK_EVERY_MS || !this.#minds()) return;
-    this.#lookedAtMs = nowMs;
-    this.#tell(this.#outages.look(nowMs, this.#leaderless()));
   }
 
   /** The cluster went on without this node. */

@@ -20,6 +20,7 @@ import {
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { readShardId } from "../../foundation/encoding/id-codec.ts";
+import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 
 const KEY_PREFIX = "move/";
 /** More voters than any stable configuration has. */
@@ -50,6 +51,7 @@ export class ShardMoves {
 
   constructor(node: Member) {
     this.#node = node;
+    node.tasks.add(() => this.#look());
   }
 
   mapChanged(map: ClusterMap): void {
@@ -70,8 +72,9 @@ export class ShardMoves {
   }
 
   /** Tells what has been committed since. Every replica looks, for the leader that committed it may be gone. */
-  look(): void {
+  #look(): number {
     for (const group of this.#changed) if (this.#isSettled(group)) this.#changed.delete(group);
+    return this.#changed.size > 0 ? SOON : IDLE;
   }
 
   /** Takes in a broadcast; false when it is about something else. Throws `WireError` on damage. */

@@ -5,8 +5,10 @@
  *
  * Each node compares itself with the median of all machines. Only the node with the wrong clock reports it, unless there is no majority.
  */
+
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Tasks } from "../../foundation/scheduler/tasks.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 
 /** A skew above this limit is reported as a problem. NTP normally keeps clocks within milliseconds. */
@@ -19,6 +21,7 @@ const STALE_MS = 10_000;
 
 export interface ClockSkewDeps {
   readonly clock: Clock;
+  readonly tasks: Pick<Tasks, "every">;
   readonly self: NodeId;
   readonly links: Pick<PeerLinks, "ask" | "linkedPeers">;
   /** Returns the machine of a member, or null if the node is not a member. The workers of a machine share its clock. */
@@ -46,10 +49,10 @@ export class ClockSkew {
   readonly #deps: ClockSkewDeps;
   #leads = new Map<NodeId, Lead>();
   #skewMs = 0;
-  #polledAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: ClockSkewDeps) {
     this.#deps = deps;
+    deps.tasks.every(PERIOD_MS, () => this.poll());
   }
 
   /** How far this node's wall clock is ahead of the median, in milliseconds; negative if it is behind. */
@@ -78,12 +81,10 @@ export class ClockSkew {
     this.#leads.set(peer, { sampledAtMs: clock.nowMs(), estimateMs, confirmedMs });
   }
 
-  /** Updates the skew if that is due. Called with every sweep. */
+  /** Updates the skew, and pings the peers whose samples are stale. */
   poll(): void {
     const { clock, links, onChange } = this.#deps;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#polledAtMs < PERIOD_MS) return;
-    this.#polledAtMs = nowMs;
     const unmeasured = { sampledAtMs: nowMs, estimateMs: 0, confirmedMs: null };
     this.#leads = new Map(links.linkedPeers.map((peer) => [peer, this.#leads.get(peer) ?? unmeasured]));
     for (const [peer, { sampledAtMs, estimateMs, confirmedMs }] of this.#leads) {

@@ -23,6 +23,7 @@ import {
 } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
+import type { Tasks } from "../../foundation/scheduler/tasks.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { Admission } from "./admission.ts";
@@ -70,6 +71,7 @@ export interface ControlPlaneParts {
   /** The earlier lives of this node id; empty in memory mode. */
   readonly formerBoots: () => readonly BootNonce[];
   readonly clock: Clock;
+  readonly tasks: Tasks;
   readonly random: Random;
   readonly groups: MultiRaft;
   readonly links: PeerLinks;
@@ -116,7 +118,6 @@ export class ControlPlane {
   readonly #leader: SystemLeader;
   readonly #admission: Admission;
   readonly #gathering: ReportGathering;
-  readonly #tidier: ReplicaCleanup;
   readonly #groupLinks: GroupLinks;
   /** When this process entered its cluster, on the monotonic clock. */
   enteredAtMs = Number.NEGATIVE_INFINITY;
@@ -131,7 +132,7 @@ export class ControlPlane {
   constructor(parts: ControlPlaneParts) {
     this.#parts = parts;
     this.#self = parts.identity().nodeId;
-    const { groups, calls, clock } = parts;
+    const { groups, calls, clock, tasks } = parts;
     const self = this.#self;
     this.store = new MapStore((map, previous) => this.#mapChanged(map, previous));
     this.store.onFork = (map, previous) => {
@@ -148,6 +149,7 @@ export class ControlPlane {
       self,
       groups,
       clock,
+      tasks,
       calls,
       situation: (group) => this.#situation(group),
       bootOf: (node) => parts.gossip.member(node)?.meta.nonce,
@@ -160,7 +162,7 @@ export class ControlPlane {
       clock,
       systemLeader: () => parts.leaderHint(SYSTEM_GROUP),
       mapVersion: () => this.map?.version ?? 0,
-      onReport: () => this.#leader.look(),
+      onReport: () => this.#leader.reportArrived(),
     });
     this.#replicas = new OwnReplicas({
       self,
@@ -212,11 +214,11 @@ export class ControlPlane {
       lostMajority: parts.lostMajority,
     });
     this.#gathering = new ReportGathering(groups, calls, () => this.map?.version ?? 0);
-    this.#tidier = new ReplicaCleanup({
+    new ReplicaCleanup({
       self,
       groups,
       calls,
-      clock,
+      tasks,
       map: () => this.map,
       leaderHint: (group) => parts.leaderHint(group),
       onClosed: (group) => {
@@ -253,9 +255,7 @@ export class ControlPlane {
       version: parts.version,
       map: () => this.#knownMap(),
     });
-    this.#groupLinks = new GroupLinks({ self, groups, links: parts.links, clock });
-    this.driver.start();
-    this.#groupLinks.start();
+    this.#groupLinks = new GroupLinks({ self, groups, links: parts.links, tasks });
   }
 
   get map(): ClusterMap | null {
@@ -492,12 +492,9 @@ export class ControlPlane {
   close(): void {
     this.#closed = true;
     this.#replicas.close();
-    this.driver.close();
-    this.#groupLinks.close();
     this.board.close();
     this.#spread.close();
     this.#leader.close();
-    this.#tidier.close();
   }
 
   #enterCluster(clusterId: ClusterId, founded: boolean): void {

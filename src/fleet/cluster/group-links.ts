@@ -7,7 +7,7 @@
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
-import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { Tasks } from "../../foundation/scheduler/tasks.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 
 /** How often all groups are looked at: nothing depends on a change being seen. */
@@ -17,27 +17,17 @@ export interface GroupLinksParts {
   readonly self: NodeId;
   readonly groups: MultiRaft;
   readonly links: Pick<PeerLinks, "channel">;
-  readonly clock: Clock;
+  readonly tasks: Tasks;
 }
 
 export class GroupLinks {
   readonly #parts: GroupLinksParts;
-  #timer: Timer | null = null;
 
   constructor(parts: GroupLinksParts) {
     this.#parts = parts;
-  }
-
-  /** Begins, and goes on until {@link close}. */
-  start(): void {
-    this.#timer = this.#parts.clock.setTimer(ROUND_MS, () => {
-      this.start();
-      for (const { id } of this.#parts.groups.groups()) this.look(id);
+    parts.tasks.every(ROUND_MS, () => {
+      for (const { id } of parts.groups.groups()) this.look(id);
     });
-  }
-
-  close(): void {
-    this.#timer?.cancel();
   }
 
   /** The members of `group` may have changed: dials those to whom there is no link. */

@@ -22,6 +22,9 @@ import type { SystemGroup } from "./system-group.ts";
 const SOON_MS = 20;
 /** How often it is looked at anyway. */
 const BEAT_MS = 250;
+/** After this time without a change of the map or the members, the leader plans only every {@link CALM_BEAT_MS}. */
+const CALM_AFTER_MS = 30_000;
+const CALM_BEAT_MS = 1_000;
 const WARN_EVERY_MS = 600_000;
 
 export interface SystemLeaderParts {
@@ -42,6 +45,7 @@ export class SystemLeader {
   readonly #parts: SystemLeaderParts;
   readonly #timer: SoonestTimer;
   #busy = false;
+  #changedAtMs = 0;
   #checkedUsage: FleetUsage | null = null;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   #members = "";
@@ -52,9 +56,8 @@ export class SystemLeader {
     this.#parts = parts;
     this.#timer = new SoonestTimer(parts.clock, () => {
       this.#beat();
-      this.#timer.within(BEAT_MS);
+      if (parts.system.group?.isLeader === true) this.#timer.within(this.#isCalm ? CALM_BEAT_MS : BEAT_MS);
     });
-    this.#timer.within(BEAT_MS);
   }
 
   /** This node may have begun to lead: what it thought it knew of the past is worth nothing. */
@@ -66,11 +69,21 @@ export class SystemLeader {
 
   /** Something that may matter has changed. */
   look(): void {
-    this.#timer.within(SOON_MS);
+    this.#changedAtMs = this.#parts.clock.nowMs();
+    this.reportArrived();
+  }
+
+  /** A member has reported its groups or its usage, which members also do when nothing has changed. */
+  reportArrived(): void {
+    if (!this.#isCalm && this.#parts.system.group?.isLeader === true) this.#timer.within(SOON_MS);
   }
 
   close(): void {
     this.#timer.close();
+  }
+
+  get #isCalm(): boolean {
+    return this.#parts.clock.nowMs() - this.#changedAtMs >= CALM_AFTER_MS;
   }
 
   #beat(): void {
@@ -78,7 +91,7 @@ export class SystemLeader {
     const map = this.#parts.map();
     if (map === null || !system.isLeader || this.#busy) return;
     this.#noteMembers(map);
-    const usage = this.#parts.usage.forPlanning(map, this.#membersChangedAtMs, () => this.look());
+    const usage = this.#parts.usage.forPlanning(map, this.#membersChangedAtMs, () => this.reportArrived());
     if (usage !== null) this.#warnOfUnmetGoals(map, usage);
     const gossip = this.#parts.gossip();
     const commands = planControl(

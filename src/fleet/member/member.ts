@@ -12,6 +12,7 @@ import type { BootNonce, GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { WorkerPlace } from "../../foundation/ports/worker.ts";
+import type { Tasks } from "../../foundation/scheduler/tasks.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { LogLevel, NodeEvents } from "./node-events.ts";
 
@@ -48,6 +49,7 @@ export interface Member {
   readonly boot: BootNonce;
   readonly options: NodeOptions;
   readonly clock: Clock;
+  readonly tasks: Tasks;
   readonly groups: MultiRaft;
   readonly control: ControlPlane;
   readonly gossip: Gossip;

@@ -5,6 +5,7 @@
  */
 
 import { CremaError } from "../../foundation/base/errors.ts";
+import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 import type { MapMember } from "../cluster/cluster-map.ts";
 import { machineOf } from "../cluster/machine-members.ts";
 import type { Member } from "./member.ts";
@@ -28,13 +29,14 @@ export class NamesakeWatch {
     this.#node = node;
   }
 
-  /** Ends the grace of the namesakes that gossip has found dead. The node calls this periodically. */
-  poll(): void {
+  /** Ends the grace of the namesakes that gossip has found dead. Returns the delay until its next run. */
+  look(): number {
     const node = this.#node;
     const { clock, control, gossip, lifecycle, log, options } = node;
-    if (!options.replaceNamesake || !control.isListed || lifecycle.isEnding) return;
-    if (clock.nowMs() < this.#pausedUntilMs) return;
-    for (const member of namesakesOf(node)) {
+    if (!options.replaceNamesake || !control.isListed || lifecycle.isEnding) return IDLE;
+    if (clock.nowMs() < this.#pausedUntilMs) return SOON;
+    const namesakes = namesakesOf(node);
+    for (const member of namesakes) {
       const { nodeId, state } = member;
       const heard = gossip.member(nodeId)?.state;
       // Gossip tells a new node only about the living members.
@@ -50,5 +52,6 @@ export class NamesakeWatch {
           ),
       );
     }
+    return namesakes.some(({ state }) => state === "alive") ? SOON : IDLE;
   }
 }

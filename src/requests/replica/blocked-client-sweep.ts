@@ -1,9 +1,10 @@
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import { shardOfGroup } from "../../foundation/base/ids.ts";
+import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 import { ShardMachine } from "./shard-machine.ts";
 import type { ShardService } from "./shard-service.ts";
 
-/** What the leader of a shard does for the calls that wait there: it lets nodes ask anew, and ends the calls of those that have died. */
+/** The leader's duties for blocked clients: it ends overdue long polls, and drops the waiters of nodes that no longer poll. */
 export class BlockedClientSweep {
   readonly #groups: MultiRaft;
   readonly #service: ShardService;
@@ -13,8 +14,9 @@ export class BlockedClientSweep {
     this.#service = service;
   }
 
-  /** Called ten times a second; cheap where nobody waits. */
-  look(): void {
+  /** Checks the shards that have blocked clients. Returns the delay until its next run. */
+  look(): number {
+    let delayMs = IDLE;
     for (const group of this.#groups.groups()) {
       const { machine } = group;
       if (!(machine instanceof ShardMachine)) continue;
@@ -24,10 +26,12 @@ export class BlockedClientSweep {
         questions.drop();
         continue;
       }
+      delayMs = SOON;
       const nowMs = group.machineClock.nowMs();
       questions.release(cache, nowMs);
       for (const missed of questions.missed(cache.waits.owners(), nowMs))
         this.#service.dropWaits(shardOfGroup(group.id), missed);
     }
+    return delayMs;
   }
 }

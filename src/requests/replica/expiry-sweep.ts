@@ -11,6 +11,7 @@ import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { shardOfGroup } from "../../foundation/base/ids.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
+import { IDLE } from "../../foundation/scheduler/tasks.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
 import { ShardMachine } from "./shard-machine.ts";
@@ -40,15 +41,20 @@ export class ExpirySweep {
     this.#background = background;
   }
 
-  /** Finds out which shards have something due, and begins. Called ten times a second; cheap when nothing is due. */
-  look(): void {
-    if (!this.#service.expiresByItself) return;
-    for (const group of this.#groups.groups())
-      if (group.machine instanceof ShardMachine && isDue(group, group.machine))
-        this.#line.add(shardOfGroup(group.id));
+  /** Starts removals on the shards that have expired keys. Returns the delay until the next key expires. */
+  look(): number {
+    let delayMs = IDLE;
+    for (const group of this.#groups.groups()) {
+      if (!(group.machine instanceof ShardMachine)) continue;
+      const dueInMs = nextExpiryInMs(group, group.machine);
+      if (dueInMs <= 0 && this.#service.expiresByItself) this.#line.add(shardOfGroup(group.id));
+      delayMs = Math.min(delayMs, dueInMs);
+    }
+    if (!this.#service.expiresByItself) return delayMs;
     if (!this.#goesOn) this.#awaited = null;
     this.#goesOn = false;
     this.#removeNext();
+    return delayMs;
   }
 
   #removeNext(): void {
@@ -66,13 +72,13 @@ export class ExpirySweep {
     const group = this.#service.group(shard);
     const machine = this.#service.machine(shard);
     if (group === undefined || machine === undefined || this.#underWay.has(shard)) return false;
-    if (!isDue(group, machine)) return false;
+    if (nextExpiryInMs(group, machine) > 0) return false;
     const due = machine.cache.dueExpiries(group.machineClock.nowMs(), EXPIRIES_PER_ENTRY_MAX);
     this.#underWay.add(shard);
     this.#service.removeExpired(group, withinBytes(due), {
       answered: (removed) => {
         // Those that an undecided transaction claims wait for the next look.
-        if (removed !== 0 && isDue(group, machine)) this.#line.add(shard);
+        if (removed !== 0 && nextExpiryInMs(group, machine) <= 0) this.#line.add(shard);
         this.#goesOn = true;
         this.#ended(shard);
       },
@@ -89,9 +95,10 @@ export class ExpirySweep {
   }
 }
 
-function isDue(group: RaftGroup<unknown> | RaftGroup<Reply>, machine: ShardMachine): boolean {
-  const nextMs = machine.cache.nextExpiryMs();
-  return nextMs !== null && group.isReadyLeader && nextMs <= group.machineClock.nowMs();
+/** Returns the time until the next key expires, or infinity if this node has none to remove. */
+function nextExpiryInMs(group: RaftGroup<unknown> | RaftGroup<Reply>, machine: ShardMachine): number {
+  const nextMs = group.isReadyLeader ? machine.cache.nextExpiryMs() : null;
+  return nextMs === null ? Number.POSITIVE_INFINITY : nextMs - group.machineClock.nowMs();
 }
 
 /** The first of `items` that fit one entry; one at least. */

@@ -2,6 +2,7 @@
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
+import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 import { SWEEP_ITEMS_MAX } from "../../storage/shard/locks/lock-table.ts";
 import { ShardMachine } from "./shard-machine.ts";
 import type { ShardService } from "./shard-service.ts";
@@ -17,8 +18,9 @@ export class LockSweep {
     this.#service = service;
   }
 
-  /** Called ten times a second; cheap without locks. */
-  look(): void {
+  /** Checks the shards that have locks. Returns the delay until its next run. */
+  look(): number {
+    let delayMs = IDLE;
     for (const group of this.#groups.groups()) {
       const { machine } = group;
       if (!(machine instanceof ShardMachine)) continue;
@@ -28,9 +30,11 @@ export class LockSweep {
         lockQuestions.drop();
         continue;
       }
+      delayMs = SOON;
       lockQuestions.release(cache, group.machineClock.nowMs());
       this.#sweep(shardOfGroup(group.id));
     }
+    return delayMs;
   }
 
   #sweep(shard: ShardId): void {

@@ -42,6 +42,9 @@ export class LongPolls {
   readonly #held = new Map<BootNonce, Question>();
   readonly #askers = new Map<BootNonce, Asker>();
 
+  /** Called when a poll is held while no other is, so that a timer will release it. */
+  onHeld: () => void = () => {};
+
   get size(): number {
     return this.#held.size;
   }
@@ -49,6 +52,7 @@ export class LongPolls {
   ask(cache: CacheMachine, query: Question["query"], nowMs: number, sink: AttemptSink): void {
     const { owner } = query;
     const before = this.#held.get(owner);
+    if (this.#held.size === 0) this.onHeld();
     this.#askers.set(owner, { sink, heardMs: nowMs, expectedMs: Number.POSITIVE_INFINITY });
     this.#held.set(owner, { query, sink, sinceMs: nowMs });
     before?.sink.answered([], cache.appliedIndex);

@@ -12,6 +12,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
@@ -53,8 +54,8 @@ export class TagSweep {
     this.#clock = clock;
   }
 
-  /** Called ten times a second; cheap without tags. */
-  look(): void {
+  /** Renews the budget and continues the walk. Returns the delay until its next run. */
+  look(): number {
     const led = new Map<ShardId, CacheMachine>();
     for (const { id, machine, isReadyLeader } of this.#groups.groups())
       if (isReadyLeader && machine instanceof ShardMachine && machine.cache.computed.candidateCount > 0)
@@ -71,6 +72,7 @@ export class TagSweep {
     }
     this.#budget = Math.min(CHECKS_PER_LOOK_MAX, budget);
     if (led.size > 0 && !this.#isRunning && this.#router.allows(SINCE.transactions)) void this.#run();
+    return led.size > 0 ? SOON : IDLE;
   }
 
   async #run(): Promise<void> {

@@ -19,7 +19,7 @@ const RECALL_MS = 1_000;
 /** How long nobody is heard of before others are asked for what gossip told them, and again; longer in a large fleet. */
 const ASK_AFTER_MS = 3_000;
 
-export interface KnownLeadersDeps extends QuorumView, Pick<Member, "leaders"> {
+export interface KnownLeadersDeps extends QuorumView, Pick<Member, "leaders" | "tasks"> {
   readonly shards: ShardService;
   readonly version: VersionGate;
   routeChanged(group: GroupId): void;
@@ -30,7 +30,6 @@ export class KnownLeaders {
   readonly hints: LeaderGossip;
   readonly unheard: UnheardMembers;
   readonly #node: KnownLeadersDeps;
-  #recalledAtMs = 0;
   /** Since when some leader is missing, or others were asked; null: none is. */
   #missingSinceMs: number | null = null;
 
@@ -38,6 +37,7 @@ export class KnownLeaders {
     this.#node = node;
     this.unheard = new UnheardMembers(node);
     this.hints = new LeaderGossip(node.gossip, node.clock, node.nodeId);
+    node.tasks.every(RECALL_MS, () => this.recall());
   }
 
   /** A replica here has another leader, or leads itself. */
@@ -106,8 +106,6 @@ export class KnownLeaders {
    */
   recall(): void {
     const nowMs = this.#node.clock.nowMs();
-    if (nowMs - this.#recalledAtMs < RECALL_MS) return;
-    this.#recalledAtMs = nowMs;
     this.unheard.look();
     let isMissing = false;
     for (const id of shardsOf(this.#node.control.map).allGroups) {

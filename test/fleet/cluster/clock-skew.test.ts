@@ -16,6 +16,7 @@ function meter(machines: readonly number[]) {
   const all = [0, ...machines];
   const skew = new ClockSkew({
     clock,
+    tasks: { every() {} },
     self,
     links: { ask: () => {}, linkedPeers: peers },
     machineOf: (node) => nodes[all.indexOf(all[nodes.indexOf(node)] ?? 0)] ?? null,

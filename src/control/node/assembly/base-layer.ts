@@ -15,6 +15,7 @@ import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { WorkerPlace } from "../../../foundation/ports/worker.ts";
 import { Background } from "../../../foundation/scheduler/background.ts";
+import { Tasks } from "../../../foundation/scheduler/tasks.ts";
 import { TurnWatch } from "../../../foundation/scheduler/turn-watch.ts";
 import { Bulk } from "../../../network/transport/bulk.ts";
 import type { Identity, Timeline } from "../../../network/transport/format/handshake-codec.ts";
@@ -63,6 +64,7 @@ export interface BaseLayer {
   readonly storeVersion: StoreVersion;
   readonly turns: TurnWatch;
   readonly background: Background;
+  readonly tasks: Tasks;
   readonly ownAddress: OwnAddress;
   /** The Redis and HTTP ports that the node advertises; 0: closed. */
   readonly serverPorts: { respPort: number; httpPort: number };
@@ -97,6 +99,9 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
   const turns = ports.turns ?? new TurnWatch(clock, 0, () => {});
   const events =
     ports.events ?? new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`));
+  const tasks = resources.add(new Tasks(clock, turns));
+  // The events outlive this instance of the node.
+  resources.add({ close: events.add(() => tasks.wake()) });
   const standing = new NodeStanding(
     lifecycle,
     (next) => above.listener.standingChanged(next),
@@ -168,6 +173,7 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     storeVersion,
     turns,
     background,
+    tasks,
     ownAddress,
     serverPorts,
     links,

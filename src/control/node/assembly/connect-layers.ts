@@ -47,6 +47,7 @@ export function connectLayers(node: NodeLayers, slots: ListenerSlots, initial: I
     gossipEvent: (event) => onGossipEvent(node, node.knownLeaders.hints, event),
     identityChanged: () => node.membership.identityChanged(),
     routeChanged: (group) => {
+      node.tasks.wake();
       node.router.routeChanged(group);
       if (group !== SYSTEM_GROUP) node.messages.logged?.leaderChanged(shardOfGroup(group));
     },
@@ -71,6 +72,7 @@ function baseListener(node: NodeLayers): BaseListener {
       node.membership.moved();
     },
     standingChanged: (standing) => {
+      node.tasks.wake();
       node.groups.setStanding(standing);
       node.gossip.updateMeta({ reluctant: standing !== "leads" });
       // A leader that gossip missed would keep this node as a voter, and try to hand leadership back to it.
@@ -106,6 +108,7 @@ function raftListener(node: NodeLayers): ConsensusListener["raft"] {
       node.gossip.probeNow(peer);
     },
     onHalt: (group, error) => node.quarantines.halted(group, error),
+    onTick: (tickMs) => node.responsiveness.tick(tickMs),
     onWriteTimed: (tookMs) => node.responsiveness.meter.writeConfirmed(tookMs),
   };
 }
@@ -116,6 +119,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     formerBoots: () => membership.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
+      node.tasks.wake();
       followRepairs(node);
       if (map.halvings !== undefined)
         node.shards.newestLayout = Math.max(node.shards.newestLayout, servingVersion(map));
@@ -136,6 +140,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     onRemoved: () => membership.outcast((control.map?.members ?? []).map(({ address }) => address)),
     onSuperseded: (successor) => membership.timelines.superseded(successor),
     onReplicaClosed: (group) => {
+      node.tasks.wake();
       if (group === SYSTEM_GROUP) return;
       node.watches.onReplicaChanged(shardOfGroup(group));
       node.messages.logged?.backlog.reset(shardOfGroup(group));

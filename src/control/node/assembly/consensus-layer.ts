@@ -57,6 +57,7 @@ export interface ConsensusListener {
       | "onSilent"
       | "onHalt"
       | "onWriteTimed"
+      | "onTick"
     >
   >;
   readonly control: Pick<
@@ -90,7 +91,7 @@ export interface ConsensusLayerDeps {
 
 export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const { base, random, resources, above } = deps;
-  const { clock, options, links, calls, version, storeVersion, identity } = base;
+  const { clock, tasks, options, links, calls, version, storeVersion, identity } = base;
   const leases = new LeasePolicy(deps.ports.leaseClock ?? clock, {
     isConfigured: (): boolean =>
       readLeasesOf(control.map, options.readLeases) && version.allows(SINCE.readLeases),
@@ -112,6 +113,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       identity,
       worker: base.worker,
       clock,
+      tasks,
       random: random.control,
       groups,
       links,
@@ -161,6 +163,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
     new KnownLeaders({
       nodeId: base.nodeId,
       clock,
+      tasks,
       links,
       groups,
       shards,
@@ -187,6 +190,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   });
   const clockSkew = new ClockSkew({
     clock,
+    tasks,
     self: base.nodeId,
     links,
     machineOf: (node) => {
@@ -265,6 +269,7 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps, leases
       onCheckpointFailed: (group, error) =>
         base.log("warn", `checkpoint of group ${group} failed and will be retried: ${error.message}`),
       onWriteTimed: (tookMs) => above.listener.raft.onWriteTimed(tookMs),
+      onTick: (tickMs) => above.listener.raft.onTick(tickMs),
       onStoreStalled: (stalled) => base.standing.stallChanged(stalled),
     },
     leases,

@@ -17,11 +17,15 @@ import { TransitBudget } from "../../../foundation/scheduler/transit-budget.ts";
 import { Eventual } from "../../../keyspaces/eventual/eventual.ts";
 import type { EventualMember } from "../../../keyspaces/eventual/owners.ts";
 import { Replica } from "../../../keyspaces/eventual/replica.ts";
+import { BlockedClientSweep } from "../../../requests/replica/blocked-client-sweep.ts";
 import { Capacity } from "../../../requests/replica/capacity/capacity.ts";
 import { splitRelief } from "../../../requests/replica/capacity/growth-pace.ts";
 import { OwnUsage } from "../../../requests/replica/capacity/own-usage.ts";
 import { workerShare } from "../../../requests/replica/capacity/worker-share.ts";
 import { ShardClocks } from "../../../requests/replica/clocks/shard-clocks.ts";
+import { ExpirySweep } from "../../../requests/replica/expiry-sweep.ts";
+import { LockSweep } from "../../../requests/replica/lock-sweep.ts";
+import { sweepPins } from "../../../requests/replica/pin-sweep.ts";
 import { Quarantines } from "../../../requests/replica/quarantine/quarantines.ts";
 import { limitScaleOf } from "../../../storage/shard/limit-scale.ts";
 import { goingWith } from "../lifecycle/going-together.ts";
@@ -50,11 +54,12 @@ export interface DataLayerDeps {
 }
 
 export function createDataLayer({ node, ports, resources }: DataLayerDeps): DataLayer {
-  const { clock, options, groups, shards, calls, background } = node;
+  const { clock, tasks, options, groups, shards, calls, background } = node;
   const eventual = resources.add(createEventual(node, ports.replica ?? new Replica(node.boot)));
   const capacity = new Capacity({
     self: node.nodeId,
     clock,
+    tasks,
     options,
     version: node.version,
     memory: ports.memory ?? null,
@@ -72,6 +77,13 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
   });
   const transit = ports.transit ?? new TransitBudget(clock);
   transit.dataBytesMax = () => capacity.ofMachine.limit.bytes;
+  for (const sweep of [
+    new ExpirySweep(groups, shards, background),
+    new BlockedClientSweep(groups, shards),
+    new LockSweep(groups, shards),
+  ])
+    tasks.add(() => sweep.look());
+  tasks.add(() => sweepPins(groups, transit, capacity.gate));
   const usage = new OwnUsage(groups, capacity, ports.keyHash.modulo);
   node.control.usage.serve(() => usage.report(node.control.map, clock.nowMs()));
   shards.gate = capacity.gate;

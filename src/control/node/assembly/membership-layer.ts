@@ -1,7 +1,8 @@
-/** Layer 5 of a node: how it finds, joins and leaves a cluster, what it reports about it, and its periodic sweep. */
+/** Layer 5 of a node: how it finds, joins and leaves a cluster, and what it reports about it. */
 
 import { Listening } from "../../../fleet/cluster/founding/listening.ts";
 import { SystemRecovery } from "../../../fleet/cluster/recovery/system-recovery.ts";
+import { NamesakeWatch } from "../../../fleet/member/namesakes.ts";
 import type { Usage } from "../../../fleet/placement/usage.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
 import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
@@ -16,6 +17,7 @@ import { AutomaticBackups } from "../../../streams/backup/automatic-backups.ts";
 import { Repairs } from "../../../streams/backup/restore/repairs.ts";
 import { RuleChanges } from "../../placement-rules/rule-changes.ts";
 import { RuleSuggestions } from "../../placement-rules/rule-suggestions.ts";
+import { RuleSweep } from "../../placement-rules/rule-sweep.ts";
 import { AutoSplit } from "../../reshard/auto-split.ts";
 import { LoadMeter } from "../../reshard/load-meter.ts";
 import { Resharding } from "../../reshard/resharding.ts";
@@ -28,6 +30,7 @@ import { ClusterView } from "../../status/cluster-view.ts";
 import { MemberEvents } from "../../status/events/member-events.ts";
 import { ExportProblems } from "../../status/export-problems.ts";
 import { HealthReports } from "../../status/health/health-reports.ts";
+import { announceReadiness } from "../../status/health/readiness.ts";
 import { StartGate } from "../../status/health/start-gate.ts";
 import { MemberMetrics } from "../../status/member-metrics.ts";
 import { MemberReleases } from "../../status/member-releases.ts";
@@ -46,7 +49,6 @@ import { Shutdown } from "../lifecycle/shutdown.ts";
 import { MemberAddresses } from "../membership/member-addresses.ts";
 import { Membership } from "../membership/membership.ts";
 import type { NodePorts } from "../node-ports.ts";
-import { NodeSweep } from "../node-sweep.ts";
 import { LostWorkers } from "../recovery/lost-workers.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
@@ -84,7 +86,8 @@ export interface MembershipLayer {
   readonly splitWatch: SplitWatch;
   readonly oldClients: OldClientRequests;
   readonly olderClients: OlderClients;
-  readonly sweep: NodeSweep;
+  /** Emits `ready` or `not-ready` now, if readiness has changed. */
+  readonly checkReadiness: () => void;
   readonly repairs: Repairs;
   readonly usages: Resharding["usages"];
   readonly shutdown: Shutdown;
@@ -218,6 +221,7 @@ export function createMembershipLayer({
   const autoSplit = new AutoSplit(node, { calls, resharding, meter, splits });
   const clients = new MemberClients(node, calls);
   const ownActivity = new MemberActivity({ ...node, clients });
+  for (const watch of [new RuleSweep(node), new NamesakeWatch(node)]) node.tasks.add(() => watch.look());
   return {
     membership,
     memberAddresses,
@@ -249,22 +253,7 @@ export function createMembershipLayer({
     splitWatch,
     oldClients,
     olderClients,
-    sweep: resources.add(
-      new NodeSweep({
-        ...serving,
-        health,
-        ownProblems,
-        ownActivity,
-        startGate,
-        memberEvents,
-        moves,
-        outages,
-        splits,
-        autoSplit,
-        oldClients,
-        orphanWatch,
-      }),
-    ),
+    checkReadiness: announceReadiness({ ...serving, health, startGate }),
     repairs: resources.add(new Repairs({ ...node, usages }, stores)),
     usages,
     shutdown: new Shutdown(serving),

@@ -17,16 +17,19 @@ import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { CacheApi } from "../../../library/api/cache-api.ts";
 import { directRoute, MessageApi } from "../../../library/api/message-api.ts";
 import { ServiceRegistry } from "../../../library/services/service-registry.ts";
+import { isLiving } from "../../../network/swim/member.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
 import { HeadRounds } from "../../../requests/cursor/head-rounds.ts";
 import { ProgressChecks } from "../../../requests/cursor/progress-checks.ts";
 import type { ShardLogs } from "../../../requests/pubsub/logged/logged-messages.ts";
 import { PubSub } from "../../../requests/pubsub/pubsub.ts";
+import { TagSweep } from "../../../requests/replica/tag-sweep.ts";
 import { CrossShardExecutor } from "../../../requests/routing/cross-shard/executor.ts";
 import { Forwarding } from "../../../requests/routing/forwarding.ts";
 import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
 import { UploadOrder } from "../../../requests/routing/long-strings/upload-order.ts";
 import { Router } from "../../../requests/routing/router.ts";
+import { OrphanedTransactions } from "../../../requests/routing/transactions/orphaned-transactions.ts";
 import { MeteredRequests } from "../../../requests/traffic/metered-requests.ts";
 import { OWN_PROGRAM, RequestMeter } from "../../../requests/traffic/request-meter.ts";
 import { answerUser } from "../../../servers/client-access/change-rights.ts";
@@ -191,6 +194,12 @@ export function createRequestLayer({
     }),
   });
   router.crossShard = crossShard;
+  const orphaned = new OrphanedTransactions(node.groups, router.writes, (other) => {
+    const member = node.gossip.member(other);
+    return member !== undefined && !isLiving(member);
+  });
+  for (const sweep of [orphaned, new TagSweep(node.groups, router, clock)])
+    node.tasks.add(() => sweep.look());
   const backups = new Backups({
     self,
     clock,
@@ -237,7 +246,7 @@ export function createRequestLayer({
 function shardLogsOf(
   node: Pick<
     BaseLayer & ConsensusLayer,
-    "nodeId" | "clock" | "version" | "control" | "shards" | "leaders" | "log"
+    "nodeId" | "clock" | "tasks" | "version" | "control" | "shards" | "leaders" | "log"
   >,
   acknowledgedIndex: (shard: ShardId) => number,
 ): Omit<ShardLogs, "heads" | "progress"> {
@@ -245,6 +254,7 @@ function shardLogsOf(
   return {
     self,
     clock,
+    tasks: node.tasks,
     version,
     acknowledgedIndex,
     warn: (text) => node.log("warn", text),

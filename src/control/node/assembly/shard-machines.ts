@@ -48,6 +48,7 @@ export function createShardMachine(
   });
   machine.repair = repairPhaseOf(repairStateOf(node.control.map?.shared), shard);
   machine.tap = node.changeServer.createTap(shard, machine);
+  for (const polls of [machine.questions, machine.lockQuestions]) polls.onHeld = () => node.tasks.wake();
   const state = initial?.get(shard);
   if (state !== undefined) {
     initial?.delete(shard);
@@ -59,7 +60,7 @@ export function createShardMachine(
 
 /** `cache` returns the replica's current state, which a snapshot replaces. */
 function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine): ShardHost {
-  const { capacity, watches, shardClocks, version } = node;
+  const { capacity, watches, shardClocks, version, tasks } = node;
   return {
     isWatched: () => watches.isListening,
     hasImmutableEntries: true,
@@ -89,8 +90,12 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
     },
     onRestored: () => node.messages.logged?.backlog.reset(shard),
     onReplaced: () => watches.onReplicaChanged(shard),
-    onHolding: () => capacity.changed(shard, cache()),
+    onHolding: () => {
+      capacity.changed(shard, cache());
+      tasks.wake();
+    },
     onLeading: () => {
+      tasks.wake();
       shardClocks.beginLeading(shard);
       node.shards.beganLeading(shard);
     },

@@ -39,12 +39,12 @@ export class OrphanWatch {
   readonly #node: OrphanWatchDeps;
   #connectedAtMs: number;
   #sightedAtMs = Number.NEGATIVE_INFINITY;
-  #checkedAtMs = Number.NEGATIVE_INFINITY;
   #isChecking = false;
 
   constructor(node: OrphanWatchDeps) {
     this.#node = node;
     this.#connectedAtMs = node.clock.nowMs();
+    if (node.options.weight === 0) node.tasks.every(CHECK_MS, () => this.#poll());
     node.calls.handle(METHOD_ORPHANED, () => this.#isOrphaned());
   }
 
@@ -53,12 +53,11 @@ export class OrphanWatch {
     this.#sightedAtMs = this.#node.clock.nowMs();
   }
 
-  /** Checks whether all members with data are gone, and calls `onOrphaned` if so. The node calls this periodically. */
-  poll(): void {
-    const { clock, control, gossip, hooks, lifecycle, links, log, nodeId: self, options } = this.#node;
+  /** Checks whether all members with data are gone, and calls `onOrphaned` if so. */
+  #poll(): void {
+    const { clock, control, gossip, hooks, lifecycle, links, log, nodeId: self } = this.#node;
     const nowMs = clock.nowMs();
-    if (options.weight > 0 || this.#isChecking || nowMs - this.#checkedAtMs < CHECK_MS) return;
-    this.#checkedAtMs = nowMs;
+    if (this.#isChecking) return;
     const { map } = control;
     const holders = this.#remainingHolders();
     const alive = holders.filter(({ nodeId }) => gossip.member(nodeId)?.state === "alive");

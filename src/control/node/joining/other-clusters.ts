@@ -17,6 +17,7 @@ import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import type { ClusterId, NodeId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import { IDLE, SOON } from "../../../foundation/scheduler/tasks.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone, wasAlwaysOneMachine } from "./cluster-switch.ts";
 import { isOrphanedMember } from "./orphan-watch.ts";
@@ -71,7 +72,7 @@ export class OtherClusters {
 
   /** `onRefusal`: clients must be refused for this reason from now on, or served again (null). */
   constructor(
-    node: Member & { readonly calls: Rpc },
+    node: Member & { readonly calls: Rpc; readonly hooks: { onGiveUp(successor: Address): void } },
     listening: Listening,
     random: Random,
     onRefusal: (reason: string | null) => void,
@@ -80,6 +81,11 @@ export class OtherClusters {
     this.#listening = listening;
     this.#pauseMs = random.nextBetween(PAUSE_MIN_MS, PAUSE_MAX_MS);
     this.#onRefusal = onRefusal;
+    node.tasks.add(() => {
+      const successor = this.#successor();
+      if (successor !== null && !node.lifecycle.leavesForGood) node.hooks.onGiveUp(successor);
+      return this.givesWay && !this.#told ? SOON : IDLE;
+    });
     void listening.over.then(() => this.#look());
   }
 
@@ -158,7 +164,7 @@ export class OtherClusters {
    * As {@link met}, now and then: when the other cluster was met it may not have been known yet whether this one is empty. If it is
    * not, people are told what to do.
    */
-  sweep(): Address | null {
+  #successor(): Address | null {
     if (this.#told || !this.givesWay) return null;
     const written = wasAlwaysAlone(this.#node) ? isWritten(this.#node) : true;
     if (written === false) return this.#owner?.from ?? null;
@@ -205,6 +211,7 @@ export class OtherClusters {
   }
 
   #look(): void {
+    this.#node.tasks.wake();
     const reason = this.#reason() ?? this.#ofClone ?? this.#ofOtherWorker;
     if (reason === this.#refusal) return;
     this.#refusal = reason;

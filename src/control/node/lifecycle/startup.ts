@@ -19,7 +19,6 @@ export interface StartupDeps extends Member {
   readonly memberAddresses: MemberAddresses;
   readonly otherClusters: OtherClusters;
   readonly portWatch: PortWatch;
-  readonly sweep: { start(): void };
 }
 
 /** Starts `node`, unless another process runs under its id, or its cluster has gone on without it. */
@@ -27,7 +26,7 @@ export function startNode(node: StartupDeps, ports: Pick<NodePorts, "past" | "st
   node.membership.checkFormerSelf(() => node.membership.timelines.checkAtStart(() => restore(node, ports)));
 }
 
-/** Restores the stored state, and starts Raft ticks, gossip and the sweep. */
+/** Restores the stored state, and starts Raft ticks, gossip and the tasks. */
 function restore(node: StartupDeps, ports: Pick<NodePorts, "past" | "store">): void {
   const { lifecycle, control } = node;
   const { past, store } = ports;
@@ -53,7 +52,7 @@ function restore(node: StartupDeps, ports: Pick<NodePorts, "past" | "store">): v
   // The boot nonce must be on disk before a peer learns it, or after a restart it would look like a duplicate of this node.
   if (node.durable) void recorded.then(() => join(node, isReturning));
   else join(node, isReturning);
-  node.sweep.start();
+  node.tasks.start();
 }
 
 /** Looks for a cluster, or announces the node's return to its own. */

@@ -15,6 +15,7 @@ import type { LockQueue, Ticket } from "../../../storage/shard/locks/lock-queue.
 import { SHARED } from "../../../storage/shard/locks/lock-records.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 
+const SAMPLE_MS = 1_000;
 const ENTRIES_MAX = 1_000;
 const CLIENT_NAME_BYTES_MAX = 128;
 const LOCK_NAMES_BYTES_MAX = 512 * 1024;
@@ -50,10 +51,11 @@ export class MemberActivity {
     this.#node = node;
     this.#embeddedRate = new RecentRate(node.clock.nowMs());
     this.#embeddedRequests = this.#countEmbedded();
+    node.tasks.every(SAMPLE_MS, () => this.#sample());
   }
 
-  /** Updates the rate of the embedding program, whose local reads are too fast to read a clock. Called with every sweep. */
-  poll(): void {
+  /** Updates the rate of the embedding program, whose local reads are too fast to read a clock. */
+  #sample(): void {
     const requests = this.#countEmbedded();
     this.#embeddedRate.add(requests - this.#embeddedRequests, this.#node.clock.nowMs());
     this.#embeddedRequests = requests;
@@ -63,7 +65,7 @@ export class MemberActivity {
     const { clock, meter, connectedClients, clients } = this.#node;
     const nowMs = clock.nowMs();
     const redis = clients.served();
-    this.poll();
+    this.#sample();
     const embedded = { ...this.#ownProgram(), perSecond: this.#embeddedRate.perSecond(nowMs) };
     const all = [
       ...(redis?.permits(user, "list") === true ? redis.activity() : []),

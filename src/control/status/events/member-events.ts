@@ -8,17 +8,18 @@ import { machineAddress } from "../../../fleet/cluster/machine-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import type { EventMachine, NodeEvent } from "../../../fleet/member/node-events.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import { IDLE, SOON } from "../../../foundation/scheduler/tasks.ts";
 
 /** Gossip finds a node before the map names its machine. Where workers run, its event waits this long for the map. */
 const MAP_WAIT_MS = 3_000;
 
 type MemberEvent = Extract<NodeEvent, { readonly type: `member-${string}` }>;
-type EventsNode = Pick<Member, "nodeId" | "clock" | "control" | "gossip" | "events" | "worker">;
+type EventsNode = Pick<Member, "nodeId" | "clock" | "tasks" | "control" | "gossip" | "events" | "worker">;
 
 /** The source of a node's `member-*` events. */
 export class MemberEvents {
   readonly #node: EventsNode;
-  /** Includes removed workers, whose last events follow their removal. */
+  /** The machine of each worker. The map includes removed workers, whose last events follow their removal. */
   readonly #workers = new Map<NodeId, Omit<EventMachine, "scope">>();
   readonly #waiting = new Map<NodeId, { readonly event: MemberEvent; readonly untilMs: number }>();
   /** The members whose last event was `member-joined`. */
@@ -28,12 +29,17 @@ export class MemberEvents {
 
   constructor(node: EventsNode) {
     this.#node = node;
+    node.tasks.add(() => {
+      this.releaseDue();
+      return this.#waiting.size > 0 ? SOON : IDLE;
+    });
   }
 
-  /** The events of one member keep their order. */
+  /** Emits `event`, now or when the map lists its member. The events of one member keep their order. */
   report(event: MemberEvent): void {
     const { clock, worker } = this.#node;
     this.#release(event.nodeId);
+    this.#node.tasks.wake();
     const mayBeWorker = worker !== undefined || this.#workers.size > 0;
     if (event.type === "member-joined" && mayBeWorker && !this.#isListed(event.nodeId))
       this.#waiting.set(event.nodeId, { event, untilMs: clock.nowMs() + MAP_WAIT_MS });
@@ -57,7 +63,7 @@ export class MemberEvents {
     this.releaseDue();
   }
 
-  /** Emits the events that have waited for the map long enough. Call it periodically. */
+  /** Emits the events that have waited for the map long enough. */
   releaseDue(): void {
     for (const [id, { untilMs }] of this.#waiting)
       if (this.#isListed(id) || this.#node.clock.nowMs() >= untilMs) this.#release(id);

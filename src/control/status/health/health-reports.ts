@@ -50,23 +50,21 @@ export class HealthReports {
   readonly #node: LinkWatchingMember & ReadinessView;
   readonly #calls: Rpc;
   readonly #probe: WriteProbe;
-  #polledAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: LinkWatchingMember, calls: Rpc) {
     this.#node = { ...node, health: this };
     this.#calls = calls;
     this.#probe = new WriteProbe(node);
+    node.tasks.every(POLL_MS, () => this.#poll());
     calls.handle(CALL.method, async () => {
       const report = await this.#own();
       return { ...report, linkProblems: linkProblemsFor(report.findings) };
     });
   }
 
-  /** Updates {@link unwritable} if that is due. Sends nothing in a healthy cluster: a member with a disk problem declines leadership. */
-  poll(): void {
-    const { clock, gossip, log } = this.#node;
-    if (clock.nowMs() - this.#polledAtMs < POLL_MS) return;
-    this.#polledAtMs = clock.nowMs();
+  /** Updates {@link unwritable}. Sends nothing in a healthy cluster: a member with a disk problem declines leadership. */
+  #poll(): void {
+    const { gossip, log } = this.#node;
     const declining = gossip.members().filter(({ state, meta }) => state === "alive" && meta.reluctant);
     if (declining.length + this.unwritable.size === 0) return;
     this.gather(declining.map(({ id }) => id)).then(
@@ -79,7 +77,7 @@ export class HealthReports {
     );
   }
 
-  /** Of this node and the living members that respond, or `only` of some. */
+  /** Returns the reports of this node and the living members that respond, or `only` of some. */
   async gather(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, HealthReport>> {
     const { nodeId } = this.#node;
     const [responses, own] = await Promise.all([
@@ -147,7 +145,7 @@ interface WriteProbeDeps extends Pick<Member, "clock" | "lifecycle"> {
   readonly membership: { testWrite(): Promise<void> | null };
 }
 
-/** Has at most one write in progress. */
+/** Tests the log store, with at most one write in progress. */
 class WriteProbe {
   readonly #node: WriteProbeDeps;
   #result: Promise<string | null> = Promise.resolve(null);

@@ -2,7 +2,9 @@
  * Whether a node can serve, and why not, from what it knows without asking. `/readyz`, `/servingz`, the readiness events, the gauges behind
  * the alerts and the node's health report all use these verdicts.
  */
+
 import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
+import { IDLE, SOON } from "../../../foundation/scheduler/tasks.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import { quorumLoss, quorumLossWithout } from "../../../requests/routing/group-quorum.ts";
 import { quorumLossAdvice } from "../loss-advice.ts";
@@ -11,6 +13,8 @@ import type { StartGate } from "./start-gate.ts";
 
 /** Shards that a ready node looks at each time: all of a cluster of the default size, a part of a larger one. */
 const SHARDS_AT_ONCE = 64;
+/** Readiness also depends on timeouts and on the reports of other members, which cause no wake-up. */
+const CHECK_MS = 1_000;
 
 /** A member that knows which members cannot acknowledge writes. */
 export interface ReadinessView extends ServingMember {
@@ -52,7 +56,7 @@ export function notServingReason(node: StartedView): string | null {
   return outageReason(node) ?? node.startGate.catchUpReason;
 }
 
-/** Notices that a node has become ready, or is not any more. It is asked ten times a second on every node, and looks no further than it must. */
+/** Detects that a node has become ready, or is no longer ready. */
 export class ReadinessWatch {
   readonly #node: StartedView;
   #wasServing = false;
@@ -77,12 +81,12 @@ export class ReadinessWatch {
     return ready;
   }
 
-  /** Of every shard, to become ready; of the next few, to stay so. */
+  /** Checks every shard of a node that does not serve, and the next few shards of one that does. */
   #shardsServe(): boolean {
     const { groups } = shardsOf(this.#node.control.map);
     const count = this.#wasServing ? Math.min(SHARDS_AT_ONCE, groups.length) : groups.length;
     for (let rest = count; rest > 0; rest--) {
-      // Where one is missing it is looked at first the next time.
+      // A shard that does not serve is checked first the next time.
       if (this.#nextShard >= groups.length) this.#nextShard = 0;
       const group = groups[this.#nextShard] as GroupId;
       if (verdictOn(this.#node, group) !== "serving") return false;
@@ -90,6 +94,26 @@ export class ReadinessWatch {
     }
     return true;
   }
+}
+
+/** Emits the readiness events of `node`, and drives its start gate. Returns a function that checks at once. */
+export function announceReadiness(node: StartedView & { readonly router: { prepare(): void } }): () => void {
+  const { router, events, startGate, control, tasks } = node;
+  const watch = new ReadinessWatch(node);
+  const check = (): void => {
+    const ready = watch.change();
+    if (watch.isServing) router.prepare();
+    if (startGate.reason !== null && outageReason(node) === null) startGate.poll();
+    if (ready === true) events.emit({ type: "ready" });
+    if (ready === false) events.emit({ type: "not-ready", reason: notReadyReason(node) ?? "for a moment" });
+  };
+  tasks.every(CHECK_MS, check);
+  tasks.add(() => {
+    check();
+    const isSettled = watch.isServing && startGate.reason === null;
+    return isSettled && shardsOf(control.map).count <= SHARDS_AT_ONCE ? IDLE : SOON;
+  });
+  return check;
 }
 
 function reasonOfNode(node: ReadinessView): string | null {

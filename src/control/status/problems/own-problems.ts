@@ -53,16 +53,11 @@ export class OwnProblems {
   readonly #node: ExaminedMember;
   readonly #counters = new CounterProblems();
   readonly #createdAtMs: number;
-  #readAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: ExaminedMember) {
     this.#node = node;
     this.#createdAtMs = node.clock.nowMs();
-  }
-
-  /** Reads the counters if that is due. Called with every sweep. */
-  poll(): void {
-    if (this.#node.clock.nowMs() - this.#readAtMs >= READING_MS) this.#readCounters();
+    node.tasks.every(READING_MS, () => this.#readCounters());
   }
 
   /** Returns the member's current problems. At most one of them is about its memory limit. */
@@ -116,7 +111,6 @@ export class OwnProblems {
   #readCounters(): void {
     const { clock, router, capacity, cacheCounters, gossip, turns, links, groups, transfers, startGate } =
       this.#node;
-    this.#readAtMs = clock.nowMs();
     const counts = {
       ...requestCounts(this.#node.meter),
       requestsBusy: router.counters.busy,
@@ -133,7 +127,7 @@ export class OwnProblems {
     };
     this.#counters.record(
       { counts, keys: capacity.held.entries, usedShare: capacity.usedShare },
-      this.#readAtMs,
+      clock.nowMs(),
     );
   }
 }

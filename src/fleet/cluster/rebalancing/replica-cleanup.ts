@@ -17,7 +17,7 @@ import {
   SYSTEM_GROUP,
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
-import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import type { Tasks } from "../../../foundation/scheduler/tasks.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 
@@ -29,7 +29,7 @@ export interface ReplicaCleanupDeps {
   readonly self: NodeId;
   readonly groups: MultiRaft;
   readonly calls: Rpc;
-  readonly clock: Clock;
+  readonly tasks: Tasks;
   readonly map: () => ClusterMap | null;
   readonly leaderHint: (group: GroupId) => NodeId | null;
   readonly onClosed: (group: GroupId) => void;
@@ -37,24 +37,12 @@ export interface ReplicaCleanupDeps {
 
 export class ReplicaCleanup {
   readonly #parts: ReplicaCleanupDeps;
-  #timer: Timer | null = null;
   #beats = 0;
 
   constructor(parts: ReplicaCleanupDeps) {
     this.#parts = parts;
     parts.calls.handle(METHOD_COUNTED, (params) => this.#isCounted(params));
-    this.#arm();
-  }
-
-  close(): void {
-    this.#timer?.cancel();
-  }
-
-  #arm(): void {
-    this.#timer = this.#parts.clock.setTimer(BEAT_MS, () => {
-      this.#arm();
-      this.#beat();
-    });
+    parts.tasks.every(BEAT_MS, () => this.#beat());
   }
 
   #beat(): void {

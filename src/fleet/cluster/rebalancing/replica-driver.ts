@@ -7,15 +7,14 @@
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import { type BootNonce, type GroupId, type NodeId, SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
-import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import type { Clock } from "../../../foundation/ports/clock.ts";
+import { SOON, type Tasks } from "../../../foundation/scheduler/tasks.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { ExitNotices } from "./exit-notices.ts";
 import type { GroupGoal } from "./group-goal.ts";
 import { LeadershipRamp } from "./leadership-ramp.ts";
 import { nextShardStep } from "./shard-steps.ts";
 
-/** How often a group that is not where it should be is looked at. */
-const BEAT_MS = 100;
 /**
  * After a transfer that did not take, the next one waits this long: meanwhile the group could not be written to. Twice as long each
  * time that leadership came back from the same node at once, up to the maximum: that one reaches its leader, but no majority.
@@ -36,6 +35,7 @@ export interface ReplicaDriverParts {
   readonly self: NodeId;
   readonly groups: MultiRaft;
   readonly clock: Clock;
+  readonly tasks: Tasks;
   readonly calls: Rpc;
   /** What the map wants of `group` and how its members are; null when the map of today is not known. */
   readonly situation: (group: GroupId) => GroupGoal | null;
@@ -51,7 +51,6 @@ export class ReplicaDriver {
   /** How leadership of a group was last offered away. */
   readonly #offers = new Map<GroupId, Offer>();
   readonly #ramp: LeadershipRamp;
-  #timer: Timer | null = null;
   #lastRoundMs = 0;
   readonly exits: ExitNotices;
   readonly counters = { steps: 0, transfers: 0, refused: 0 };
@@ -60,38 +59,35 @@ export class ReplicaDriver {
     this.#parts = parts;
     this.#ramp = new LeadershipRamp(parts.bootOf);
     this.exits = new ExitNotices(parts.self, parts, () => this.lookAtAll());
-  }
-
-  start(): void {
-    this.#timer = this.#parts.clock.setTimer(BEAT_MS, () => {
-      this.start();
-      this.#beat();
-    });
-  }
-
-  close(): void {
-    this.#timer?.cancel();
+    parts.tasks.add(() => this.#beat());
   }
 
   /** Something about `group` changed. */
   look(group: GroupId): void {
     this.#unsettled.add(group);
+    this.#parts.tasks.wake();
   }
 
   lookAtAll(): void {
+    this.#markLedGroups();
+    this.#parts.tasks.wake();
+  }
+
+  #markLedGroups(): void {
     for (const group of this.#parts.groups.groups()) if (group.isLeader) this.#unsettled.add(group.id);
   }
 
-  #beat(): void {
+  #beat(): number {
     const nowMs = this.#parts.clock.nowMs();
     if (nowMs - this.#lastRoundMs >= ROUND_MS) {
       this.#lastRoundMs = nowMs;
-      this.lookAtAll();
+      this.#markLedGroups();
     }
     for (const id of this.#unsettled) {
       const group = this.#parts.groups.get(id);
       if (group === undefined || !group.isReadyLeader || this.#step(group)) this.#unsettled.delete(id);
     }
+    return this.#unsettled.size > 0 ? SOON : this.#lastRoundMs + ROUND_MS - nowMs;
   }
 
   /** Takes the next step of one group; true when there is none. */

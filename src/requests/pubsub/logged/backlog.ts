@@ -127,10 +127,12 @@ export class MessageBacklog {
     this.#changed.add(shard);
   }
 
-  /** Reports progress to readers, and drops old entries. */
-  sweep(): void {
+  /** Reports progress to readers, and drops old entries. Returns whether there were readers, or entries are left. */
+  sweep(): boolean {
     for (const [shard, { held }] of this.#shards) if (held.size > 0) this.#changed.add(shard);
+    const hasReaders = this.#changed.size > 0;
     this.#serveChanged();
+    return hasReaders || this.#kept.size > 0;
   }
 
   #serveChanged(): void {

@@ -9,6 +9,7 @@ import type { Message } from "../../../foundation/base/message.ts";
 import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { IDLE, SOON, type Tasks } from "../../../foundation/scheduler/tasks.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../../network/transport/format/frame-types.ts";
 import { STALE_MS_MAX } from "../../cursor/log-cursor.ts";
@@ -37,6 +38,7 @@ import { Starts } from "./starts.ts";
 /** What logged messages need of their node. */
 export interface ShardLogs extends Pick<FollowerDeps, "clock" | "shards" | "leaderOf" | "replicas"> {
   readonly self: NodeId;
+  readonly tasks: Tasks;
   readonly version: VersionGate;
   readonly heads: HeadSource;
   readonly progress: ProgressChecks;
@@ -71,6 +73,7 @@ export class LoggedMessages {
     const { listeners, announcer } = subscriptions;
     this.#node = node;
     this.#subscriptions = subscriptions;
+    node.tasks.add(() => this.#sweep());
     this.backlog = new MessageBacklog(node.clock, node.replicaOf);
     this.#ownReceipts = new Receipts(node.clock);
     this.#starts = new Starts(node.clock, node.heads, () => listeners.releaseHeld());
@@ -111,6 +114,7 @@ export class LoggedMessages {
 
   /** Returns the start of a subscription that begins now, or null if the cluster version does not allow one. */
   nextStart(): SubscriptionStart | null {
+    this.#node.tasks.wake();
     return !this.#isClosed && this.#node.version.allows(SINCE.logHeads) ? this.#starts.next() : null;
   }
 
@@ -127,6 +131,7 @@ export class LoggedMessages {
 
   /** @see PubSubApi.whenDelivered */
   whenDelivered(shard: ShardId, messages: readonly Message[], done: () => void): void {
+    this.#node.tasks.wake();
     const index = this.#node.acknowledgedIndex(shard);
     const isWanted = (reader: BacklogReader): boolean => messages.some((message) => reader.wants(message));
     const audiences = [...this.#subscriptions.audiences.values()].filter(isWanted);
@@ -150,6 +155,7 @@ export class LoggedMessages {
 
   /** @see PubSubApi.whenFlushed */
   whenFlushed(done: () => void): void {
+    this.#node.tasks.wake();
     const all = this.#isInUse ? [...this.#subscriptions.audiences.values()] : [];
     const audiences = all.filter(({ sent, confirmed }) => confirmed < sent);
     const confirmed = afterCalls(audiences.length + 1, done);
@@ -162,6 +168,7 @@ export class LoggedMessages {
   onFrame(channel: Channel, audience: Audience | undefined, operation: number, reader: ByteReader): void {
     switch (operation) {
       case OP_LOG_READ:
+        this.#node.tasks.wake();
         if (audience !== undefined) this.backlog.read(audience, readLogRead(reader));
         break;
       case OP_LOG_HURRY:
@@ -217,20 +224,20 @@ export class LoggedMessages {
     this.#follower.linkClosed(peer);
   }
 
-  /** Drops old messages, handles timeouts, and follows the shards while there are subscribers. It runs every 100 ms. */
-  sweep(): void {
+  /** Drops old messages, handles timeouts, and follows the shards while there are subscribers. Returns the delay until its next run. */
+  #sweep(): number {
     const { listeners, audiences } = this.#subscriptions;
-    this.backlog.sweep();
-    this.#ownReceipts.sweep();
+    const pending = [this.backlog.sweep(), this.#ownReceipts.sweep()];
     this.#starts.sweep();
-    for (const { receipts } of audiences.values()) receipts.sweep();
+    for (const { receipts } of audiences.values()) pending.push(receipts.sweep());
     this.#updateLiveness();
     if (this.#isClosed || listeners.isEmpty) {
       this.#follower.stop();
-      return;
+      return pending.includes(true) ? SOON : IDLE;
     }
     this.#follower.start();
     this.#follower.sweep();
+    return SOON;
   }
 
   close(): void {

@@ -36,9 +36,11 @@ export class Receipts {
     pending.done();
   }
 
-  sweep(): void {
+  /** Gives up if a receipt is overdue. Returns whether receipts are still awaited. */
+  sweep(): boolean {
     const [oldest] = this.#pending.values();
     if (oldest !== undefined && oldest.untilMs <= this.#clock.nowMs()) this.giveUp();
+    return this.#pending.size > 0;
   }
 
   giveUp(): void {

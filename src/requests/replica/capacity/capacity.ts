@@ -16,6 +16,7 @@ import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../../
 import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { DataBounds } from "../../../foundation/ports/machine.ts";
+import { IDLE, SOON, type Tasks } from "../../../foundation/scheduler/tasks.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
@@ -52,6 +53,8 @@ const HOLD_MS = 2_000;
 /** A pace ends unless it is renewed within this time. */
 const PACE_MS = 1_000;
 const HINTS_EVERY_MS = 1_000;
+/** The interval at which data beside the shards is checked. Its growth causes no wake-up. */
+const BESIDE_CHECK_MS = 1_000;
 const CALL_TIMEOUT_MS = 1_000;
 /** Where writes will be refused at a limit, people are warned before; again after it has been left this far. */
 export const NEAR_SHARE = 0.8;
@@ -64,6 +67,7 @@ const EXPIRING_SHARE_MIN = 0.75;
 export interface CapacityDeps {
   readonly self: NodeId;
   readonly clock: Clock;
+  readonly tasks: Tasks;
   readonly options: NodeOptions;
   readonly version: ClusterVersion;
   /** What its process can take; null: as much as comes. */
@@ -119,7 +123,6 @@ export class Capacity {
   /** It was over its limit at the last sweep, too. */
   #wasOver = false;
   #askedAtMs = Number.NEGATIVE_INFINITY;
-  #hintsSentAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: CapacityDeps) {
     const { clock, options, shards, calls } = node;
@@ -139,6 +142,8 @@ export class Capacity {
     this.gate.onFull = () => this.#tellCrossing(this.usedShare >= LEFT_SHARE);
     this.#evictions = new ShardEvictions(shards, clock);
     this.#idle = new IdleRemoval(idleTtlMs, this.#evictions, nowMs);
+    node.tasks.add(() => this.#sweep());
+    node.tasks.every(HINTS_EVERY_MS, () => this.#sendHints());
     calls.handle(MAKE_ROOM, (params, { node }) => this.#makeRoomFor(roomRequestOf(params), node));
     calls.handle(KEYS_USED, (params) => this.#noteUsed(usedKeysOf(params)));
   }
@@ -211,6 +216,7 @@ export class Capacity {
     this.meter.usesMax = this.#limits.usesMax;
     this.gate.limits = this.#limits;
     this.#recount();
+    this.#node.tasks.wake();
     await Promise.all([...this.#requests(false)].map(([leader, request]) => this.#ask(leader, request)));
   }
 
@@ -259,8 +265,8 @@ export class Capacity {
       this.#hints.note(shard, query);
   }
 
-  /** What is done now and then. Costs nothing without limits. */
-  sweep(): void {
+  /** Counts the replicas and enforces the limits. Returns the delay until its next run. */
+  #sweep(): number {
     this.gate.sweep();
     this.gate.allowed = null;
     this.#awaitedRelief = null;
@@ -271,7 +277,9 @@ export class Capacity {
       this.#keepLimit();
     }
     if (this.limits.idleTtlMs > 0) this.#idle.sweep(this.#node.groups());
-    if (this.meter.isNeeded) this.#sendHints();
+    const isShort = this.limits.isOver(this.held) || this.isFull || !this.#memory.takes(1);
+    if (isShort || this.gate.isPaced || this.#heldBack.size > 0 || this.limits.idleTtlMs > 0) return SOON;
+    return this.#node.beside.bytes > 0 ? BESIDE_CHECK_MS : IDLE;
   }
 
   counters(): Record<string, number> {
@@ -486,6 +494,7 @@ export class Capacity {
 
   /** Another node is short of room. A leader that removes nothing at least stops growing. */
   #makeRoomFor({ shrink, pace, hold, release, volatile }: RoomRequest, asker: NodeId): null {
+    this.#node.tasks.wake();
     for (const [shard, target] of shrink) {
       if (this.#node.shards.group(shard)?.isReadyLeader !== true) continue;
       if (this.#evicts) this.#evictions.shrink(shard, target, this.limits.volatile ?? volatile ?? null);
@@ -508,9 +517,7 @@ export class Capacity {
   }
 
   #sendHints(): void {
-    const nowMs = this.#node.clock.nowMs();
-    if (nowMs - this.#hintsSentAtMs < HINTS_EVERY_MS) return;
-    this.#hintsSentAtMs = nowMs;
+    if (!this.meter.isNeeded) return;
     this.#hints.limitScale = this.#node.limitScale?.() ?? 1;
     const batches = new Map<NodeId, (readonly [ShardId, readonly string[]])[]>();
     for (const [shard, keys] of this.#hints.take()) {

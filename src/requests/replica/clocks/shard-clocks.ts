@@ -12,6 +12,7 @@ import type { Configuration } from "../../../consensus/raft/configuration.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, type ShardId, shardOfGroup } from "../../../foundation/base/ids.ts";
+import { IDLE, SOON } from "../../../foundation/scheduler/tasks.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
@@ -30,7 +31,7 @@ const READING_STALE_MS = 3 * READING_FRESH_MS;
 const LOGGED_STEP_MS_MIN = 5_000;
 const UNHEARD = Object.freeze({ answered: () => {}, dropped: () => {} });
 
-export interface ClockKeeper extends Pick<Member, "nodeId" | "boot" | "clock" | "log"> {
+export interface ClockKeeper extends Pick<Member, "nodeId" | "boot" | "clock" | "tasks" | "log"> {
   readonly version: VersionGate;
   readonly shards: ShardService;
 }
@@ -39,7 +40,7 @@ export interface ClockKeeper extends Pick<Member, "nodeId" | "boot" | "clock" | 
 interface Lead {
   readonly group: RaftGroup<Reply>;
   readonly term: number;
-  /** On the monotonic clock. */
+  /** The monotonic time at which the leader stops waiting for the clocks of other replicas. */
   readonly heldUntilMs: number;
   configuration: Configuration | null;
   /** The replicas of that configuration. */
@@ -60,6 +61,7 @@ export class ShardClocks {
     this.#peers = new PeerClocks(node.nodeId, node.boot, node.clock, calls);
     this.#peers.onReading = (peer) => this.#readingArrived(peer);
     node.shards.suspectedMs = (cache) => this.#suspectedMs(cache);
+    node.tasks.add(() => this.#reconcile());
   }
 
   /** This node has become the leader of `shard`, and has stamped nothing yet. */
@@ -109,13 +111,16 @@ export class ShardClocks {
     return null;
   }
 
-  /** Called ten times a second. */
-  look(): void {
+  /** Forgets ended terms, ends overdue holds and follows configurations. Returns the delay until its next run. */
+  #reconcile(): number {
+    let delayMs = IDLE;
     for (const [shard, lead] of this.#leads) {
       if (!isCurrent(lead)) this.#leads.delete(shard);
       else if (lead.group.machineClock.isHeld) this.#settle(lead);
       else this.#followConfiguration(lead);
+      if (lead.group.machineClock.isHeld) delayMs = SOON;
     }
+    return delayMs;
   }
 
   /** Steps the clock of a new leader, or holds the shard while further readings may change the step. */
@@ -148,6 +153,7 @@ export class ShardClocks {
     }
     lead.outdatedAtMs = group.machineClock.nowMs();
     if (group.machineClock.isHeld) group.releaseClock();
+    this.#node.tasks.wake();
   }
 
   #step(lead: Lead, byMs: number): void {

@@ -6,6 +6,7 @@
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import { shardOfGroup } from "../../../foundation/base/ids.ts";
+import { IDLE, SOON } from "../../../foundation/scheduler/tasks.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { discardOp } from "../../../storage/shard/transactions/stage-op.ts";
 import { nameOfTransaction } from "../../../storage/shard/transactions/transaction-id.ts";
@@ -35,12 +36,14 @@ export class OrphanedTransactions {
     this.#isDead = isDead;
   }
 
-  /** Called ten times a second; cheap when there is nothing. */
-  look(): void {
+  /** Checks the shards that have transactions. Returns the delay until its next run. */
+  look(): number {
+    let delayMs = IDLE;
     for (const group of this.#groups.groups()) {
       if (!group.isReadyLeader || !(group.machine instanceof ShardMachine)) continue;
       const { cache } = group.machine;
       if (!cache.hasTransactions) continue;
+      delayMs = SOON;
       const nowMs = group.machineClock.nowMs();
       const beforeMs = nowMs - LEFT_AFTER_MS;
       const shard = shardOfGroup(group.id);
@@ -51,6 +54,7 @@ export class OrphanedTransactions {
       for (const decision of cache.transactions.decidedSince(beforeMs)) this.#spread(shard, decision);
       for (const { id } of cache.transactions.abandonedPieces(nowMs)) this.#discard(shard, id);
     }
+    return delayMs;
   }
 
   /**

@@ -48,8 +48,8 @@ export class RunningWorker {
     return onCreated(await RunningNode.open(link.launch.options, { ...hooks, worker: link, onCreated }));
   }
 
-  metrics(): NodeMetrics {
-    return this.#running.node.metrics();
+  replicaGauges(): NodeMetrics["gauges"] {
+    return this.#running.node.replicaGauges();
   }
 
   /** Begins to accept connections, unless it does already or only hands over its data. */

@@ -13,6 +13,7 @@ import type { CremaError } from "../../../foundation/base/errors.ts";
 import { type GroupId, groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import { IDLE, SOON, type Tasks } from "../../../foundation/scheduler/tasks.ts";
 import { shardCountIn } from "../../../foundation/sharding/layout-version.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type {
@@ -84,6 +85,7 @@ const SPLITTING = refusal(
 const UNHEARD: AttemptSink = { answered: () => {}, dropped: () => {} };
 
 export interface RelayingNode extends Pick<Member, "clock" | "control" | "leaders" | "nodeId" | "options"> {
+  readonly tasks: Tasks;
   readonly shards: Replicas;
   readonly router: Router;
   readonly version: VersionGate;
@@ -101,13 +103,11 @@ export class OldClientRequests implements RequestTarget {
 
   constructor(node: RelayingNode, calls: Rpc) {
     this.#node = node;
-    this.#writes = new RelayedWrites(node.clock, calls);
-  }
-
-  /** Called ten times a second. */
-  look(): void {
-    this.#noteLayout();
-    this.#writes.forgetOld();
+    this.#writes = new RelayedWrites(node.clock, node.tasks, calls);
+    node.tasks.add(() => {
+      this.#noteLayout();
+      return node.control.map?.split?.isDoubling === true ? SOON : IDLE;
+    });
   }
 
   noteLeader(group: GroupId, leader: NodeId): void {

@@ -2,12 +2,14 @@
  * The outcomes of the writes that this node has relayed for clients of release 0.2.0. A write is relayed at most once, by the node that
  * has proposed the entry of its first refusal. If the client repeats it to a later leader, that one fetches the outcome from its predecessor.
  */
+
 import { isBytes } from "../../../foundation/base/arguments.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
+import { IDLE, SOON, type Tasks } from "../../../foundation/scheduler/tasks.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import { decodeReply, encodeReply } from "../../../storage/shard/reply-codec.ts";
@@ -20,7 +22,7 @@ const CATCH_UP_MS = 1_000;
 /** Slows down a client that repeats a write whose outcome nobody knows. */
 const UNKNOWN_PAUSE_MS = 100;
 
-/** undefined: the write may or may not have been applied. */
+/** The reply to a write, or undefined if the write may or may not have been applied. */
 export type Outcome = Reply | undefined;
 
 interface Relay {
@@ -39,16 +41,18 @@ interface Expected {
 export class RelayedWrites {
   readonly #clock: Clock;
   readonly #calls: Rpc;
-  /** The oldest first. */
+  /** The relayed writes by name, oldest first. */
   readonly #relays = new Map<string, Relay>();
   readonly #expected = new Map<string, Expected>();
   /** When this node first asked others for an outcome, the oldest first. */
   readonly #soughtAtMs = new Map<string, number>();
 
-  constructor(clock: Clock, calls: Rpc) {
+  constructor(clock: Clock, tasks: Tasks, calls: Rpc) {
     this.#clock = clock;
     this.#calls = calls;
+    tasks.add(() => this.#forgetOld());
     calls.handle(METHOD, async (name) => {
+      tasks.wake();
       const { outcome } = this.#relays.get(String(name)) ?? this.#expect(String(name));
       const reply = await outcome;
       if (reply === undefined) return null;
@@ -84,7 +88,7 @@ export class RelayedWrites {
     return outcome;
   }
 
-  forgetOld(): void {
+  #forgetOld(): number {
     const nowMs = this.#clock.nowMs();
     for (const [name, { endedAtMs }] of this.#relays) {
       if (nowMs - endedAtMs < KEPT_MS) break;
@@ -99,6 +103,7 @@ export class RelayedWrites {
       this.#expected.delete(name);
       resolve(undefined);
     }
+    return this.#relays.size + this.#soughtAtMs.size + this.#expected.size > 0 ? SOON : IDLE;
   }
 
   #expect(name: string): Expected {

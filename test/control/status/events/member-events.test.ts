@@ -17,6 +17,7 @@ function linesOf(script: string): string[] {
   let reported = 0;
   const control = { map: { members: [] }, isRemoved: () => control.map.members.length === 0 };
   const events = new MemberEvents({
+    tasks: { add() {}, wake() {} },
     control,
     worker: { machine: "A" },
     clock: { nowMs: () => nowMs },

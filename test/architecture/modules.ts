@@ -101,7 +101,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   run: system(`node reshard status placement-rules http export redis admin read-replica client eventual-api services api/cache-api.ts
      api/crema-cache.ts api/locks/lock.ts buckets backup changes routing replica traffic contracts pubsub eventual-disk eventual
-     member cluster host disk log-store discovery net transport/format/login-codec.ts transport/own-route.ts
+     member cluster host disk log-store discovery net transport/call.ts transport/format/login-codec.ts transport/own-route.ts
      commands/command-table.ts access shard-codec config logging scheduler ports sharding encoding base`),
 
   // Only assembles the modules below it, and runs a node's lifecycle and membership.
@@ -115,7 +115,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     deterministic(`placement-rules/rule-suggestions.ts client-access/connected-clients.ts client-access/redis/cluster-pause.ts admin backup changes routing replica traffic pubsub
      eventual member cluster placement host raft transport swim shard-codec shard config scheduler ports sharding encoding base`),
   "placement-rules": deterministic(
-    "routing replica contracts member cluster transport shard-codec shard scheduler sharding base",
+    "routing replica contracts member cluster transport shard-codec shard scheduler sharding encoding base",
   ),
 
   http: system(
@@ -203,7 +203,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     deterministic(`contracts member cluster placement/planner.ts placement/usage.ts host log-store raft transport shard-codec shard store config
      scheduler ports sharding encoding base`),
   traffic: deterministic(
-    "contracts commands/command-table.ts shard store/flat-string.ts logging ports sharding base",
+    "contracts transport/call.ts commands/command-table.ts shard store/flat-string.ts logging ports sharding encoding base",
     "node:buffer",
   ),
   contracts: deterministic("host shard sharding base"),

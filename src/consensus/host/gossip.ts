@@ -4,9 +4,9 @@
  */
 
 import type { Address } from "../../foundation/base/address.ts";
-import { isBytes } from "../../foundation/base/arguments.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import { isLiving, type Member, type MemberMeta } from "../../network/swim/member.ts";
@@ -20,13 +20,18 @@ import {
   encodePacket,
   encodeStateExchange,
 } from "../../network/swim-codec/swim-codec.ts";
+import { defineCall, defineQuery } from "../../network/transport/call.ts";
 import type { Datagrams } from "../../network/transport/network.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 
-/** A state exchange or stream ping that takes longer has failed. */
-const CALL_TIMEOUT_MS = 3_000;
-const METHOD_EXCHANGE = "swim.exchange";
-const METHOD_PING = "swim.ping";
+const STATE = wire.mapped(wire.bytes, decodeStateExchange, encodeStateExchange);
+const EXCHANGE = defineCall("swim.exchange", {
+  request: STATE,
+  response: STATE,
+  isRepeatable: true,
+  timeoutMs: 3_000,
+});
+const PING = defineQuery("swim.ping", { response: wire.nodeId });
 
 export interface GossipParts {
   readonly meta: MemberMeta;
@@ -74,13 +79,10 @@ export class Gossip {
     const { meta, options, random } = parts;
     this.#swim = new Swim({ meta, options, random, nowMs: parts.clock.nowMs() });
     this.#datagrams.onMessage = (from, bytes) => this.#receive(from, bytes);
-    this.#calls.handle(METHOD_EXCHANGE, (params, from) => {
-      const state = decodeStateExchange(bytesOf(params));
-      return encodeStateExchange(
-        this.#drive(() => this.#swim.receiveState(this.#clock.nowMs(), from.address, state)),
-      );
-    });
-    this.#calls.handle(METHOD_PING, () => this.#swim.self.id);
+    this.#calls.handle(EXCHANGE, (state, from) =>
+      this.#drive(() => this.#swim.receiveState(this.#clock.nowMs(), from.address, state)),
+    );
+    this.#calls.handle(PING, () => this.#swim.self.id);
     this.#drive(() => {});
   }
 
@@ -232,30 +234,22 @@ export class Gossip {
       this.counters.datagramsSent++;
       this.#datagrams.send(to, encodePacket(packet));
     }
-    for (const { to, state } of output.exchanges) this.#exchange(to, encodeStateExchange(state));
+    for (const { to, state } of output.exchanges) this.#exchange(to, state);
     for (const { to, target, sequence } of output.streamPings) this.#streamPing(to, target, sequence);
     for (const event of output.events) this.#onEvent(event);
     this.#armTimer();
   }
 
-  #exchange(to: Address, state: Uint8Array): void {
+  #exchange(to: Address, state: StateExchange): void {
     this.counters.exchanges++;
-    this.#calls.callAddress(to, METHOD_EXCHANGE, state, { timeoutMs: CALL_TIMEOUT_MS }).then(
+    this.#calls.callAddress(to, EXCHANGE, state).then(
       ({ value }) => this.#exchanged(to, value),
       () => this.#exchangeFailed(to),
     );
   }
 
-  #exchanged(to: Address, value: unknown): void {
+  #exchanged(to: Address, state: StateExchange): void {
     if (this.#closed) return;
-    let state: StateExchange;
-    try {
-      state = decodeStateExchange(bytesOf(value));
-    } catch (error) {
-      if (!(error instanceof WireError)) throw error;
-      this.#exchangeFailed(to);
-      return;
-    }
     this.#drive(() => this.#swim.mergeState(this.#clock.nowMs(), to, state));
   }
 
@@ -268,7 +262,7 @@ export class Gossip {
     const answered = (alive: boolean): void => {
       if (!this.#closed) this.#drive(() => this.#swim.streamPingResult(this.#clock.nowMs(), sequence, alive));
     };
-    this.#calls.callAddress(to, METHOD_PING, null, { timeoutMs: this.#options.protocolPeriodMs }).then(
+    this.#calls.callAddress(to, PING, null, { timeoutMs: this.#options.protocolPeriodMs }).then(
       ({ value }) => answered(value === target),
       () => answered(false),
     );
@@ -289,9 +283,4 @@ export class Gossip {
       if (!this.#closed) this.#drive(() => this.#swim.advance(this.#clock.nowMs()));
     });
   }
-}
-
-function bytesOf(value: unknown): Uint8Array {
-  if (isBytes(value)) return value;
-  throw new WireError("malformed state exchange: expected bytes", 0);
 }

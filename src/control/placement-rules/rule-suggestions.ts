@@ -2,38 +2,37 @@
 
 import { askMembers } from "../../fleet/member/ask-members.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import { KeyRules, patternsOf } from "../../foundation/sharding/key-rules.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
+import { defineQuery } from "../../network/transport/call.ts";
 import type { PlacementSuggestion } from "../../requests/contracts/placement-api.ts";
 import type { PlacingNode } from "./rule-changes.ts";
 
-const CALL = { method: "node.cross-shard-prefixes", needs: SINCE.placementRules };
+const PREFIXES = defineQuery("node.cross-shard-prefixes", {
+  since: SINCE.placementRules,
+  response: wire.list(wire.tuple(wire.string, wire.number)),
+});
 const OPERATIONS_MIN = 100;
 const SUGGESTIONS_MAX = 5;
 
 export class RuleSuggestions {
   readonly #node: PlacingNode;
-  readonly #calls: Rpc;
 
-  constructor(node: PlacingNode, calls: Rpc) {
+  constructor(node: PlacingNode) {
     this.#node = node;
-    this.#calls = calls;
-    calls.handle(CALL.method, () => node.router.prefixes.counts());
+    node.calls.handle(PREFIXES, () => node.router.prefixes.counts());
   }
 
   async gather(): Promise<readonly PlacementSuggestion[]> {
     const { router, control } = this.#node;
-    const others = (await askMembers(this.#node, this.#calls, CALL)).flatMap(([, counts]) => counts);
-    return suggestionsFrom(
-      [...router.prefixes.counts(), ...others.filter(isCount)],
-      control.map?.keyRules ?? "",
-    );
+    const others = (await askMembers(this.#node, PREFIXES, null)).flatMap(([, counts]) => counts);
+    return suggestionsFrom([...router.prefixes.counts(), ...others], control.map?.keyRules ?? "");
   }
 }
 
 type Count = readonly [pattern: string, operations: number];
 
-/** The most useful first. A pattern is left out if one of `rules`, or another suggestion, already keeps its keys together. */
+/** Returns the suggestions, the most useful first. A pattern is left out if one of `rules`, or another suggestion, already keeps its keys together. */
 export function suggestionsFrom(counts: readonly Count[], rules: string): readonly PlacementSuggestion[] {
   const sums = new Map<string, number>();
   for (const [pattern, operations] of counts) sums.set(pattern, (sums.get(pattern) ?? 0) + operations);
@@ -47,8 +46,4 @@ export function suggestionsFrom(counts: readonly Count[], rules: string): readon
     .filter(([pattern]) => !frequent.some(([other]) => other !== pattern && covers(other, pattern)))
     .slice(0, SUGGESTIONS_MAX)
     .map(([pattern, operations]) => ({ pattern, operations }));
-}
-
-function isCount(value: unknown): value is Count {
-  return Array.isArray(value) && typeof value[0] === "string" && typeof value[1] === "number";
 }

@@ -30,21 +30,13 @@ import type { Usage } from "../../fleet/placement/usage.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { IDLE } from "../../foundation/scheduler/tasks.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
 import { ShardMachine } from "../../requests/replica/shard-machine.ts";
-import {
-  combineLimits,
-  decodeGrowthReport,
-  encodeGrowthReport,
-  type GrowthReport,
-  type MemberLimits,
-} from "./growth-report.ts";
+import { combineLimits, GROWTH, type GrowthReport, type MemberLimits } from "./growth-report.ts";
 import type { LoadMeter } from "./load-meter.ts";
 import { ReshardTimer } from "./reshard-timer.ts";
 import type { Resharding } from "./resharding.ts";
 import type { SplitDriver } from "./split-driver.ts";
 
-const GROWTH_CALL = { method: "node.growth", needs: SINCE.shardSplits };
 /**
  * The interval between two measurements. It is short, because a bulk load fills a small node within seconds. It grows with the
  * members, which are all queried, and with the shards, which make planning slower.
@@ -54,7 +46,6 @@ const ROUND_MS = Object.freeze({ min: 500, perMember: 20, max: 2_000, perShard: 
 const MERGE_RETRY_MS = 10_000;
 
 export interface AutoSplitDeps {
-  readonly calls: Rpc;
   readonly resharding: Pick<Resharding, "plan">;
   readonly meter: LoadMeter;
   readonly splits: Pick<SplitDriver, "mergeProgress">;
@@ -73,7 +64,7 @@ export class AutoSplit {
     this.#node = node;
     this.#deps = deps;
     node.tasks.add(() => this.#reconcile());
-    deps.calls.handle(GROWTH_CALL.method, () => encodeGrowthReport(this.#ownReport(), this.#ledSizes()));
+    node.calls.handle(GROWTH, () => ({ ...this.#ownReport(), ledSizes: this.#ledSizes() }));
   }
 
   /**
@@ -142,14 +133,13 @@ export class AutoSplit {
     const [responses, usage] = await Promise.all([
       askMembers(
         this.#node,
-        this.#deps.calls,
-        GROWTH_CALL,
+        GROWTH,
         null,
         holdersIn(map).map((member) => member.nodeId),
       ),
       control.usage.gather(map),
     ]);
-    const reports = new Map(responses.map(([member, report]) => [member, decodeGrowthReport(report)]));
+    const reports = new Map(responses);
     reports.set(nodeId, this.#ownReport());
     const limits = combineLimits(
       [...reports.values()].flatMap((report) => report.limits ?? []),

@@ -1,8 +1,10 @@
 /** What a member tells the leader of the system group for automatic splits. */
 
 import type { ShardLimits } from "../../fleet/placement/planner.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { SHARD_OPTIONS } from "../../foundation/config/shard-options.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineQuery } from "../../network/transport/call.ts";
 import type { MemberLoad } from "./load-meter.ts";
 
 /** The options of `--shards auto` that one member has. */
@@ -37,55 +39,31 @@ export function combineLimits(all: readonly MemberLimits[], stored?: ShardLimits
   };
 }
 
+const AMOUNT = wire.where(wire.amount, "a finite number", Number.isFinite);
+const LIMITS = wire.nullable(
+  wire.row({
+    shardsMax: AMOUNT,
+    splitSizeBytes: AMOUNT,
+    splitAfterMs: AMOUNT,
+    shardsMin: wire.withDefault(AMOUNT, 1),
+    mergeAfterMs: wire.withDefault(AMOUNT, SHARD_OPTIONS.mergeAfterMs.default),
+  }),
+);
+const LOAD = wire.nullable(wire.row({ busy: AMOUNT, isDivisible: wire.flag }));
+
 /**
- * Encodes a report so that earlier releases can read it too. They assume that a member has `--shards auto` if the first field
- * holds limits. They decide about splits from `ledSizes`, the bytes and keys of the shards that this node leads.
+ * Returns the report of a member. Earlier releases assume that a member has `--shards auto` if the first field holds limits. They
+ * decide about splits from `ledSizes`, the bytes and keys of the shards that the member leads.
  */
-export function encodeGrowthReport(
-  { limits, load }: GrowthReport,
-  ledSizes: readonly (readonly [bytes: number, keys: number])[],
-): unknown {
-  const numbers = limits && [
-    limits.shardsMax,
-    limits.splitSizeBytes,
-    limits.splitAfterMs,
-    limits.shardsMin,
-    limits.mergeAfterMs,
-  ];
-  return [
-    limits?.hasFlag === true ? numbers : null,
-    ledSizes,
-    numbers,
-    load && [load.busy, load.isDivisible],
-  ];
-}
-
-/** Decodes a report of this or an earlier release. Throws `WireError` if it is malformed. */
-export function decodeGrowthReport(value: unknown): GrowthReport {
-  const [withFlag, , limits = withFlag, loadRow = null] = listOf(value);
-  const [busy, isDivisible] = loadRow === null ? [] : listOf(loadRow);
-  const load = loadRow === null ? null : { busy: amountOf(busy), isDivisible: isDivisible === true };
-  if (limits === null) return { limits, load };
-  const [most, size, after, least = 1, mergeAfter = SHARD_OPTIONS.mergeAfterMs.default] = listOf(limits);
-  return {
-    limits: {
-      shardsMin: amountOf(least),
-      shardsMax: amountOf(most),
-      splitSizeBytes: amountOf(size),
-      splitAfterMs: amountOf(after),
-      mergeAfterMs: amountOf(mergeAfter),
-      hasFlag: withFlag !== null,
-    },
-    load,
-  };
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  if (Array.isArray(value)) return value;
-  throw new WireError("malformed growth report: expected a list", 0);
-}
-
-function amountOf(value: unknown): number {
-  if (typeof value === "number" && value >= 0 && Number.isFinite(value)) return value;
-  throw new WireError("malformed growth report: expected a number", 0);
-}
+export const GROWTH = defineQuery("node.growth", {
+  since: SINCE.shardSplits,
+  response: wire.mapped(
+    wire.tuple(LIMITS, wire.unchecked(), wire.optional(LIMITS), LOAD),
+    ([withFlag, , limits = withFlag, load]): GrowthReport & { readonly ledSizes?: unknown } => ({
+      limits: limits && { ...limits, hasFlag: withFlag !== null },
+      load,
+    }),
+    ({ limits, ledSizes, load }) =>
+      [limits?.hasFlag === true ? limits : null, ledSizes, limits, load] as const,
+  ),
+});

@@ -8,23 +8,14 @@ import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import type { AdvanceMerge, MapCommand } from "../../fleet/cluster/map-command.ts";
 import { isMerging, isSplitting, servingVersion } from "../../fleet/cluster/split-commands.ts";
 import { askMembers } from "../../fleet/member/ask-members.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 import { halvingsIn } from "../../foundation/sharding/layout-version.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
 import { mergeObstacles } from "./merge-obstacles.ts";
 import { type MergingNode, ReplicaMerges } from "./replica-merges.ts";
 import { ReplicaSplits, type SplittingNode } from "./replica-splits.ts";
-import {
-  decodeSplitReport,
-  encodeSplitReport,
-  readyPairs,
-  readyShards,
-  type SplitReport,
-} from "./split-reports.ts";
+import { readyPairs, readyShards, SPLITS, type SplitReport } from "./split-reports.ts";
 
-const REPORT_CALL = { method: "node.splits", needs: SINCE.shardSplits };
 /** The pause between two rounds of reports is this time multiplied by the number of members. */
 const PAUSE_PER_MEMBER_MS = 5;
 /**
@@ -45,7 +36,6 @@ export class SplitDriver {
   readonly replicas: ReplicaSplits;
   readonly #merges: ReplicaMerges;
   readonly #node: SplittingNode & MergingNode;
-  readonly #calls: Rpc;
   readonly #clients: () => ClientReport;
   #isBusy = false;
   #nextRoundMs = 0;
@@ -54,24 +44,23 @@ export class SplitDriver {
   #absorbed = { layoutVersion: 0, atMs: 0 };
   #loggedObstacle: string | undefined;
 
-  constructor(node: SplittingNode & MergingNode, calls: Rpc, clients: () => ClientReport) {
+  constructor(node: SplittingNode & MergingNode, clients: () => ClientReport) {
     this.#merges = new ReplicaMerges(node);
     this.replicas = new ReplicaSplits(node);
     this.#node = node;
-    this.#calls = calls;
     this.#clients = clients;
     node.tasks.add(() => {
       this.#reconcile();
       const isBusy = this.#isBusy || this.replicas.isBusy || this.#merges.isBusy;
       return isBusy || node.control.map?.split !== undefined || this.#outdatedSinceMs !== null ? SOON : IDLE;
     });
-    calls.handle(REPORT_CALL.method, () => encodeSplitReport(this.#ownReport()));
+    node.calls.handle(SPLITS, () => this.#ownReport());
   }
 
   /** Returns the reports of this node and of the other members that respond. */
   async gatherReports(): Promise<readonly SplitReport[]> {
-    const responses = await askMembers(this.#node, this.#calls, REPORT_CALL);
-    return [this.#ownReport(), ...responses.map(([, report]) => decodeSplitReport(report))];
+    const responses = await askMembers(this.#node, SPLITS, null);
+    return [this.#ownReport(), ...responses.map(([, report]) => report)];
   }
 
   /** Returns how many pairs are ready for the next step of the merge, and what it waits for. */

@@ -1,14 +1,16 @@
 /** What members report of the splits and merges of their replicas, and what follows from all reports together. */
 
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
-import { SHARDS_MAX, type ShardId, shardId } from "../../foundation/base/ids.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineQuery } from "../../network/transport/call.ts";
 
 const KEY_STATES = ["whole", "dividing", "divided"] as const;
 
 export interface ReplicaSplit {
   readonly shard: ShardId;
-  /** It leads and has committed an entry of its term, and no slow transaction would hold up its next split or merge. */
+  /** The replica leads and has committed an entry of its term, and no slow transaction would hold up its next split or merge. */
   readonly leads: boolean;
   /** @see ShardState.splitCount */
   readonly shardCount: number;
@@ -49,45 +51,20 @@ export function readyPairs({ shardCount, split }: ClusterMap, reports: readonly 
   return [...ready].filter((shard) => 2 * shard < shardCount && isChildReady(shard + shardCount / 2)).length;
 }
 
-export function encodeSplitReport({ replicas, awaitsClients, olderClients }: SplitReport): unknown {
-  const rows = replicas.map(({ shard, leads, shardCount, keys, isMergeReady }) => [
-    shard,
-    leads,
-    shardCount,
-    keys,
-    isMergeReady,
-  ]);
-  return [rows, awaitsClients, olderClients];
-}
+const REPLICA = wire.row({
+  shard: wire.shardId,
+  leads: wire.flag,
+  shardCount: wire.shardCount,
+  keys: wire.oneOf(KEY_STATES),
+  isMergeReady: wire.flag,
+});
 
-/** Throws `WireError`. */
-export function decodeSplitReport(value: unknown): SplitReport {
-  const [rows, awaitsClients, olderClients = []] = listOf(value);
-  const replicas = listOf(rows).map((row): ReplicaSplit => {
-    const [shard, leads, shardCount, state, isMergeReady] = listOf(row);
-    const keys = KEY_STATES.find((each) => each === state);
-    if (keys === undefined || !isCount(shard) || shard === SHARDS_MAX || !isCount(shardCount))
-      throw new WireError("malformed split report: invalid replica", 0);
-    return {
-      shard: shardId(shard),
-      leads: leads === true,
-      shardCount,
-      keys,
-      isMergeReady: isMergeReady === true,
-    };
-  });
-  return {
-    replicas,
-    awaitsClients: awaitsClients === true,
-    olderClients: listOf(olderClients).filter((name) => typeof name === "string"),
-  };
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  if (Array.isArray(value)) return value;
-  throw new WireError("malformed split report: expected a list", 0);
-}
-
-function isCount(value: unknown): value is number {
-  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= SHARDS_MAX;
-}
+/** Returns the {@link SplitReport} of a member. */
+export const SPLITS = defineQuery("node.splits", {
+  since: SINCE.shardSplits,
+  response: wire.row({
+    replicas: wire.list(REPLICA),
+    awaitsClients: wire.flag,
+    olderClients: wire.withDefault(wire.strings, []),
+  }),
+});

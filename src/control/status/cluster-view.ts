@@ -17,7 +17,6 @@ import { isMerge } from "../../fleet/cluster/split-commands.ts";
 import { formatAddress } from "../../foundation/base/address.ts";
 import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../foundation/base/ids.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
 import type { Quarantines } from "../../requests/replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../requests/replica/shard-service.ts";
 import type { Problem } from "../../servers/admin/problems.ts";
@@ -78,9 +77,9 @@ export class ClusterView {
   #problems: readonly Problem[] = [];
   #problemsAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(node: ReportingMember, calls: Rpc) {
+  constructor(node: ReportingMember) {
     this.#node = node;
-    this.#troubles = new MemberTroubles(node, calls);
+    this.#troubles = new MemberTroubles(node);
   }
 
   members(): readonly MemberStatus[] {

@@ -3,21 +3,20 @@
 import { askMembers } from "../../fleet/member/ask-members.ts";
 import type { Member } from "../../fleet/member/member.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineQuery } from "../../network/transport/call.ts";
 import type { Changes } from "../../streams/changes/stream/changes.ts";
 
-const CALL = Object.freeze({ method: "node.export-problems", needs: SINCE.backupClaims });
+const PROBLEMS = defineQuery("node.export-problems", { since: SINCE.backupClaims, response: wire.strings });
 
 export class ExportProblems {
   /** Why this process cannot push to its collector, or null. */
   ofCollector: () => string | null = () => null;
   readonly #node: Member & { readonly changes: Changes };
-  readonly #calls: Rpc;
 
-  constructor(node: Member & { readonly changes: Changes }, calls: Rpc) {
+  constructor(node: Member & { readonly changes: Changes }) {
     this.#node = node;
-    this.#calls = calls;
-    calls.handle(CALL.method, () => this.own());
+    node.calls.handle(PROBLEMS, () => this.own());
   }
 
   /** One sentence for each stalled export of this node. */
@@ -27,9 +26,9 @@ export class ExportProblems {
     return [this.ofCollector() ?? [], Array<string>(changes.stalledExports).fill(stalled)].flat();
   }
 
-  /** Of all members, without repetitions. */
+  /** Returns the problems of all members, without repetitions. */
   async gather(): Promise<readonly string[]> {
-    const others = (await askMembers(this.#node, this.#calls, CALL)).flatMap(([, problems]) => problems);
-    return [...new Set([...this.own(), ...others.filter((problem) => typeof problem === "string")])];
+    const others = (await askMembers(this.#node, PROBLEMS, null)).flatMap(([, problems]) => problems);
+    return [...new Set([...this.own(), ...others])];
   }
 }

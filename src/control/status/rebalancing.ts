@@ -5,22 +5,19 @@
  */
 
 import type { Member } from "../../fleet/member/member.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
 import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineQuery, noResponse } from "../../network/transport/call.ts";
 import type { RebalanceStatus } from "../../servers/admin/status.ts";
 
-const METHOD_MOVES_MAX = "cluster.movesMax";
-const CALL_TIMEOUT_MS = 800;
+const MOVES_MAX = defineQuery("cluster.movesMax", { response: wire.number });
 
 export class Rebalancing {
   readonly #node: Member;
-  readonly #calls: Rpc;
 
-  constructor(node: Member, calls: Rpc) {
+  constructor(node: Member) {
     this.#node = node;
-    this.#calls = calls;
-    calls.handle(METHOD_MOVES_MAX, () => node.options.rebalanceMovesMax);
+    node.calls.handle(MOVES_MAX, () => node.options.rebalanceMovesMax);
   }
 
   /**
@@ -48,12 +45,6 @@ export class Rebalancing {
     const leader = this.#node.leaderOf(SYSTEM_GROUP);
     if (leader === null) return null;
     if (leader === nodeId) return options.rebalanceMovesMax;
-    try {
-      const answer = await this.#calls.call(leader, METHOD_MOVES_MAX, null, { timeoutMs: CALL_TIMEOUT_MS });
-      return typeof answer === "number" ? answer : null;
-    } catch (error) {
-      if (!(error instanceof CremaError)) throw error;
-      return null;
-    }
+    return (await this.#node.calls.call(leader, MOVES_MAX, null).catch(noResponse)) ?? null;
   }
 }

@@ -3,16 +3,18 @@
 import { type ShardMode, shardModeOf } from "../../fleet/cluster/settings/shard-mode.ts";
 import type { Member } from "../../fleet/member/member.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineQuery, noResponse } from "../../network/transport/call.ts";
 import type { SettingDifference } from "../../servers/admin/status.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 
-const METHOD_SETTINGS = "node.settings";
-const CALL_TIMEOUT_MS = 800;
+const PAIRS = wire.list(wire.tuple(wire.string, wire.string));
+const SETTINGS = defineQuery("node.settings", {
+  since: SINCE.sharedSettings,
+  response: wire.row({ values: PAIRS, localUsers: wire.nullable(PAIRS) }),
+});
 
 type Pairs = readonly (readonly [name: string, value: string])[];
 
@@ -26,17 +28,12 @@ export interface OwnSettings {
 
 export class SettingDifferences {
   readonly #node: Member;
-  readonly #calls: Rpc;
   /** Set by the process that runs the node. */
   ofProcess: () => OwnSettings = () => ({ values: [], localUsers: null });
 
-  constructor(node: Member, calls: Rpc) {
+  constructor(node: Member) {
     this.#node = node;
-    this.#calls = calls;
-    calls.handle(METHOD_SETTINGS, () => {
-      const { values, localUsers } = this.#own();
-      return [values, localUsers];
-    });
+    node.calls.handle(SETTINGS, () => this.#own());
   }
 
   /** The settings of this node, and of all members that are alive, new enough and respond in time. */
@@ -68,15 +65,7 @@ export class SettingDifferences {
   }
 
   async #ask(node: NodeId): Promise<OwnSettings | null> {
-    try {
-      const options = { timeoutMs: CALL_TIMEOUT_MS, needs: SINCE.sharedSettings };
-      const report = await this.#calls.call(node, METHOD_SETTINGS, null, options);
-      const [values, localUsers] = Array.isArray(report) ? report : [];
-      return { values: pairsIn(values), localUsers: localUsers === null ? null : pairsIn(localUsers) };
-    } catch (error) {
-      if (error instanceof CremaError) return null;
-      throw error;
-    }
+    return (await this.#node.calls.call(node, SETTINGS, null).catch(noResponse)) ?? null;
   }
 }
 
@@ -140,11 +129,4 @@ function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): P
         ] as const)
       : []),
   ];
-}
-
-function pairsIn(value: unknown): Pairs {
-  const isPair = (pair: unknown): boolean =>
-    Array.isArray(pair) && typeof pair[0] === "string" && typeof pair[1] === "string";
-  if (Array.isArray(value) && value.every(isPair)) return value;
-  throw new WireError("malformed settings report: expected pairs of strings", 0);
 }

@@ -3,14 +3,14 @@
  */
 
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
-import { isBytes } from "../../foundation/base/arguments.ts";
 import { type ClusterVersion, firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { Identity } from "../../network/transport/format/handshake-codec.ts";
 import { tooOld } from "../../network/transport/handshake.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
@@ -31,8 +31,13 @@ import type { MapStore } from "./map-store.ts";
 import { acceptsState } from "./recovery/timeline.ts";
 import type { SystemGroup } from "./system-group.ts";
 
-const METHOD_JOIN = "cluster.join";
 const TIMEOUT_MS = 5_000;
+const JOIN = defineCall("cluster.join", {
+  request: wire.bytes,
+  response: wire.bytes,
+  isRepeatable: true,
+  timeoutMs: TIMEOUT_MS,
+});
 /** Early enough for the response to arrive within {@link TIMEOUT_MS}. */
 const EXPLAIN_AFTER_MS = 4_000;
 /** How often the map is looked at while it has not arrived. */
@@ -62,8 +67,8 @@ export class Admission {
 
   constructor(parts: AdmissionParts) {
     this.#parts = parts;
-    parts.calls.handle(METHOD_JOIN, (params, from, _timeoutMs, speaks) => {
-      const reader = new ByteReader(bytesOf(params));
+    parts.calls.handle(JOIN, (params, from, _timeoutMs, speaks) => {
+      const reader = new ByteReader(params);
       const plain = readIdentity(reader);
       const formerBoots = readBoots(reader);
       const unnamed = reader.remaining > 0 ? withWorker(reader, plain) : plain;
@@ -97,9 +102,8 @@ export class Admission {
         isNamed ? SINCE.machineNames : 1,
       );
       try {
-        const options = { timeoutMs: TIMEOUT_MS, needs };
-        const { value } = await calls.callAddress(address, METHOD_JOIN, writer.take(), options);
-        return decodeMap(bytesOf(value));
+        const { value } = await calls.callAddress(address, JOIN, writer.take(), { needs });
+        return decodeMap(value);
       } catch (error) {
         if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
         // A member of an older release admits the node without its machine's name, and the first worker as an ordinary node.
@@ -218,9 +222,4 @@ export const WEIGHT_NEEDS_UPGRADE = `weight 0 needs release ${firstRelease(SINCE
 
 function needsUpgrade(): CremaError {
   return new CremaError("CREMA_NOT_READY", WEIGHT_NEEDS_UPGRADE, { retryable: true });
-}
-
-function bytesOf(value: unknown): Uint8Array {
-  if (isBytes(value)) return value;
-  throw new WireError("malformed join message: expected bytes", 0);
 }

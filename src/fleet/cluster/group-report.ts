@@ -5,15 +5,8 @@
 
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { MemberProgress } from "../../consensus/raft/status.ts";
-import {
-  type GroupId,
-  groupId,
-  isHex64,
-  type NodeId,
-  nodeId,
-  SHARDS_MAX,
-} from "../../foundation/base/ids.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 
 export interface GroupReport {
   readonly group: GroupId;
@@ -98,68 +91,22 @@ function isLagging(peer: MemberProgress, lastIndex: number): boolean {
   return peer.state !== "replicate" || !peer.recentActive || peer.match + LAGGING_ENTRIES < lastIndex;
 }
 
-export function encodeReport(report: GroupReport): unknown {
-  return [
-    report.group,
-    report.leader,
-    report.isLeader,
-    report.term,
-    report.commitIndex,
-    report.applyIndex,
-    report.voters,
-    report.votersOutgoing,
-    report.learners,
-    report.mapVersion,
-    report.lagging,
-    report.learning.map(({ nodeId, entriesBehind, snapshot }) => [nodeId, entriesBehind, snapshot]),
-    report.stateBytes,
-  ];
-}
+const NODES = wire.list(wire.nodeId, NODES_MAX);
+const LEARNER = wire.row({ nodeId: wire.nodeId, entriesBehind: wire.natural, snapshot: wire.flag });
 
-/** Reads what {@link encodeReport} made. Throws `WireError`: it came from another node. */
-export function decodeReport(value: unknown): GroupReport {
-  if (!Array.isArray(value) || value.length !== 13)
-    throw new WireError("malformed group report: expected 13 fields", 0);
-  const [group, leader, isLeader, term, commitIndex, applyIndex, ...lists] = value;
-  const [voters, votersOutgoing, learners, mapVersion, lagging, learning, stateBytes] = lists;
-  return {
-    group: groupId(natural(group, SHARDS_MAX)),
-    leader: leader === null ? null : node(leader),
-    isLeader: isLeader === true,
-    term: natural(term),
-    commitIndex: natural(commitIndex),
-    applyIndex: natural(applyIndex),
-    voters: nodes(voters),
-    votersOutgoing: nodes(votersOutgoing),
-    learners: nodes(learners),
-    mapVersion: natural(mapVersion),
-    lagging: nodes(lagging),
-    learning: learnerProgress(learning),
-    stateBytes: natural(stateBytes),
-  };
-}
-
-function natural(value: unknown, most = Number.MAX_SAFE_INTEGER): number {
-  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0 && value <= most) return value;
-  throw new WireError("malformed group report: invalid number", 0);
-}
-
-function node(value: unknown): NodeId {
-  if (typeof value === "string" && isHex64(value)) return nodeId(value);
-  throw new WireError("malformed group report: invalid node id", 0);
-}
-
-function nodes(value: unknown): NodeId[] {
-  if (Array.isArray(value) && value.length <= NODES_MAX) return value.map(node);
-  throw new WireError("malformed group report: invalid node list", 0);
-}
-
-function learnerProgress(value: unknown): LearnerProgress[] {
-  if (!Array.isArray(value) || value.length > NODES_MAX)
-    throw new WireError("malformed group report: invalid learner list", 0);
-  return value.map((each: unknown) => {
-    if (!Array.isArray(each)) throw new WireError("malformed group report: invalid learner", 0);
-    const [of, entriesBehind, snapshot] = each;
-    return { nodeId: node(of), entriesBehind: natural(entriesBehind), snapshot: snapshot === true };
-  });
-}
+/** Releases before 0.7.0 refuse this row if it has further fields. */
+export const GROUP_REPORT: wire.Codec<GroupReport> = wire.row({
+  group: wire.groupId,
+  leader: wire.nullable(wire.nodeId),
+  isLeader: wire.flag,
+  term: wire.natural,
+  commitIndex: wire.natural,
+  applyIndex: wire.natural,
+  voters: NODES,
+  votersOutgoing: NODES,
+  learners: NODES,
+  mapVersion: wire.natural,
+  lagging: NODES,
+  learning: wire.list(LEARNER, NODES_MAX),
+  stateBytes: wire.natural,
+});

@@ -10,13 +10,13 @@
  */
 
 import type { Gossip } from "../../consensus/host/gossip.ts";
-import { isBytes } from "../../foundation/base/arguments.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import { defineCall, defineQuery } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { mapForClient, needsClientCopy } from "./client-map.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
@@ -29,10 +29,18 @@ import { isRestoring, RESTORING } from "./settings/restore-state.ts";
 /** The key under which gossip carries the version of the map. */
 export const MAP_RUMOUR = "map";
 
-const METHOD_OFFER = "cluster.map-offer";
-/** Asks for the map, if it is newer than the version that the caller has. Members and clients may. */
-export const METHOD_FETCH = "cluster.map-fetch";
-const CALL_TIMEOUT_MS = 2_000;
+const OFFER_MAP = defineCall("cluster.map-offer", {
+  request: wire.bytes,
+  response: wire.number,
+  isRepeatable: true,
+});
+/** Returns the encoded map, if it is newer than the given version. */
+export const FETCH_MAP = defineQuery("cluster.map-fetch", {
+  request: wire.number,
+  response: wire.nullable(wire.bytes),
+  isForClients: true,
+  timeoutMs: 2_000,
+});
 /** Up to so many members are told directly; of larger fleets those who have to act, the others rely on gossip. */
 const DIRECT_MEMBERS_MAX = 64;
 /** A fetch that failed is tried again after this long, while somebody has a newer map. */
@@ -68,17 +76,17 @@ export class MapSpread {
 
   constructor(parts: MapSpreadParts) {
     this.#parts = parts;
-    parts.calls.handle(METHOD_OFFER, (params) => {
-      const offered = decodeMap(bytesOf(params));
+    parts.calls.handle(OFFER_MAP, (params) => {
+      const offered = decodeMap(params);
       parts.store.offer(offered);
       // A coordinator takes the response for a confirmation of its recovery.
       if (parts.store.map !== null && !descendsFrom(parts.store.map, timelineOf(offered)))
         throw new CremaError("CREMA_CLUSTER_MISMATCH", "this node is on another timeline");
       return parts.store.version;
     });
-    parts.calls.handle(METHOD_FETCH, (known, from, _timeoutMs, speaks) => {
+    parts.calls.handle(FETCH_MAP, (known, from, _timeoutMs, speaks) => {
       const { map } = parts.store;
-      if (map === null || map.version <= Number(known)) return null;
+      if (map === null || map.version <= known) return null;
       const hasLeases = speaks >= SINCE.readLeases && parts.hasReadLeases?.() === true;
       if (!(hasLeases || needsClientCopy(map, speaks)) || findMember(map, from.node) !== null)
         return this.#bytesOf(map);
@@ -102,7 +110,7 @@ export class MapSpread {
     if (told.length === 0) return;
     const bytes = this.#bytesOf(map);
     for (const { nodeId } of told.slice(0, DIRECT_MEMBERS_MAX)) {
-      calls.call(nodeId, METHOD_OFFER, bytes, { timeoutMs: CALL_TIMEOUT_MS }).catch(() => {
+      calls.call(nodeId, OFFER_MAP, bytes).catch(() => {
         // Not reached now: it fetches the map when it hears of the version.
       });
     }
@@ -119,7 +127,7 @@ export class MapSpread {
     const sendInTurn = async (): Promise<void> => {
       for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
         try {
-          await calls.call(node, METHOD_OFFER, bytes, { timeoutMs: CALL_TIMEOUT_MS });
+          await calls.call(node, OFFER_MAP, bytes);
           unconfirmed.delete(node);
         } catch (error) {
           if (!(error instanceof CremaError)) throw error;
@@ -186,11 +194,11 @@ export class MapSpread {
     this.#fetches++;
     this.#fetchedAtMs = clock.nowMs();
     calls
-      .call(holder, METHOD_FETCH, store.version, { timeoutMs: CALL_TIMEOUT_MS })
+      .call(holder, FETCH_MAP, store.version)
       .then((value) => {
         this.#fetching = false;
         if (this.#closed) return;
-        if (value === null || !store.offer(decodeMap(bytesOf(value)))) this.#fetchLater(RETRY_MS);
+        if (value === null || !store.offer(decodeMap(value))) this.#fetchLater(RETRY_MS);
       })
       .catch(() => {
         this.#fetching = false;
@@ -242,9 +250,4 @@ function whereReplicasMove(map: ClusterMap, previous: ClusterMap | null): Readon
     for (const node of wanted) nodes.add(node);
   }
   return nodes;
-}
-
-function bytesOf(value: unknown): Uint8Array {
-  if (isBytes(value)) return value;
-  throw new WireError("malformed cluster map: expected bytes", 0);
 }

@@ -5,17 +5,18 @@
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { SoonestTimer } from "../../foundation/scheduler/soonest-timer.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { decodeReport, encodeReport, type GroupReport, reportOf } from "./group-report.ts";
+import { GROUP_REPORT, type GroupReport, reportOf } from "./group-report.ts";
 
-const METHOD_REPORT = "cluster.report";
+const REPORT = defineCall("cluster.report", { request: wire.list(GROUP_REPORT), isRepeatable: true });
 /** Changes within this time travel together. */
 const DEBOUNCE_MS = 50;
 /** Everything is said again this often. */
 const REPEAT_MS = 2_000;
-const CALL_TIMEOUT_MS = 2_000;
 
 export interface ReportBoardParts {
   readonly self: NodeId;
@@ -37,9 +38,8 @@ export class ReportBoard {
 
   constructor(parts: ReportBoardParts) {
     this.#parts = parts;
-    parts.calls.handle(METHOD_REPORT, (params) => {
-      if (Array.isArray(params)) for (const each of params) this.#take(decodeReport(each));
-      return null;
+    parts.calls.handle(REPORT, (reports) => {
+      for (const report of reports) this.#take(report);
     });
     this.#timer = new SoonestTimer(parts.clock, () => {
       this.#send();
@@ -86,7 +86,7 @@ export class ReportBoard {
     for (const report of reports) this.#take(report);
     const leader = this.#parts.systemLeader();
     if (leader === null || leader === self) return;
-    calls.call(leader, METHOD_REPORT, reports.map(encodeReport), { timeoutMs: CALL_TIMEOUT_MS }).catch(() => {
+    calls.call(leader, REPORT, reports).catch(() => {
       // Said again with the next round: a report is only ever a hint.
       for (const report of reports) this.#changed.add(report.group);
     });

@@ -5,12 +5,13 @@
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineQuery, noResponse } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { decodeReport, encodeReport, type GroupReport, reportOf } from "./group-report.ts";
+import { GROUP_REPORT, type GroupReport, reportOf } from "./group-report.ts";
 
-const METHOD_REPORTS = "cluster.reports";
-/** Who has not answered by then is left out. */
-const CALL_TIMEOUT_MS = 800;
+/** Returns the reports of all replicas on a node. */
+export const REPORTS = defineQuery("cluster.reports", { response: wire.list(GROUP_REPORT) });
 
 export interface GatheredReports {
   /** The best of each group. */
@@ -28,9 +29,7 @@ export class ReportGathering {
     this.#groups = groups;
     this.#calls = calls;
     this.#mapVersion = mapVersion;
-    calls.handle(METHOD_REPORTS, () =>
-      [...groups.groups()].map((group) => encodeReport(reportOf(group, mapVersion()))),
-    );
+    calls.handle(REPORTS, () => [...groups.groups()].map((group) => reportOf(group, mapVersion())));
   }
 
   async gather(others: readonly NodeId[]): Promise<GatheredReports> {
@@ -42,17 +41,11 @@ export class ReportGathering {
     };
     for (const group of this.#groups.groups()) take(reportOf(group, this.#mapVersion()));
     await Promise.all(
-      others.map((node) =>
-        this.#calls.call(node, METHOD_REPORTS, null, { timeoutMs: CALL_TIMEOUT_MS }).then(
-          (value) => {
-            if (Array.isArray(value)) for (const each of value) take(decodeReport(each));
-            answered.add(node);
-          },
-          () => {
-            // Left out: the answer says what could be found out in time.
-          },
-        ),
-      ),
+      others.map(async (node) => {
+        const reports = await this.#calls.call(node, REPORTS, null).catch(noResponse);
+        reports?.forEach(take);
+        if (reports !== undefined) answered.add(node);
+      }),
     );
     return { reports: best, answered };
   }
@@ -63,10 +56,4 @@ function isBetter(one: GroupReport, other: GroupReport): boolean {
   if (one.isLeader !== other.isLeader) return one.isLeader;
   if (one.term !== other.term) return one.term > other.term;
   return one.commitIndex > other.commitIndex;
-}
-
-/** What `node` says of the groups that it holds. Every release answers this. */
-export async function reportsOf(calls: Rpc, node: NodeId): Promise<readonly GroupReport[]> {
-  const value = await calls.call(node, METHOD_REPORTS, null, { timeoutMs: CALL_TIMEOUT_MS });
-  return Array.isArray(value) ? value.map(decodeReport) : [];
 }

@@ -6,10 +6,10 @@
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 
-const METHOD_STOPS = "cluster.stops";
-const CALL_TIMEOUT_MS = 500;
+const STOPS = defineCall("cluster.stops", { isRepeatable: true, timeoutMs: 500 });
 
 export class StopNotice {
   readonly #self: NodeId;
@@ -20,13 +20,12 @@ export class StopNotice {
     this.#self = self;
     this.#groups = groups;
     this.#calls = calls;
-    calls.handle(METHOD_STOPS, (_params, { node }) => {
+    calls.handle(STOPS, (_params, { node }) => {
       for (const group of groups.groups()) {
         if (!group.isLeader) continue;
         group.raft.excuse(node);
         groups.markDirty(group.id);
       }
-      return null;
     });
   }
 
@@ -35,9 +34,7 @@ export class StopNotice {
     const waiting = new Set<NodeId>();
     for (const { raft } of this.#groups.groups())
       if (raft.leader !== null && raft.configuration.learners.includes(this.#self)) waiting.add(raft.leader);
-    const told = [...waiting].map((leader) =>
-      this.#calls.call(leader, METHOD_STOPS, null, { timeoutMs: CALL_TIMEOUT_MS }),
-    );
+    const told = [...waiting].map((leader) => this.#calls.call(leader, STOPS, null));
     await Promise.allSettled(told);
   }
 }

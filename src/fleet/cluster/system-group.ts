@@ -5,19 +5,28 @@
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
-import { isBytes } from "../../foundation/base/arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
+import { defineCall, mayRepeat } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { decodeMapCommand, encodeMapCommand, versionOf } from "./cluster-codec.ts";
-import type { MapCommand, MapResult } from "./map-command.ts";
+import type { MapCommand, MapRefusal, MapResult } from "./map-command.ts";
 
-const METHOD_PROPOSE = "cluster.propose";
-/** One attempt at one node. */
-const ATTEMPT_TIMEOUT_MS = 2_000;
+const PROPOSE = defineCall("cluster.propose", {
+  request: wire.mapped(wire.bytes, decodeMapCommand, encodeMapCommand),
+  response: wire.union(
+    "type",
+    {},
+    {
+      applied: { version: wire.natural },
+      refused: { reason: wire.unchecked<MapRefusal>(), message: wire.string },
+    },
+  ),
+  isRepeatable: true,
+});
 /** Pause between attempts while nobody leads. */
 const RETRY_MS = 100;
 
@@ -36,10 +45,7 @@ export class SystemGroup {
 
   constructor(parts: SystemGroupParts) {
     this.#parts = parts;
-    parts.calls.handle(METHOD_PROPOSE, (params) => {
-      if (!isBytes(params)) throw new WireError("malformed map command: expected bytes", 0);
-      return this.proposeHere(decodeMapCommand(params));
-    });
+    parts.calls.handle(PROPOSE, (command) => this.proposeHere(command));
   }
 
   get group(): RaftGroup<MapResult> | undefined {
@@ -65,14 +71,11 @@ export class SystemGroup {
         const others = this.#parts.candidates().filter((node) => node !== self);
         const target = others[attempt % Math.max(1, others.length)];
         if (target !== undefined) {
-          const left = Math.min(ATTEMPT_TIMEOUT_MS, Math.max(1, deadlineMs - clock.nowMs()));
-          return (await calls.call(target, METHOD_PROPOSE, encodeMapCommand(command), {
-            timeoutMs: left,
-            needs: versionOf(command),
-          })) as MapResult;
+          const left = Math.min(PROPOSE.timeoutMs, Math.max(1, deadlineMs - clock.nowMs()));
+          return await calls.call(target, PROPOSE, command, { timeoutMs: left, needs: versionOf(command) });
         }
       } catch (error) {
-        if (!(error instanceof CremaError)) throw error;
+        if (!mayRepeat(PROPOSE, error)) throw error;
         last = error;
         ambiguous ||= error.ambiguous;
       }

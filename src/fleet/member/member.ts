@@ -14,6 +14,7 @@ import type { Clock } from "../../foundation/ports/clock.ts";
 import type { WorkerPlace } from "../../foundation/ports/worker.ts";
 import type { Tasks } from "../../foundation/scheduler/tasks.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
 import type { LogLevel, NodeEvents } from "./node-events.ts";
 
 /** What the parts of a node may know of its lifecycle. @see node/lifecycle/lifecycle.ts */
@@ -54,6 +55,7 @@ export interface Member {
   readonly control: ControlPlane;
   readonly gossip: Gossip;
   readonly links: PeerLinks;
+  readonly calls: Rpc;
   readonly leaders: LeaderTable;
   readonly events: NodeEvents;
   /** What it is told outlives the process. */

@@ -7,7 +7,7 @@ import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
 import { type ClusterMap, likelyReplicas } from "../../fleet/cluster/cluster-map.ts";
 import { isWithoutData } from "../../fleet/cluster/holders.ts";
 import { LeaderTable } from "../../fleet/cluster/leader-table.ts";
-import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
+import { FETCH_MAP } from "../../fleet/cluster/map-spread.ts";
 import { readLeasesOf } from "../../fleet/cluster/settings/read-leases.ts";
 import { ancestorsOf } from "../../fleet/cluster/settings/restore-state.ts";
 import { inZone, zoneFirst } from "../../fleet/cluster/zone-members.ts";
@@ -44,9 +44,10 @@ import type { Replicas } from "../../requests/replica/shard-service.ts";
 import { Forwarding } from "../../requests/routing/forwarding.ts";
 import { UploadOrder } from "../../requests/routing/long-strings/upload-order.ts";
 import { Router } from "../../requests/routing/router.ts";
-import { METHOD_NAME } from "../../requests/traffic/client-report.ts";
+import { CLIENT_NAME } from "../../requests/traffic/client-report.ts";
 import { MeteredRequests } from "../../requests/traffic/metered-requests.ts";
-import { Changes, callChanges } from "../../streams/changes/stream/changes.ts";
+import { Changes } from "../../streams/changes/stream/changes.ts";
+import { CHANGES } from "../../streams/changes/stream/protocol.ts";
 import { Watches } from "../../streams/changes/watches.ts";
 import { CacheApi } from "../api/cache-api.ts";
 import { MessageApi } from "../api/message-api.ts";
@@ -174,7 +175,7 @@ export class ClusterClient {
         clock,
         random,
         call: (member) =>
-          this.#calls.call(member, METHOD_FETCH, this.map?.version ?? 0, {
+          this.#calls.call(member, FETCH_MAP, this.map?.version ?? 0, {
             timeoutMs: ROUND_TRIP_TIMEOUT_MS,
           }),
       }),
@@ -214,7 +215,7 @@ export class ClusterClient {
           leaderOf: (shard) => this.#leaders.get(groupOfShard(shard)).leader,
           ask: (node, request, timeoutMs) => {
             if (this.links.addressOf(node) === null) this.#follower.doubt();
-            return callChanges(this.#calls, node, request, timeoutMs);
+            return this.#calls.call(node, CHANGES, request, { timeoutMs });
           },
         },
         self.boot,
@@ -428,9 +429,8 @@ export class ClusterClient {
   /** Tells a member this client's name. If the call fails, so has the connection, and the next one repeats it. */
   async #introduce(member: NodeId, name: string): Promise<void> {
     try {
-      await this.#calls.call(member, METHOD_NAME, name, {
+      await this.#calls.call(member, CLIENT_NAME, name, {
         timeoutMs: ROUND_TRIP_TIMEOUT_MS,
-        needs: SINCE.clientNames,
       });
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;

@@ -7,7 +7,7 @@
 import { decodeMap } from "../../fleet/cluster/cluster-codec.ts";
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { holdersIn, isWithoutData } from "../../fleet/cluster/holders.ts";
-import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
+import { FETCH_MAP } from "../../fleet/cluster/map-spread.ts";
 import { descendsFrom, isLater, timelineOf } from "../../fleet/cluster/recovery/timeline.ts";
 import { SeedPoller } from "../../fleet/cluster/seeds/seed-poller.ts";
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
@@ -206,7 +206,7 @@ export class MapFollower {
     const failures = new Map<string, CremaError>();
     const probes = members.map(async ({ nodeId, address }) => {
       const error = await failureOf(
-        calls.call(nodeId, METHOD_FETCH, this.#known, { timeoutMs: CALL_TIMEOUT_MS }),
+        calls.call(nodeId, FETCH_MAP, this.#known, { timeoutMs: CALL_TIMEOUT_MS }),
       );
       if (error === null) this.#report(null);
       else failures.set(formatAddress(address), error);
@@ -277,7 +277,7 @@ export class MapFollower {
       if (isWithoutData(this.#map, responder))
         throw new CremaError("CREMA_UNREACHABLE", "only a member without data has responded");
     } else if (member !== undefined)
-      this.#take(await calls.call(member.nodeId, METHOD_FETCH, this.#known, { timeoutMs: CALL_TIMEOUT_MS }));
+      this.#take(await calls.call(member.nodeId, FETCH_MAP, this.#known, { timeoutMs: CALL_TIMEOUT_MS }));
   }
 
   /** Resolves with the node that has responded. */
@@ -285,7 +285,7 @@ export class MapFollower {
     const options = { timeoutMs };
     const { value, speaks, remote } = await this.#parts.calls.callAddress(
       address,
-      METHOD_FETCH,
+      FETCH_MAP,
       // The map of a superseded timeline may have the higher version.
       this.#map?.recoveries === undefined ? this.#known : 0,
       options,

@@ -11,8 +11,8 @@ import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { StalledClientError } from "../../requests/routing/stalled-client-error.ts";
 import {
+  CLIENT_REPORT,
   type ClientReport,
-  METHOD_REPORT,
   REPORTED_ERRORS_MAX,
   REPORTED_MESSAGE_CHARACTERS_MAX,
   REPORTED_SLOW_MAX,
@@ -29,7 +29,6 @@ import {
 const INTERVAL_MS = 500;
 /** The first report after a pause is sent sooner, because a script may exit without closing its client. */
 const FIRST_DELAY_MS = 20;
-const CALL_TIMEOUT_MS = 1_000;
 /** Keys of slow requests are cut to this length, because SLOWLOG would shorten them anyway. */
 const SLOW_KEY_BYTES_MAX = 128;
 
@@ -110,10 +109,7 @@ export class RequestReporter implements RequestRecorder {
     // Members of earlier releases take no reports. Keeping them until an upgrade would show hours of requests as one burst.
     if (member === undefined) return;
     try {
-      await calls.call(member, METHOD_REPORT, report, {
-        timeoutMs: CALL_TIMEOUT_MS,
-        needs: SINCE.clientReports,
-      });
+      await calls.call(member, CLIENT_REPORT, report);
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
       // The member may still count the report, so it is not repeated. The next one goes to another member.

@@ -8,7 +8,7 @@
 import { decodeMap } from "../../fleet/cluster/cluster-codec.ts";
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { holdersIn } from "../../fleet/cluster/holders.ts";
-import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
+import { FETCH_MAP } from "../../fleet/cluster/map-spread.ts";
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { isBytes } from "../../foundation/base/arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
@@ -65,7 +65,7 @@ export async function findSuccessor({
   // The address of a single former member may have passed to an unrelated cluster.
   const found = commonest(named) ?? commonest(members, majorityOf(members.length));
   if (found === null) return "unknown";
-  const answer = await calls.call(found.address, METHOD_FETCH, 0, { timeoutMs: PROBE_TIMEOUT_MS });
+  const answer = await calls.call(found.address, FETCH_MAP, 0, { timeoutMs: PROBE_TIMEOUT_MS });
   if (!isBytes(answer)) return "unknown";
   const successor = decodeMap(answer);
   if (successor.clusterId !== found.clusterId) return "unknown";
@@ -79,7 +79,7 @@ async function probe(calls: Rpc, address: Address): Promise<Probe> {
   try {
     // No map is newer than this version, so the reply is empty. The handshake names the cluster.
     const options = { timeoutMs: PROBE_TIMEOUT_MS };
-    const { remote } = await calls.callAddress(address, METHOD_FETCH, Number.MAX_SAFE_INTEGER, options);
+    const { remote } = await calls.callAddress(address, FETCH_MAP, Number.MAX_SAFE_INTEGER, options);
     return { address, clusterId: remote.clusterId, isGone: true };
   } catch (error) {
     if (!(error instanceof CremaError)) throw error;

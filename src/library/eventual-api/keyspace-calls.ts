@@ -1,4 +1,5 @@
 /** Serves eventual keyspaces to programs that are no members: a member answers their calls as it would its own program's. */
+
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import {
@@ -6,16 +7,34 @@ import {
   STRUCTURED_VALUE_BYTES_MAX,
   UnsendableValueError,
 } from "../../foundation/encoding/value-codec.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import type { Stamp } from "../../keyspaces/crdt/stamp.ts";
 import { TooFewAnswersError } from "../../keyspaces/eventual/consistency.ts";
 import { ServedStreams } from "../../library/services/served-streams.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
+import type { StreamItems } from "../services/served-streams.ts";
 import type { KeyspaceApi } from "./keyspace-api.ts";
 import { refuseStalledWrite } from "./legacy/stalled-keyspace-writes.ts";
 import { type EventualSource, LocalKeyspaces } from "./local-keyspaces.ts";
 
-export const METHOD_KEYSPACES = "keyspaces";
-export const METHOD_WATCH = "watch-keyspace";
+/** Runs a method with its arguments. {@link METHODS} says which of them may be repeated. */
+export const KEYSPACES = defineCall("keyspaces", {
+  since: SINCE.eventual,
+  request: wire.checked<readonly [Method, ...unknown[]]>(
+    "a known keyspace request",
+    (data) => Array.isArray(data) && typeof data[0] === "string" && Object.hasOwn(METHODS, data[0]),
+  ),
+  response: wire.unchecked<KeyspaceAnswer>(),
+  isForClients: true,
+});
+/** Returns the next changes of a watch, which begins if `stream` is null. */
+export const WATCH_KEYSPACE = defineCall("watch-keyspace", {
+  since: SINCE.eventual,
+  request: wire.row({ stream: wire.nullable(wire.number), keyspace: wire.string, prefix: wire.string }),
+  response: wire.unchecked<StreamItems>(),
+  isForClients: true,
+});
 
 /** The calls with one request and one response. */
 export type Method =
@@ -86,20 +105,13 @@ const WATCH_WAIT_MS = 2_000;
 export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
   const api = new LocalKeyspaces(() => node);
   const streams = new ServedStreams(node.clock);
-  calls.handle(METHOD_WATCH, (params, from) => {
-    const [stream, keyspace, prefix] = Array.isArray(params) ? (params as readonly unknown[]) : [];
-    if (typeof keyspace !== "string" || typeof prefix !== "string")
-      throw new CremaError("CREMA_PROTOCOL", "not a keyspace watch");
+  calls.handle(WATCH_KEYSPACE, ({ stream, keyspace, prefix }, from) => {
     // The rights of a user are checked against the keyspace and prefix of each call.
     const owner = JSON.stringify([from.node, from.boot, keyspace, prefix]);
-    if (typeof stream === "number") return streams.next(stream, WATCH_WAIT_MS, owner);
+    if (stream !== null) return streams.next(stream, WATCH_WAIT_MS, owner);
     return streams.begin(api.watch(keyspace, prefix, null), WATCH_WAIT_MS, owner);
   });
-  calls.handle(METHOD_KEYSPACES, async (params, _from, timeoutMs, speaks): Promise<KeyspaceAnswer> => {
-    const [name, ...given] = Array.isArray(params) ? (params as readonly unknown[]) : [];
-    if (typeof name !== "string" || !Object.hasOwn(METHODS, name))
-      throw new CremaError("CREMA_PROTOCOL", `unknown keyspace request: ${String(name)}`);
-    const method = name as Method;
+  calls.handle(KEYSPACES, async ([method, ...given], _from, timeoutMs, speaks) => {
     if (speaks < SINCE.eventualConfirmations) {
       refuseStalledWrite(node.eventual.stalls, timeoutMs, METHODS[method].effect === "each-time");
       return await answerOf(api, method, given);

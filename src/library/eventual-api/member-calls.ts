@@ -6,7 +6,7 @@ import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
 import { compareStamps, type Stamp } from "../../keyspaces/crdt/stamp.ts";
 import { TooFewAnswersError } from "../../keyspaces/eventual/consistency.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { type KeyspaceAnswer, METHOD_KEYSPACES, METHODS, type Method, tooLarge } from "./keyspace-calls.ts";
+import { KEYSPACES, METHODS, type Method, tooLarge } from "./keyspace-calls.ts";
 import { asAmbiguous } from "./write-outcome.ts";
 
 export interface RemoteKeyspaceDeps {
@@ -85,12 +85,12 @@ export class MemberCalls {
     // The member waits for as long as it is told, and then its answer has to arrive.
     const options = { timeoutMs: requestTimeoutMs + waitOf(given), needs };
     const answer = await calls
-      .call(member, METHOD_KEYSPACES, [method, ...given], options)
+      .call(member, KEYSPACES, [method, ...given], options)
       .catch((error: unknown) => {
         throw error instanceof UnsendableValueError ? tooLarge(error) : error;
       });
     this.#preferred = member;
-    const { value, shortfall, time } = answer as KeyspaceAnswer;
+    const { value, shortfall, time } = answer;
     if (time !== undefined && (this.#seen === null || compareStamps(time, this.#seen) > 0)) this.#seen = time;
     if (shortfall === undefined) return value;
     const answered = shortfall.answered.map((id) => nodeId(id));

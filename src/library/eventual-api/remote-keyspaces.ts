@@ -2,12 +2,11 @@
  * Eventual keyspaces for a program that is no member. Writes are prepared and then committed, so that a retry has the same timestamps.
  */
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { KINDS } from "../../keyspaces/eventual/collection.ts";
 import type { StreamItems } from "../../library/services/served-streams.ts";
 import type { KeyspaceApi, Wait } from "./keyspace-api.ts";
-import { METHOD_WATCH, type Method } from "./keyspace-calls.ts";
+import { type Method, WATCH_KEYSPACE } from "./keyspace-calls.ts";
 import type { BinaryChange } from "./keyspace-watch.ts";
 import { retryUnprepared } from "./legacy/unprepared-keyspace-writes.ts";
 import { MemberCalls, type RemoteKeyspaceDeps } from "./member-calls.ts";
@@ -127,7 +126,7 @@ function orderKey([keyspace, key]: Given): string {
   return `${keyspace.length} ${keyspace}${typeof key === "string" ? key : ""}`;
 }
 
-/** Of the first member that is connected: it ends with that one's connection, for what came meanwhile is not known. */
+/** Yields the changes that the first connected member sees. The watch ends with that connection, because it cannot resume. */
 async function* watchFrom(
   { calls, members }: RemoteKeyspaceDeps,
   keyspace: string,
@@ -139,8 +138,13 @@ async function* watchFrom(
     throw new CremaError("CREMA_UNREACHABLE", "no member of the cluster is known", { retryable: true });
   let stream: number | null = null;
   while (signal?.aborted !== true) {
-    const options = { timeoutMs: WATCH_TIMEOUT_MS, needs: SINCE.eventual };
-    const answer = await calls.call(member, METHOD_WATCH, [stream, keyspace, prefix], options);
+    const options = { timeoutMs: WATCH_TIMEOUT_MS };
+    const answer: StreamItems = await calls.call(
+      member,
+      WATCH_KEYSPACE,
+      { stream, keyspace, prefix },
+      options,
+    );
     const items = answer as StreamItems & { readonly values: readonly BinaryChange[] };
     for (const change of items.values) yield change;
     if (items.isOver) return;

@@ -8,6 +8,8 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId } from "../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
 import { decodeValue, encodeValue } from "../../foundation/encoding/value-codec.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
@@ -23,7 +25,17 @@ import {
   type ServiceTarget,
 } from "./service-types.ts";
 
-const METHOD_SERVICE = "service";
+const SERVICE = defineCall("service", {
+  since: SINCE.services,
+  request: wire.record({
+    service: wire.string,
+    method: wire.string,
+    given: wire.unchecked(),
+    headers: wire.checked<ServiceRequest["headers"]>("headers", (data) => typeof data === "object"),
+    stream: wire.nullable(wire.number),
+  }),
+  response: wire.unchecked<ServiceAnswer>(),
+});
 const NO_OPTIONS: ServiceOptions = Object.freeze({});
 
 /** What it needs of the node. */
@@ -36,9 +48,7 @@ export interface ServiceSource
 }
 
 export function serveServices(calls: Rpc, services: ServiceRegistry): void {
-  calls.handle(METHOD_SERVICE, (params, from, timeoutMs) =>
-    services.answer(requestOf(params), from.node, timeoutMs),
-  );
+  calls.handle(SERVICE, (request, from, timeoutMs) => services.answer(request, from.node, timeoutMs));
 }
 
 /**
@@ -136,9 +146,8 @@ export class Service<Handlers extends ServiceHandlers> {
     const answer =
       member === source.nodeId
         ? askHere(source, request, timeoutMs, signal)
-        : source.calls.call(member, METHOD_SERVICE, request, {
+        : source.calls.call(member, SERVICE, request, {
             timeoutMs,
-            needs: SINCE.services,
             ...(signal === undefined ? {} : { signal }),
           });
     const { thrown, ...rest } = (await withCallerStack(answer)) as ServiceAnswer;
@@ -164,7 +173,7 @@ async function askHere(
   timeoutMs: number,
   signal: ServiceOptions["signal"],
 ): Promise<unknown> {
-  const copy = requestOf(decodeValue(encodeValue(request)));
+  const copy = SERVICE.request.decode(decodeValue(encodeValue(request)));
   const answer = await inTime(
     source,
     source.services.answer(copy, source.nodeId, timeoutMs),
@@ -214,12 +223,4 @@ async function memberOf(
   const leader = source.leaderOf(group);
   if (leader !== null) return leader;
   throw new CremaError("CREMA_NO_LEADER", "the shard of this key has no leader", { retryable: true });
-}
-
-/** Throws CREMA_PROTOCOL for what is no request. */
-function requestOf(params: unknown): ServiceRequest {
-  const { service, method, given, headers, stream } = (params ?? {}) as Partial<ServiceRequest>;
-  if (typeof service === "string" && typeof method === "string" && typeof headers === "object")
-    return { service, method, given, headers, stream: typeof stream === "number" ? stream : null };
-  throw new CremaError("CREMA_PROTOCOL", "malformed service call");
 }

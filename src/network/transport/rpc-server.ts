@@ -1,10 +1,12 @@
 /**
  * The serving end of control-plane calls: finds the handler, runs it, and answers on the channel the call came on.
  */
+
 import { assert } from "../../foundation/base/assert.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
+import { type CallSpec, decodePart } from "./call.ts";
 import type { Channel } from "./channel.ts";
 import { FRAME_CALL_RESULT } from "./format/frame-types.ts";
 import type { Identity } from "./format/handshake-codec.ts";
@@ -16,21 +18,26 @@ import type { Login } from "./logins.ts";
  * cluster version that the caller's program and this one speak: what is answered must not need more. `login` is set if the
  * caller has only the rights of a user.
  */
-export type RpcHandler = (
-  params: unknown,
+export type RpcHandler<Request = unknown, Response = unknown> = (
+  request: Request,
   from: Identity,
   timeoutMs: number,
   speaks: number,
   login?: Login,
-) => unknown | Promise<unknown>;
+) => Response | Promise<Response>;
 
 /** Returns why the caller may not make a call, or null. */
 export type CallScreen = (method: string, params: unknown) => CremaError | null;
 
+interface Served {
+  readonly spec: CallSpec;
+  readonly handler: RpcHandler;
+}
+
 /** Handlers by method name, with a bound on the calls that are being served. */
 export class RpcServer {
   readonly #servedMax: number;
-  readonly #handlers = new Map<string, RpcHandler>();
+  readonly #handlers = new Map<string, Served>();
   #serving = 0;
   /** Those of users. They get at most half of the places, so that members always find one. */
   #servingUsers = 0;
@@ -46,36 +53,39 @@ export class RpcServer {
   }
 
   /** Once per method. */
-  handle(method: string, handler: RpcHandler): void {
-    assert(!this.#handlers.has(method), "one handler per method", { method });
-    this.#handlers.set(method, handler);
+  handle<Request, Response>(spec: CallSpec<Request, Response>, handler: RpcHandler<Request, Response>): void {
+    assert(!this.#handlers.has(spec.name), "one handler per method", { method: spec.name });
+    this.#handlers.set(spec.name, { spec, handler: handler as RpcHandler });
   }
 
-  /** A call arrived. Throws `WireError` when it is not one. Without `screen`, all methods are open to the caller. */
+  /** A call arrived. Throws `WireError` when it is not one. `screen` is given if the caller is a client. */
   serve(channel: Channel, body: Uint8Array, screen?: CallScreen): void {
     const call = readCall(new ByteReader(body));
-    const handler = this.#handlers.get(call.method);
+    const served = this.#handlers.get(call.method);
     const refusal = screen?.(call.method, call.params) ?? null;
     const isUser = channel.terms.login !== undefined;
     if (refusal !== null) {
       this.#refuse(channel, call, refusal);
-    } else if (handler === undefined) {
+    } else if (screen !== undefined && served?.spec.isForClients !== true) {
+      this.#refuse(channel, call, new CremaError("CREMA_PROTOCOL", `'${call.method}' is for members only`));
+    } else if (served === undefined) {
       this.#refuse(channel, call, new CremaError("CREMA_PROTOCOL", `unknown method '${call.method}'`));
     } else if (this.#serving >= this.#servedMax || (isUser && 2 * this.#servingUsers >= this.#servedMax)) {
       const message = `this node has reached its limit of ${this.#servedMax} concurrent calls`;
       this.#refuse(channel, call, new CremaError("CREMA_BUSY", message, { retryable: true }));
     } else {
-      void this.#run(channel, call, handler, isUser);
+      void this.#run(channel, call, served, isUser);
     }
   }
 
-  async #run(channel: Channel, call: CallFrame, handler: RpcHandler, isUser: boolean): Promise<void> {
+  async #run(channel: Channel, call: CallFrame, { spec, handler }: Served, isUser: boolean): Promise<void> {
     this.#serving++;
     if (isUser) this.#servingUsers++;
     try {
       const { protocol, login } = channel.terms;
-      const value = await handler(call.params, channel.remote, call.timeoutMs, protocol, login);
-      this.#answer(channel, call, { type: "value", id: call.id, value });
+      const request = decodePart(spec, "request", call.params);
+      const response = await handler(request, channel.remote, call.timeoutMs, protocol, login);
+      this.#answer(channel, call, { type: "value", id: call.id, value: spec.response.encode(response) });
     } catch (error) {
       if (!(error instanceof CremaError)) this.onHandlerFailure(call.method, error);
       this.#refuse(channel, call, asCremaError(error));

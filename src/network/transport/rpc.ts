@@ -2,6 +2,7 @@
  * Control-plane calls: ask a method of another node and await the answer. To a node id over its link; to an address
  * over a short connection of its own, because who lives there may be unknown. Every call ends, by its deadline at last.
  */
+
 import { addAbortListener, removeAbortListener } from "../../foundation/base/abort-signal.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
@@ -9,6 +10,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
+import { type CallSpec, decodePart } from "./call.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial, DialTarget } from "./dialler.ts";
 import { FRAME_CALL, FRAME_CALL_RESULT } from "./format/frame-types.ts";
@@ -30,8 +32,8 @@ export interface RpcOptions {
 }
 
 /** What a call to an address found. */
-export interface AddressedResult {
-  readonly value: unknown;
+export interface AddressedResult<Response = unknown> {
+  readonly value: Response;
   /** Who answered. */
   readonly remote: Identity;
   /** The address is this very process. */
@@ -104,44 +106,47 @@ export class Rpc {
     return this.#server.methods;
   }
 
-  /** Serves `method`. Once per method. */
-  handle(method: string, handler: RpcHandler): void {
-    this.#server.handle(method, handler);
+  /** Serves a call, which has only one handler. The handler gets only valid requests. */
+  handle<Request, Response>(
+    spec: CallSpec<Request, Response>,
+    handler: NoInfer<RpcHandler<Request, Response>>,
+  ): void {
+    this.#server.handle(spec, handler);
   }
 
-  /** A call came on a channel that nobody else serves. It is served only if `screen` lets it pass. */
-  serve(channel: Channel, body: Uint8Array, screen: CallScreen): void {
+  /** Serves the call of a client, if it is declared for clients and `screen` lets it pass. */
+  serve(channel: Channel, body: Uint8Array, screen: CallScreen = () => null): void {
     this.#server.serve(channel, body, screen);
   }
 
   /** Asks `target` and answers what its handler returned. `target` may be any node but this one. */
-  async call(
+  async call<Request, Response>(
     target: NodeId | Address,
-    method: string,
-    params: unknown,
-    options: RpcOptions,
-  ): Promise<unknown> {
-    if (typeof target !== "string") return (await this.callAddress(target, method, params, options)).value;
-    const result = await this.#start(target, method, params, options, (call) => {
+    spec: CallSpec<Request, Response>,
+    request: NoInfer<Request>,
+    options: Partial<RpcOptions> = {},
+  ): Promise<Response> {
+    if (typeof target !== "string") return (await this.callAddress(target, spec, request, options)).value;
+    const result = await this.#start(target, spec, request, options, (call) => {
       this.#links.whenUp(target, (channel, error) => this.#sendOver(call, channel, error));
     });
     return result.value;
   }
 
   /** Asks whoever lives at `address`, and tells who that is. */
-  callAddress(
+  callAddress<Request, Response>(
     address: Address,
-    method: string,
-    params: unknown,
-    options: RpcOptions & Pick<DialTarget, "isAnonymous">,
-  ): Promise<AddressedResult> {
+    spec: CallSpec<Request, Response>,
+    request: NoInfer<Request>,
+    options: Partial<RpcOptions> & Pick<DialTarget, "isAnonymous"> = {},
+  ): Promise<AddressedResult<Response>> {
     const target = {
       to: address,
       purpose: "call",
       expected: null,
       isAnonymous: options.isAnonymous === true,
     } as const;
-    return this.#start(null, method, params, options, (call) => {
+    return this.#start(null, spec, request, options, (call) => {
       call.ownDial = this.#links.dial(target, (channel, error) => {
         call.ownDial = null;
         if (channel !== null) this.#adopt(call, channel);
@@ -168,13 +173,15 @@ export class Rpc {
     }
   }
 
-  #start(
+  #start<Request, Response>(
     node: NodeId | null,
-    method: string,
-    params: unknown,
-    options: RpcOptions,
+    spec: CallSpec<Request, Response>,
+    request: Request,
+    given: Partial<RpcOptions>,
     send: (call: OpenCall) => void,
-  ): Promise<AddressedResult> {
+  ): Promise<AddressedResult<Response>> {
+    const { name: method, timeoutMs, since } = spec;
+    const options = { timeoutMs, ...given, needs: Math.max(since, given.needs ?? 1) };
     if (this.#closed) return Promise.reject(new CremaError("CREMA_CLOSED", "this node is closing"));
     if (options.signal?.aborted) return Promise.reject(aborted(method, false, options.signal.reason));
     const { callsWaitingMax, callsReservedPerNode } = this.#links.options;
@@ -184,8 +191,14 @@ export class Rpc {
       return Promise.reject(new CremaError("CREMA_BUSY", message, { retryable: true }));
     }
     return new Promise((resolve, reject) => {
-      const call = this.#register(node, method, params, options, resolve, reject);
-      send(call);
+      const decode = (result: AddressedResult): void => {
+        try {
+          resolve({ ...result, value: decodePart(spec, "response", result.value) as Response });
+        } catch (error) {
+          reject(error);
+        }
+      };
+      send(this.#register(node, method, spec.request.encode(request), options, decode, reject));
     });
   }
 

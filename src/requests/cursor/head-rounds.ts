@@ -4,30 +4,22 @@
  * ReadIndex, but it sends no Raft message for an idle group, which therefore stays quiescent.
  * @see docs/decisions/0077-log-cursor.md
  */
+
 import { EMPTY_CONFIGURATION } from "../../consensus/raft/configuration.ts";
 import { jointVote } from "../../consensus/raft/quorum.ts";
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { isHex64, type NodeId, SHARDS_MAX, type ShardId, shardId } from "../../foundation/base/ids.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import { type NodeId, SHARDS_MAX, type ShardId, shardId } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import { defineQuery, noResponse } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { atReadBarrier } from "../replica/read-barrier.ts";
 import { isClosed } from "../replica/repair-gate.ts";
 import type { ShardService } from "../replica/shard-service.ts";
-import {
-  type HeadSource,
-  type LogHead,
-  LogHeads,
-  listOf,
-  METHOD_HEADS,
-  packHead,
-  ROUND_MS_MAX,
-  unpackHead,
-} from "./log-heads.ts";
+import { HEADS, type HeadSource, LOG_HEAD, type LogHead, LogHeads, ROUND_MS_MAX } from "./log-heads.ts";
 
-const METHOD_TERMS = "log.terms";
 /** A leader waits this long for the entries that it has not applied yet. After that, it reports its term without a head. */
 const BARRIER_WAIT_MS = 750;
 /** The calls of all clients share rounds, which begin at most this often. */
@@ -56,10 +48,22 @@ interface Request {
 type ReplicaReport = readonly [
   shard: ShardId,
   term: number,
-  head?: readonly unknown[],
-  voters?: readonly NodeId[],
-  votersOutgoing?: readonly NodeId[],
+  head?: LogHead | undefined,
+  voters?: readonly NodeId[] | undefined,
+  votersOutgoing?: readonly NodeId[] | undefined,
 ];
+
+const VOTERS = wire.optional(wire.list(wire.nodeId));
+const REPORT = wire.where<ReplicaReport>(
+  wire.tuple(wire.shardId, wire.natural, wire.optional(LOG_HEAD), VOTERS, VOTERS),
+  "a head of the same shard, with its voters",
+  ([shard, , head, ...voters]) => head === undefined || (head.shard === shard && !voters.includes(undefined)),
+);
+const TERMS = defineQuery("log.terms", {
+  since: SINCE.logHeads,
+  response: wire.list(REPORT),
+  timeoutMs: ROUND_MS_MAX,
+});
 
 export class HeadRounds implements HeadSource {
   readonly #deps: HeadRoundsDeps;
@@ -68,14 +72,14 @@ export class HeadRounds implements HeadSource {
   /** The requests for which no round has begun yet. */
   #waiting: Request[] = [];
   #running = 0;
-  #clientRound: Promise<unknown> | null = null;
+  #clientRound: Promise<readonly LogHead[]> | null = null;
   #clientRoundAtMs = Number.NEGATIVE_INFINITY;
   #clientTimer: Timer | null = null;
 
   constructor(deps: HeadRoundsDeps) {
     this.#deps = deps;
-    deps.calls.handle(METHOD_TERMS, () => this.#report());
-    deps.calls.handle(METHOD_HEADS, () => this.#serveClient());
+    deps.calls.handle(TERMS, () => this.#report());
+    deps.calls.handle(HEADS, () => this.#serveClient());
   }
 
   /** The requests of one turn share a round. */
@@ -89,14 +93,14 @@ export class HeadRounds implements HeadSource {
     this.#clientTimer?.cancel();
   }
 
-  #serveClient(): Promise<unknown> {
+  #serveClient(): Promise<readonly LogHead[]> {
     const { clock } = this.#deps;
     this.#clientRound ??= new Promise((resolve) => {
       const delayMs = Math.max(0, this.#clientRoundAtMs + CLIENT_ROUND_EVERY_MS - clock.nowMs());
       this.#clientTimer = clock.setTimer(delayMs, () => {
         this.#clientRound = null;
         this.#clientRoundAtMs = clock.nowMs();
-        resolve(this.ask().then(({ all }) => all.map(packHead)));
+        resolve(this.ask().then(({ all }) => all));
       });
     });
     return this.#clientRound;
@@ -151,17 +155,10 @@ export class HeadRounds implements HeadSource {
     this.#unanswered.set(node, unanswered);
     unanswered.calls++;
     unanswered.sinceMs ??= clock.nowMs();
-    try {
-      const options = { timeoutMs: ROUND_MS_MAX, needs: SINCE.logHeads };
-      const reports = listOf(await calls.call(node, METHOD_TERMS, null, options)).map(checkedReport);
-      unanswered.sinceMs = unanswered.calls > 1 ? clock.nowMs() : null;
-      return reports;
-    } catch (error) {
-      if (!(error instanceof CremaError || error instanceof WireError)) throw error;
-      return [];
-    } finally {
-      unanswered.calls--;
-    }
+    const reports = await calls.call(node, TERMS, null).catch(noResponse);
+    unanswered.calls--;
+    if (reports !== undefined) unanswered.sinceMs = unanswered.calls > 0 ? clock.nowMs() : null;
+    return reports ?? [];
   }
 
   /** Describes the replicas of this node. It includes the children of a doubling, which the cluster map may not list yet. */
@@ -179,7 +176,7 @@ export class HeadRounds implements HeadSource {
       const addHead = (): void => {
         const { splitter, merger, revision, sequence } = machine.cache;
         if (merger.state.isRetired) return;
-        const head = packHead({ shard, shardCount: splitter.count, revision, sequence, leader: raft.self });
+        const head = { shard, shardCount: splitter.count, revision, sequence, leader: raft.self };
         const { voters, votersOutgoing } = raft.configuration;
         reports.set(shard, [shard, raft.term, head, voters, votersOutgoing]);
       };
@@ -214,7 +211,7 @@ class Tally {
         if (head === undefined || term <= (this.confirmed.get(shard)?.term ?? -1)) continue;
         const votes = new Map(Array.from(all, ([voter, [, own]]) => [voter, own === term]));
         if (jointVote({ ...EMPTY_CONFIGURATION, voters, votersOutgoing }, votes) === "won")
-          this.confirmed.set(shard, { term, head: unpackHead(head) });
+          this.confirmed.set(shard, { term, head });
       }
     }
     return reports.flatMap(([, , , voters = [], votersOutgoing = []]) => [...voters, ...votersOutgoing]);
@@ -223,21 +220,6 @@ class Tally {
   heads(): LogHeads {
     return new LogHeads(Array.from(this.confirmed.values(), ({ head }) => head));
   }
-}
-
-/** Throws `WireError` unless `value` is a report. */
-function checkedReport(value: unknown): ReplicaReport {
-  const [shard, term, head, voters, votersOutgoing] = listOf(value);
-  const isValid =
-    Number.isSafeInteger(shard) &&
-    Number.isSafeInteger(term) &&
-    (head === undefined ||
-      (unpackHead(head).shard === shard &&
-        [...listOf(voters), ...listOf(votersOutgoing)].every(
-          (voter) => typeof voter === "string" && isHex64(voter),
-        )));
-  if (!isValid) throw new WireError("malformed report of a replica", 0);
-  return value as ReplicaReport;
 }
 
 /** Handles a barrier that has failed, because the replica has lost its quorum or its leadership. The shard then has no head. */

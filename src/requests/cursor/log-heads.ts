@@ -3,11 +3,11 @@
  * before the head was requested.
  * @see docs/decisions/0077-log-cursor.md
  */
-import { isHex64, type NodeId, SHARDS_MAX, type ShardId } from "../../foundation/base/ids.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineQuery } from "../../network/transport/call.ts";
 
-/** The call by which a client gets the heads of all shards from any member. Needs `SINCE.logHeads`. */
-export const METHOD_HEADS = "log.heads";
 /** A round returns the heads that it has after this time. */
 export const ROUND_MS_MAX = 1_500;
 
@@ -61,28 +61,19 @@ export interface HeadSource {
   ask(waitMs?: number): Promise<LogHeads | null>;
 }
 
-/** Encodes `head` as the value of a call. */
-export function packHead({ shard, shardCount, revision, sequence, leader }: LogHead): readonly unknown[] {
-  return [shard, shardCount, revision, sequence, leader];
-}
+/** The wire form of a head. */
+export const LOG_HEAD: wire.Codec<LogHead> = wire.row({
+  shard: wire.shardId,
+  shardCount: wire.shardCount,
+  revision: wire.natural,
+  sequence: wire.natural,
+  leader: wire.nodeId,
+});
 
-/** Decodes the result of {@link packHead}. Throws `WireError` if it is malformed. */
-export function unpackHead(value: unknown): LogHead {
-  const [shard, shardCount, revision, sequence, leader] = listOf(value);
-  const isValid =
-    [shard, shardCount, revision, sequence].every(
-      (each) => Number.isSafeInteger(each) && Number(each) >= 0,
-    ) &&
-    Number(shard) < SHARDS_MAX &&
-    Number(shardCount) <= SHARDS_MAX &&
-    typeof leader === "string" &&
-    isHex64(leader);
-  if (!isValid) throw new WireError("malformed head of a log", 0);
-  return { shard, shardCount, revision, sequence, leader } as LogHead;
-}
-
-/** Returns `value` if it is an array. Throws `WireError` otherwise. */
-export function listOf(value: unknown): readonly unknown[] {
-  if (!Array.isArray(value)) throw new WireError("malformed heads of logs", 0);
-  return value;
-}
+/** Returns the heads of all shards to a client. */
+export const HEADS = defineQuery("log.heads", {
+  since: SINCE.logHeads,
+  response: wire.list(LOG_HEAD),
+  isForClients: true,
+  timeoutMs: ROUND_MS_MAX + 1_000,
+});

@@ -1,12 +1,9 @@
 /** Gets the heads of all shards for a client, with one call to one member. The client changes the member if that cannot confirm them all. */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
-import type { NodeId } from "../../foundation/base/ids.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
-import { type HeadSource, LogHeads, listOf, METHOD_HEADS, ROUND_MS_MAX, unpackHead } from "./log-heads.ts";
 
-const CALL_TIMEOUT_MS = ROUND_MS_MAX + 1_000;
+import type { NodeId } from "../../foundation/base/ids.ts";
+import { noResponse } from "../../network/transport/call.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
+import { HEADS, type HeadSource, LogHeads } from "./log-heads.ts";
 
 export interface MemberHeadsDeps {
   readonly calls: Pick<Rpc, "call">;
@@ -30,19 +27,13 @@ export class MemberHeads implements HeadSource {
     const member = this.#nextMember();
     if (member === undefined) return new LogHeads();
     this.#tried.add(member);
-    try {
-      const options = { timeoutMs: CALL_TIMEOUT_MS, needs: SINCE.logHeads };
-      const response = await this.#deps.calls.call(member, METHOD_HEADS, null, options);
-      const heads = new LogHeads(listOf(response).map(unpackHead));
-      if (heads.covers(this.#deps.shardCount())) {
-        this.#tried.clear();
-        this.#proven = member;
-      }
-      return heads;
-    } catch (error) {
-      if (!(error instanceof CremaError || error instanceof WireError)) throw error;
-      return new LogHeads();
+    const response = await this.#deps.calls.call(member, HEADS, null).catch(noResponse);
+    const heads = new LogHeads(response);
+    if (response !== undefined && heads.covers(this.#deps.shardCount())) {
+      this.#tried.clear();
+      this.#proven = member;
     }
+    return heads;
   }
 
   #nextMember(): NodeId | undefined {

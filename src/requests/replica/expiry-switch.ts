@@ -3,10 +3,15 @@
 import type { Member } from "../../fleet/member/member.ts";
 import { otherMembers } from "../../fleet/member/member.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 
-const METHOD_EXPIRING = "node.set-expiring";
-const CALL = Object.freeze({ timeoutMs: 2_000, needs: SINCE.expirySwitch });
+const SET_EXPIRING = defineCall("node.set-expiring", {
+  since: SINCE.expirySwitch,
+  request: wire.boolean,
+  isRepeatable: true,
+});
 
 export interface ExpiringMember extends Pick<Member, "control" | "nodeId"> {
   readonly calls: Rpc;
@@ -14,14 +19,13 @@ export interface ExpiringMember extends Pick<Member, "control" | "nodeId"> {
 }
 
 export function serveExpirySwitch({ calls, shards }: ExpiringMember): void {
-  calls.handle(METHOD_EXPIRING, (isOn) => {
-    shards.expiresByItself = isOn !== false;
-    return null;
+  calls.handle(SET_EXPIRING, (isOn) => {
+    shards.expiresByItself = isOn;
   });
 }
 
 /** Until each restarts. Rejects if one was not reached; the others have obeyed. */
 export async function switchExpiry(node: ExpiringMember, isOn: boolean): Promise<void> {
   node.shards.expiresByItself = isOn;
-  await Promise.all(otherMembers(node).map((member) => node.calls.call(member, METHOD_EXPIRING, isOn, CALL)));
+  await Promise.all(otherMembers(node).map((member) => node.calls.call(member, SET_EXPIRING, isOn)));
 }

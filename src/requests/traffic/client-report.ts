@@ -1,17 +1,16 @@
 /**
  * What a `CremaClient` reports to a member about its requests since its last report. Only the client knows that several attempts were one
- * request, how long its caller waited, and that a request found no leader at all. Needs `SINCE.clientReports` on the connection.
+ * request, how long its caller waited, and that a request found no leader at all.
  */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { NAME_BYTES_MAX } from "../../foundation/base/databases.ts";
-import { SHARDS_MAX } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { KeyUse } from "./hot-keys.ts";
 import { LATENCY_BOUNDS_MS } from "./latency-buckets.ts";
 import { SUMMARY_KEYS_MAX } from "./metered-requests.ts";
 import type { RequestSummary } from "./request-meter.ts";
 
-export const METHOD_REPORT = "client.report";
-/** The call by which a client tells a member its name, once for each connection. Needs `SINCE.clientNames` on the connection. */
-export const METHOD_NAME = "client.name";
 export const CLIENT_NAME_LENGTH_MAX = 64;
 export const REPORTED_SLOW_MAX = 16;
 export const REPORTED_ERRORS_MAX = 5;
@@ -50,21 +49,6 @@ export interface ClientReport {
   readonly keys: readonly KeyUse[];
 }
 
-/** Checks every field, because the sender may be any user. */
-export function isClientReport(value: unknown): value is ClientReport {
-  const { reads, writes, failures, stalled = 0, errors, slowest, keys } = fieldsOf(value);
-  return (
-    isDurations(reads) &&
-    isDurations(writes) &&
-    isCount(failures) &&
-    isCount(stalled) &&
-    stalled <= failures &&
-    isList(errors, REPORTED_ERRORS_MAX, isError) &&
-    isList(slowest, REPORTED_SLOW_MAX, isSlow) &&
-    isList(keys, REPORTED_KEYS_MAX, isKeyUse)
-  );
-}
-
 /** Whether `value` may name a client. Control characters are refused, because they could forge a log line. */
 export function isClientName(value: unknown): value is string {
   return (
@@ -72,48 +56,53 @@ export function isClientName(value: unknown): value is string {
   );
 }
 
-function isDurations(value: unknown): boolean {
-  const { counts, totalMs } = fieldsOf(value);
-  const buckets = LATENCY_BOUNDS_MS.length + 1;
-  return isList(counts, buckets, isCount) && counts.length === buckets && isAmount(totalMs);
-}
+const BUCKETS = LATENCY_BOUNDS_MS.length + 1;
+const COUNT = wire.integer(0, AMOUNT_MAX);
+const TIME = wire.where(wire.amount, "a time", (ms) => ms <= AMOUNT_MAX);
+const NAME = wire.where(wire.string, "a name", (name) => /^[\w-]{1,40}$/.test(name));
+const KEY = wire.where(wire.stringUpTo(NAME_BYTES_MAX), "a key", (key) => !/[\u0100-\uffff]/.test(key));
+const DURATIONS = wire.record({
+  counts: wire.where(wire.list(COUNT, BUCKETS), "all buckets", ({ length }) => length === BUCKETS),
+  totalMs: TIME,
+});
+const ERROR = wire.record({
+  name: NAME,
+  code: NAME,
+  message: wire.stringUpTo(REPORTED_MESSAGE_CHARACTERS_MAX),
+  tookMs: TIME,
+});
+const SLOW = wire.record({
+  name: NAME,
+  keys: wire.list(KEY, SUMMARY_KEYS_MAX),
+  shard: wire.nullable(wire.shardId),
+  tookMs: TIME,
+});
+const REPORT: wire.Codec<ClientReport> = wire.record({
+  reads: DURATIONS,
+  writes: DURATIONS,
+  failures: COUNT,
+  stalled: wire.optional(COUNT),
+  errors: wire.list(ERROR, REPORTED_ERRORS_MAX),
+  slowest: wire.list(SLOW, REPORTED_SLOW_MAX),
+  keys: wire.list(wire.tuple(KEY, COUNT, COUNT), REPORTED_KEYS_MAX),
+});
 
-function isError(value: unknown): boolean {
-  const { name, code, message, tookMs } = fieldsOf(value);
-  const isShort = typeof message === "string" && message.length <= REPORTED_MESSAGE_CHARACTERS_MAX;
-  return isName(name) && isName(code) && isShort && isAmount(tookMs);
-}
+/** Delivers a report. Every field is bounded, because the sender may be any user. */
+export const CLIENT_REPORT = defineCall("client.report", {
+  since: SINCE.clientReports,
+  request: wire.where(
+    REPORT,
+    "no more stalls than failures",
+    ({ stalled = 0, failures }) => stalled <= failures,
+  ),
+  isForClients: true,
+  timeoutMs: 1_000,
+});
 
-function isSlow(value: unknown): boolean {
-  const { name, keys, shard, tookMs } = fieldsOf(value);
-  const isShard = shard === null || (isCount(shard) && shard < SHARDS_MAX);
-  return isName(name) && isList(keys, SUMMARY_KEYS_MAX, isKey) && isShard && isAmount(tookMs);
-}
-
-function isKeyUse(value: unknown): boolean {
-  return Array.isArray(value) && isKey(value[0]) && isCount(value[1]) && isCount(value[2]);
-}
-
-function isKey(value: unknown): boolean {
-  return typeof value === "string" && value.length <= NAME_BYTES_MAX && !/[\u0100-\uffff]/.test(value);
-}
-
-function isName(value: unknown): boolean {
-  return typeof value === "string" && /^[\w-]{1,40}$/.test(value);
-}
-
-function isAmount(value: unknown): value is number {
-  return typeof value === "number" && value >= 0 && value <= AMOUNT_MAX;
-}
-
-function isCount(value: unknown): value is number {
-  return isAmount(value) && Number.isInteger(value);
-}
-
-function isList(value: unknown, lengthMax: number, isItem: (item: unknown) => boolean): value is unknown[] {
-  return Array.isArray(value) && value.length <= lengthMax && value.every(isItem);
-}
-
-function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : {};
-}
+/** Tells a member the name of a client, once for each connection. */
+export const CLIENT_NAME = defineCall("client.name", {
+  since: SINCE.clientNames,
+  request: wire.checked<string>("the name of a client", isClientName),
+  isForClients: true,
+  isRepeatable: true,
+});

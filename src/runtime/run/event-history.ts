@@ -10,11 +10,17 @@ import type { NodeEvent } from "../../fleet/member/node-events.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isHex64, type NodeId, nodeId } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineQuery } from "../../network/transport/call.ts";
 import type { RecentEvents, RecordedEvent } from "../../servers/admin/recorded-event.ts";
 
-/** Argument: null for the whole history, or a time for the member's own events since then. Result: an array of records as JSON. */
-const METHOD_EVENTS = "node.events";
-const CALL_TIMEOUT_MS = 1_000;
+/** Returns records as JSON: the whole history for null, or the member's own events since the given time. */
+const EVENTS = defineQuery("node.events", {
+  since: SINCE.eventHistory,
+  request: wire.nullable(wire.number),
+  response: wire.string,
+  timeoutMs: 1_000,
+});
 const CALLS_AT_ONCE = 16;
 /** Members whose whole history a node copies. */
 const SOURCES_MAX = 3;
@@ -42,9 +48,9 @@ export class EventHistory {
 
   constructor(node: HistoryNode) {
     this.#node = node;
-    node.calls.handle(METHOD_EVENTS, (sinceMs) => {
+    node.calls.handle(EVENTS, (sinceMs) => {
       const isWanted = (each: RecordedEvent): boolean =>
-        typeof sinceMs !== "number" || (each.nodeId === node.nodeId && each.wallMs >= sinceMs);
+        sinceMs === null || (each.nodeId === node.nodeId && each.wallMs >= sinceMs);
       return JSON.stringify(this.#log.all.filter(isWanted));
     });
   }
@@ -124,10 +130,7 @@ export class EventHistory {
   /** Adds the events of `member` to the log, and returns them, the newest first; null if it does not send any. */
   async #fetch(member: NodeId, sinceMs: number | null): Promise<readonly RecordedEvent[] | null> {
     try {
-      const options = { timeoutMs: CALL_TIMEOUT_MS, needs: SINCE.eventHistory };
-      const sent: unknown = JSON.parse(
-        String(await this.#node.calls.call(member, METHOD_EVENTS, sinceMs, options)),
-      );
+      const sent: unknown = JSON.parse(await this.#node.calls.call(member, EVENTS, sinceMs));
       const records = Array.isArray(sent) ? sent.filter(isRecord) : [];
       for (const record of records.toReversed()) this.#log.add(record);
       return records;

@@ -1,23 +1,20 @@
 /**
  * The RPC methods that a client with a user login may call, and the ACL rules that each needs. Whatever is not listed here is refused.
- * Parameters are untrusted: a rule must check the type of every value that it relies on.
+ * The codec does not validate the arguments of a keyspace call, so a rule must check the type of every one that it relies on.
  */
 
-import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
+import { FETCH_MAP } from "../../fleet/cluster/map-spread.ts";
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import { groupOfKey } from "../../keyspaces/crdt/group-key.ts";
 import { KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
-import { METHOD_KEYSPACES, METHOD_WATCH, type Method } from "../../library/eventual-api/keyspace-calls.ts";
+import { KEYSPACES, type Method, WATCH_KEYSPACE } from "../../library/eventual-api/keyspace-calls.ts";
+import type { CallSpec } from "../../network/transport/call.ts";
 import type { UserRights } from "../../network/transport/logins.ts";
-import { METHOD_HEADS } from "../../requests/cursor/log-heads.ts";
-import {
-  isClientName,
-  isClientReport,
-  METHOD_NAME,
-  METHOD_REPORT,
-} from "../../requests/traffic/client-report.ts";
-import { METHOD_CHANGES } from "../../streams/changes/stream/protocol.ts";
+import { HEADS } from "../../requests/cursor/log-heads.ts";
+import { CLIENT_NAME, CLIENT_REPORT } from "../../requests/traffic/client-report.ts";
+import { CHANGES } from "../../streams/changes/stream/protocol.ts";
 import { denialOfChanges } from "./change-rights.ts";
 import {
   type Denial,
@@ -31,26 +28,33 @@ import {
 
 type Rule<Params> = (user: UserRights, params: Params) => Denial;
 
-export const USER_METHODS: ReadonlyMap<string, Rule<unknown>> = new Map<string, Rule<unknown>>([
-  [METHOD_FETCH, (_user, known) => (typeof known === "number" ? null : MALFORMED)],
-  [METHOD_REPORT, (_user, report) => (isClientReport(report) ? null : MALFORMED)],
-  [METHOD_NAME, (_user, name) => (isClientName(name) ? null : MALFORMED)],
-  [METHOD_HEADS, (user) => needsCommand(user, "get")],
-  [METHOD_CHANGES, denialOfChanges],
-  [METHOD_KEYSPACES, denialOfKeyspaceCall],
-  [
-    METHOD_WATCH,
-    (user, params) => {
-      const [, keyspace, prefix] = listOf(params);
-      const name = nameOf(keyspace, prefix);
-      return name === null ? MALFORMED : needsPrefix(user, "get", name, "read");
-    },
-  ],
+export const USER_METHODS: ReadonlyMap<string, Rule<unknown>> = new Map([
+  ruleFor(FETCH_MAP, () => null),
+  ruleFor(CLIENT_REPORT, () => null),
+  ruleFor(CLIENT_NAME, () => null),
+  ruleFor(HEADS, (user) => needsCommand(user, "get")),
+  ruleFor(CHANGES, denialOfChanges),
+  ruleFor(KEYSPACES, (user, [method, ...given]) =>
+    given.every(hasValidTimeout) ? KEYSPACE_RULES[method](user, given) : MALFORMED,
+  ),
+  ruleFor(WATCH_KEYSPACE, (user, { keyspace, prefix }) => {
+    const name = nameOf(keyspace, prefix);
+    return name === null ? MALFORMED : needsPrefix(user, "get", name, "read");
+  }),
 ]);
+
+function ruleFor<Request>(spec: CallSpec<Request>, rule: Rule<Request>): [string, Rule<unknown>] {
+  return [spec.name, (user, params) => rule(user, spec.request.decode(params))];
+}
 
 export function denialOfMethod(user: UserRights, method: string, params: unknown): Denial {
   const rule = USER_METHODS.get(method);
-  return rule === undefined ? notAvailable(`'${method}'`) : rule(user, params);
+  try {
+    return rule === undefined ? notAvailable(`'${method}'`) : rule(user, params);
+  } catch (error) {
+    if (error instanceof WireError) return MALFORMED;
+    throw error;
+  }
 }
 
 const onKey =
@@ -93,12 +97,6 @@ const KEYSPACE_RULES: Readonly<Record<Method, Rule<readonly unknown[]>>> = {
   include: legacy,
   exclude: legacy,
 };
-
-function denialOfKeyspaceCall(user: UserRights, params: unknown): Denial {
-  const [method, ...given] = listOf(params);
-  if (typeof method !== "string" || !Object.hasOwn(KEYSPACE_RULES, method)) return MALFORMED;
-  return given.every(hasValidTimeout) ? KEYSPACE_RULES[method as Method](user, given) : MALFORMED;
-}
 
 /** A reservation changes nothing, but reveals whether its first key exists. */
 function denialOfReservation(user: UserRights, [, id, keys]: readonly unknown[]): Denial {

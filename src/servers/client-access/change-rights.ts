@@ -1,21 +1,13 @@
 /** The change stream for a client with a user login. */
 
-import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Login, UserRights } from "../../network/transport/logins.ts";
 import type { ChangeServer } from "../../streams/changes/stream/change-server.ts";
-import { type ChangeRequest, readRequest, slowsWriters } from "../../streams/changes/stream/protocol.ts";
+import { type ChangeRequest, slowsWriters } from "../../streams/changes/stream/protocol.ts";
 import { readRightsOf } from "../../streams/changes/stream/read-rights.ts";
-import { type Denial, MALFORMED, needsCommand, needsOneOf, needsPrefix } from "./request-rights.ts";
+import { type Denial, needsCommand, needsOneOf, needsPrefix } from "./request-rights.ts";
 
 /** A stream needs the right of a Redis replica, for the prefixes that it names. Slowing the writers affects all users. */
-export function denialOfChanges(user: UserRights, params: unknown): Denial {
-  let request: ChangeRequest;
-  try {
-    request = readRequest(params);
-  } catch (error) {
-    if (error instanceof WireError) return MALFORMED;
-    throw error;
-  }
+export function denialOfChanges(user: UserRights, request: ChangeRequest): Denial {
   const prefixes =
     request.type === "read" || request.type === "begin-snapshot" ? (request.prefixes ?? [""]) : [];
   // position() opens a stream without prefixes, which carries no records.

@@ -8,13 +8,7 @@ import type { Channel } from "../../network/transport/channel.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import type { RequestTarget } from "../../requests/routing/forwarding.ts";
 import type { LockOwner } from "../../requests/traffic/activity.ts";
-import {
-  type ClientReport,
-  isClientName,
-  isClientReport,
-  METHOD_NAME,
-  METHOD_REPORT,
-} from "../../requests/traffic/client-report.ts";
+import { CLIENT_NAME, CLIENT_REPORT, type ClientReport } from "../../requests/traffic/client-report.ts";
 import { RecentRate } from "../../requests/traffic/recent-rate.ts";
 import type { RequestMeter, RequestOrigin } from "../../requests/traffic/request-meter.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
@@ -59,17 +53,9 @@ export class ConnectedClients {
   constructor(meter: RequestMeter, calls: Rpc, clock: Clock) {
     this.#meter = meter;
     this.#clock = clock;
-    calls.handle(METHOD_REPORT, (report, from) => {
-      const client = this.#clients.get(from.node);
-      if (client === undefined || !isClientReport(report))
-        throw new CremaError("CREMA_PROTOCOL", "malformed report of a client's requests");
-      this.#record(client, report);
-      return null;
-    });
-    calls.handle(METHOD_NAME, (name, from) => {
-      const client = this.#clients.get(from.node);
-      if (client === undefined || !isClientName(name))
-        throw new CremaError("CREMA_PROTOCOL", "malformed name of a client");
+    calls.handle(CLIENT_REPORT, (report, from) => this.#record(this.#callerOf(from.node), report));
+    calls.handle(CLIENT_NAME, (name, from) => {
+      const client = this.#callerOf(from.node);
       const { address } = client.origin;
       const origin = {
         description: `client ${name} (${from.node}) at ${address}`,
@@ -77,7 +63,6 @@ export class ConnectedClients {
         name: binaryFromText(name),
       };
       this.#clients.set(from.node, { ...client, origin, name: origin.name });
-      return null;
     });
   }
 
@@ -123,6 +108,12 @@ export class ConnectedClients {
     this.#departed.set(boot, { ...ownerOf(client), isDisconnected: true });
     const [oldest = boot] = this.#departed.keys();
     if (this.#departed.size > DEPARTED_MAX) this.#departed.delete(oldest);
+  }
+
+  #callerOf(node: NodeId): ConnectedClient {
+    const client = this.#clients.get(node);
+    if (client === undefined) throw new CremaError("CREMA_PROTOCOL", "the caller is not a connected client");
+    return client;
   }
 
   #record({ channel, rate, origin }: ConnectedClient, report: ClientReport): void {

@@ -1,12 +1,10 @@
 /** Serves the connections of clients, which use the cluster without being members. */
 
-import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
-import { METHOD_KEYSPACES, METHOD_WATCH } from "../../library/eventual-api/keyspace-calls.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import {
   FRAME_CALL,
@@ -15,26 +13,13 @@ import {
   FRAME_WATCH,
 } from "../../network/transport/format/frame-types.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
-import { METHOD_HEADS } from "../../requests/cursor/log-heads.ts";
 import type { PubSub } from "../../requests/pubsub/pubsub.ts";
 import type { Router } from "../../requests/routing/router.ts";
-import { METHOD_NAME, METHOD_REPORT } from "../../requests/traffic/client-report.ts";
-import { METHOD_CHANGES } from "../../streams/changes/stream/protocol.ts";
 import { ClientMessages } from "./client-messages.ts";
 import type { ConnectedClients, MeterTarget } from "./connected-clients.ts";
 import { adaptToOldClient, type OldClientDeps } from "./legacy/old-client-channel.ts";
 import type { OlderClients } from "./older-clients.ts";
 import { type UserServingNode, userFrames } from "./serve-user.ts";
-
-const OPEN_METHODS: ReadonlySet<string> = new Set([
-  METHOD_FETCH,
-  METHOD_KEYSPACES,
-  METHOD_WATCH,
-  METHOD_CHANGES,
-  METHOD_REPORT,
-  METHOD_NAME,
-  METHOD_HEADS,
-]);
 
 export interface ServingNode extends OldClientDeps, UserServingNode {
   readonly links: PeerLinks;
@@ -103,13 +88,7 @@ function trustedFrames(
   return (type, body) => {
     if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body, requests);
     else if (type === FRAME_WATCH) watches.onFrame(channel, body);
-    else if (type === FRAME_CALL) calls.serve(channel, body, refuseMemberMethods);
+    else if (type === FRAME_CALL) calls.serve(channel, body);
     else throw new WireError(`frame ${type} is for members only`, 0);
   };
-}
-
-function refuseMemberMethods(method: string): CremaError | null {
-  return OPEN_METHODS.has(method)
-    ? null
-    : new CremaError("CREMA_PROTOCOL", `'${method}' is for members only`);
 }

@@ -18,9 +18,8 @@ import {
   groupOfShard,
   type NodeId,
   type ShardId,
-  shardId,
 } from "../../foundation/base/ids.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
@@ -31,6 +30,7 @@ import {
   type BulkSource,
   bulkErrorOf,
 } from "../../network/transport/bulk-stream.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { Identity } from "../../network/transport/format/handshake-codec.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import {
@@ -45,11 +45,18 @@ import type { ShardService } from "../../requests/replica/shard-service.ts";
 import type { BackupSink } from "./backup-api.ts";
 import { BackupSource } from "./backup-source.ts";
 
-const METHOD_BACKUP = "node.backup-shard";
 /** Streams to readers at this node, and streams of shards led here: each of both. Half of what bulk streams may be. */
 export const BACKUP_STREAMS_MAX = 2;
 /** For the leader to open its stream: dialling and a handshake. */
 const OPEN_TIMEOUT_MS = 10_000;
+const BACKUP_SHARD = defineCall("node.backup-shard", {
+  request: wire.row({
+    shard: wire.shardId,
+    ticket: wire.natural,
+    takenAtMs: wire.nullable(wire.checked<number>("a time", Number.isFinite)),
+  }),
+  timeoutMs: BARRIER_TIMEOUT_MS + OPEN_TIMEOUT_MS,
+});
 
 export interface BackupDeps {
   readonly self: NodeId;
@@ -85,7 +92,7 @@ export class Backups {
 
   constructor(parts: BackupDeps) {
     this.#parts = parts;
-    parts.calls.handle(METHOD_BACKUP, (params, from) => this.#serve(params, from));
+    parts.calls.handle(BACKUP_SHARD, (request, from) => this.#serve(request, from));
   }
 
   /**
@@ -187,9 +194,7 @@ export class Backups {
       this.#awaited.set(ticket, awaited);
       signal.addEventListener("abort", onAbort);
       this.#parts.calls
-        .call(leader, METHOD_BACKUP, [shard, ticket, sink.takenAtMs ?? null], {
-          timeoutMs: BARRIER_TIMEOUT_MS + OPEN_TIMEOUT_MS,
-        })
+        .call(leader, BACKUP_SHARD, { shard, ticket, takenAtMs: sink.takenAtMs ?? null })
         .catch((error: Error) => {
           // Once the stream is here, it says itself how it ends.
           if (!awaited.opened) awaited.end(error);
@@ -198,8 +203,8 @@ export class Backups {
   }
 
   /** Another node wants a shard that it believes is led here. Answers once that node has taken the stream. */
-  async #serve(params: unknown, from: Identity): Promise<null> {
-    const { shard, ticket, takenAtMs } = readRequest(params);
+  async #serve(request: wire.ValueOf<typeof BACKUP_SHARD.request>, from: Identity): Promise<null> {
+    const { shard, ticket, takenAtMs } = request;
     if (this.#serving >= BACKUP_STREAMS_MAX) throw tooMany(this.#serving);
     this.#serving++;
     let source: BackupSource;
@@ -290,23 +295,6 @@ function isBackupHeader(
   return (
     typeof header === "object" && header !== null && "backup" in header && typeof header.backup === "number"
   );
-}
-
-/** Throws `WireError` when the parameters are not what `#fetch` sends. */
-function readRequest(params: unknown): {
-  readonly shard: ShardId;
-  readonly ticket: number;
-  readonly takenAtMs: number | null;
-} {
-  const [shard, ticket, takenAtMs] = Array.isArray(params) ? (params as readonly unknown[]) : [];
-  if (typeof shard !== "number" || !Number.isSafeInteger(ticket)) {
-    throw new WireError("malformed backup request: expected a shard and a ticket", 0);
-  }
-  return {
-    shard: shardId(shard),
-    ticket: Number(ticket),
-    takenAtMs: Number.isFinite(takenAtMs) ? Number(takenAtMs) : null,
-  };
 }
 
 function tooMany(streams: number): CremaError {

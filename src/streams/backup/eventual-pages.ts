@@ -4,20 +4,30 @@ import { holdersIn } from "../../fleet/cluster/holders.ts";
 import type { Member } from "../../fleet/member/member.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
 import { KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
 import type { Eventual } from "../../keyspaces/eventual/eventual.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
+import { defineQuery } from "../../network/transport/call.ts";
 import { decodeItem, encodeItem, eventualItems, type HistoryItem } from "./history/history-item.ts";
 
-const METHOD_IDS = "node.eventual-ids";
-/** This call takes a collection and a position. The result is the encoded items, and the next position or null. */
-const METHOD_PAGE = "node.eventual-page";
-const CALL = Object.freeze({ timeoutMs: 30_000, needs: SINCE.membersWithoutData });
+const IDS = defineQuery("node.eventual-ids", {
+  since: SINCE.membersWithoutData,
+  response: wire.strings,
+  timeoutMs: 30_000,
+});
+/** Takes a collection and a position, and returns an {@link ItemPage}. */
+const PAGE = defineQuery("node.eventual-page", {
+  since: SINCE.membersWithoutData,
+  request: wire.tuple(wire.string, wire.natural),
+  response: wire.tuple(
+    wire.list(wire.mapped(wire.bytes, decodeItem, encodeItem)),
+    wire.nullable(wire.natural),
+  ),
+  timeoutMs: 30_000,
+});
 
 export interface EventualPagesNode extends Member {
   readonly eventual: Eventual;
-  readonly calls: Rpc;
   holdsKeyspaces(): boolean;
 }
 
@@ -38,14 +48,8 @@ export async function* readEventual(node: EventualPagesNode): AsyncGenerator<His
 /** Registers the calls through which members without data read the eventual keyspaces. */
 export function serveEventualPages({ calls, eventual }: Pick<EventualPagesNode, "calls" | "eventual">): void {
   const source = localSource(eventual);
-  calls.handle(METHOD_IDS, () => source.ids());
-  calls.handle(METHOD_PAGE, async (params) => {
-    const [id, from] = Array.isArray(params) ? params : [];
-    if (typeof id !== "string" || !Number.isInteger(from) || from < 0)
-      throw new WireError("malformed request for eventual records", 0);
-    const [items, next] = await source.page(id, from);
-    return [items.map(encodeItem), next];
-  });
+  calls.handle(IDS, () => source.ids());
+  calls.handle(PAGE, ([id, from]) => source.page(id, from));
 }
 
 interface PageSource {
@@ -77,13 +81,7 @@ function remoteSource({ calls, control, gossip }: EventualPagesNode): PageSource
   if (holder === undefined)
     throw new CremaError("CREMA_UNREACHABLE", "no member that holds data is reachable", { retryable: true });
   return {
-    ids: async () => (await calls.call(holder, METHOD_IDS, null, CALL)) as readonly string[],
-    async page(id, from) {
-      const [items, next] = (await calls.call(holder, METHOD_PAGE, [id, from], CALL)) as [
-        Uint8Array[],
-        number | null,
-      ];
-      return [items.map((item) => decodeItem(item)), next];
-    },
+    ids: () => calls.call(holder, IDS, null),
+    page: (id, from) => calls.call(holder, PAGE, [id, from]),
   };
 }

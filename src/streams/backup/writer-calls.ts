@@ -1,22 +1,36 @@
 /** The requests of any member to the node that writes the automatic backups, and that node's responses. */
+
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import * as wire from "../../foundation/encoding/wire.ts";
+import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import type { Archiver } from "./archive/archiver.ts";
 import type { BackupNode } from "./cut.ts";
 import { MemberRecords } from "./member-records.ts";
 
-/** Takes a {@link WriterRequest}, and returns a {@link WriterResponse}. */
-const METHOD_BACKUP = "node.backup";
-/** Of release 0.3.0. The parameter says whether to flush. The result is the age of the backup, or null after a failure. */
-const METHOD_BACKUP_AGE = "node.backup-age";
+const BACKUP = defineCall("node.backup", {
+  since: SINCE.backupClaims,
+  request: wire.oneOf(["status", "flush", "final", "full", "take-over"], "status"),
+  response: wire.record({
+    ageMs: wire.nullable(wire.number),
+    failure: wire.nullable(wire.string),
+    outcome: wire.oneOf(["done", "failed", "refused"]),
+  }),
+});
+/** The call of release 0.3.0. Its request says whether to flush. It returns the age of the backup, or null after a failure. */
+const BACKUP_AGE = defineCall("node.backup-age", {
+  since: SINCE.restoreAtFounding,
+  request: wire.flag,
+  response: wire.nullable(wire.number),
+});
 
 /** `final` is a `flush` that includes the caller's eventual records. `take-over` is a `full` in a location of another history. */
 export type WriterRequest = "status" | "flush" | "final" | "full" | "take-over";
 
 export interface WriterResponse {
-  /** null: no restorable state is known. */
+  /** The age of the backup, or null if no restorable state is known. */
   readonly ageMs: number | null;
   readonly failure: string | null;
   /** `refused`: repeating the request cannot help. */
@@ -34,9 +48,9 @@ export class WriterCalls {
     this.#calls = calls;
     this.#archiver = archiver;
     this.#records = new MemberRecords(node.eventual.replica, calls);
-    calls.handle(METHOD_BACKUP, (request, from) => this.#respond(request, from.node));
-    calls.handle(METHOD_BACKUP_AGE, async (flushes, from) => {
-      const { outcome, ageMs } = await this.#respond(flushes === true ? "flush" : "status", from.node);
+    calls.handle(BACKUP, (request, from) => this.#respond(request, from.node));
+    calls.handle(BACKUP_AGE, async (flushes, from) => {
+      const { outcome, ageMs } = await this.#respond(flushes ? "flush" : "status", from.node);
       return outcome === "done" ? ageMs : null;
     });
   }
@@ -47,17 +61,13 @@ export class WriterCalls {
     const isOld =
       (this.#node.gossip.member(leader)?.meta.protocolMax ?? SINCE.backupClaims) < SINCE.backupClaims;
     if (!isOld || request === "full" || request === "take-over")
-      return (await this.#calls.call(leader, METHOD_BACKUP, request, {
-        timeoutMs,
-        needs: SINCE.backupClaims,
-      })) as WriterResponse;
-    const options = { timeoutMs, needs: SINCE.restoreAtFounding };
-    const ageMs = await this.#calls.call(leader, METHOD_BACKUP_AGE, request !== "status", options);
-    if (typeof ageMs !== "number") throw notWriting(leader);
+      return this.#calls.call(leader, BACKUP, request, { timeoutMs });
+    const ageMs = await this.#calls.call(leader, BACKUP_AGE, request !== "status", { timeoutMs });
+    if (ageMs === null) throw notWriting(leader);
     return { ageMs: Math.max(0, ageMs), failure: null, outcome: "done" };
   }
 
-  async #respond(request: unknown, from: NodeId): Promise<WriterResponse> {
+  async #respond(request: WriterRequest, from: NodeId): Promise<WriterResponse> {
     const { nodeId, clock } = this.#node;
     const archiver = this.#archiver();
     if (archiver === null) throw notWriting(nodeId);

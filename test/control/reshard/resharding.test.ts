@@ -7,7 +7,7 @@ import {
   encodeMapCommand,
 } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { applyMapCommand } from "../../../src/fleet/cluster/map-machine.ts";
-import { METHOD_FETCH } from "../../../src/fleet/cluster/map-spread.ts";
+import { FETCH_MAP } from "../../../src/fleet/cluster/map-spread.ts";
 import { mapOf } from "../../fleet/cluster/example-map.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
@@ -93,7 +93,7 @@ test("a pause holds back a change in either direction, but not the repair of a s
   // Clients of 0.2.0 refuse a map with an unknown flag.
   const client = cluster.create(9, [], OPTIONS).node;
   const { value } = await cluster.settle(
-    client.calls.callAddress(node.address, METHOD_FETCH, 0, { timeoutMs: 1_000 }),
+    client.calls.callAddress(node.address, FETCH_MAP, 0, { timeoutMs: 1_000 }),
   );
   expect([node.control.map.raisedFrom, decodeMap(value).raisedFrom]).toEqual([3, undefined]);
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { capacityStatus } from "../../../src/fleet/cluster/capacity/capacity-status.ts";
 import { fleetUsage } from "../../../src/fleet/cluster/capacity/fleet-usage.ts";
-import { decodeUsage, encodeUsage } from "../../../src/fleet/cluster/capacity/member-usage.ts";
+import { MEMBER_USAGE } from "../../../src/fleet/cluster/capacity/member-usage.ts";
 import { FleetSnapshot } from "../../../src/fleet/cluster/fleet-snapshot.ts";
 import { idOf, mapOf } from "./example-map.ts";
 
@@ -16,7 +16,10 @@ function usageWith(bytes: number, members = MAP.members) {
   return fleetUsage(
     MAP,
     new Map(
-      members.map(({ nodeId }) => [nodeId, decodeUsage(encodeUsage({ limit, shards: heldBy(nodeId) }))]),
+      members.map(({ nodeId }) => [
+        nodeId,
+        MEMBER_USAGE.decode(MEMBER_USAGE.encode({ limit, shards: heldBy(nodeId) })),
+      ]),
     ),
   );
 }

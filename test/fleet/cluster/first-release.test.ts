@@ -2,6 +2,7 @@
  * What release 0.1.0 reads is written as it wrote it. The bytes here were made by that release: its members decode them from the
  * system log, snapshots and calls while a fleet is upgraded.
  */
+
 import { describe, expect, it } from "vitest";
 import {
   decodeMap,
@@ -9,8 +10,12 @@ import {
   encodeMap,
   encodeMapCommand,
 } from "../../../src/fleet/cluster/cluster-codec.ts";
-import { decodeAcceptorState, encodeAcceptorState } from "../../../src/fleet/cluster/founding/codec.ts";
-import { encodeFoundingMessage, type FoundingValue } from "../../../src/fleet/cluster/founding/founding.ts";
+import {
+  decodeAcceptorState,
+  encodeAcceptorState,
+  FOUNDING_MESSAGE,
+} from "../../../src/fleet/cluster/founding/codec.ts";
+import type { FoundingValue } from "../../../src/fleet/cluster/founding/founding.ts";
 import type { MapCommand } from "../../../src/fleet/cluster/map-command.ts";
 import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
@@ -98,7 +103,7 @@ describe("in a cluster at version 1", () => {
 
   it("a founding has the fields of the first release, told and remembered", () => {
     const sender = { nodeId: idOf(1), boot: identityOf(1).boot, seeds: ["10.0.0.1:7946"] };
-    expect(JSON.stringify(encodeFoundingMessage({ type: "decided", from: sender, value: FOUNDING }))).toBe(
+    expect(JSON.stringify(FOUNDING_MESSAGE.encode({ type: "decided", from: sender, value: FOUNDING }))).toBe(
       '[1,"decided",["0000000000000001","b000000000000001",["10.0.0.1:7946"]],' +
         `["c1c1c1c1c1c1c1c1","0000000000000001",${VOTERS},4,3]]`,
     );

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { fleetUsage } from "../../../src/fleet/cluster/capacity/fleet-usage.ts";
-import { decodeUsage, encodeUsage } from "../../../src/fleet/cluster/capacity/member-usage.ts";
+import { MEMBER_USAGE } from "../../../src/fleet/cluster/capacity/member-usage.ts";
 import { FleetSnapshot } from "../../../src/fleet/cluster/fleet-snapshot.ts";
 import { NO_USAGE } from "../../../src/fleet/placement/usage.ts";
 import { idOf, mapOf } from "./example-map.ts";
@@ -21,7 +21,7 @@ function snapshotOf(map, sizes, { silent = [], trends = undefined } = {}) {
     const all = sizes.map((bytes, shard) => [shard, { ...NO_USAGE, bytes }]);
     const shards = new Map(all.filter(([shard]) => map.shards[shard].wanted.includes(nodeId)));
     const report = { limit: LIMIT, machine: MACHINE, shards, trends: at === 0 ? trends : undefined };
-    return [nodeId, decodeUsage(encodeUsage(report))];
+    return [nodeId, MEMBER_USAGE.decode(MEMBER_USAGE.encode(report))];
   });
   const usage = fleetUsage(map, new Map(reports.filter(([node]) => !silent.includes(node))));
   return new FleetSnapshot({ map, usage });
@@ -85,6 +85,10 @@ test.each([
   [Infinity, true],
   [500, false],
 ])("a member of release 0.6.0 with a fatal size of %d evicts: %s", (fatalBytes, evicts) => {
-  const report = encodeUsage({ limit: LIMIT, shards: new Map(), machine: { ...MACHINE, fatalBytes } });
-  expect(decodeUsage(report.slice(0, 5)).machine.evicts).toBe(evicts);
+  const report = MEMBER_USAGE.encode({
+    limit: LIMIT,
+    shards: new Map(),
+    machine: { ...MACHINE, fatalBytes },
+  });
+  expect(MEMBER_USAGE.decode(report.slice(0, 5)).machine.evicts).toBe(evicts);
 });

@@ -4,13 +4,10 @@
  */
 
 import type { MemberIdentity } from "../../../src/fleet/cluster/cluster-map.ts";
+import { FOUNDING_ANSWER, FOUNDING_MESSAGE } from "../../../src/fleet/cluster/founding/codec.ts";
 import {
   type AcceptorState,
-  decodeFoundingAnswer,
-  decodeFoundingMessage,
   EMPTY_ACCEPTOR_STATE,
-  encodeFoundingAnswer,
-  encodeFoundingMessage,
   Founding,
   type FoundingAction,
   type FoundingMessage,
@@ -243,7 +240,7 @@ export class FoundingWorld {
 
   #call(from: Process, call: Extract<FoundingAction, { type: "call" }>): void {
     from.questions.push(call.message.type);
-    const question = JSON.stringify(encodeFoundingMessage(call.message));
+    const question = JSON.stringify(FOUNDING_MESSAGE.encode(call.message));
     const fail = (delayMs: number, reason: string): void =>
       this.after(delayMs, () => {
         from.founding.onFailure(call.id, reason, this.nowMs);
@@ -264,9 +261,9 @@ export class FoundingWorld {
         fail(this.#delayMs(), "it speaks another version");
         return;
       }
-      const message = decodeFoundingMessage(JSON.parse(question));
+      const message = FOUNDING_MESSAGE.decode(JSON.parse(question));
       const answer = JSON.stringify(
-        encodeFoundingAnswer(to.founding.handle(message, to.clusterId, this.nowMs, speaks)),
+        FOUNDING_ANSWER.encode(to.founding.handle(message, to.clusterId, this.nowMs, speaks)),
       );
       this.#told(to, question);
       this.#told(from, answer);
@@ -279,7 +276,7 @@ export class FoundingWorld {
         if (!from.alive) return;
         from.founding.onAnswer(
           call.id,
-          decodeFoundingAnswer(JSON.parse(answer)),
+          FOUNDING_ANSWER.decode(JSON.parse(answer)),
           to === from,
           this.nowMs,
           speaks,

@@ -1,6 +1,7 @@
 /** What a node says of a group arrives as it was said. */
+
 import { expect, test } from "vitest";
-import { decodeReport, encodeReport, type GroupReport } from "../../../src/fleet/cluster/group-report.ts";
+import { GROUP_REPORT, type GroupReport } from "../../../src/fleet/cluster/group-report.ts";
 import { groupId } from "../../../src/foundation/base/ids.ts";
 import { node, nodes } from "./virtual-group.ts";
 
@@ -20,8 +21,8 @@ test("a report arrives with every field it was sent with, and none too few is ta
     learning: [{ nodeId: node("d"), entriesBehind: 8, snapshot: true }],
     stateBytes: 9,
   };
-  const sent = encodeReport(report) as readonly unknown[];
-  expect(decodeReport(sent)).toEqual(report);
-  expect(() => decodeReport(sent.slice(0, -1))).toThrow("13 fields");
-  expect(() => decodeReport([...sent.slice(0, -1), -1])).toThrow("invalid number");
+  const sent = GROUP_REPORT.encode(report) as readonly unknown[];
+  expect(GROUP_REPORT.decode(sent)).toEqual(report);
+  expect(() => GROUP_REPORT.decode(sent.slice(0, -1))).toThrow("expected a number");
+  expect(() => GROUP_REPORT.decode([...sent.slice(0, -1), -1])).toThrow("expected an integer");
 });

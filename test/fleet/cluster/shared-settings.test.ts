@@ -8,7 +8,7 @@ import {
   encodeMapCommand,
 } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { applyMapCommand } from "../../../src/fleet/cluster/map-machine.ts";
-import { METHOD_FETCH } from "../../../src/fleet/cluster/map-spread.ts";
+import { FETCH_MAP } from "../../../src/fleet/cluster/map-spread.ts";
 import { ballotOf } from "../../../src/fleet/cluster/recovery/recovery.ts";
 import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
@@ -84,7 +84,7 @@ test("the map that a non-member fetches has no settings", async () => {
   await set(cluster, cluster.members[0], "a");
   const [{ node, address }] = cluster.members;
   const { calls } = cluster.start(9, [8]).node;
-  const { value } = await cluster.settle(calls.callAddress(address, METHOD_FETCH, 0, { timeoutMs: 1_000 }));
+  const { value } = await cluster.settle(calls.callAddress(address, FETCH_MAP, 0, { timeoutMs: 1_000 }));
   expect(node.control.map.shared.user.size).toBe(1);
   expect(decodeMap(value)).toEqual({ ...node.control.map, shared: undefined });
 });

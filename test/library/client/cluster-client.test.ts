@@ -1,6 +1,7 @@
 /**
  * A client on a cluster of four in virtual time: what it is answered, what it survives, and what it may not do.
  */
+
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
@@ -10,6 +11,7 @@ import type { Channel } from "../../../src/network/transport/channel.ts";
 import { FRAME_RAFT } from "../../../src/network/transport/format/frame-types.ts";
 import { PeerLinks } from "../../../src/network/transport/peer-links.ts";
 import { Rpc } from "../../../src/network/transport/rpc.ts";
+import { raw } from "../../support/raw-call.ts";
 import { connected, newClient } from "../../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 import { testCacheCalls } from "../api/cache-calls.ts";
@@ -143,7 +145,7 @@ test("a client may not do what only members may", async () => {
   const calls = new Rpc(links);
   const { node, address } = cluster.members[0] as VirtualMember;
   links.setPeer(node.nodeId, address);
-  const leave = calls.call(node.nodeId, "cluster.map-offer", new Uint8Array(1), { timeoutMs: 1_000 });
+  const leave = calls.call(node.nodeId, raw("cluster.map-offer"), new Uint8Array(1), { timeoutMs: 1_000 });
   await expect(cluster.settle(leave)).rejects.toMatchObject({
     code: "CREMA_PROTOCOL",
     message: "'cluster.map-offer' is for members only",

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { RequestReporter } from "../../../src/library/client/request-reporter.ts";
-import { isClientReport } from "../../../src/requests/traffic/client-report.ts";
+import { CLIENT_REPORT } from "../../../src/requests/traffic/client-report.ts";
 import { recordOutcome } from "../../../src/requests/traffic/request-meter.ts";
 
 /** `protocols`: of the connected members. */
@@ -91,10 +91,10 @@ test("a report has the slowest requests, and a member refuses it once a field is
   for (let at = 0; at < 1_000; at++) write(at === 700 ? 1_600 : 1);
   await reporter.flush();
   const [{ report }] = sent;
-  expect([report.slowest.length, report.slowest[0].tookMs, isClientReport(report)]).toEqual([
+  expect([report.slowest.length, report.slowest[0].tookMs, CLIENT_REPORT.request.decode(report)]).toEqual([
     16,
     1_600,
-    true,
+    report,
   ]);
   const damages = [
     { failures: -1 },
@@ -104,5 +104,6 @@ test("a report has the slowest requests, and a member refuses it once a field is
     { keys: [["k", Number.POSITIVE_INFINITY, 0]] },
     { errors: null },
   ];
-  expect(damages.filter((damage) => isClientReport({ ...report, ...damage }))).toEqual([]);
+  for (const damage of damages)
+    expect(() => CLIENT_REPORT.request.decode({ ...report, ...damage })).toThrow("expected");
 });

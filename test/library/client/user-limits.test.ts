@@ -31,7 +31,7 @@ import { querySpecOfTag } from "../../../src/storage/shard/query-table.ts";
 import { decodeReply } from "../../../src/storage/shard/reply-codec.ts";
 import { encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 import { encodeQuery } from "../../../src/storage/shard-codec/query-codec.ts";
-import { METHOD_CHANGES } from "../../../src/streams/changes/stream/protocol.ts";
+import { CHANGES } from "../../../src/streams/changes/stream/protocol.ts";
 import { amount } from "../../support/amount.ts";
 import { LoginCluster, SECRET } from "./login-cluster.ts";
 
@@ -316,7 +316,7 @@ test("the change stream needs +sync, covers only readable prefixes, and keeps co
     prefixes,
     slowsWriters: false,
   });
-  expect(await call("client", METHOD_CHANGES, begin(["app:"]))).toBe("CREMA_NOT_ALLOWED");
+  expect(await call("client", CHANGES.name, begin(["app:"]))).toBe("CREMA_NOT_ALLOWED");
   await cluster.acl("SETUSER", "app", "+sync");
   const slowing = {
     type: "read",
@@ -331,14 +331,14 @@ test("the change stream needs +sync, covers only readable prefixes, and keeps co
     { ...begin(["app:"]), slowsWriters: true },
   ];
   for (const params of [begin(null), begin(["app:", "other:"]), slowing, ...holding, null])
-    expect(await call("client", METHOD_CHANGES, params)).toBe("CREMA_NOT_ALLOWED");
+    expect(await call("client", CHANGES.name, params)).toBe("CREMA_NOT_ALLOWED");
   await node.changeServer.answer(begin(null), null);
   const next = { type: "snapshot", consumer: "one", shard: 0 };
-  expect(await call("client", METHOD_CHANGES, next)).toBe("CREMA_WATCH_LAGGED");
+  expect(await call("client", CHANGES.name, next)).toBe("CREMA_WATCH_LAGGED");
 
   const channel = await dial();
   const ask = (params) => {
-    sendCall(channel, METHOD_CHANGES, params);
+    sendCall(channel, CHANGES.name, params);
     return new Promise((resolve) => {
       channel.onFrame = (_type, body) => resolve(readCallResult(new ByteReader(body.slice())).value);
     });

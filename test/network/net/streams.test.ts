@@ -9,6 +9,7 @@ import { Bulk } from "../../../src/network/transport/bulk.ts";
 import type { Connection, Streams } from "../../../src/network/transport/network.ts";
 import { PeerLinks } from "../../../src/network/transport/peer-links.ts";
 import { Rpc } from "../../../src/network/transport/rpc.ts";
+import { raw } from "../../support/raw-call.ts";
 
 const opened: Streams[] = [];
 
@@ -217,13 +218,13 @@ test("links, calls and bulk streams run on real sockets", async () => {
   };
   const [a, b] = [await node(1), await node(2)];
   a.links.setPeer(b.identity.node, b.identity.address);
-  b.calls.handle("double", (params) => (params as number) * 2);
+  b.calls.handle(raw("double"), (params) => (params as number) * 2);
   const options = { timeoutMs: 10_000 };
   const answers = await Promise.all(
-    Array.from({ length: 500 }, (_, at) => a.calls.call(b.identity.node, "double", at, options)),
+    Array.from({ length: 500 }, (_, at) => a.calls.call(b.identity.node, raw("double"), at, options)),
   );
   expect(answers).toEqual(Array.from({ length: 500 }, (_, at) => at * 2));
-  const itself = await a.calls.callAddress(b.identity.address, "double", 4, options);
+  const itself = await a.calls.callAddress(b.identity.address, raw("double"), 4, options);
   expect(itself).toMatchObject({ value: 8, self: false, remote: b.identity });
 
   let received = 0;

@@ -12,6 +12,7 @@ import {
 } from "../../../src/network/transport/format/handshake-codec.ts";
 import { judgeHello, judgeWelcome } from "../../../src/network/transport/handshake.ts";
 import type { Connection } from "../../../src/network/transport/network.ts";
+import { raw } from "../../support/raw-call.ts";
 import { CLUSTER, idOf, LinkWorld, nonceOf, OTHER_CLUSTER } from "./link-world.ts";
 
 const LOCAL: Identity = {
@@ -176,7 +177,7 @@ describe("a raised cluster version", () => {
       [a, b],
       [b, a],
     ] as const) {
-      const call = from.calls.call(to.id, "ping", null, { timeoutMs: 5_000 });
+      const call = from.calls.call(to.id, raw("ping"), null, { timeoutMs: 5_000 });
       await world.settled(call).catch((error: Error) => reasons.push(error.message));
     }
     for (const reason of [...reasons, ...refused]) expect(reason).toContain("need release 0.7.0 or newer");
@@ -189,8 +190,9 @@ describe("a raised cluster version", () => {
     const world = new LinkWorld();
     const [a, b] = [world.node(1), world.node(2, { version: new ClusterVersion(OLD) })];
     const heard: unknown[] = [];
-    b.calls.handle("news", (params) => heard.push(params));
-    const ask = (needs: number) => a.calls.callAddress(b.address, "news", needs, { timeoutMs: 1_000, needs });
+    b.calls.handle(raw("news"), (params) => heard.push(params));
+    const ask = (needs: number) =>
+      a.calls.callAddress(b.address, raw("news"), needs, { timeoutMs: 1_000, needs });
     await expect(world.settled(ask(2))).rejects.toMatchObject({ code: "CREMA_PROTOCOL" });
     expect(await world.settled(ask(1))).toMatchObject({ speaks: 1 });
     expect(heard).toEqual([1]);
@@ -223,7 +225,7 @@ describe("handshakes on the network", () => {
   test("two live processes with one id: the second is refused with both boots in the message", async () => {
     const world = new LinkWorld();
     const [a, b] = [world.node(1), world.node(2, { id: idOf(1) })];
-    const call = b.calls.callAddress(a.address, "ping", null, { timeoutMs: 1_000 });
+    const call = b.calls.callAddress(a.address, raw("ping"), null, { timeoutMs: 1_000 });
     await expect(world.settled(call)).rejects.toMatchObject({
       code: "CREMA_ID_CONFLICT",
       message: expect.stringContaining(nonceOf(2)),
@@ -238,14 +240,14 @@ describe("handshakes on the network", () => {
       remote.node === a.id && purpose === "link"
         ? { code: "CREMA_REMOVED", message: "node 1 was removed" }
         : null;
-    b.calls.handle("ping", () => "pong");
+    b.calls.handle(raw("ping"), () => "pong");
     const options = { timeoutMs: 1_000 };
-    await expect(world.settled(a.calls.call(b.id, "ping", null, options))).rejects.toMatchObject({
+    await expect(world.settled(a.calls.call(b.id, raw("ping"), null, options))).rejects.toMatchObject({
       code: "CREMA_REMOVED",
       message: expect.stringContaining("node 1 was removed"),
       retryable: false,
     });
-    expect(await world.settled(a.calls.call(b.address, "ping", null, options))).toBe("pong");
+    expect(await world.settled(a.calls.call(b.address, raw("ping"), null, options))).toBe("pong");
   });
 
   test.each([
@@ -254,8 +256,8 @@ describe("handshakes on the network", () => {
   ])("whoever advertises a loopback address is from %s: %s", async (_where, host, outcome) => {
     const world = new LinkWorld();
     const [a, b] = [world.node(1), world.node(2, { host, advertised: "127.0.0.1" })];
-    a.calls.handle("ping", () => "pong");
-    const call = b.calls.callAddress(a.address, "ping", null, { timeoutMs: 1_000 });
+    a.calls.handle(raw("ping"), () => "pong");
+    const call = b.calls.callAddress(a.address, raw("ping"), null, { timeoutMs: 1_000 });
     const answer = call.then(
       ({ value }) => value,
       (error: unknown) => {

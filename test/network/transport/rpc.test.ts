@@ -1,6 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
+import * as wire from "../../../src/foundation/encoding/wire.ts";
+import { defineCall, mayRepeat } from "../../../src/network/transport/call.ts";
 import { FRAME_CALL, FRAME_RAFT } from "../../../src/network/transport/format/frame-types.ts";
+import { raw } from "../../support/raw-call.ts";
 import { idOf, LinkWorld, nonceOf, OTHER_CLUSTER, sendText } from "./link-world.ts";
 
 const IN_A_SECOND = { timeoutMs: 1_000 };
@@ -25,17 +28,17 @@ describe("a call to a node", () => {
   test("answers what the handler returned, in either direction, whoever dialled", async () => {
     const { world, a, b } = pair();
     for (const node of [a, b]) {
-      node.calls.handle("echo", (params, from, timeoutMs) => ({ params, from: from.node, timeoutMs }));
+      node.calls.handle(raw("echo"), (params, from, timeoutMs) => ({ params, from: from.node, timeoutMs }));
     }
     const there = (await world.settled(
-      a.calls.call(b.id, "echo", { bytes: new Uint8Array([1]) }, IN_A_SECOND),
+      a.calls.call(b.id, raw("echo"), { bytes: new Uint8Array([1]) }, IN_A_SECOND),
     )) as {
       timeoutMs: number;
     };
     expect(there).toMatchObject({ params: { bytes: Buffer.from([1]) }, from: a.id });
     expect(there.timeoutMs).toBeGreaterThan(980);
     expect(there.timeoutMs).toBeLessThan(1_000);
-    expect(await world.settled(b.calls.call(a.id, "echo", 7n, IN_A_SECOND))).toMatchObject({
+    expect(await world.settled(b.calls.call(a.id, raw("echo"), 7n, IN_A_SECOND))).toMatchObject({
       params: 7n,
       from: b.id,
     });
@@ -44,11 +47,11 @@ describe("a call to a node", () => {
 
   test("many calls at once share the link and find their own answers, whatever the order", async () => {
     const { world, a, b } = pair();
-    b.calls.handle("slow", async (params) => {
+    b.calls.handle(raw("slow"), async (params) => {
       await new Promise<void>((resolve) => b.clock.setTimer(100 - (params as number), resolve));
       return params;
     });
-    const all = Array.from({ length: 100 }, (_, at) => a.calls.call(b.id, "slow", at, IN_A_SECOND));
+    const all = Array.from({ length: 100 }, (_, at) => a.calls.call(b.id, raw("slow"), at, IN_A_SECOND));
     expect(await world.settled(Promise.all(all))).toEqual(Array.from({ length: 100 }, (_, at) => at));
     expect(a.links.counters.dials).toBe(1);
     expect(a.calls.waiting).toBe(0);
@@ -58,15 +61,15 @@ describe("a call to a node", () => {
     const { world, a, b } = pair();
     const failures: string[] = [];
     b.calls.onHandlerFailure = (method, error) => failures.push(`${method}: ${(error as Error).message}`);
-    b.calls.handle("busy", () => {
+    b.calls.handle(raw("busy"), () => {
       throw new CremaError("CREMA_BUSY", "not now", { retryable: true, ambiguous: true, retryAfterMs: 70 });
     });
-    b.calls.handle("bug", async () => {
+    b.calls.handle(raw("bug"), async () => {
       throw new Error("oops");
     });
-    b.calls.handle("unsendable", () => Symbol("s"));
+    b.calls.handle(raw("unsendable"), () => Symbol("s"));
     const fails = (method: string) =>
-      expect(world.settled(a.calls.call(b.id, method, null, IN_A_SECOND))).rejects;
+      expect(world.settled(a.calls.call(b.id, raw(method), null, IN_A_SECOND))).rejects;
     await fails("busy").toMatchObject({
       code: "CREMA_BUSY",
       message: "not now",
@@ -88,18 +91,18 @@ describe("a call to a node", () => {
 
   test("params that cannot travel are the caller's mistake", async () => {
     const { world, a, b } = pair();
-    await expect(world.settled(a.calls.call(b.id, "echo", Symbol("s"), IN_A_SECOND))).rejects.toBeInstanceOf(
-      TypeError,
-    );
-    b.calls.handle("echo", (params) => params);
-    expect(await world.settled(a.calls.call(b.id, "echo", 1, IN_A_SECOND))).toBe(1);
+    await expect(
+      world.settled(a.calls.call(b.id, raw("echo"), Symbol("s"), IN_A_SECOND)),
+    ).rejects.toBeInstanceOf(TypeError);
+    b.calls.handle(raw("echo"), (params) => params);
+    expect(await world.settled(a.calls.call(b.id, raw("echo"), 1, IN_A_SECOND))).toBe(1);
   });
 
   test("no answer in time is a timeout, ambiguous because it was sent; a late answer disturbs nobody", async () => {
     const { world, a, b } = pair();
     const { handler, release } = held();
-    b.calls.handle("held", handler);
-    const call = a.calls.call(b.id, "held", null, IN_A_SECOND);
+    b.calls.handle(raw("held"), handler);
+    const call = a.calls.call(b.id, raw("held"), null, IN_A_SECOND);
     await expect(world.settled(call)).rejects.toMatchObject({
       code: "CREMA_TIMEOUT",
       ambiguous: true,
@@ -107,14 +110,14 @@ describe("a call to a node", () => {
     });
     expect(world.clock.nowMs()).toBeCloseTo(1_000, 0);
     release("late");
-    b.calls.handle("echo", (params) => params);
-    expect(await world.settled(a.calls.call(b.id, "echo", "next", IN_A_SECOND))).toBe("next");
+    b.calls.handle(raw("echo"), (params) => params);
+    expect(await world.settled(a.calls.call(b.id, raw("echo"), "next", IN_A_SECOND))).toBe("next");
   });
 
   test("a peer that dies before it answers makes the call unreachable at once, and ambiguous", async () => {
     const { world, a, b } = pair();
-    b.calls.handle("held", held().handler);
-    const call = a.calls.call(b.id, "held", null, { timeoutMs: 60_000 });
+    b.calls.handle(raw("held"), held().handler);
+    const call = a.calls.call(b.id, raw("held"), null, { timeoutMs: 60_000 });
     call.catch(() => {});
     await world.clock.runFor(50);
     world.crash(b);
@@ -128,7 +131,7 @@ describe("a call to a node", () => {
     const { world, a } = pair();
     a.links.setPeer(idOf(9), { host: "10.0.0.9", port: 7946 });
     for (const node of [idOf(9), idOf(9), idOf(8)]) {
-      const call = a.calls.call(node, "echo", null, { timeoutMs: 60_000 });
+      const call = a.calls.call(node, raw("echo"), null, { timeoutMs: 60_000 });
       await expect(world.settled(call, 100)).rejects.toMatchObject({
         code: "CREMA_UNREACHABLE",
         ambiguous: false,
@@ -138,21 +141,21 @@ describe("a call to a node", () => {
 
   test("the caller's signal ends it", async () => {
     const { world, a, b } = pair();
-    b.calls.handle("held", held().handler);
+    b.calls.handle(raw("held"), held().handler);
     const controller = new AbortController();
-    const call = a.calls.call(b.id, "held", null, { timeoutMs: 60_000, signal: controller.signal });
+    const call = a.calls.call(b.id, raw("held"), null, { timeoutMs: 60_000, signal: controller.signal });
     call.catch(() => {});
     await world.clock.runFor(50);
     controller.abort();
     await expect(call).rejects.toMatchObject({ code: "CREMA_ABORTED", ambiguous: true });
-    const late = a.calls.call(b.id, "held", null, { timeoutMs: 60_000, signal: controller.signal });
+    const late = a.calls.call(b.id, raw("held"), null, { timeoutMs: 60_000, signal: controller.signal });
     await expect(late).rejects.toMatchObject({ code: "CREMA_ABORTED", ambiguous: false });
     expect(a.calls.waiting).toBe(0);
   });
 
   test("a signal that outlives its calls keeps none of them", async () => {
     const { world, a, b } = pair();
-    b.calls.handle("echo", (params) => params);
+    b.calls.handle(raw("echo"), (params) => params);
     const { signal } = new AbortController();
     let listeners = 0;
     const [add, remove] = [signal.addEventListener.bind(signal), signal.removeEventListener.bind(signal)];
@@ -165,7 +168,7 @@ describe("a call to a node", () => {
       remove(type, listener);
     };
     for (let turn = 0; turn < 3; turn++) {
-      const call = a.calls.call(b.id, "echo", turn, { timeoutMs: 1_000, signal });
+      const call = a.calls.call(b.id, raw("echo"), turn, { timeoutMs: 1_000, signal });
       expect(listeners).toBe(1);
       expect(await world.settled(call)).toBe(turn);
     }
@@ -178,9 +181,9 @@ describe("a call to a node", () => {
     const b = world.node(2, { options: { callsServedMax: 2 } });
     world.introduce(a, b);
     const { handler, release } = held();
-    b.calls.handle("held", handler);
+    b.calls.handle(raw("held"), handler);
     const calls = Array.from({ length: 4 }, () =>
-      a.calls.call(b.id, "held", null, IN_A_SECOND).catch((error) => error),
+      a.calls.call(b.id, raw("held"), null, IN_A_SECOND).catch((error) => error),
     );
     await world.clock.runFor(20);
     release("done");
@@ -192,7 +195,7 @@ describe("a call to a node", () => {
       "this node has reached its limit of 3 pending calls",
     ]);
     for (let turn = 0; turn < 5; turn++) {
-      expect(await world.settled(a.calls.call(b.id, "held", null, IN_A_SECOND))).toBe("done");
+      expect(await world.settled(a.calls.call(b.id, raw("held"), null, IN_A_SECOND))).toBe("done");
     }
   });
 
@@ -202,10 +205,11 @@ describe("a call to a node", () => {
     const peers = [2, 3, 4].map((number) => world.node(number));
     for (const peer of peers) {
       world.introduce(a, peer);
-      peer.calls.handle("echo", () => "done");
+      peer.calls.handle(raw("echo"), () => "done");
     }
     for (let turn = 0; turn < 2; turn++) {
-      const ask = (peer) => a.calls.call(peer.id, "echo", null, IN_A_SECOND).catch((error) => error.code);
+      const ask = (peer) =>
+        a.calls.call(peer.id, raw("echo"), null, IN_A_SECOND).catch((error) => error.code);
       const outcomes = await world.settled(
         Promise.all(peers.map((peer) => Promise.all([peer, peer, peer].map(ask)))),
       );
@@ -224,18 +228,20 @@ describe("a call to a node", () => {
     world.introduce(a, b);
     const channel = await world.link(a, b);
     sendText(channel, FRAME_RAFT, "x".repeat(200));
-    await expect(a.calls.call(b.id, "echo", null, IN_A_SECOND)).rejects.toMatchObject({ code: "CREMA_BUSY" });
+    await expect(a.calls.call(b.id, raw("echo"), null, IN_A_SECOND)).rejects.toMatchObject({
+      code: "CREMA_BUSY",
+    });
   });
 
   test("closing fails every open call, and later ones", async () => {
     const { world, a, b } = pair();
-    b.calls.handle("held", held().handler);
-    const call = a.calls.call(b.id, "held", null, { timeoutMs: 60_000 });
+    b.calls.handle(raw("held"), held().handler);
+    const call = a.calls.call(b.id, raw("held"), null, { timeoutMs: 60_000 });
     call.catch(() => {});
     await world.clock.runFor(50);
     a.calls.close();
     await expect(call).rejects.toMatchObject({ code: "CREMA_CLOSED", ambiguous: true });
-    await expect(a.calls.call(b.id, "held", null, IN_A_SECOND)).rejects.toMatchObject({
+    await expect(a.calls.call(b.id, raw("held"), null, IN_A_SECOND)).rejects.toMatchObject({
       code: "CREMA_CLOSED",
     });
   });
@@ -256,10 +262,10 @@ describe("a call to an address", () => {
   test("needs no cluster and no acquaintance, tells who answered, and leaves no connection behind", async () => {
     const world = new LinkWorld();
     const [a, b] = [world.node(1, { cluster: null }), world.node(2)];
-    b.calls.handle("who", (_params, from) => from.clusterId);
-    const result = await world.settled(a.calls.callAddress(b.address, "who", null, IN_A_SECOND));
+    b.calls.handle(raw("who"), (_params, from) => from.clusterId);
+    const result = await world.settled(a.calls.callAddress(b.address, raw("who"), null, IN_A_SECOND));
     expect(result).toMatchObject({ value: null, self: false, remote: { node: b.id, boot: nonceOf(2) } });
-    expect(await world.settled(a.calls.call(b.address, "who", null, IN_A_SECOND))).toBeNull();
+    expect(await world.settled(a.calls.call(b.address, raw("who"), null, IN_A_SECOND))).toBeNull();
     await world.clock.runFor(100);
     expect(b.events).toEqual([]);
     expect(b.links.connections).toBe(0);
@@ -268,15 +274,15 @@ describe("a call to an address", () => {
   test("finds out that the address is this very process", async () => {
     const world = new LinkWorld();
     const a = world.node(1, { cluster: null });
-    a.calls.handle("ping", () => "pong");
-    const result = await world.settled(a.calls.callAddress(a.address, "ping", null, IN_A_SECOND));
+    a.calls.handle(raw("ping"), () => "pong");
+    const result = await world.settled(a.calls.callAddress(a.address, raw("ping"), null, IN_A_SECOND));
     expect(result).toMatchObject({ value: "pong", self: true });
   });
 
   test("is refused by another cluster with both ids in the message", async () => {
     const world = new LinkWorld();
     const [a, b] = [world.node(1), world.node(2, { cluster: OTHER_CLUSTER })];
-    const call = a.calls.callAddress(b.address, "who", null, IN_A_SECOND);
+    const call = a.calls.callAddress(b.address, raw("who"), null, IN_A_SECOND);
     await expect(world.settled(call)).rejects.toMatchObject({
       code: "CREMA_CLUSTER_MISMATCH",
       message: expect.stringContaining(OTHER_CLUSTER),
@@ -287,18 +293,20 @@ describe("a call to an address", () => {
   test("fails at once when nobody listens, and at its deadline when nobody answers", async () => {
     const world = new LinkWorld();
     const [a, b] = [world.node(1), world.node(2)];
-    const nobody = a.calls.callAddress({ host: "10.0.0.9", port: 1 }, "who", null, { timeoutMs: 60_000 });
+    const nobody = a.calls.callAddress({ host: "10.0.0.9", port: 1 }, raw("who"), null, {
+      timeoutMs: 60_000,
+    });
     await expect(world.settled(nobody, 50)).rejects.toMatchObject({ code: "CREMA_UNREACHABLE" });
-    b.calls.handle("held", held().handler);
+    b.calls.handle(raw("held"), held().handler);
     await expect(
-      world.settled(a.calls.callAddress(b.address, "held", null, IN_A_SECOND)),
+      world.settled(a.calls.callAddress(b.address, raw("held"), null, IN_A_SECOND)),
     ).rejects.toMatchObject({
       code: "CREMA_TIMEOUT",
       ambiguous: true,
     });
     world.network.partition(a.address, b.address);
     await expect(
-      world.settled(a.calls.callAddress(b.address, "held", null, IN_A_SECOND)),
+      world.settled(a.calls.callAddress(b.address, raw("held"), null, IN_A_SECOND)),
     ).rejects.toMatchObject({
       code: "CREMA_TIMEOUT",
       ambiguous: false,
@@ -311,11 +319,48 @@ describe("a call to an address", () => {
   test("a caller that lost its power leaves no connection behind", async () => {
     const world = new LinkWorld();
     const [a, b] = [world.node(1), world.node(2)];
-    b.calls.handle("held", held().handler);
-    a.calls.callAddress(b.address, "held", null, IN_A_SECOND).catch(() => {});
+    b.calls.handle(raw("held"), held().handler);
+    a.calls.callAddress(b.address, raw("held"), null, IN_A_SECOND).catch(() => {});
     await world.clock.runFor(50);
     expect(b.links.connections).toBe(1);
     world.crash(a, "power-lost");
     await world.until(() => b.links.connections === 0, 15_000);
+  });
+});
+
+describe("a declaration", () => {
+  const ADD = defineCall("add", {
+    request: wire.row({ left: wire.natural, right: wire.natural }),
+    response: wire.natural,
+  });
+
+  test("encodes the request, and keeps a malformed one from the handler", async () => {
+    const { world, a, b } = pair();
+    b.calls.handle(ADD, ({ left, right }) => left + right);
+    expect(await world.settled(a.calls.call(b.id, ADD, { left: 1, right: 2 }))).toBe(3);
+    await expect(world.settled(a.calls.call(b.id, raw("add"), [1, "2"]))).rejects.toMatchObject({
+      code: "CREMA_PROTOCOL",
+      message: expect.stringContaining("malformed request of 'add'"),
+      ambiguous: false,
+    });
+  });
+
+  test.each([true, false])(
+    "decides whether a call with a malformed response may be repeated: %s",
+    async (isRepeatable) => {
+      const { world, a, b } = pair();
+      const spec = { ...ADD, isRepeatable };
+      b.calls.handle(raw("add"), () => "three");
+      const error = await world.settled(
+        a.calls.call(b.id, spec, { left: 1, right: 2 }).catch((failure) => failure),
+      );
+      expect([error.code, mayRepeat(spec, error)]).toEqual(["CREMA_PROTOCOL", isRepeatable]);
+    },
+  );
+
+  test("keeps a call from a peer that is too old, whatever the caller says", async () => {
+    const { world, a, b } = pair();
+    const call = a.calls.call(b.id, defineCall("future", { since: 1_000 }), null, { needs: 1 });
+    await expect(world.settled(call)).rejects.toThrow("'future' needs 1000");
   });
 });

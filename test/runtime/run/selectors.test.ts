@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { readUser } from "../../../src/execution/access/cluster-users.ts";
 import { Rights } from "../../../src/execution/access/rights.ts";
 import { CremaNode } from "../../../src/index.ts";
-import { METHOD_KEYSPACES } from "../../../src/library/eventual-api/keyspace-calls.ts";
+import { KEYSPACES } from "../../../src/library/eventual-api/keyspace-calls.ts";
 import { denialOfMethod } from "../../../src/servers/client-access/call-rights.ts";
 import {
   denialOfOp,
@@ -80,7 +80,7 @@ it.each([
   ["delete", (key) => denialOfOp(user, { type: "delete", keys: ["w", key] }), "w2", "rate"],
   ["prefix", (prefix) => needsPrefix(user, "del", prefix, "write"), "w", "root"],
   ["subscribe", (name) => needsChannel(user, "subscribe", name, false), "news", "out"],
-  ["eventual get", (keyspace) => denialOfMethod(user, METHOD_KEYSPACES, ["get", keyspace, "e"]), "r", "w"],
+  ["eventual get", (keyspace) => denialOfMethod(user, KEYSPACES.name, ["get", keyspace, "e"]), "r", "w"],
 ])("a CremaClient's %s needs one set of rules", (_name, denialOf, allowed, forbidden) => {
   expect([denialOf(allowed), denialOf(forbidden)]).toEqual([null, expect.stringContaining("is required")]);
 });

@@ -186,31 +186,36 @@ export function createMembershipLayer({
     );
 
   const releases = new MemberReleases();
-  const settings = new SettingDifferences(node, calls);
-  const suggestions = new RuleSuggestions(node, calls);
+  const settings = new SettingDifferences(node);
+  const suggestions = new RuleSuggestions(node);
   const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
   const usages: MembershipLayer["usages"] = () => resharding.usages();
   const splitFor = (sizes: readonly Usage[]): Promise<boolean> => autoSplit.prepareFor(sizes);
   const automaticBackups = resources.add(new AutomaticBackups({ ...node, usages, splitFor }, calls, stores));
   const splitWatch = new SplitWatch(node);
   const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
-  const exportProblems = new ExportProblems(node, calls);
+  const exportProblems = new ExportProblems(node);
   const startGate = new StartGate(serving);
   const figures = new MemberMetrics(nodeId, calls);
   const cacheCounters = new CacheCounters(node.groups);
   const ownProblems = new OwnProblems({ ...serving, relays, portWatch, startGate, cacheCounters });
-  const health = new HealthReports({ ...serving, relays, ownProblems, figures }, calls);
+  const health = new HealthReports({ ...serving, relays, ownProblems, figures });
   const orphanWatch = new OrphanWatch(node);
   const oldClients = new OldClientRequests(node, calls);
   const olderClients = new OlderClients(clock);
-  const splits = new SplitDriver(node, calls, () => ({
+  const splits = new SplitDriver(node, () => ({
     awaitsClients: oldClients.connections > 0 && oldClients.mayBeOutdated,
     olderClients: olderClients.names,
   }));
-  const view = new ClusterView(
-    { ...serving, releases, settings, suggestions, health, exportProblems, splits },
-    calls,
-  );
+  const view = new ClusterView({
+    ...serving,
+    releases,
+    settings,
+    suggestions,
+    health,
+    exportProblems,
+    splits,
+  });
   const resharding = new Resharding({ ...node, view, splits });
   const meter = new LoadMeter({
     ...node,
@@ -218,8 +223,8 @@ export function createMembershipLayer({
     hashModulo: ports.keyHash.modulo,
     busyMs: ports.busyMs ?? (() => 0),
   });
-  const autoSplit = new AutoSplit(node, { calls, resharding, meter, splits });
-  const clients = new MemberClients(node, calls);
+  const autoSplit = new AutoSplit(node, { resharding, meter, splits });
+  const clients = new MemberClients(node);
   const ownActivity = new MemberActivity({ ...node, clients });
   for (const watch of [new RuleSweep(node), new NamesakeWatch(node)]) node.tasks.add(() => watch.look());
   return {
@@ -232,13 +237,13 @@ export function createMembershipLayer({
     lostWorkers: new LostWorkers(node),
     orphanWatch,
     invitations: new Invitations({ ...node, membership, otherClusters }),
-    sentinels: new SentinelDirectory(node, calls),
+    sentinels: new SentinelDirectory(node),
     portWatch,
     relays,
     releases,
     figures,
     clients,
-    activity: new ClusterActivity(node, calls, ownActivity),
+    activity: new ClusterActivity(node, ownActivity),
     cacheCounters,
     settings,
     moves,
@@ -247,7 +252,7 @@ export function createMembershipLayer({
     startGate,
     view,
     placement: new RuleChanges(node),
-    rebalancing: new Rebalancing(node, calls),
+    rebalancing: new Rebalancing(node),
     resharding,
     splits,
     splitWatch,

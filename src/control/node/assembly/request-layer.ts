@@ -37,8 +37,8 @@ import { ConnectedClients } from "../../../servers/client-access/connected-clien
 import { Backups } from "../../../streams/backup/backups.ts";
 import { Feeds } from "../../../streams/changes/redis-feed/feeds.ts";
 import { ChangeServer } from "../../../streams/changes/stream/change-server.ts";
-import { Changes, callChanges } from "../../../streams/changes/stream/changes.ts";
-import { METHOD_CHANGES, readRequest } from "../../../streams/changes/stream/protocol.ts";
+import { Changes } from "../../../streams/changes/stream/changes.ts";
+import { CHANGES } from "../../../streams/changes/stream/protocol.ts";
 import { Watches } from "../../../streams/changes/watches.ts";
 import { NOT_JOINED_WITHOUT_DATA } from "../../status/health/data-members.ts";
 import type { NodePorts } from "../node-ports.ts";
@@ -115,10 +115,10 @@ export function createRequestLayer({
   );
   const messageApi = resources.add(new MessageApi(directRoute(messages), version, clock));
   const changeServer = resources.add(new ChangeServer(node));
-  calls.handle(METHOD_CHANGES, (params, _from, _timeoutMs, speaks, login) =>
+  calls.handle(CHANGES, (request, _from, _timeoutMs, speaks, login) =>
     login === undefined
-      ? changeServer.answer(readRequest(params), null, speaks)
-      : answerUser(changeServer, readRequest(params), login, speaks),
+      ? changeServer.answer(request, null, speaks)
+      : answerUser(changeServer, request, login, speaks),
   );
   const changes = resources.add(
     new Changes(
@@ -131,7 +131,9 @@ export function createRequestLayer({
         ancestors: () => ancestorsOf(control.map),
         leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
         ask: (peer, request, timeoutMs) =>
-          peer === self ? changeServer.answer(request, null) : callChanges(calls, peer, request, timeoutMs),
+          peer === self
+            ? changeServer.answer(request, null)
+            : calls.call(peer, CHANGES, request, { timeoutMs }),
       },
       node.boot,
     ),

@@ -10,16 +10,26 @@ import { type Address, formatAddress, parseAddress } from "../../../foundation/b
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineCall, WHO } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { lostSystemMajority } from "../../status/loss-advice.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
 import type { OwnAddress } from "../membership/own-address.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./cluster-switch.ts";
 
-/** Asks which node runs at an address. Every release answers it. */
-export const METHOD_WHO = "node.who";
-const METHOD_STATE = "cluster.join-state";
-const METHOD_INVITE = "cluster.invite";
+/** Asks whether a node would follow an invitation. The request says whether it should keep its cluster for {@link HOLD_MS}. */
+const JOIN_STATE = defineCall("cluster.join-state", {
+  since: SINCE.checkedJoins,
+  request: wire.flag,
+  response: wire.row({ followsInvitation: wire.nullable(wire.flag), obstacle: wire.nullable(wire.string) }),
+});
+/** Invites a node to join through the given address. */
+const INVITE = defineCall("cluster.invite", {
+  since: SINCE.invitations,
+  request: wire.string,
+  response: wire.flag,
+});
 const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
 /** A held node keeps its cluster for this long, in which the holder has given up its own. */
 const HOLD_MS = 2_000;
@@ -67,17 +77,17 @@ export class Invitations {
 
   constructor(node: InvitationsDeps) {
     this.#node = node;
-    node.calls.handle(METHOD_WHO, () => node.nodeId);
-    node.calls.handle(METHOD_STATE, (hold, from) => {
-      const obstacle = this.obstacle ?? (hold === true ? this.#holdFor(from.node) : null);
-      return [this.followsInvitation, obstacle];
+    node.calls.handle(WHO, () => node.nodeId);
+    node.calls.handle(JOIN_STATE, (hold, from) => {
+      const obstacle = this.obstacle ?? (hold ? this.#holdFor(from.node) : null);
+      return { followsInvitation: this.followsInvitation, obstacle };
     });
-    node.calls.handle(METHOD_INVITE, (params) => {
-      const member = typeof params === "string" ? parseAddress(params) : null;
+    node.calls.handle(INVITE, (address) => {
+      const member = parseAddress(address);
       if (member === null || node.control.clusterId === null)
         return member !== null && node.membership.invited(member);
       const mayFollow = (): boolean => this.followsInvitation === true && !this.isHeld;
-      // After the response, because giving up closes the connection.
+      // The node gives up its cluster after the response, because that closes the connection.
       node.clock.setTimer(0, () => mayFollow() && node.hooks.onGiveUp(member));
       return mayFollow();
     });
@@ -126,10 +136,7 @@ export class Invitations {
     // A node of an earlier release leaves its empty cluster when it meets another by gossip. A ping for this node's id claims no address.
     if (isOlder && clusterId !== null) return gossip.look(address, nodeId);
     try {
-      await calls.callAddress(address, METHOD_INVITE, formatAddress(ownAddress.value), {
-        ...CALL,
-        needs: SINCE.invitations,
-      });
+      await calls.callAddress(address, INVITE, formatAddress(ownAddress.value), CALL);
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
       log("debug", `failed to invite ${formatAddress(address)}: ${error.message}`);
@@ -147,18 +154,16 @@ export class Invitations {
     const { calls } = this.#node;
     try {
       const { remote, speaks, value } = await calls
-        .callAddress(address, METHOD_STATE, hold, { ...CALL, needs: SINCE.checkedJoins })
+        .callAddress(address, JOIN_STATE, hold, CALL)
         .catch((error: unknown) => {
           if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
-          return calls.callAddress(address, METHOD_WHO, null, CALL);
+          return calls.callAddress(address, WHO, null, CALL);
         });
-      const [follows = false, obstacle] = Array.isArray(value) ? value : [];
       return {
         address,
         nodeId: remote.node,
         clusterId: remote.clusterId,
-        followsInvitation: follows === null ? null : follows === true,
-        obstacle: typeof obstacle === "string" ? obstacle : null,
+        ...(typeof value === "string" ? { followsInvitation: false, obstacle: null } : value),
         isOlder: speaks < SINCE.checkedJoins,
         isInvitable: speaks >= SINCE.invitations || remote.clusterId !== null,
       };

@@ -14,13 +14,17 @@ import type { Address } from "../../../foundation/base/address.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import { sleep } from "../../../foundation/ports/clock.ts";
 import { type Member as GossipMember, isLiving } from "../../../network/swim/member.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
+import { defineQuery, mayRepeat, WHO } from "../../../network/transport/call.ts";
 import { holdsNothing } from "../lifecycle/without-data.ts";
-import { METHOD_WHO } from "./invitations.ts";
 
-const METHOD_ORPHANED = "cluster.orphaned";
+const ORPHANED = defineQuery("cluster.orphaned", {
+  since: SINCE.membersWithoutData,
+  response: wire.flag,
+  timeoutMs: 4_000,
+});
 const ASK_ATTEMPTS = 3;
 const ASK_PAUSE_MS = 200;
 const CHECK_MS = 500;
@@ -31,7 +35,6 @@ export const ORPHAN_SILENCE_MS = 120_000;
 const SIGHTING_MS = 70_000;
 
 export interface OrphanWatchDeps extends Member {
-  readonly calls: Rpc;
   readonly hooks: { onOrphaned(formerMembers: readonly Address[]): void };
 }
 
@@ -45,7 +48,7 @@ export class OrphanWatch {
     this.#node = node;
     this.#connectedAtMs = node.clock.nowMs();
     if (node.options.weight === 0) node.tasks.every(CHECK_MS, () => this.#poll());
-    node.calls.handle(METHOD_ORPHANED, () => this.#isOrphaned());
+    node.calls.handle(ORPHANED, () => this.#isOrphaned());
   }
 
   /** Records that a member of another cluster was met, or a node with a weight has asked to join. */
@@ -105,7 +108,7 @@ export class OrphanWatch {
   async #isGone({ nodeId, address }: MapMember): Promise<boolean> {
     const { calls, clock, control, links } = this.#node;
     try {
-      const { remote } = await calls.callAddress(links.addressOf(nodeId) ?? address, METHOD_WHO, null, CALL);
+      const { remote } = await calls.callAddress(links.addressOf(nodeId) ?? address, WHO, null, CALL);
       return remote.node !== nodeId && remote.clusterId !== control.clusterId;
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
@@ -122,11 +125,10 @@ export async function isOrphanedMember(
 ): Promise<boolean> {
   for (let attempt = 1; ; attempt++) {
     try {
-      const options = { ...CALL, timeoutMs: 2 * CALL.timeoutMs, needs: SINCE.membersWithoutData };
-      const { value, remote } = await calls.callAddress(address, METHOD_ORPHANED, null, options);
-      return value === true || remote.clusterId !== clusterId;
+      const { value, remote } = await calls.callAddress(address, ORPHANED, null, { isAnonymous: true });
+      return value || remote.clusterId !== clusterId;
     } catch (error) {
-      if (!(error instanceof CremaError)) throw error;
+      if (!mayRepeat(ORPHANED, error)) throw error;
       // The call is repeated if the node is unreachable. A node that gives up its cluster closes its connections, and opens its
       // port again.
       if (error.code !== "CREMA_UNREACHABLE" || attempt === ASK_ATTEMPTS) return false;

@@ -5,12 +5,11 @@
 
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
+import { noResponse, WHO } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { type Finding, findings } from "../../../servers/admin/problems.ts";
 import type { OwnAddress } from "../membership/own-address.ts";
-import { METHOD_WHO } from "./invitations.ts";
 import type { OtherClusters } from "./other-clusters.ts";
 
 const CHECK_MS = 4_000;
@@ -97,12 +96,9 @@ export class SeedWatch {
 
   async #answersAsMember(address: Address): Promise<boolean> {
     const { calls, node } = this.#deps;
-    try {
-      const { remote } = await calls.callAddress(address, METHOD_WHO, null, { timeoutMs: ASK_TIMEOUT_MS });
-      return remote.clusterId === node.control.clusterId;
-    } catch (error) {
-      if (error instanceof CremaError) return false;
-      throw error;
-    }
+    const found = await calls
+      .callAddress(address, WHO, null, { timeoutMs: ASK_TIMEOUT_MS })
+      .catch(noResponse);
+    return found?.remote.clusterId === node.control.clusterId;
   }
 }

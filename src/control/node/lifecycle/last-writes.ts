@@ -7,7 +7,9 @@ import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
+import { defineQuery } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
 import type { Router } from "../../../requests/routing/router.ts";
@@ -17,10 +19,13 @@ import type { Changes } from "../../../streams/changes/stream/changes.ts";
 import { holdsNothing } from "./without-data.ts";
 
 /** The result is the member's {@link STEPS step}, or null if it is not ending. */
-export const STOP_STEP_CALL = Object.freeze({ method: "node.stop-step", needs: SINCE.backupClaims });
+export const STOP_STEP_CALL = defineQuery("node.stop-step", {
+  since: SINCE.backupClaims,
+  response: wire.nullable(wire.number),
+});
 const STEPS = Object.freeze({ serving: 0, sealed: 1, delivered: 2 });
 const POLL_MS = 20;
-/** Time for all this even if the drain has used up the budget. */
+/** The steps get at least this time, even if the drain has used up the budget. */
 const BUDGET_MS_MIN = 5_000;
 /** Writes in flight get this long to be answered, and so do feeds that can resume through another node. */
 const SHORT_WAIT_MS = 1_000;
@@ -47,7 +52,7 @@ export class LastWrites {
 
   constructor(node: LastWritesDeps) {
     this.#node = node;
-    node.calls.handle(STOP_STEP_CALL.method, () => (node.lifecycle.isEnding ? this.#step : null));
+    node.calls.handle(STOP_STEP_CALL, () => (node.lifecycle.isEnding ? this.#step : null));
   }
 
   /** Call this first. `untilMs` ends the budget of the stop. */
@@ -114,8 +119,8 @@ export class LastWrites {
     const node = this.#node;
     this.#step = step;
     while (this.isClusterStopping && !this.#isCutOff && node.clock.nowMs() < untilMs) {
-      const steps = await askMembers(node, node.calls, STOP_STEP_CALL);
-      if (steps.every(([, other]) => typeof other !== "number" || other >= step)) return;
+      const steps = await askMembers(node, STOP_STEP_CALL, null);
+      if (steps.every(([, other]) => other === null || other >= step)) return;
       await node.waitFor(() => false, POLL_MS);
     }
   }

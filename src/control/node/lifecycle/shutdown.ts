@@ -11,6 +11,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { MessageApi } from "../../../library/api/message-api.ts";
+import { defineCall } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { Watches } from "../../../streams/changes/watches.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -28,8 +29,7 @@ import { isWholeStop, otherMembers } from "./whole-stop.ts";
 import { holdsNothing } from "./without-data.ts";
 
 /** The operator who ordered a drain accepts the loss of data. */
-const METHOD_ACCEPT_LOSS = "node.accept-loss";
-const ACCEPT_LOSS_TIMEOUT_MS = 2_000;
+const ACCEPT_LOSS = defineCall("node.accept-loss", { isRepeatable: true });
 /** How long a stopping node waits for others to take over its leaderships. */
 const HAND_OVER_MS_MAX = 5_000;
 
@@ -67,10 +67,7 @@ export class Shutdown {
     this.#lastWrites = new LastWrites(node);
     this.#node = node;
     this.#stopNotice = new StopNotice(node.nodeId, node.groups, node.calls);
-    node.calls.handle(METHOD_ACCEPT_LOSS, () => {
-      this.limitDrain("until-timeout");
-      return null;
-    });
+    node.calls.handle(ACCEPT_LOSS, () => this.limitDrain("until-timeout"));
   }
 
   /** Drains the node and closes it. Does nothing if it is draining or closed already. */
@@ -148,7 +145,7 @@ export class Shutdown {
   async acceptLossOf(target: NodeId): Promise<void> {
     const { calls, log } = this.#node;
     await calls
-      .call(target, METHOD_ACCEPT_LOSS, null, { timeoutMs: ACCEPT_LOSS_TIMEOUT_MS })
+      .call(target, ACCEPT_LOSS, null)
       .catch((error: unknown) =>
         log("warn", `failed to send forced leave to node ${target}: ${String(error)}`),
       );

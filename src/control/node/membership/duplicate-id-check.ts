@@ -13,9 +13,9 @@ import { findMember } from "../../../fleet/cluster/cluster-map.ts";
 import type { Address } from "../../../foundation/base/address.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import { WHO } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 
-const METHOD_WHO = "node.who";
 /** A machine that is gone answers nothing; a return must not wait long for that. */
 const ANSWER_WITHIN_MS = 500;
 
@@ -32,7 +32,7 @@ export async function formerSelfAt(
   timeoutMs = ANSWER_WITHIN_MS,
 ): Promise<string | null> {
   try {
-    await calls.callAddress(address, METHOD_WHO, null, { timeoutMs });
+    await calls.callAddress(address, WHO, null, { timeoutMs });
     return null;
   } catch (error) {
     if (!(error instanceof CremaError)) throw error;

@@ -119,7 +119,7 @@ export class Membership {
       checkCluster: (address) => this.timelines.refuseSuperseded(address),
       onRefusedForEver: (address) => this.outcast([address]),
     });
-    this.startingNodes = new StartingNodes(node, calls, this.#joining);
+    this.startingNodes = new StartingNodes(node, this.#joining);
     const poller = options.trustSeedProvider ? this.#joining.poller : null;
     this.#listed = poller && new ListedMembers({ node, poller, resolver: ports.resolver, notes });
     this.witness = new LossWitness({

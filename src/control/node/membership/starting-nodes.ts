@@ -11,12 +11,16 @@ import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
-import { METHOD_WHO } from "../joining/invitations.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineQuery, noResponse, WHO } from "../../../network/transport/call.ts";
 
 /** The result is the member's own evidence as text, null if it has none, or false while it is looking. */
-const EVIDENCE_CALL = Object.freeze({ method: "node.starting-nodes", needs: SINCE.startingNodes });
+const EVIDENCE_CALL = defineQuery("node.starting-nodes", {
+  since: SINCE.startingNodes,
+  response: wire.nullable(
+    wire.checked<string | false>("evidence", (data) => data === false || typeof data === "string"),
+  ),
+});
 /** A machine may take this long from being listed to joining. The seeds may also list a former member for this long. */
 const START_MS_MAX = 300_000;
 const LOOKUP_PAUSE_MS = 1_000;
@@ -28,7 +32,6 @@ const ASK_AGAIN_MS = 20;
 
 export class StartingNodes {
   readonly #node: Member;
-  readonly #calls: Rpc;
   readonly #joining: Joining;
   /** The addresses behind the seeds, and until when each counts as starting. null before the first complete list. */
   #listed: ReadonlyMap<string, { readonly address: Address; readonly untilMs: number }> | null = null;
@@ -37,11 +40,10 @@ export class StartingNodes {
   #lookup = { evidence: null as string | null, beganAtMs: 0, endedAtMs: Number.NEGATIVE_INFINITY };
   #isLooking = false;
 
-  constructor(node: Member, calls: Rpc, joining: Joining) {
+  constructor(node: Member, joining: Joining) {
     this.#node = node;
-    this.#calls = calls;
     this.#joining = joining;
-    calls.handle(EVIDENCE_CALL.method, () => this.#ownEvidence());
+    node.calls.handle(EVIDENCE_CALL, () => this.#ownEvidence());
   }
 
   seedsResolved(addresses: readonly Address[]): void {
@@ -73,7 +75,7 @@ export class StartingNodes {
     for (;;) {
       const own = this.#ownEvidence();
       if (typeof own === "string") return own;
-      const others = await askMembers(node, this.#calls, EVIDENCE_CALL);
+      const others = await askMembers(node, EVIDENCE_CALL, null);
       const all = [this.#ownEvidence(), ...others.map(([, evidence]) => evidence)];
       const found = all.find((evidence) => typeof evidence === "string");
       if (found !== undefined) return found;
@@ -135,11 +137,7 @@ export class StartingNodes {
 
   /** The seeds may list a member under an address that it does not advertise, or a member of another cluster. */
   async #hasCluster(address: Address): Promise<boolean> {
-    try {
-      return (await this.#calls.callAddress(address, METHOD_WHO, null, PROBE)).remote.clusterId !== null;
-    } catch (error) {
-      if (error instanceof CremaError) return false;
-      throw error;
-    }
+    const found = await this.#node.calls.callAddress(address, WHO, null, PROBE).catch(noResponse);
+    return found !== undefined && found.remote.clusterId !== null;
   }
 }

@@ -6,19 +6,17 @@
 
 import { decodeMap, encodeMap } from "../../../fleet/cluster/cluster-codec.ts";
 import { type ClusterMap, findMember } from "../../../fleet/cluster/cluster-map.ts";
-import { METHOD_FETCH } from "../../../fleet/cluster/map-spread.ts";
+import { FETCH_MAP } from "../../../fleet/cluster/map-spread.ts";
 import { compareTimelines, timelineOf } from "../../../fleet/cluster/recovery/timeline.ts";
 import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
-import { isBytes } from "../../../foundation/base/arguments.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineCall, noResponse } from "../../../network/transport/call.ts";
 import type { Identity } from "../../../network/transport/format/handshake-codec.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 
-const METHOD_HISTORY = "cluster.history";
-const CALL_TIMEOUT_MS = 2_000;
 const REFERRALS_MAX = 8;
 
 /**
@@ -27,6 +25,20 @@ const REFERRALS_MAX = 8;
  */
 const STATES = ["starting", "running", "led"] as const;
 export type HistoryState = (typeof STATES)[number];
+
+const MAP = wire.nullable(wire.mapped(wire.bytes, decodeMap, encodeMap));
+const HISTORY = defineCall("cluster.history", {
+  since: SINCE.timelines,
+  request: wire.row({
+    clusterId: wire.string,
+    version: wire.number,
+    beganAtMs: wire.number,
+    id: wire.nullable(wire.string),
+    referrals: wire.strings,
+  }),
+  response: wire.row({ state: wire.oneOf(STATES, "running"), map: MAP }),
+  isRepeatable: true,
+});
 
 /** The response of one node. */
 export interface HistoryAnswer {
@@ -45,18 +57,17 @@ export interface HistoryServer {
 }
 
 export function serveHistory(calls: Rpc, server: HistoryServer): void {
-  calls.handle(METHOD_HISTORY, (params, from) => {
-    const [clusterId, version, beganAtMs, id, referrals] = Array.isArray(params) ? params : [];
-    if (typeof version !== "number" || typeof beganAtMs !== "number" || !Array.isArray(referrals))
-      throw new WireError("malformed request for a node's history", 0);
+  calls.handle(HISTORY, ({ clusterId, version, beganAtMs, id, referrals }, from) => {
     const map = server.map();
-    if (map === null || map.clusterId !== clusterId) return [map === null ? "starting" : "running", null];
-    const order = compareTimelines(timelineOf(map), typeof id === "string" ? { beganAtMs, id } : undefined);
+    if (map === null || map.clusterId !== clusterId)
+      return { state: map === null ? "starting" : "running", map: null };
+    const order = compareTimelines(timelineOf(map), id !== null ? { beganAtMs, id } : undefined);
     for (const text of order < 0 ? referrals.slice(0, REFERRALS_MAX) : []) {
-      const address = parseAddress(String(text));
+      const address = parseAddress(text);
       if (address !== null) server.referred(address);
     }
-    return [server.state(), (order || map.version - version) > 0 ? encodeMap(mapFor(from.node, map)) : null];
+    const isLater = (order || map.version - version) > 0;
+    return { state: server.state(), map: isLater ? mapFor(from.node, map) : null };
   });
 }
 
@@ -76,41 +87,28 @@ export async function askHistory(
   { clusterId, version, timeline }: KnownHistory,
   referrals: readonly Address[] = [],
 ): Promise<HistoryAnswer | null> {
-  const params = [
-    clusterId,
-    version,
-    timeline?.beganAtMs ?? 0,
-    timeline?.id ?? null,
-    referrals.map(formatAddress),
-  ];
+  const { beganAtMs = 0, id = null } = timeline ?? {};
+  const request = { clusterId, version, beganAtMs, id, referrals: referrals.map(formatAddress) };
   // The call is anonymous, because a seed may belong to another cluster, which must not treat the call as a contact between two
   // clusters.
-  const options = { timeoutMs: CALL_TIMEOUT_MS, isAnonymous: true };
-  const call = async (): Promise<readonly [Identity, unknown]> => {
-    try {
-      const needs = SINCE.timelines;
-      const { remote, value } = await calls.callAddress(address, METHOD_HISTORY, params, {
-        ...options,
-        needs,
-      });
-      return [remote, value];
-    } catch (error) {
+  const options = { isAnonymous: true };
+  const found = await calls
+    .callAddress(address, HISTORY, request, options)
+    .catch(async (error: unknown) => {
       if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
       // An earlier release has no timelines, and returns its map if that has a higher version.
-      const { remote, value } = await calls.callAddress(address, METHOD_FETCH, version, options);
-      return [remote, ["running", value]];
-    }
-  };
-  try {
-    const [remote, value] = await call();
-    const [word, bytes] = Array.isArray(value) ? value : [];
-    const map = isBytes(bytes) ? decodeMap(bytes) : null;
-    const state = STATES.find((known) => known === word) ?? "running";
-    return { remote, state, map: map?.clusterId === clusterId ? map : null };
-  } catch (error) {
-    if (error instanceof CremaError || error instanceof WireError) return null;
-    throw error;
-  }
+      const { remote, value } = await calls.callAddress(
+        address,
+        { ...FETCH_MAP, response: MAP },
+        version,
+        options,
+      );
+      return { remote, value: { state: "running", map: value } as const };
+    })
+    .catch(noResponse);
+  if (found === undefined) return null;
+  const { state, map } = found.value;
+  return { remote: found.remote, state, map: map?.clusterId === clusterId ? map : null };
 }
 
 export function knownHistory(map: ClusterMap): KnownHistory {

@@ -4,9 +4,10 @@ import { askMembers } from "../../../fleet/member/ask-members.ts";
 import { type Member, otherMembers } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { databaseOf, keyOf } from "../../../foundation/base/databases.ts";
-import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
+import type { BootNonce } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
+import { type CallSpec, defineQuery } from "../../../network/transport/call.ts";
 import type {
   ActiveLock,
   ActivityApi,
@@ -18,27 +19,37 @@ import type {
   LockOwner,
 } from "../../../requests/traffic/activity.ts";
 import { type KeyRates, sumOfUses } from "../../../requests/traffic/hot-keys.ts";
-import { busiestFirst, type MemberActivity } from "./member-activity.ts";
+import {
+  busiestFirst,
+  type ClientsReport,
+  type LocksReport,
+  type MemberActivity,
+} from "./member-activity.ts";
 
-const METHODS = { clients: "node.active-clients", keys: "node.hot-keys", locks: "node.locks" } as const;
-
-type Topic = keyof typeof METHODS;
+const reportCall = <Report>(name: string): CallSpec<string, Report> =>
+  defineQuery(name, {
+    since: SINCE.activityReports,
+    request: wire.string,
+    response: wire.unchecked<Report>(),
+  });
+const CLIENTS = reportCall<ClientsReport>("node.active-clients");
+const HOT_KEYS = reportCall<KeyRates>("node.hot-keys");
+const LOCKS = reportCall<LocksReport>("node.locks");
 
 export class ClusterActivity implements ActivityApi {
   readonly #node: Member;
-  readonly #calls: Rpc;
   readonly #own: MemberActivity;
 
-  constructor(node: Member, calls: Rpc, own: MemberActivity) {
+  constructor(node: Member, own: MemberActivity) {
     this.#node = node;
-    this.#calls = calls;
     this.#own = own;
-    for (const topic of Object.keys(METHODS) as Topic[])
-      calls.handle(METHODS[topic], (argument) => own[topic](String(argument)));
+    node.calls.handle(CLIENTS, (user) => own.clients(user));
+    node.calls.handle(HOT_KEYS, () => own.keys());
+    node.calls.handle(LOCKS, (prefix) => own.locks(prefix));
   }
 
   async clients(user: string): Promise<ClientList> {
-    const { reports, silent } = await this.#gather("clients", user);
+    const { reports, silent } = await this.#gather(CLIENTS, user, this.#own.clients(user));
     const merged = new Map<string, ClientList["clients"][number]>();
     for (const [node, { clients }] of reports)
       for (const client of clients) {
@@ -52,7 +63,7 @@ export class ClusterActivity implements ActivityApi {
   }
 
   async hotKeys(): Promise<HotKeyList> {
-    const { reports, silent } = await this.#gather("keys", "");
+    const { reports, silent } = await this.#gather(HOT_KEYS, "", this.#own.keys());
     const sum = (table: keyof KeyRates): readonly HotName[] =>
       sumOfUses([...reports.values()].map((rates) => rates[table])).map(
         ([name, readsPerSecond, writesPerSecond]) => ({
@@ -66,7 +77,7 @@ export class ClusterActivity implements ActivityApi {
   }
 
   async locks(prefix: string): Promise<LockList> {
-    const { reports, silent } = await this.#gather("locks", prefix);
+    const { reports, silent } = await this.#gather(LOCKS, prefix, this.#own.locks(prefix));
     const all = [...reports.values()];
     const owners = new Map<BootNonce | null, LockOwner>();
     // A client counts as connected while any member has a connection to it.
@@ -95,11 +106,8 @@ export class ClusterActivity implements ActivityApi {
     };
   }
 
-  async #gather<Name extends Topic>(topic: Name, argument: string) {
-    const call = { method: METHODS[topic], needs: SINCE.activityReports };
-    const others = await askMembers(this.#node, this.#calls, call, argument);
-    const responses = new Map([[this.#node.nodeId, this.#own[topic](argument)], ...others]);
-    const reports = responses as ReadonlyMap<NodeId, ReturnType<MemberActivity[Name]>>;
+  async #gather<Report>(spec: CallSpec<string, Report>, argument: string, own: Report) {
+    const reports = new Map([[this.#node.nodeId, own], ...(await askMembers(this.#node, spec, argument))]);
     return { reports, silent: otherMembers(this.#node, ({ nodeId }) => !reports.has(nodeId)) };
   }
 }

@@ -7,8 +7,9 @@ import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member, StandingView } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineQuery } from "../../../network/transport/call.ts";
 import type { Relays } from "../../../network/transport/relay/relays.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
 import { type Finding, isProblemKind } from "../../../servers/admin/problems.ts";
 import { MEMBER_TROUBLES, type MemberTroubleKind } from "../../../servers/admin/status.ts";
 import { findingsOfOldMember, linkProblemsFor } from "../legacy/old-findings.ts";
@@ -16,7 +17,24 @@ import type { MemberMetrics } from "../member-metrics.ts";
 import { ownHindrance, type ServingMember } from "./member-health.ts";
 import { type ReadinessView, servingObstacle } from "./readiness.ts";
 
-const CALL = Object.freeze({ method: "node.health", needs: SINCE.relays });
+/** A member of a later release may know more kinds. */
+const KIND = wire.mapped(
+  wire.string,
+  (kind): Finding["kind"] => (isProblemKind(kind) ? kind : "other"),
+  String,
+);
+const HEALTH = defineQuery("node.health", {
+  since: SINCE.relays,
+  response: wire.record({
+    unready: wire.nullable(wire.string),
+    hindrance: wire.oneOf([...MEMBER_TROUBLES, null], null),
+    unwritable: wire.nullable(wire.string),
+    findings: wire.optional(wire.list(wire.record({ kind: KIND, text: wire.string }))),
+    linkProblems: wire.withDefault(wire.strings, []),
+    relays: wire.strings,
+    omitted: wire.withDefault(wire.strings, []),
+  }),
+});
 const POLL_MS = 1_000;
 
 /** What a member reports of itself. */
@@ -48,15 +66,13 @@ export class HealthReports {
   /** The members that could not acknowledge writes at the last poll. */
   unwritable: ReadonlySet<NodeId> = new Set();
   readonly #node: LinkWatchingMember & ReadinessView;
-  readonly #calls: Rpc;
   readonly #probe: WriteProbe;
 
-  constructor(node: LinkWatchingMember, calls: Rpc) {
+  constructor(node: LinkWatchingMember) {
     this.#node = { ...node, health: this };
-    this.#calls = calls;
     this.#probe = new WriteProbe(node);
     node.tasks.every(POLL_MS, () => this.#poll());
-    calls.handle(CALL.method, async () => {
+    node.calls.handle(HEALTH, async () => {
       const report = await this.#own();
       return { ...report, linkProblems: linkProblemsFor(report.findings) };
     });
@@ -79,16 +95,17 @@ export class HealthReports {
 
   /** Returns the reports of this node and the living members that respond, or `only` of some. */
   async gather(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, HealthReport>> {
-    const { nodeId } = this.#node;
+    const { nodeId, figures } = this.#node;
     const [responses, own] = await Promise.all([
-      askMembers(this.#node, this.#calls, CALL, null, only),
+      askMembers(this.#node, HEALTH, null, only),
       only?.includes(nodeId) === false ? null : this.#own(),
     ]);
     const reports = new Map(
       await Promise.all(
-        responses.map(
-          async ([member, response]) => [member, await this.#reportIn(member, response)] as const,
-        ),
+        responses.map(async ([member, { linkProblems, ...report }]): Promise<[NodeId, HealthReport]> => {
+          const findings = report.findings ?? (await findingsOfOldMember(member, linkProblems, figures));
+          return [member, { ...report, findings }];
+        }),
       ),
     );
     return own === null ? reports : reports.set(nodeId, own);
@@ -105,31 +122,6 @@ export class HealthReports {
       omitted: this.#node.membership.omittedMembers,
     };
   }
-
-  async #reportIn(member: NodeId, response: unknown): Promise<HealthReport> {
-    const fields = (response ?? {}) as Record<string, unknown>;
-    const { unready, unwritable, findings, linkProblems, relays, omitted } = fields;
-    return {
-      unready: typeof unready === "string" ? unready : null,
-      hindrance: MEMBER_TROUBLES.find((kind) => kind === fields.hindrance) ?? null,
-      unwritable: typeof unwritable === "string" ? unwritable : null,
-      findings: Array.isArray(findings)
-        ? findings.flatMap(findingIn)
-        : await findingsOfOldMember(member, stringsIn(linkProblems), this.#node.figures),
-      relays: stringsIn(relays),
-      omitted: stringsIn(omitted),
-    };
-  }
-}
-
-/** A member of a later release may know more kinds. */
-function findingIn(item: unknown): readonly Finding[] {
-  const { kind, text } = (item ?? {}) as Record<string, unknown>;
-  return typeof text === "string" ? [{ kind: isProblemKind(kind) ? kind : "other", text }] : [];
-}
-
-function stringsIn(list: unknown): readonly string[] {
-  return Array.isArray(list) ? list.filter((item) => typeof item === "string") : [];
 }
 
 // Whether this node's log store can acknowledge a write now. An idle node would not notice a stalled disk, so this tries one.

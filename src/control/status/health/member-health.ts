@@ -7,7 +7,8 @@ import { repairStateOf } from "../../../fleet/cluster/settings/repair-state.ts";
 import { isRestoring, RESTORING, withObstacle } from "../../../fleet/cluster/settings/restore-state.ts";
 import type { Member, StandingView } from "../../../fleet/member/member.ts";
 import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineQuery, noResponse } from "../../../network/transport/call.ts";
 import {
   MEMBER_TROUBLES,
   type MemberTrouble,
@@ -25,11 +26,10 @@ export interface ServingMember extends Member {
   readonly router?: { readonly refusal: string | null };
 }
 
-const METHOD_TROUBLE = "node.trouble";
-/** The first cluster version whose programs answer it. */
-const ASKED_SINCE = 2;
-/** No longer than the reports of all groups may take. */
-const CALL_TIMEOUT_MS = 800;
+const TROUBLE = defineQuery("node.trouble", {
+  since: 2,
+  response: wire.nullable(wire.row({ kind: wire.oneOf(MEMBER_TROUBLES, "hands-over"), reason: wire.string })),
+});
 const REASON_CHARACTERS_MAX = 1_000;
 
 /** Of a member that does not say why it should not lead, or runs a program that cannot. */
@@ -83,15 +83,10 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
 
 export class MemberTroubles {
   readonly #node: ServingMember;
-  readonly #calls: Rpc;
 
-  constructor(node: ServingMember, calls: Rpc) {
+  constructor(node: ServingMember) {
     this.#node = node;
-    this.#calls = calls;
-    calls.handle(METHOD_TROUBLE, () => {
-      const own = this.own();
-      return own === null ? null : [own.kind, own.reason];
-    });
+    node.calls.handle(TROUBLE, () => this.own());
   }
 
   /** null: this node does its part. */
@@ -116,32 +111,16 @@ export class MemberTroubles {
       .filter(({ id, state, meta }) => id !== self && state === "alive" && meta.reluctant && listed.has(id));
     await Promise.all(
       reluctant.map(async ({ id }) => {
-        const told = await this.#ask(id);
-        if (told !== null) found.set(id, told);
+        const told = await this.#node.calls.call(id, TROUBLE, null).catch(noResponse);
+        if (told === undefined) found.set(id, UNSAID);
+        else if (told !== null)
+          found.set(id, trouble(told.kind, told.reason.slice(0, REASON_CHARACTERS_MAX)));
       }),
     );
     return found;
-  }
-
-  async #ask(node: NodeId): Promise<MemberTrouble | null> {
-    try {
-      const options = { timeoutMs: CALL_TIMEOUT_MS, needs: ASKED_SINCE };
-      const told = await this.#calls.call(node, METHOD_TROUBLE, null, options);
-      return told === null ? null : troubleIn(told);
-    } catch {
-      return UNSAID;
-    }
   }
 }
 
 function trouble(kind: MemberTroubleKind, reason: string): MemberTrouble {
   return { kind, reason };
-}
-
-/** A newer program may know more kinds. */
-function troubleIn(told: unknown): MemberTrouble {
-  const [name, reason] = Array.isArray(told) ? told : [];
-  const kind = MEMBER_TROUBLES.find((known) => known === name);
-  if (typeof reason !== "string") return UNSAID;
-  return trouble(kind ?? UNSAID.kind, reason.slice(0, REASON_CHARACTERS_MAX));
 }

@@ -1,7 +1,8 @@
 /** What a member's replicas hold and may hold, and how it reports that to another member. */
-import { isHex64, type NodeId, nodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
-import { type MachineCapacity, type ShardSample, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
+
+import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import type { MachineCapacity, ShardSample, Usage } from "../../placement/usage.ts";
 
 /** Stands for Infinity on the wire. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
@@ -27,7 +28,7 @@ export interface FleetTrends {
 }
 
 export interface MemberUsage {
-  /** For all replicas together. Infinity: no limit. */
+  /** The limit for all replicas together, or infinity if there is none. */
   readonly limit: Usage;
   readonly shards: ReadonlyMap<ShardId, ReplicaUsage>;
   /** The limits of its whole machine, with the heap and the reserved memory of this process. Absent before release 0.4.0. */
@@ -36,106 +37,60 @@ export interface MemberUsage {
   readonly trends?: FleetTrends | undefined;
 }
 
-export function encodeUsage({ limit, shards, machine, trends }: MemberUsage): unknown {
-  const numbers = (usage: Usage) => USAGE_UNITS.map((unit) => Math.min(usage[unit], UNLIMITED));
-  const own = [
-    numbers(limit),
-    [...shards].map(([shard, usage]) => [
-      shard,
-      numbers(usage),
-      usage.evictions,
-      usage.revision,
-      usage.sample === undefined
-        ? null
-        : [usage.sample.explained, usage.sample.groups.map(({ position, share }) => [position, share])],
-    ]),
-  ];
-  if (machine === undefined) return own;
-  // Every release ignores the fields after those that it knows.
-  return [
-    ...own,
-    numbers(machine.limit),
-    numbers(machine.reserved),
-    Math.min(machine.fatalBytes, UNLIMITED),
-    machine.evicts,
-    trends === undefined
-      ? null
-      : [[...trends.unproven], [...trends.distrusted], [...trends.slow], trends.isGrowing],
-  ];
-}
+const AMOUNT = wire.mapped(
+  wire.amount,
+  (sent) => (sent >= UNLIMITED ? Number.POSITIVE_INFINITY : sent),
+  (value) => Math.min(value, UNLIMITED),
+);
+const SHARE = wire.mapped(wire.amount, (sent) => Math.min(1, sent), Number);
+const USAGE = wire.row({ bytes: AMOUNT, entries: AMOUNT, heapBytes: AMOUNT });
+const COUNTER = wire.withDefault(wire.amount, 0);
+const NODES = wire.mapped(
+  wire.list(wire.nodeId),
+  (nodes): ReadonlySet<NodeId> => new Set(nodes),
+  (nodes) => [...nodes],
+);
+const TRENDS = wire.row({ unproven: NODES, distrusted: NODES, slow: NODES, isGrowing: wire.flag });
+const SAMPLE: wire.Codec<ShardSample> = wire.row({
+  explained: SHARE,
+  groups: wire.list(wire.row({ position: wire.shardId, share: SHARE })),
+});
+const SHARDS = wire.mapped(
+  wire.list(wire.tuple(wire.shardId, USAGE, COUNTER, COUNTER, wire.optional(SAMPLE, null))),
+  (rows): MemberUsage["shards"] =>
+    new Map(
+      rows.map(([shard, usage, evictions, revision, sample]) => [
+        shard,
+        { ...usage, evictions, revision, sample },
+      ]),
+    ),
+  (shards) =>
+    [...shards].map(([shard, each]) => [shard, each, each.evictions, each.revision, each.sample] as const),
+);
 
-/** Throws `WireError`. */
-export function decodeUsage(value: unknown): MemberUsage {
-  const [limit, shards, machineLimit, reserved, fatalBytes, evicts, trends = null] = list(value);
-  const entries = list(shards).map((entry) => {
-    const [shard, usage, evictions = 0, revision = 0, sample = null] = list(entry);
-    return [
-      shardId(amount(shard)),
-      {
-        ...usageOf(usage),
-        evictions: amount(evictions),
-        revision: amount(revision),
-        ...(sample === null ? {} : { sample: sampleOf(sample) }),
-      },
-    ] as const;
-  });
-  const own = { limit: usageOf(limit), shards: new Map(entries) };
-  if (machineLimit === undefined) return own;
-  return {
-    ...own,
-    machine: {
-      limit: usageOf(machineLimit),
-      reserved: usageOf(reserved),
-      fatalBytes: amount(fatalBytes),
-      // Releases before 0.7.0 do not report their policy, but they report no fatal size while they evict.
-      evicts: typeof evicts === "boolean" ? evicts : !Number.isFinite(amount(fatalBytes)),
-    },
-    ...(trends === null ? {} : { trends: trendsOf(trends) }),
-  };
-}
-
-function trendsOf(value: unknown): FleetTrends {
-  const [unproven, distrusted, slow, isGrowing] = list(value);
-  return {
-    unproven: nodesOf(unproven),
-    distrusted: nodesOf(distrusted),
-    slow: nodesOf(slow),
-    isGrowing: isGrowing === true,
-  };
-}
-
-function nodesOf(value: unknown): ReadonlySet<NodeId> {
-  return new Set(
-    list(value).map((node) => {
-      if (typeof node === "string" && isHex64(node)) return nodeId(node);
-      throw new WireError("malformed usage report: expected a node id", 0);
-    }),
-  );
-}
-
-function sampleOf(value: unknown): ShardSample {
-  const [explained, groups] = list(value);
-  const share = (number: unknown): number => Math.min(1, amount(number));
-  return {
-    explained: share(explained),
-    groups: list(groups).map((group) => {
-      const [position, bytes] = list(group);
-      return { position: shardId(amount(position)), share: share(bytes) };
-    }),
-  };
-}
-
-function usageOf(value: unknown): Usage {
-  const [bytes, entries, heapBytes] = list(value);
-  return { bytes: amount(bytes), entries: amount(entries), heapBytes: amount(heapBytes) };
-}
-
-function list(value: unknown): readonly unknown[] {
-  if (Array.isArray(value)) return value;
-  throw new WireError("malformed usage report: expected a list", 0);
-}
-
-function amount(value: unknown): number {
-  if (typeof value === "number" && value >= 0) return value >= UNLIMITED ? Number.POSITIVE_INFINITY : value;
-  throw new WireError("malformed usage report: expected a number", 0);
-}
+/** The wire form of a member's usage. The fields between `shards` and `trends` are those of its machine. */
+export const MEMBER_USAGE = wire.mapped(
+  wire.row({
+    own: USAGE,
+    shards: SHARDS,
+    limit: wire.optional(USAGE),
+    reserved: wire.optional(USAGE),
+    fatalBytes: wire.optional(AMOUNT),
+    evicts: wire.optional(wire.flag),
+    trends: wire.nullable(TRENDS),
+  }),
+  // Releases before 0.7.0 do not report their policy, but they report no fatal size while they evict.
+  ({
+    own,
+    shards,
+    limit,
+    reserved,
+    fatalBytes,
+    evicts = !Number.isFinite(fatalBytes),
+    trends,
+  }): MemberUsage =>
+    limit === undefined || reserved === undefined || fatalBytes === undefined
+      ? { limit: own, shards }
+      : { limit: own, shards, machine: { limit, reserved, fatalBytes, evicts }, trends: trends ?? undefined },
+  ({ limit, shards, machine, trends = null }) => ({ own: limit, shards, ...machine, trends }),
+);

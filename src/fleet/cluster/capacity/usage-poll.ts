@@ -4,14 +4,14 @@ import type { Gossip } from "../../../consensus/host/gossip.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { defineQuery } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
 import { holdersIn } from "../holders.ts";
 import { type FleetUsage, fleetUsage } from "./fleet-usage.ts";
-import { decodeUsage, encodeUsage, type FleetTrends, type MemberUsage } from "./member-usage.ts";
+import { type FleetTrends, MEMBER_USAGE, type MemberUsage } from "./member-usage.ts";
 
-const METHOD_USAGE = "node.usage";
-const CALL_OPTIONS = Object.freeze({ timeoutMs: 800, needs: SINCE.replicationFactorChanges });
+const USAGE = defineQuery("node.usage", { since: SINCE.replicationFactorChanges, response: MEMBER_USAGE });
 const POLL_MS = 2_000;
 const RETRY_MS = 100;
 /** After the members have changed, placement waits this long for one that has never reported. */
@@ -48,7 +48,7 @@ export class UsagePoll {
   serve(own: () => MemberUsage): void {
     const report = (): MemberUsage => ({ ...own(), trends: this.#deps.trends() });
     this.#own = report;
-    this.#deps.calls.handle(METHOD_USAGE, () => encodeUsage(report()));
+    this.#deps.calls.handle(USAGE, report);
   }
 
   /** The usage now. A member that does not respond is omitted, unless `earlier` has its report. */
@@ -59,12 +59,7 @@ export class UsagePoll {
       if (!this.#canAsk(node)) members.set(node, { ...usage, shards: new Map() });
     const others = holdersIn(map).filter(({ nodeId }) => nodeId !== this.#self && this.#canAsk(nodeId));
     await Promise.allSettled(
-      others.map(async ({ nodeId }) =>
-        members.set(
-          nodeId,
-          decodeUsage(await this.#deps.calls.call(nodeId, METHOD_USAGE, null, CALL_OPTIONS)),
-        ),
-      ),
+      others.map(async ({ nodeId }) => members.set(nodeId, await this.#deps.calls.call(nodeId, USAGE, null))),
     );
     if (this.#own !== null) members.set(this.#self, this.#own());
     return fleetUsage(map, members, (node) => this.#isTooOld(node));
@@ -96,7 +91,7 @@ export class UsagePoll {
   }
 
   #isTooOld(node: NodeId): boolean {
-    return (this.#deps.gossip.member(node)?.meta.protocolMax ?? CALL_OPTIONS.needs) < CALL_OPTIONS.needs;
+    return (this.#deps.gossip.member(node)?.meta.protocolMax ?? USAGE.since) < USAGE.since;
   }
 }
 

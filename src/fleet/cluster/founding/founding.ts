@@ -29,12 +29,7 @@ import { FoundingReports, NO_DATA_MEMBER, whyOnlyJoining } from "./reports.ts";
 import { SeedList, sameSeeds } from "./seed-list.ts";
 
 export { type AcceptorState, EMPTY_ACCEPTOR_STATE } from "./acceptor.ts";
-export {
-  decodeFoundingAnswer,
-  decodeFoundingMessage,
-  encodeFoundingAnswer,
-  encodeFoundingMessage,
-} from "./codec.ts";
+
 export type {
   FoundingAction,
   FoundingAnswer,

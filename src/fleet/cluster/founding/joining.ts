@@ -11,29 +11,31 @@ import type { KeyHashName } from "../../../foundation/base/slots.ts";
 import type { SeedProvider } from "../../../foundation/config/seed-provider.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import type { Machine } from "../../../foundation/ports/machine.ts";
+import { defineCall } from "../../../network/transport/call.ts";
 import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import { SeedPoller } from "../seeds/seed-poller.ts";
+import { FOUNDING_ANSWER, FOUNDING_MESSAGE } from "./codec.ts";
 import {
   type AcceptorState,
-  decodeFoundingAnswer,
-  decodeFoundingMessage,
-  encodeFoundingAnswer,
-  encodeFoundingMessage,
   Founding,
   type FoundingAction,
   type FoundingMessage,
   type FoundingOptions,
 } from "./founding.ts";
 import type { Listening } from "./listening.ts";
+import type { FoundingAnswer } from "./messages.ts";
 import { NO_DATA_MEMBER } from "./reports.ts";
 import { isIpAddress } from "./seed-list.ts";
 import { SeedResolver } from "./seed-resolver.ts";
 
-const METHOD_FOUNDING = "cluster.founding";
-const CALL_TIMEOUT_MS = 2_000;
+const FOUNDING = defineCall("cluster.founding", {
+  request: FOUNDING_MESSAGE,
+  response: FOUNDING_ANSWER,
+  isRepeatable: true,
+});
 /** Names behind the seeds are resolved anew this often, for ever. */
 const RESOLVE_MS = 10_000;
 
@@ -138,9 +140,8 @@ export class Joining {
       advertised: () => parts.identity().address,
       seeds: () => this.#seeds,
     });
-    parts.calls.handle(METHOD_FOUNDING, (params, _from, _timeoutMs, speaks) => {
+    parts.calls.handle(FOUNDING, (message, _from, _timeoutMs, speaks) => {
       const { listening } = parts;
-      const message = decodeFoundingMessage(params);
       const isStranger = parts.control.clusterId === null && message.from.boot !== parts.identity().boot;
       if (isStranger && this.#resolver.askedBy(message.from.seeds)) this.#resolveForEver();
       const isBallot = message.type === "prepare" || message.type === "accept";
@@ -261,14 +262,13 @@ export class Joining {
     this.#drive();
   }
 
-  #answer(message: FoundingMessage, speaks: number): unknown {
+  #answer(message: FoundingMessage, speaks: number): FoundingAnswer | Promise<FoundingAnswer> {
     const { control, clock } = this.#parts;
     if (this.#founding === null || this.#closed)
       throw new CremaError("CREMA_NOT_READY", "this node is starting or closed", { retryable: true });
     const answer = this.#founding.handle(message, control.clusterId, clock.nowMs(), speaks);
     this.#drive();
-    const encoded = encodeFoundingAnswer(answer);
-    return this.#keeping === null ? encoded : this.#keeping.then(() => encoded);
+    return this.#keeping === null ? answer : this.#keeping.then(() => answer);
   }
 
   #newFounding(): Founding {
@@ -366,22 +366,16 @@ export class Joining {
     const { calls, clock } = this.#parts;
     const founding = this.#founding;
     if (founding === null) return;
-    calls
-      .callAddress(to, METHOD_FOUNDING, encodeFoundingMessage(message), { timeoutMs: CALL_TIMEOUT_MS, needs })
-      .then(
-        ({ value, self, speaks }) => {
-          try {
-            founding.onAnswer(id, decodeFoundingAnswer(value), self, clock.nowMs(), speaks);
-          } catch (error) {
-            founding.onFailure(id, `malformed response: ${String(error)}`, clock.nowMs());
-          }
-          this.#drive();
-        },
-        (error: unknown) => {
-          founding.onFailure(id, error instanceof Error ? error.message : String(error), clock.nowMs());
-          this.#drive();
-        },
-      );
+    calls.callAddress(to, FOUNDING, message, { needs }).then(
+      ({ value, self, speaks }) => {
+        founding.onAnswer(id, value, self, clock.nowMs(), speaks);
+        this.#drive();
+      },
+      (error: unknown) => {
+        founding.onFailure(id, error instanceof Error ? error.message : String(error), clock.nowMs());
+        this.#drive();
+      },
+    );
   }
 
   #found(value: Parameters<ControlPlane["found"]>[0]): void {

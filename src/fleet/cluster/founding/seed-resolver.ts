@@ -5,6 +5,7 @@
  * that leads the others to this node leads this node to an address where nobody listens. It would take itself for a stranger to its
  * own list, and a fleet of such machines would never found a cluster.
  */
+
 import {
   type Address,
   formatAddress,
@@ -14,11 +15,11 @@ import {
 } from "../../../foundation/base/address.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Machine } from "../../../foundation/ports/machine.ts";
+import { WHO } from "../../../network/transport/call.ts";
 import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { isIpAddress, SeedList, sameSeeds } from "./seed-list.ts";
 
-const METHOD_WHO = "node.who";
 /** On the machine itself an answer takes no time. */
 const ANSWER_WITHIN_MS = 1_000;
 
@@ -124,7 +125,7 @@ export class SeedResolver implements Resolver {
 
   async #refuses(address: Address): Promise<boolean> {
     try {
-      await this.#parts.calls.callAddress(address, METHOD_WHO, null, { timeoutMs: ANSWER_WITHIN_MS });
+      await this.#parts.calls.callAddress(address, WHO, null, { timeoutMs: ANSWER_WITHIN_MS });
       return false;
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;

@@ -7,10 +7,10 @@ import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { defineCall } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 
-const METHOD_EXITS = "cluster.exits";
-const CALL_OPTIONS = Object.freeze({ timeoutMs: 1_000, needs: SINCE.exitNotices });
+const EXITS = defineCall("cluster.exits", { since: SINCE.exitNotices, isRepeatable: true, timeoutMs: 1_000 });
 /** A notice expires, because a node with a disk may return under the same id. */
 const VALID_MS = 5_000;
 
@@ -29,11 +29,10 @@ export class ExitNotices {
   constructor(self: NodeId, deps: ExitNoticesDeps, onNotice: () => void) {
     this.#self = self;
     this.#deps = deps;
-    deps.calls.handle(METHOD_EXITS, (_params, { node }) => {
+    deps.calls.handle(EXITS, (_params, { node }) => {
       for (const known of this.#validUntilMs.keys()) if (!this.has(known)) this.#validUntilMs.delete(known);
       this.#validUntilMs.set(node, deps.clock.nowMs() + VALID_MS);
       onNotice();
-      return null;
     });
   }
 
@@ -49,8 +48,6 @@ export class ExitNotices {
     for (const { raft } of groups.groups())
       if (raft.leader !== null && raft.configuration.voters.includes(this.#self)) leaders.add(raft.leader);
     leaders.delete(this.#self);
-    void Promise.allSettled(
-      [...leaders].map((leader) => calls.call(leader, METHOD_EXITS, null, CALL_OPTIONS)),
-    );
+    void Promise.allSettled([...leaders].map((leader) => calls.call(leader, EXITS, null)));
   }
 }

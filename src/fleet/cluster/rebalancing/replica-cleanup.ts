@@ -9,21 +9,18 @@
 
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import { isMember } from "../../../consensus/raft/configuration.ts";
-import {
-  type GroupId,
-  groupId,
-  type NodeId,
-  SHARDS_MAX,
-  SYSTEM_GROUP,
-  shardOfGroup,
-} from "../../../foundation/base/ids.ts";
+import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Tasks } from "../../../foundation/scheduler/tasks.ts";
+import { defineQuery } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 
-const METHOD_COUNTED = "cluster.counts-replica";
+const COUNTED = defineQuery("cluster.counts-replica", {
+  request: wire.tuple(wire.groupId, wire.nodeId),
+  response: wire.boolean,
+});
 const BEAT_MS = 1_000;
-const CALL_TIMEOUT_MS = 800;
 
 export interface ReplicaCleanupDeps {
   readonly self: NodeId;
@@ -41,7 +38,7 @@ export class ReplicaCleanup {
 
   constructor(parts: ReplicaCleanupDeps) {
     this.#parts = parts;
-    parts.calls.handle(METHOD_COUNTED, (params) => this.#isCounted(params));
+    parts.calls.handle(COUNTED, ([group, node]) => this.#isCounted(group, node));
     parts.tasks.every(BEAT_MS, () => this.#beat());
   }
 
@@ -65,7 +62,7 @@ export class ReplicaCleanup {
     const asked = groups.get(group);
     if (target === undefined || asked === undefined) return;
     const stepped = asked.messagesStepped;
-    calls.call(target, METHOD_COUNTED, [group, self], { timeoutMs: CALL_TIMEOUT_MS }).then(
+    calls.call(target, COUNTED, [group, self]).then(
       (counted) => {
         const replica = groups.get(group);
         if (counted !== false || replica !== asked || replica.isLeader) return;
@@ -80,11 +77,8 @@ export class ReplicaCleanup {
   }
 
   /** true: yes, or not known here. false: this node leads the group, and neither configuration names the asker. */
-  #isCounted(params: unknown): boolean {
-    if (!Array.isArray(params) || params.length !== 2) return true;
-    const [group, node] = params as [unknown, NodeId];
-    if (typeof group !== "number" || !Number.isInteger(group) || group < 0 || group > SHARDS_MAX) return true;
-    const replica = this.#parts.groups.get(groupId(group));
+  #isCounted(group: GroupId, node: NodeId): boolean {
+    const replica = this.#parts.groups.get(group);
     if (replica === undefined || !replica.isReadyLeader) return true;
     const { raft } = replica;
     return (

@@ -2,11 +2,13 @@
  * A node's vote on a recovery of the system group: whether its own seed providers confirm that the lost machines are gone. A node
  * that waits to join votes too. @see docs/decisions/0015-forced-recovery.md
  */
+
 import { type Address, formatAddress, parseAddress, sameAddress } from "../../../foundation/base/address.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineCall } from "../../../network/transport/call.ts";
 import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { type ClusterMap, findMember, type MapMember } from "../cluster-map.ts";
@@ -14,8 +16,22 @@ import { isIpAddress } from "../founding/seed-list.ts";
 import { machineAddress } from "../machine-members.ts";
 import type { SeedPoller } from "../seeds/seed-poller.ts";
 
-const METHOD_VOTE = "cluster.recovery-vote";
-const CALL_OPTIONS = Object.freeze({ timeoutMs: 2_000, needs: SINCE.recoveryVotes });
+const ADDRESS = wire.mapped(
+  wire.string,
+  (text) => parseAddress(text) ?? wire.refuse("an address"),
+  formatAddress,
+);
+const VOTE = defineCall("cluster.recovery-vote", {
+  since: SINCE.recoveryVotes,
+  request: wire.row({
+    clusterId: wire.string,
+    mapVersion: wire.natural,
+    coordinator: ADDRESS,
+    lost: wire.list(ADDRESS),
+  }),
+  response: wire.row({ objection: wire.nullable(wire.string), listed: wire.list(ADDRESS) }),
+  isRepeatable: true,
+});
 /** After a request, the providers are polled at the fast pace for this long. */
 const WATCH_MS = 30_000;
 
@@ -57,10 +73,7 @@ export class LossWitness {
 
   constructor(deps: LossWitnessDeps) {
     this.#deps = deps;
-    deps.calls.handle(METHOD_VOTE, async (params) => {
-      const { objection, listed } = await this.vote(decodeClaim(params));
-      return [objection, listed.map(formatAddress)];
-    });
+    deps.calls.handle(VOTE, (claim) => this.vote(claim));
   }
 
   /** The vote of this node. */
@@ -71,21 +84,12 @@ export class LossWitness {
   }
 
   /** The vote of the node at `address`. A failed call counts as an objection. */
-  async ask(address: Address, { clusterId, mapVersion, coordinator, lost }: LossClaim): Promise<LossVote> {
-    const params = [clusterId, mapVersion, formatAddress(coordinator), lost.map(formatAddress)];
+  async ask(address: Address, claim: LossClaim): Promise<LossVote> {
     try {
-      const { value, remote } = await this.#deps.calls.callAddress(
-        address,
-        METHOD_VOTE,
-        params,
-        CALL_OPTIONS,
-      );
-      const [objection, listed] = Array.isArray(value) ? value : [];
-      if ((objection !== null && typeof objection !== "string") || !Array.isArray(listed))
-        throw new WireError("malformed recovery vote", 0);
-      return { voter: remote.node, objection, listed: listed.map(decodeAddress) };
+      const { value, remote } = await this.#deps.calls.callAddress(address, VOTE, claim);
+      return { voter: remote.node, ...value };
     } catch (error) {
-      if (!(error instanceof CremaError || error instanceof WireError)) throw error;
+      if (!(error instanceof CremaError)) throw error;
       return { voter: null, objection: error.message, listed: [] };
     }
   }
@@ -147,17 +151,4 @@ export class LossWitness {
       );
     return new Map(await Promise.all(lookups));
   }
-}
-
-function decodeClaim(params: unknown): LossClaim {
-  const [clusterId, mapVersion, coordinator, lost] = Array.isArray(params) ? params : [];
-  if (typeof clusterId !== "string" || !Number.isSafeInteger(mapVersion) || !Array.isArray(lost))
-    throw new WireError("malformed request for a recovery vote", 0);
-  return { clusterId, mapVersion, coordinator: decodeAddress(coordinator), lost: lost.map(decodeAddress) };
-}
-
-function decodeAddress(text: unknown): Address {
-  const address = typeof text === "string" ? parseAddress(text) : null;
-  if (address === null) throw new WireError("malformed address in a recovery vote", 0);
-  return address;
 }

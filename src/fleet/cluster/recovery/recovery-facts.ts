@@ -4,16 +4,9 @@
 
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
-import {
-  type GroupId,
-  groupId,
-  isHex64,
-  type NodeId,
-  nodeId,
-  SHARDS_MAX,
-} from "../../../foundation/base/ids.ts";
+import { type GroupId, type NodeId, SHARDS_MAX } from "../../../foundation/base/ids.ts";
 import { MEMBERS_MAX } from "../../../foundation/base/limits.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 
 /** One replica, as voters compare them. */
 export interface ReplicaFacts {
@@ -63,62 +56,21 @@ function replicaFacts(group: RaftGroup<unknown>): ReplicaFacts {
   };
 }
 
-export function encodeFacts({ mapVersion, hears, replicas }: RecoveryFacts): unknown {
-  const rows = replicas.map(
-    ({ group, leads, lastIndex, lastTerm, voters, votersOutgoing, splitCount, sequenceOffset }) => [
-      group,
-      leads,
-      lastIndex,
-      lastTerm,
-      voters,
-      votersOutgoing,
-      ...(splitCount === undefined ? [] : [splitCount]),
-      ...(sequenceOffset === undefined ? [] : [sequenceOffset]),
-    ],
-  );
-  return [mapVersion, hears, rows];
-}
+const NODES = wire.list(wire.nodeId, MEMBERS_MAX);
+const REPLICA = wire.row({
+  group: wire.groupId,
+  leads: wire.flag,
+  lastIndex: wire.natural,
+  lastTerm: wire.natural,
+  voters: NODES,
+  votersOutgoing: NODES,
+  splitCount: wire.optional(wire.shardCount),
+  sequenceOffset: wire.optional(wire.natural),
+});
 
-/** Reads what {@link encodeFacts} made. Throws `WireError`: it came from another node. */
-export function decodeFacts(value: unknown): RecoveryFacts {
-  const [mapVersion, hears, rows] = tuple(value, 3);
-  if (!Array.isArray(rows) || rows.length > SHARDS_MAX + 1)
-    throw new WireError("malformed recovery report: invalid replica list", 0);
-  return { mapVersion: natural(mapVersion), hears: nodes(hears), replicas: rows.map(decodeReplica) };
-}
-
-function decodeReplica(row: unknown): ReplicaFacts {
-  const [group, leads, lastIndex, lastTerm, voters, votersOutgoing, splitCount, sequenceOffset] = tuple(
-    row,
-    Array.isArray(row) && (row.length === 7 || row.length === 8) ? row.length : 6,
-  );
-  return {
-    group: groupId(natural(group, SHARDS_MAX)),
-    leads: leads === true,
-    lastIndex: natural(lastIndex),
-    lastTerm: natural(lastTerm),
-    voters: nodes(voters),
-    votersOutgoing: nodes(votersOutgoing),
-    ...(splitCount === undefined ? {} : { splitCount: natural(splitCount, SHARDS_MAX) }),
-    ...(sequenceOffset === undefined ? {} : { sequenceOffset: natural(sequenceOffset) }),
-  };
-}
-
-function tuple(value: unknown, length: number): readonly unknown[] {
-  if (Array.isArray(value) && value.length === length) return value;
-  throw new WireError(`malformed recovery report: expected a list of ${length}`, 0);
-}
-
-function natural(value: unknown, most = Number.MAX_SAFE_INTEGER): number {
-  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0 && value <= most) return value;
-  throw new WireError("malformed recovery report: invalid number", 0);
-}
-
-function nodes(value: unknown): readonly NodeId[] {
-  if (!Array.isArray(value) || value.length > MEMBERS_MAX)
-    throw new WireError("malformed recovery report: invalid node list", 0);
-  return value.map((each) => {
-    if (typeof each === "string" && isHex64(each)) return nodeId(each);
-    throw new WireError("malformed recovery report: invalid node id", 0);
-  });
-}
+/** Releases before 0.7.0 refuse these rows if they have further fields. */
+export const RECOVERY_FACTS: wire.Codec<RecoveryFacts> = wire.row({
+  mapVersion: wire.natural,
+  hears: NODES,
+  replicas: wire.list(REPLICA, SHARDS_MAX + 1),
+});

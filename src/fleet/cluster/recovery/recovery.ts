@@ -11,12 +11,10 @@
 
 import type { Gossip } from "../../../consensus/host/gossip.ts";
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
-import { isBytes } from "../../../foundation/base/arguments.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import {
   type GroupId,
-  groupId,
   type NodeId,
   randomBootNonce,
   SHARDS_MAX,
@@ -25,9 +23,10 @@ import {
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
+import { defineCall, defineQuery, noResponse } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { decodeMapCommand, encodeMapCommand } from "../cluster-codec.ts";
 import type { ClusterMap } from "../cluster-map.ts";
@@ -40,7 +39,7 @@ import { OBSTACLE } from "../settings/restore-state.ts";
 import type { SettingsWriter } from "../settings/settings-writer.ts";
 import type { SystemGroup } from "../system-group.ts";
 import { systemEntry } from "../system-machine.ts";
-import { decodeFacts, encodeFacts, type RecoveryFacts, replicasIn } from "./recovery-facts.ts";
+import { RECOVERY_FACTS, type RecoveryFacts, replicasIn } from "./recovery-facts.ts";
 import {
   childrenToCome,
   planRecovery,
@@ -52,9 +51,16 @@ import {
   withData,
 } from "./recovery-plan.ts";
 
-const METHOD_FACTS = "cluster.recovery-facts";
-const METHOD_FORCE = "cluster.recovery-force";
-const CALL_TIMEOUT_MS = 2_000;
+const FACTS = defineQuery("cluster.recovery-facts", { response: RECOVERY_FACTS, timeoutMs: 2_000 });
+const FORCE = defineCall("cluster.recovery-force", {
+  request: wire.row({
+    group: wire.groupId,
+    lastIndex: wire.natural,
+    lastTerm: wire.natural,
+    ballot: wire.nullable(wire.natural),
+    removal: wire.optional(wire.mapped(wire.bytes, decodeMapCommand, encodeMapCommand)),
+  }),
+});
 /** Until the system group leads again and has committed who is lost; and then until the shards lead. */
 const SETTLE_MS = 15_000;
 const REPAIR_WAIT_MS = 5_000;
@@ -99,19 +105,10 @@ export class Recovery {
 
   constructor(parts: RecoveryParts) {
     this.#parts = parts;
-    parts.calls.handle(METHOD_FACTS, () => encodeFacts(this.#facts()));
-    parts.calls.handle(METHOD_FORCE, (params) => {
-      const [group, lastIndex, lastTerm, ballot, command] = Array.isArray(params) ? params : [];
-      if (!isNatural(group) || group > SHARDS_MAX || !isNatural(lastIndex) || !isNatural(lastTerm))
-        throw new WireError("malformed recovery request: expected a group and its last log entry", 0);
-      const removal = group === SYSTEM_GROUP && isBytes(command) ? decodeMapCommand(command) : undefined;
-      this.#forceHere(
-        { group: groupId(group), lastIndex, lastTerm },
-        isNatural(ballot) ? ballot : null,
-        removal,
-      );
-      return null;
-    });
+    parts.calls.handle(FACTS, () => this.#facts());
+    parts.calls.handle(FORCE, ({ ballot, removal, ...step }) =>
+      this.#forceHere(step, ballot, step.group === SYSTEM_GROUP ? removal : undefined),
+    );
   }
 
   /** What {@link run} would do now. CREMA_NOT_READY without a cluster map. */
@@ -320,12 +317,8 @@ export class Recovery {
     const others = map.members.filter(({ nodeId }) => nodeId !== self);
     await Promise.all(
       others.map(async ({ nodeId }) => {
-        try {
-          const facts = await calls.call(nodeId, METHOD_FACTS, null, { timeoutMs: CALL_TIMEOUT_MS });
-          answers.set(nodeId, decodeFacts(facts));
-        } catch (error) {
-          if (!(error instanceof CremaError)) throw error;
-        }
+        const facts = await calls.call(nodeId, FACTS, null).catch(noResponse);
+        if (facts !== undefined) answers.set(nodeId, facts);
       }),
     );
     // Of equal logs a plan takes the first, so two coordinators must use one order.
@@ -346,13 +339,9 @@ export class Recovery {
   }
 
   async #force(step: RecoveryStep, ballot: number | null, removal?: RemoveLost): Promise<void> {
-    const { group, node, lastIndex, lastTerm } = step;
-    const command = removal?.record === undefined ? [] : [encodeMapCommand(removal)];
+    const { node } = step;
     if (node === this.#parts.self) this.#forceHere(step, ballot, removal);
-    else
-      await this.#parts.calls.call(node, METHOD_FORCE, [group, lastIndex, lastTerm, ballot, ...command], {
-        timeoutMs: CALL_TIMEOUT_MS,
-      });
+    else await this.#parts.calls.call(node, FORCE, { ...step, ballot, ...(removal?.record && { removal }) });
   }
 
   /**
@@ -410,10 +399,6 @@ export class Recovery {
     for (const { replicas } of answers) for (const { group, leads } of replicas) if (leads) led.add(group);
     return steps.map(({ group }) => group).filter((group) => !led.has(group));
   }
-}
-
-function isNatural(value: unknown): value is number {
-  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }
 
 function refused(message: string): CremaError {

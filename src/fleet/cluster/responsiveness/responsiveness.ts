@@ -6,9 +6,10 @@
 
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { defineQuery, noResponse } from "../../../network/transport/call.ts";
 import type { PeerLinks } from "../../../network/transport/peer-links.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { SLOW_CAUSES, type SlowCause, type Slowness } from "../cluster-map.ts";
@@ -17,8 +18,19 @@ import { DelayMeter } from "./delay-meter.ts";
 import { causeName } from "./slow-text.ts";
 import { type Delays, lowerMedian, slowVerdict, withoutSharedThrottling } from "./slow-verdict.ts";
 
-const METHOD = "node.delays";
-const CALL = Object.freeze({ timeoutMs: 3_000, needs: SINCE.slowMembers });
+const DELAY = wire.nullable(wire.number);
+/** `processorShare` is left out if the member gets a whole processor, and by releases before 0.7.0. */
+const DELAYS = defineQuery("node.delays", {
+  since: SINCE.slowMembers,
+  request: wire.oneOf(["short", "long"], "short"),
+  response: wire.record({
+    "event-loop": DELAY,
+    disk: DELAY,
+    link: DELAY,
+    processorShare: wire.optional(wire.number),
+  }),
+  timeoutMs: 3_000,
+});
 const PERIOD_MS = 1_000;
 /** Peers that share only sleeping groups are pinged once per period. */
 const BUSY_PING_INTERVAL_MS = 400;
@@ -39,12 +51,6 @@ export interface ResponsivenessDeps {
   readonly onError: (error: unknown) => void;
 }
 
-/** A member's response to the request for its delays. */
-interface PeerDelays extends Delays {
-  /** Left out if the member gets a whole processor, and by releases before 0.7.0. */
-  readonly processorShare?: number;
-}
-
 export class Responsiveness {
   readonly meter = new DelayMeter();
   readonly #deps: ResponsivenessDeps;
@@ -62,8 +68,8 @@ export class Responsiveness {
     this.#deps = deps;
     this.#warmAtMs = deps.clock.nowMs() + WARM_UP_MS;
     this.#periodBeganMs = this.#warmAtMs;
-    deps.calls.handle(METHOD, (params) => ({
-      ...this.meter.compared(HORIZONS[params === "long" ? "long" : "short"]),
+    deps.calls.handle(DELAYS, (horizon) => ({
+      ...this.meter.compared(HORIZONS[horizon]),
       ...(this.#processorShare < 1 && { processorShare: this.#processorShare }),
     }));
   }
@@ -111,10 +117,10 @@ export class Responsiveness {
     if (SLOW_CAUSES.every((cause) => (own[cause] ?? 0) < horizon.floorMs)) return;
     this.#comparing.add(horizon);
     const asked = peers.filter((peer) => this.#deps.links.isUp(peer)).slice(0, PEERS_ASKED_MAX);
-    const responses = await Promise.all(asked.map((peer) => this.#delaysOf(peer, name))).finally(() =>
-      this.#comparing.delete(horizon),
-    );
-    const others = responses.flat();
+    const responses = await Promise.all(
+      asked.map((peer) => this.#deps.calls.call(peer, DELAYS, name).catch(noResponse)),
+    ).finally(() => this.#comparing.delete(horizon));
+    const others = responses.filter((delays) => delays !== undefined);
     const peersShare = lowerMedian(others.map(({ processorShare = 1 }) => processorShare)) ?? 1;
     const judged = withoutSharedThrottling(own, this.meter.stallMs, peersShare);
     const verdict = slowVerdict(judged, others, horizon.floorMs);
@@ -125,26 +131,6 @@ export class Responsiveness {
     this.#reason = `the ${causeName(cause)} ${finding} ${Math.round(ownMs)} ms (other members: ${Math.round(peersMs)} ms)`;
     this.#holdBack.foundSlow(cause, name === "short", this.#deps.clock.nowMs());
     this.#publish();
-  }
-
-  /** Requests the delays of `peer`. Returns an empty list if the peer does not respond. */
-  async #delaysOf(peer: NodeId, horizon: string): Promise<readonly PeerDelays[]> {
-    try {
-      const response = ((await this.#deps.calls.call(peer, METHOD, horizon, CALL)) ??
-        {}) as Partial<PeerDelays>;
-      const read = (value: unknown): number | null => (typeof value === "number" ? value : null);
-      return [
-        {
-          "event-loop": read(response["event-loop"]),
-          disk: read(response.disk),
-          link: read(response.link),
-          processorShare: read(response.processorShare) ?? 1,
-        },
-      ];
-    } catch (error) {
-      if (error instanceof CremaError) return [];
-      throw error;
-    }
   }
 
   #publish(): void {

@@ -3,24 +3,31 @@
  * streams go through that member until a direct connection succeeds again. A dead or busy peer responds to nobody, so it gets no relay.
  * @see docs/decisions/0065-relays.md
  */
+
 import { formatAddress } from "../../../foundation/base/address.ts";
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
-import { isHex64, type NodeId, nodeId } from "../../../foundation/base/ids.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
+import { defineQuery, noResponse } from "../call.ts";
 import type { DialTarget } from "../dialler.ts";
 import type { Connection } from "../network.ts";
 import type { PeerLinks } from "../peer-links.ts";
 import type { Rpc } from "../rpc.ts";
 import { openTunnel, serveTunnel } from "./tunnels.ts";
 
-const METHOD_REACHES = "relay.reaches";
-const METHOD_ECHO = "relay.echo";
 /** Longer than a dial that has lost one packet. */
 const FIRST_CHECK_MS = 1_500;
 const CHECK_EVERY_MS = 1_000;
 const PROBE_TIMEOUT_MS = 600;
 const CANDIDATES_AT_ONCE = 16;
+const ECHO = defineQuery("relay.echo", { response: wire.flag, timeoutMs: PROBE_TIMEOUT_MS });
+/** Asks a peer whether it reaches a node directly. */
+const REACHES = defineQuery("relay.reaches", {
+  request: wire.nodeId,
+  response: wire.flag,
+  timeoutMs: 2 * PROBE_TIMEOUT_MS,
+});
 
 /** What {@link Relays} needs of its node. */
 export interface RelaysDeps {
@@ -45,14 +52,12 @@ export class Relays {
     this.#deps = deps;
     links.detour = (target) => this.#detour(target);
     links.setChannelHandler("relay", (channel) => serveTunnel(links, channel));
-    calls.handle(METHOD_ECHO, () => true);
-    calls.handle(METHOD_REACHES, (peer) => {
-      if (typeof peer !== "string" || !isHex64(peer))
-        throw new CremaError("CREMA_PROTOCOL", `${METHOD_REACHES} takes a node id`);
-      return (
-        !this.#routes.has(nodeId(peer)) && this.#confirms(nodeId(peer), METHOD_ECHO, null, PROBE_TIMEOUT_MS)
-      );
-    });
+    calls.handle(ECHO, () => true);
+    calls.handle(
+      REACHES,
+      async (peer) =>
+        !this.#routes.has(peer) && (await calls.call(peer, ECHO, null).catch(noResponse)) === true,
+    );
   }
 
   /** The relay of each relayed link. */
@@ -142,31 +147,19 @@ export class Relays {
     const candidates = direct.length > CANDIDATES_AT_ONCE ? links.random.shuffle(direct) : direct;
     return new Promise((resolve, reject) => {
       const asked = candidates.slice(0, CANDIDATES_AT_ONCE).map(async (candidate) => {
-        if (await this.#confirms(candidate, METHOD_REACHES, peer, 2 * PROBE_TIMEOUT_MS)) resolve(candidate);
+        if (await this.#deps.calls.call(candidate, REACHES, peer).catch(noResponse)) resolve(candidate);
       });
       Promise.all(asked).then(() => resolve(null), reject);
     });
-  }
-
-  async #confirms(peer: NodeId, method: string, params: unknown, timeoutMs: number): Promise<boolean> {
-    try {
-      return (await this.#deps.calls.call(peer, method, params, { timeoutMs })) === true;
-    } catch (error) {
-      if (error instanceof CremaError) return false;
-      throw error;
-    }
   }
 
   async #respondsDirectly(peer: NodeId, timeoutMs: number): Promise<boolean> {
     const { links, calls } = this.#deps;
     const address = links.addressOf(peer);
     if (address === null) return false;
-    try {
-      return (await calls.callAddress(address, METHOD_ECHO, null, { timeoutMs })).remote.node === peer;
-    } catch (error) {
-      if (error instanceof CremaError) return false;
-      throw error;
-    }
+    return (
+      (await calls.callAddress(address, ECHO, null, { timeoutMs }).catch(noResponse))?.remote.node === peer
+    );
   }
 
   #describe(peer: NodeId, relay: NodeId): string {

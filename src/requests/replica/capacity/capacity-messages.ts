@@ -1,22 +1,14 @@
 /**
- * What nodes ask of a shard's leader about room, as plain values for `transport/rpc`. What arrives comes from
- * another node and is looked through before it is used.
+ * The calls by which nodes ask a shard's leader to keep their memory limits.
  */
 
-import { CremaError } from "../../../foundation/base/errors.ts";
-import { asVolatile, type VolatilePolicy } from "../../../foundation/base/eviction-policy.ts";
-import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
+import { VOLATILE_POLICIES, type VolatilePolicy } from "../../../foundation/base/eviction-policy.ts";
+import { SHARDS_MAX, type ShardId } from "../../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineCall } from "../../../network/transport/call.ts";
 import type { Holding } from "./capacity-limits.ts";
 import { HINT_KEYS_MAX } from "./use-hints.ts";
-
-/** "Of the shards that you lead, these are too much for me." Answer: null. */
-export const MAKE_ROOM = "make-room";
-/** "These keys were read here." Answer: null. */
-export const KEYS_USED = "keys-used";
-
-/** Shards in one message: more than a cluster has. */
-const SHARDS_MAX = 4_096;
 
 export interface RoomRequest {
   /** What each shard may hold at most; Infinity where it does not matter. */
@@ -33,64 +25,38 @@ export interface RoomRequest {
 
 export type UsedKeys = readonly (readonly [shard: ShardId, keys: readonly string[]])[];
 
-export function roomRequestOf(params: unknown): RoomRequest {
-  const { shrink, hold, release = [], pace = [], volatile: policy } = record(params);
-  const volatile = asVolatile(policy);
-  return {
-    ...(volatile === null ? {} : { volatile }),
-    shrink: sizesOf(shrink),
-    pace: sizesOf(pace),
-    hold: list(hold, SHARDS_MAX).map(shardOf),
-    release: list(release, SHARDS_MAX).map(shardOf),
-  };
-}
+const SHARDS = wire.list(wire.shardId, SHARDS_MAX);
+const SIZES = wire.list(
+  wire.mapped(
+    wire.row({ shard: wire.shardId, bytes: wire.amount, entries: wire.amount }),
+    ({ shard, ...size }) => [shard, size] as const,
+    ([shard, size]) => ({ shard, ...size }),
+  ),
+  SHARDS_MAX,
+);
 
-export function roomParams({ shrink, pace, ...rest }: RoomRequest): unknown {
-  const rowsOf = (sizes: RoomRequest["shrink"]) =>
-    sizes.map(([shard, { bytes, entries }]) => [shard, bytes, entries]);
-  return { shrink: rowsOf(shrink), ...(pace.length === 0 ? {} : { pace: rowsOf(pace) }), ...rest };
-}
+/** Asks a leader to shrink, pace or hold the shards that are too large for the caller. */
+export const MAKE_ROOM = defineCall("make-room", {
+  request: wire.mapped(
+    wire.record({
+      shrink: SIZES,
+      pace: wire.optional(SIZES),
+      hold: SHARDS,
+      release: wire.withDefault(SHARDS, []),
+      volatile: wire.optional(wire.oneOf([...VOLATILE_POLICIES, null], null)),
+    }),
+    ({ pace = [], volatile, ...rest }): RoomRequest => ({ ...rest, pace, ...(volatile && { volatile }) }),
+    ({ shrink, pace, ...rest }) => ({ shrink, ...(pace.length > 0 && { pace }), ...rest }),
+  ),
+  isRepeatable: true,
+  timeoutMs: 1_000,
+});
 
-function sizesOf(rows: unknown): RoomRequest["shrink"] {
-  return list(rows, SHARDS_MAX).map((each) => {
-    const [shard, bytes, entries] = list(each, 3);
-    return [shardOf(shard), { bytes: amount(bytes), entries: amount(entries) }] as const;
-  });
-}
-
-export function usedKeysOf(params: unknown): UsedKeys {
-  return list(params, SHARDS_MAX).map((each) => {
-    const [shard, keys] = list(each, 2);
-    return [shardOf(shard), list(keys, HINT_KEYS_MAX).map(keyOf)] as const;
-  });
-}
-
-function record(value: unknown): Readonly<Record<string, unknown>> {
-  if (typeof value !== "object" || value === null) throw malformed();
-  return value as Readonly<Record<string, unknown>>;
-}
-
-function list(value: unknown, itemsMax: number): readonly unknown[] {
-  if (!Array.isArray(value) || value.length > itemsMax) throw malformed();
-  return value;
-}
-
-function shardOf(value: unknown): ShardId {
-  if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value >= SHARDS_MAX)
-    throw malformed();
-  return shardId(value);
-}
-
-function amount(value: unknown): number {
-  if (typeof value !== "number" || !(value >= 0)) throw malformed();
-  return value;
-}
-
-function keyOf(value: unknown): string {
-  if (typeof value !== "string" || value.length > KEY_BYTES_MAX) throw malformed();
-  return value;
-}
-
-function malformed(): CremaError {
-  return new CremaError("CREMA_PROTOCOL", "malformed capacity message");
-}
+/** Tells a leader which keys were read from the replicas of the caller. */
+export const KEYS_USED = defineCall("keys-used", {
+  request: wire.list(
+    wire.tuple(wire.shardId, wire.list(wire.stringUpTo(KEY_BYTES_MAX), HINT_KEYS_MAX)),
+    SHARDS_MAX,
+  ),
+  timeoutMs: 1_000,
+});

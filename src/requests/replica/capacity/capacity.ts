@@ -17,6 +17,7 @@ import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { DataBounds } from "../../../foundation/ports/machine.ts";
 import { IDLE, SOON, type Tasks } from "../../../foundation/scheduler/tasks.ts";
+import type { CallSpec } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
@@ -27,15 +28,7 @@ import { costsAt } from "../../../storage/store/memory-cost.ts";
 import { ShardMachine } from "../shard-machine.ts";
 import type { ShardService } from "../shard-service.ts";
 import { CapacityLimits, type Holding } from "./capacity-limits.ts";
-import {
-  KEYS_USED,
-  MAKE_ROOM,
-  type RoomRequest,
-  roomParams,
-  roomRequestOf,
-  type UsedKeys,
-  usedKeysOf,
-} from "./capacity-messages.ts";
+import { KEYS_USED, MAKE_ROOM, type RoomRequest, type UsedKeys } from "./capacity-messages.ts";
 import { ExpiringKeys } from "./expiring-keys.ts";
 import { fairShare } from "./fair-share.ts";
 import { GrowthGate } from "./growth-gate.ts";
@@ -55,7 +48,6 @@ const PACE_MS = 1_000;
 const HINTS_EVERY_MS = 1_000;
 /** The interval at which data beside the shards is checked. Its growth causes no wake-up. */
 const BESIDE_CHECK_MS = 1_000;
-const CALL_TIMEOUT_MS = 1_000;
 /** Where writes will be refused at a limit, people are warned before; again after it has been left this far. */
 export const NEAR_SHARE = 0.8;
 const FAR_SHARE = 0.7;
@@ -144,8 +136,8 @@ export class Capacity {
     this.#idle = new IdleRemoval(idleTtlMs, this.#evictions, nowMs);
     node.tasks.add(() => this.#sweep());
     node.tasks.every(HINTS_EVERY_MS, () => this.#sendHints());
-    calls.handle(MAKE_ROOM, (params, { node }) => this.#makeRoomFor(roomRequestOf(params), node));
-    calls.handle(KEYS_USED, (params) => this.#noteUsed(usedKeysOf(params)));
+    calls.handle(MAKE_ROOM, (request, { node }) => this.#makeRoomFor(request, node));
+    calls.handle(KEYS_USED, (used) => this.#noteUsed(used));
   }
 
   get limits(): CapacityLimits {
@@ -458,7 +450,7 @@ export class Capacity {
     this.#asked.add(leader);
     this.#counters.asks++;
     const { volatile } = this.limits;
-    await this.#call(leader, MAKE_ROOM, roomParams(volatile === null ? request : { ...request, volatile }));
+    await this.#call(leader, MAKE_ROOM, volatile === null ? request : { ...request, volatile });
     this.#asked.delete(leader);
   }
 
@@ -532,9 +524,9 @@ export class Capacity {
   }
 
   /** Resolves when it has ended, however: the next sweep sees for itself what is still to be done. */
-  async #call(leader: NodeId, method: string, params: unknown): Promise<void> {
+  async #call<Request>(leader: NodeId, spec: CallSpec<Request>, request: Request): Promise<void> {
     try {
-      await this.#node.calls.call(leader, method, params, { timeoutMs: CALL_TIMEOUT_MS });
+      await this.#node.calls.call(leader, spec, request);
     } catch {
       this.#counters.callsFailed++;
     }

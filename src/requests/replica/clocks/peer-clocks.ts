@@ -1,13 +1,21 @@
 /** The latest readings of other members' clocks. One reading serves all shards that this node leads. */
+
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { defineQuery, noResponse } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { ClockReading } from "./elapsed-time.ts";
 
-const METHOD_CLOCKS = "node.clocks";
-const CALL = Object.freeze({ timeoutMs: 1_000, needs: SINCE.wallClockExpiry });
+/** The times go into log entries, which every replica must be able to decode. */
+const TIME = wire.where(wire.number, "a time", (ms) => Math.abs(ms) < 2 ** 50);
+const CLOCKS = defineQuery("node.clocks", {
+  since: SINCE.wallClockExpiry,
+  response: wire.row({ boot: wire.bootNonce, monotonicMs: TIME, wallMs: TIME }),
+  timeoutMs: 1_000,
+});
+
 /** A reading is taken again when it is needed and older than this. */
 export const READING_FRESH_MS = 10_000;
 /** An older reading is dropped: the allowance for drift would make it useless. */
@@ -28,7 +36,7 @@ export class PeerClocks {
     this.#boot = boot;
     this.#clock = clock;
     this.#calls = calls;
-    calls.handle(METHOD_CLOCKS, () => [boot, clock.nowMs(), clock.wallMs()]);
+    calls.handle(CLOCKS, () => ({ boot, monotonicMs: clock.nowMs(), wallMs: clock.wallMs() }));
   }
 
   /** This node's clocks now, followed by the readings that exist of `nodes`. */
@@ -55,28 +63,11 @@ export class PeerClocks {
 
   async #ask(node: NodeId, askedMs: number): Promise<void> {
     this.#asking.add(node);
-    let answer: unknown = null;
-    try {
-      answer = await this.#calls.call(node, METHOD_CLOCKS, null, CALL);
-    } catch (error) {
-      // An unreachable node is no witness for now, and is asked again with the next refresh.
-      if (!(error instanceof CremaError)) throw error;
-    } finally {
-      this.#asking.delete(node);
-    }
-    if (!isAnswer(answer)) return;
-    const [boot, monotonicMs, wallMs] = answer;
-    this.#readings.set(node, { node, boot, monotonicMs, wallMs, askedMs, answeredMs: this.#clock.nowMs() });
+    const clocks = await this.#calls.call(node, CLOCKS, null).catch(noResponse);
+    this.#asking.delete(node);
+    // An unreachable node is no witness for now, and is asked again with the next refresh.
+    if (clocks === undefined) return;
+    this.#readings.set(node, { node, ...clocks, askedMs, answeredMs: this.#clock.nowMs() });
     this.onReading(node);
   }
-}
-
-/** The numbers go into log entries, which every replica must be able to decode. */
-function isAnswer(
-  answer: unknown,
-): answer is readonly [boot: BootNonce, monotonicMs: number, wallMs: number] {
-  if (!Array.isArray(answer)) return false;
-  const [boot, monotonicMs, wallMs] = answer as readonly unknown[];
-  const isTime = (ms: unknown): boolean => typeof ms === "number" && Math.abs(ms) < 2 ** 50;
-  return typeof boot === "string" && /^[0-9a-f]{16}$/.test(boot) && isTime(monotonicMs) && isTime(wallMs);
 }

@@ -8,37 +8,50 @@ import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import type { SnapshotTransfer } from "../../../consensus/host/snapshot-transfer.ts";
 import type { LogStore } from "../../../consensus/log-store/log-store.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
-import { reportsOf } from "../../../fleet/cluster/report-gathering.ts";
+import { REPORTS } from "../../../fleet/cluster/report-gathering.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import {
   type GroupId,
   groupOfShard,
-  isHex64,
   type NodeId,
-  nodeId,
-  SHARDS_MAX,
   type ShardId,
   SYSTEM_GROUP,
-  shardId,
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import { sleep } from "../../../foundation/ports/clock.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
+import { defineCall, defineQuery } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { QuarantinedReplica, SkipOrder, SkipPlan } from "../../../requests/contracts/quarantine.ts";
 import { HaltedReplica } from "./halted-replica.ts";
-import { healthOf, type ReplicaHealth, readHealth } from "./replica-health.ts";
+import { healthOf, REPLICA_HEALTH, type ReplicaHealth, STEP } from "./replica-health.ts";
 import { type PlannedSkip, planSkip } from "./skip-plan.ts";
 
-/** Takes a shard and whether details are wanted; without a shard, it reports all halted replicas. */
-const METHOD_HEALTH = "quarantine.health";
-const METHOD_COPY = "quarantine.copy";
-const METHOD_SKIP = "quarantine.skip";
-const CALL = Object.freeze({ timeoutMs: 800, needs: SINCE.skippedEntries });
-/** Until a skip record has taken effect. */
+/** Reports the replica of a shard, or all halted replicas if `shard` is null. */
+const HEALTH = defineQuery("quarantine.health", {
+  since: SINCE.skippedEntries,
+  request: wire.row({ shard: wire.nullable(wire.shardId), hasDetails: wire.flag }),
+  response: wire.list(REPLICA_HEALTH),
+});
+const COPY = defineCall("quarantine.copy", {
+  since: SINCE.skippedEntries,
+  request: wire.shardId,
+  timeoutMs: 800,
+});
+const SKIP = defineCall("quarantine.skip", {
+  since: SINCE.skippedEntries,
+  request: wire.row({
+    shard: wire.shardId,
+    index: wire.natural,
+    step: STEP,
+    source: wire.nullable(wire.nodeId),
+  }),
+  timeoutMs: 800,
+});
+/** The maximum wait for a skip record to take effect. */
 const SKIP_TIMEOUT_MS = 20_000;
 const LOOK_EVERY_MS = 100;
 
@@ -58,22 +71,9 @@ export class Quarantines {
     this.#node = node;
     this.#store = store;
     this.#background = background;
-    node.calls.handle(METHOD_HEALTH, (params) => {
-      const [shard, hasDetails] = Array.isArray(params) ? params : [];
-      return this.#health(shard === null ? null : shardIn(shard), hasDetails === true);
-    });
-    node.calls.handle(METHOD_COPY, (shard, from) => {
-      node.transfers.sendCopy(groupOfShard(shardIn(shard)), from.node);
-      return null;
-    });
-    node.calls.handle(METHOD_SKIP, (params) => {
-      const [shard, index, step, source] = Array.isArray(params) ? params : [];
-      const isSource = source === null || (typeof source === "string" && isHex64(source));
-      if (!Number.isSafeInteger(index) || !Number.isSafeInteger(step) || !isSource)
-        throw new WireError("malformed skip request: expected an index, a step and a source", 0);
-      this.#propose(shardIn(shard), { index, step, source: source === null ? null : nodeId(source) });
-      return null;
-    });
+    node.calls.handle(HEALTH, ({ shard, hasDetails }) => this.#health(shard, hasDetails));
+    node.calls.handle(COPY, (shard, from) => node.transfers.sendCopy(groupOfShard(shard), from.node));
+    node.calls.handle(SKIP, ({ shard, ...skip }) => this.#propose(shard, skip));
   }
 
   /** Quarantined replicas on this node. */
@@ -97,7 +97,7 @@ export class Quarantines {
       survey: (shard, nodes) => this.#survey(shard, nodes, false),
       askForCopy: (shard, from) => {
         node.calls
-          .call(from, METHOD_COPY, shard, CALL)
+          .call(from, COPY, shard)
           .catch((failure: unknown) =>
             node.log("debug", `failed to copy shard ${shard} from ${from}: ${String(failure)}`),
           );
@@ -139,7 +139,7 @@ export class Quarantines {
     const { plan, leader, source } = planned;
     if (plan.obstacle !== null || leader === null) throw refused(plan.obstacle ?? "the shard has no leader");
     if (leader === node.nodeId) this.#propose(shard, { index, step, source });
-    else await node.calls.call(leader, METHOD_SKIP, [shard, index, step, source], CALL);
+    else await node.calls.call(leader, SKIP, { shard, index, step, source });
     const deadlineMs = node.clock.nowMs() + SKIP_TIMEOUT_MS;
     const isPast = ({ applied, halt }: ReplicaHealth): boolean =>
       halt === null
@@ -203,23 +203,23 @@ export class Quarantines {
     return new Map(nodes.flatMap((node, at) => (answers[at] ?? []).map((health) => [node, health] as const)));
   }
 
-  /** Empty if `node` does not answer. */
+  /** Returns the health of the replicas on `node`, or an empty list if it does not respond. */
   async #ask(node: NodeId, shard: ShardId | null, hasDetails: boolean): Promise<readonly ReplicaHealth[]> {
     const { nodeId: self, calls, gossip } = this.#node;
     if (node === self) return this.#health(shard, hasDetails);
     try {
       const isOlder = (gossip.member(node)?.meta.protocolMax ?? SINCE.skippedEntries) < SINCE.skippedEntries;
-      if (!isOlder) return readHealth(await calls.call(node, METHOD_HEALTH, [shard, hasDetails], CALL));
+      if (!isOlder) return await calls.call(node, HEALTH, { shard, hasDetails });
       if (shard === null) return [];
       // In an older release a replica that fails is gone, so one that is reported is healthy.
-      const reports = (await reportsOf(calls, node)).filter(
+      const reports = (await calls.call(node, REPORTS, null)).filter(
         ({ group }) => group !== SYSTEM_GROUP && shardOfGroup(group) === shard,
       );
       return reports.map(({ applyIndex: applied, isLeader: leads, voters: members }) => {
         return { shard, applied, leads, members, canCopy: false, halt: null, details: null };
       });
     } catch (error) {
-      if (error instanceof CremaError || error instanceof WireError) return [];
+      if (error instanceof CremaError) return [];
       throw error;
     }
   }
@@ -232,12 +232,6 @@ export class Quarantines {
       .map((member) => member.nodeId)
       .filter((node) => node === self || !isGone(node));
   }
-}
-
-function shardIn(value: unknown): ShardId {
-  if (typeof value === "number" && Number.isInteger(value) && value >= 0 && value < SHARDS_MAX)
-    return shardId(value);
-  throw new WireError("not a shard", 0);
 }
 
 function refused(message: string): CremaError {

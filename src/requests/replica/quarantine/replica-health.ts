@@ -1,8 +1,8 @@
 /** What one node reports to another about its replica of a shard that may be quarantined. */
 
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
-import { isHex64, type NodeId, type ShardId, shardOfGroup } from "../../../foundation/base/ids.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { type NodeId, type ShardId, shardOfGroup } from "../../../foundation/base/ids.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import type { EntryCommand } from "../../../requests/contracts/quarantine.ts";
 import { IGNORE_KEYS } from "../../../storage/shard/execution/command-table.ts";
 import { ShardMachine } from "../shard-machine.ts";
@@ -14,11 +14,11 @@ export interface HaltReport {
   readonly reason: string;
   /** False while the replica is still rebuilding its state or trying again. */
   readonly isQuarantined: boolean;
-  /** It holds the state before the entry; or a half-applied one that can be salvaged; or neither. */
+  /** The replica holds the state before the entry; or a half-applied one that can be salvaged; or neither. */
   readonly holds: "exact" | "salvageable" | "nothing";
 }
 
-/** Only for the plan of a skip: it takes decoding the entry. */
+/** The contents of a failed entry. They are reported only for the plan of a skip, because the entry must be decoded. */
 export interface EntryDetails {
   readonly commandCount: number;
   readonly commands: readonly EntryCommand[];
@@ -77,21 +77,29 @@ export function membersOf({ raft }: RaftGroup<unknown>): readonly NodeId[] {
   return [...new Set([...voters, ...votersOutgoing, ...learners])];
 }
 
-/** Checks the fields that decisions rest on. Throws `WireError`. */
-export function readHealth(value: unknown): readonly ReplicaHealth[] {
-  if (Array.isArray(value) && value.every(isHealth)) return value;
-  throw new WireError("malformed replica health reports", 0);
-}
+/** A step of an entry, which may be negative. @see entry-steps.ts */
+export const STEP = wire.checked<number>("a step", Number.isSafeInteger);
+const HALT = wire.record({
+  index: wire.natural,
+  step: STEP,
+  reason: wire.string,
+  isQuarantined: wire.flag,
+  holds: wire.oneOf(["exact", "salvageable", "nothing"]),
+});
+const DETAILS = wire.record({
+  commandCount: wire.natural,
+  commands: wire.list(wire.unchecked<EntryCommand>()),
+  removedKeys: wire.strings,
+  removedKeyCount: wire.natural,
+});
 
-function isHealth(value: Partial<ReplicaHealth> | null): value is ReplicaHealth {
-  if (typeof value !== "object" || value === null) return false;
-  const { shard, applied, members, halt, details } = value;
-  return (
-    [shard, applied].every(Number.isSafeInteger) &&
-    Array.isArray(members) &&
-    members.every((member) => typeof member === "string" && isHex64(member)) &&
-    (halt === null ||
-      ([halt?.index, halt?.step].every(Number.isSafeInteger) && typeof halt?.reason === "string")) &&
-    (details === null || (Array.isArray(details?.commands) && Array.isArray(details.removedKeys)))
-  );
-}
+/** The wire form of a replica's health. */
+export const REPLICA_HEALTH: wire.Codec<ReplicaHealth> = wire.record({
+  shard: wire.shardId,
+  applied: wire.natural,
+  leads: wire.flag,
+  canCopy: wire.flag,
+  members: wire.list(wire.nodeId),
+  halt: wire.nullable(HALT),
+  details: wire.nullable(DETAILS),
+});

@@ -3,19 +3,24 @@
  * has proposed the entry of its first refusal. If the client repeats it to a later leader, that one fetches the outcome from its predecessor.
  */
 
-import { isBytes } from "../../../foundation/base/arguments.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import { IDLE, SOON, type Tasks } from "../../../foundation/scheduler/tasks.ts";
+import { defineQuery } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import { decodeReply, encodeReply } from "../../../storage/shard/reply-codec.ts";
 
-const METHOD = "node.relayed-write";
-const CALL = { timeoutMs: 2_000, needs: SINCE.shardSplits };
+const OUTCOME = defineQuery("node.relayed-write", {
+  since: SINCE.shardSplits,
+  request: wire.string,
+  response: wire.nullable(wire.bytes),
+  timeoutMs: 2_000,
+});
 const KEPT_MS = 10_000;
 /** How long a former leader waits to apply the first refusal, if its successor asks before that. */
 const CATCH_UP_MS = 1_000;
@@ -51,9 +56,9 @@ export class RelayedWrites {
     this.#clock = clock;
     this.#calls = calls;
     tasks.add(() => this.#forgetOld());
-    calls.handle(METHOD, async (name) => {
+    calls.handle(OUTCOME, async (name) => {
       tasks.wake();
-      const { outcome } = this.#relays.get(String(name)) ?? this.#expect(String(name));
+      const { outcome } = this.#relays.get(name) ?? this.#expect(name);
       const reply = await outcome;
       if (reply === undefined) return null;
       const writer = new ByteWriter(64);
@@ -119,8 +124,8 @@ export class RelayedWrites {
   }
 
   async #fetch(node: NodeId, name: string): Promise<Reply> {
-    const bytes = await this.#calls.call(node, METHOD, name, CALL);
-    if (isBytes(bytes)) return decodeReply(new ByteReader(bytes));
+    const bytes = await this.#calls.call(node, OUTCOME, name);
+    if (bytes !== null) return decodeReply(new ByteReader(bytes));
     throw new Error(`node ${node} does not know the outcome`);
   }
 }

@@ -10,12 +10,17 @@ import { type Member, otherMembers } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineQuery, noResponse } from "../../../network/transport/call.ts";
 import type { PauseMode, ServedClientsApi } from "../../admin/member-clients-api.ts";
 
 /** The value of this setting is the mode, the end and the origin, separated by commas. Release 0.6.0 omits and ignores the origin. */
 const SETTING = "client-pause";
-const METHOD_SETTLE = "node.settle-pause";
+const SETTLE = defineQuery("node.settle-pause", {
+  since: SINCE.clientPause,
+  request: wire.number,
+  response: wire.flag,
+});
 
 export interface PausingMember extends Member {
   readonly clockSkew: { readonly skewMs: number };
@@ -23,16 +28,14 @@ export interface PausingMember extends Member {
 
 export class ClusterPause {
   readonly #node: PausingMember;
-  readonly #calls: Rpc;
   readonly #served: () => ServedClientsApi | null;
   /** The setting of the pause that was logged last. */
   #logged: string | undefined;
 
-  constructor(node: PausingMember, calls: Rpc, served: () => ServedClientsApi | null) {
+  constructor(node: PausingMember, served: () => ServedClientsApi | null) {
     this.#node = node;
-    this.#calls = calls;
     this.#served = served;
-    calls.handle(METHOD_SETTLE, (version) => this.#settle(Number(version)));
+    node.calls.handle(SETTLE, (version) => this.#settle(version));
   }
 
   /** Passes the cluster's pause to the Redis server. Call it with each new cluster map. */
@@ -87,13 +90,8 @@ export class ClusterPause {
   }
 
   async #ask(node: NodeId, version: number): Promise<boolean> {
-    const options = { timeoutMs: this.#node.options.requestTimeoutMs, needs: SINCE.clientPause };
-    try {
-      return (await this.#calls.call(node, METHOD_SETTLE, version, options)) === true;
-    } catch (error) {
-      if (error instanceof CremaError) return false;
-      throw error;
-    }
+    const options = { timeoutMs: this.#node.options.requestTimeoutMs };
+    return (await this.#node.calls.call(node, SETTLE, version, options).catch(noResponse)) === true;
   }
 }
 

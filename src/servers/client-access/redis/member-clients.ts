@@ -8,9 +8,9 @@
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineCall, defineQuery } from "../../../network/transport/call.ts";
 import type {
   ClientFilter,
   Invalidate,
@@ -22,9 +22,31 @@ import type {
 import { ClusterPause, type PausingMember } from "./cluster-pause.ts";
 import { InvalidationRelay } from "./invalidation-relay.ts";
 
-const LIST = { method: "node.named-clients", needs: SINCE.namedClients };
-const FIND = { method: "node.find-client", needs: SINCE.clusterClientIds };
-const COMMAND = { method: "node.client-command", needs: SINCE.clusterClientIds };
+const LIST = defineQuery("node.named-clients", {
+  since: SINCE.namedClients,
+  request: wire.row({
+    user: wire.string,
+    type: wire.nullable(wire.string),
+    ids: wire.nullable(wire.list(wire.number)),
+  }),
+  response: wire.strings,
+});
+const FIND = defineQuery("node.find-client", {
+  since: SINCE.clusterClientIds,
+  request: wire.number,
+  response: wire.flag,
+});
+/** The request is the user, the id of the client, and a {@link ClientCommand}. */
+const COMMAND = defineCall("node.client-command", {
+  since: SINCE.clusterClientIds,
+  request: wire.tuple(
+    wire.string,
+    wire.number,
+    wire.oneOf(["kill", "unblock", "tracking"]),
+    wire.unchecked(),
+  ),
+  response: wire.unchecked<number | boolean>(),
+});
 
 /** Releases before 0.5.0 number their clients from 1 on each node, so their ids stay below this value. */
 const OLD_IDS_PER_NODE = 2 ** 36;
@@ -37,22 +59,16 @@ type ClientCommand =
 
 export class MemberClients implements MemberClientsApi {
   readonly #node: Member;
-  readonly #calls: Rpc;
   readonly #pause: ClusterPause;
   /** Set by the process that runs the Redis server. */
   served: () => ServedClientsApi | null = () => null;
 
-  constructor(node: PausingMember, calls: Rpc) {
+  constructor(node: PausingMember) {
     this.#node = node;
-    this.#calls = calls;
-    this.#pause = new ClusterPause(node, calls, () => this.served());
-    calls.handle(FIND.method, (id) => typeof id === "number" && this.served()?.has(id) === true);
-    calls.handle(LIST.method, (params) => {
-      const [user, type, ids] = Array.isArray(params) ? params : [];
-      const filter = { type: typeof type === "string" ? type : null, ids: Array.isArray(ids) ? ids : null };
-      return this.#servedFor(user, "list")?.lines(filter) ?? [];
-    });
-    calls.handle(COMMAND.method, (params, from) => this.#serve(params, from.node));
+    this.#pause = new ClusterPause(node, () => this.served());
+    node.calls.handle(FIND, (id) => this.served()?.has(id) === true);
+    node.calls.handle(LIST, ({ user, ...filter }) => this.#servedFor(user, "list")?.lines(filter) ?? []);
+    node.calls.handle(COMMAND, (params, from) => this.#serve(params, from.node));
     node.links.addCloseListener(({ terms, remote }) => {
       if (terms.incoming) this.served()?.linkLost(remote.node);
     });
@@ -60,12 +76,9 @@ export class MemberClients implements MemberClientsApi {
 
   async list(user: string, { type, ids }: ClientFilter): ReturnType<MemberClientsApi["list"]> {
     // An older member would ignore the ids.
-    const call = ids === null ? LIST : { ...LIST, needs: SINCE.clusterClientIds };
-    const responses = await askMembers(this.#node, this.#calls, call, [user, type, ids]);
-    return responses.map(([node, lines]) => [
-      node,
-      Array.isArray(lines) ? lines.map((line) => foreignLine(node, String(line))) : [],
-    ]);
+    const call = ids === null ? LIST : { ...LIST, since: SINCE.clusterClientIds };
+    const responses = await askMembers(this.#node, call, { user, type, ids });
+    return responses.map(([node, lines]) => [node, lines.map((line) => foreignLine(node, line))]);
   }
 
   async kill(user: string, id: number, args: readonly string[]): Promise<number> {
@@ -105,30 +118,29 @@ export class MemberClients implements MemberClientsApi {
   }
 
   async #ownerOf(id: number): Promise<NodeId | null> {
-    const responses = await askMembers(this.#node, this.#calls, FIND, id);
-    return responses.find(([, isThere]) => isThere === true)?.[0] ?? null;
+    const responses = await askMembers(this.#node, FIND, id);
+    return responses.find(([, isThere]) => isThere)?.[0] ?? null;
   }
 
   #call(owner: NodeId, user: string, id: number, command: ClientCommand): Promise<unknown> {
-    const options = { timeoutMs: this.#node.options.requestTimeoutMs, needs: COMMAND.needs };
-    return this.#calls.call(owner, COMMAND.method, [user, id, ...command], options);
+    const options = { timeoutMs: this.#node.options.requestTimeoutMs };
+    return this.#node.calls.call(owner, COMMAND, [user, id, ...command], options);
   }
 
-  #serve(params: unknown, from: NodeId): number | boolean | Promise<boolean> {
-    const [user, id, subcommand, argument] = Array.isArray(params) ? params : [];
-    const served = this.#servedFor(user, String(subcommand));
-    const texts = Array.isArray(argument) ? argument.map(String) : null;
+  #serve(
+    [user, id, subcommand, argument]: wire.ValueOf<typeof COMMAND.request>,
+    from: NodeId,
+  ): number | boolean | Promise<boolean> {
+    const served = this.#servedFor(user, subcommand);
     if (served === null) return false;
-    if (subcommand === "kill" && texts !== null) return served.kill(texts);
-    if (subcommand === "unblock")
-      return served.unblock(Number(id), argument === null ? null : String(argument));
-    if (subcommand === "tracking") return served.invalidate(Number(id), texts, from);
-    throw new CremaError("CREMA_PROTOCOL", "malformed command for a Redis client");
+    if (subcommand === "kill") return served.kill(wire.strings.decode(argument));
+    if (subcommand === "unblock") return served.unblock(id, wire.nullable(wire.string).decode(argument));
+    return served.invalidate(id, wire.nullable(wire.strings).decode(argument), from);
   }
 
-  #servedFor(user: unknown, subcommand: string): ServedClientsApi | null {
+  #servedFor(user: string, subcommand: string): ServedClientsApi | null {
     const served = this.served();
-    return typeof user === "string" && served?.permits(user, subcommand) === true ? served : null;
+    return served?.permits(user, subcommand) === true ? served : null;
   }
 }
 

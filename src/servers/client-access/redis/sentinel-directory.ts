@@ -6,13 +6,11 @@
 import type { MapMember } from "../../../fleet/cluster/cluster-map.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineCall } from "../../../network/transport/call.ts";
 import type { KnownSentinel, SentinelApi, SentinelView } from "../../admin/sentinel-api.ts";
 
-const METHOD = "node.sentinel";
-const CALL = { timeoutMs: 1_000, needs: SINCE.sentinels };
 /** Every node is unready during an election. That must not move clients. */
 const UNREADY_GRACE_MS = 3_000;
 /** Members that were lost within this time of each other are presumed to be behind the same partition. */
@@ -22,8 +20,24 @@ const SAME_PARTITION_MS = 15_000;
 const STATES = ["starting", "ready", "degraded", "leaving"] as const;
 type State = (typeof STATES)[number];
 
+/** Tells a member the state of this Sentinel port. The response says whether the report was accepted. */
+const REPORT = defineCall("node.sentinel", {
+  since: SINCE.sentinels,
+  request: wire.row({
+    id: wire.nodeId,
+    boot: wire.string,
+    name: wire.string,
+    port: wire.number,
+    state: wire.oneOf(STATES),
+    runId: wire.withDefault(wire.string, ""),
+  }),
+  response: wire.flag,
+  isRepeatable: true,
+  timeoutMs: 1_000,
+});
+
 interface Report {
-  readonly boot: unknown;
+  readonly boot: string;
   readonly port: number;
   readonly runId: string;
   readonly state: State;
@@ -42,25 +56,19 @@ interface Candidate extends KnownSentinel {
 
 export class SentinelDirectory implements SentinelApi {
   readonly #node: Member;
-  readonly #calls: Rpc;
   readonly #reports = new Map<string, Report>();
   /** What each member has acknowledged, with its boot nonce. */
   readonly #sent = new Map<string, string>();
   readonly #inFlight = new Set<NodeId>();
   #readyAtMs: number | null = null;
 
-  constructor(node: Member, calls: Rpc) {
+  constructor(node: Member) {
     this.#node = node;
-    this.#calls = calls;
-    calls.handle(METHOD, (params) => {
-      const [id, boot, name, port, word, runId = ""] = Array.isArray(params) ? params : [];
-      const state = STATES.find((known) => known === word);
-      if (typeof id !== "string" || typeof port !== "number" || state === undefined)
-        throw new CremaError("CREMA_PROTOCOL", "malformed sentinel report");
+    node.calls.handle(REPORT, ({ id, name, ...report }) => {
       if (node.options.sentinelPort === null || name !== node.options.sentinelName) return true;
       // The sender repeats its report until this node's map lists it.
       if (!node.control.map?.members.some(({ nodeId }) => nodeId === id)) return false;
-      this.#reports.set(id, { boot, port, runId: String(runId), state, aliveAtMs: node.clock.nowMs() });
+      this.#reports.set(id, { ...report, aliveAtMs: node.clock.nowMs() });
       return true;
     });
   }
@@ -101,15 +109,15 @@ export class SentinelDirectory implements SentinelApi {
   #send(peer: NodeId, { boot, port, runId, state }: Report): void {
     const { nodeId, gossip, options, log } = this.#node;
     const member = gossip.member(peer);
-    if (member?.state !== "alive" || member.meta.protocolMax < CALL.needs) return;
+    if (member?.state !== "alive" || member.meta.protocolMax < REPORT.since) return;
     const content = `${member.meta.nonce} ${state}`;
     if (this.#sent.get(peer) === content || this.#inFlight.has(peer)) return;
     this.#sent.delete(peer);
     this.#inFlight.add(peer);
-    void this.#calls
-      .call(peer, METHOD, [nodeId, boot, options.sentinelName, port, state, runId], CALL)
+    void this.#node.calls
+      .call(peer, REPORT, { id: nodeId, boot, name: options.sentinelName, port, state, runId })
       .then(
-        (isAccepted) => isAccepted === true && this.#sent.set(peer, content),
+        (isAccepted) => isAccepted && this.#sent.set(peer, content),
         (error: unknown) =>
           log("debug", `sentinel report to node ${peer} will be repeated: ${String(error)}`),
       )

@@ -3,7 +3,6 @@
 import type { Member } from "../../../fleet/member/member.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type ShardId } from "../../../foundation/base/ids.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
@@ -124,15 +123,4 @@ export class FeedServer {
       if (this.#feeds.size > 0) this.#sweepLater();
     });
   }
-}
-
-/** Throws `WireError` when `params` are no question. */
-export function readQuestion(params: unknown): FeedQuestion {
-  const { type, feed, shard } = (params ?? {}) as Record<string, unknown>;
-  const isKnown =
-    type === "begin"
-      ? Number.isSafeInteger(shard)
-      : ["keys", "effects", "keep", "end"].includes(String(type));
-  if (!isKnown || typeof feed !== "string") throw new WireError("malformed feed request", 0);
-  return params as FeedQuestion;
 }

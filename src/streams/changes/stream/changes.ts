@@ -3,16 +3,14 @@
 import { addAbortListener, removeAbortListener } from "../../../foundation/base/abort-signal.ts";
 import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
+import type { BootNonce } from "../../../foundation/base/ids.ts";
 import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { CallOptions } from "../../../requests/contracts/call-options.ts";
 import type { ChangeFeed, ChangeOptions, ReadRights } from "../change-feed.ts";
 import { ChangeReader } from "../feed/change-reader.ts";
 import type { ChangeSource } from "./change-source.ts";
 import { ChangeStream } from "./change-stream.ts";
 import { formatPosition } from "./position.ts";
-import { type ChangeRequest, METHOD_CHANGES } from "./protocol.ts";
 import { DEFAULT_STREAM_OPTIONS, type StreamOptions } from "./stream-options.ts";
 
 /** `program`: a caller of `changes()`. `export`: a receiver over TCP or HTTP. */
@@ -125,14 +123,4 @@ export class Changes {
     this.#closedBy ??= reason;
     for (const stream of this.#open.keys()) stream.close(this.#closedBy);
   }
-}
-
-/** Sends a request to another node. */
-export function callChanges(
-  calls: Rpc,
-  node: NodeId,
-  request: ChangeRequest,
-  timeoutMs: number,
-): Promise<unknown> {
-  return calls.call(node, METHOD_CHANGES, request, { timeoutMs, needs: SINCE.changeStream });
 }

@@ -1,11 +1,10 @@
 /** The requests that a consumer of the change stream sends to nodes, and their responses. Needs `SINCE.changeStream`. */
-import { isBytes } from "../../../foundation/base/arguments.ts";
-import { isHex64, type NodeId, SHARDS_MAX, type ShardId } from "../../../foundation/base/ids.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { type NodeId, SHARDS_MAX, type ShardId } from "../../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import * as wire from "../../../foundation/encoding/wire.ts";
+import { defineCall } from "../../../network/transport/call.ts";
 import type { Mark } from "../format/entry-frame.ts";
-
-export const METHOD_CHANGES = "changes.stream";
 
 /** A read that finds nothing new is answered after this time. */
 export const READ_WAIT_MS = 1_000;
@@ -24,9 +23,9 @@ export interface ShardRead extends Mark {
 export interface ReadRequest {
   readonly type: "read";
   readonly shards: readonly ShardRead[];
-  /** For each shard. */
+  /** The maximum size of the response for each shard. */
   readonly bytesMax: number;
-  /** Binary strings; null: all keys. */
+  /** The prefixes of the wanted keys as binary strings, or null for all keys. */
   readonly prefixes: readonly string[] | null;
   /** Writes to these shards wait while the consumer is far behind. */
   readonly slowsWriters: boolean;
@@ -40,7 +39,7 @@ export type RequestBody =
   | {
       readonly type: "barrier";
       readonly shards: readonly ShardId[];
-      /** Of a consumer that slows the writers: how far it has read each of the shards, where it reads them. */
+      /** How far a consumer that slows the writers has read each of the shards. It is null for other consumers. */
       readonly holds: readonly (number | null)[] | null;
     }
   | {
@@ -76,83 +75,63 @@ export type ShardResponse = { readonly shard: ShardId } & (
   | { readonly status: "compacted" | "forked" }
 );
 
-type Fields = Readonly<Record<string, unknown>>;
-
 /** Whether `request` can make writers wait. */
 export function slowsWriters(request: ChangeRequest): boolean {
   if (request.type === "barrier") return request.holds !== null;
   return (request.type === "read" || request.type === "begin-snapshot") && request.slowsWriters;
 }
 
-/** Throws `WireError` if `params` are not a request. */
-export function readRequest(params: unknown): ChangeRequest {
-  if (!isFields(params) || !isString(params.consumer, 128) || !isRequestBody(params))
-    throw new WireError("malformed request for the change stream", 0);
-  return params as unknown as ChangeRequest;
-}
+const MARK = { sequence: wire.natural, check: wire.natural };
+const SELECTION = {
+  prefixes: wire.nullable(wire.list(wire.stringUpTo(KEY_BYTES_MAX), PREFIXES_MAX)),
+  slowsWriters: wire.boolean,
+};
+const SHARD_READ = wire.record({
+  ...MARK,
+  shard: wire.shardId,
+  skipBytes: wire.natural,
+  skipParts: wire.optional(wire.natural),
+  witness: wire.nullable(wire.record(MARK)),
+});
+const REQUEST: wire.Codec<ChangeRequest> = wire.union(
+  "type",
+  { consumer: wire.stringUpTo(128) },
+  {
+    read: {
+      ...SELECTION,
+      shards: wire.list(SHARD_READ, SHARDS_MAX),
+      bytesMax: wire.natural,
+      takesLargeEntries: wire.optional(wire.oneOf([true])),
+    },
+    barrier: {
+      shards: wire.list(wire.shardId, SHARDS_MAX),
+      holds: wire.nullable(wire.list(wire.nullable(wire.natural), SHARDS_MAX)),
+    },
+    "begin-snapshot": { ...SELECTION, shard: wire.shardId },
+    snapshot: { shard: wire.shardId },
+    wake: {},
+    close: {},
+  },
+);
+const RESPONSE: wire.Codec<ShardResponse> = wire.union(
+  "status",
+  { shard: wire.shardId },
+  {
+    frames: { bytes: wire.bytes },
+    mark: { ...MARK, timeMs: wire.natural, splitCount: wire.shardCount },
+    elsewhere: { leader: wire.nullable(wire.nodeId) },
+    compacted: {},
+    forked: {},
+  },
+);
 
-/** Throws `WireError` if `value` is not a list of responses. */
-export function readResponses(value: unknown): readonly ShardResponse[] {
-  if (!isListOf(value, SHARDS_MAX, isResponse))
-    throw new WireError("malformed response of the change stream", 0);
-  return value as readonly ShardResponse[];
-}
+/** Decodes the response to a read, a barrier or the beginning of a snapshot. Throws `WireError`. */
+export const readResponses = wire.list(RESPONSE, SHARDS_MAX).decode;
 
-function isRequestBody({ type, shard, shards, bytesMax, prefixes, slowsWriters, holds }: Fields): boolean {
-  const hasPrefixes =
-    prefixes === null || isListOf(prefixes, PREFIXES_MAX, (each) => isString(each, KEY_BYTES_MAX));
-  if (type === "read")
-    return (
-      isListOf(shards, SHARDS_MAX, isShardRead) &&
-      isNatural(bytesMax) &&
-      hasPrefixes &&
-      typeof slowsWriters === "boolean"
-    );
-  if (type === "barrier")
-    return (
-      isListOf(shards, SHARDS_MAX, isShard) &&
-      (holds === null || isListOf(holds, SHARDS_MAX, (each) => each === null || isNatural(each)))
-    );
-  if (type === "begin-snapshot") return isShard(shard) && hasPrefixes && typeof slowsWriters === "boolean";
-  return type === "snapshot" ? isShard(shard) : type === "wake" || type === "close";
-}
-
-function isShardRead(read: unknown): boolean {
-  if (!isFields(read) || !isShard(read.shard) || !isNatural(read.skipBytes)) return false;
-  if (read.skipParts !== undefined && !isNatural(read.skipParts)) return false;
-  return isMark(read) && (read.witness === null || isMark(read.witness));
-}
-
-function isResponse(response: unknown): boolean {
-  if (!isFields(response) || !isShard(response.shard)) return false;
-  const { status, bytes, leader, timeMs, splitCount } = response;
-  if (status === "frames") return isBytes(bytes);
-  if (status === "mark")
-    return isMark(response) && isNatural(timeMs) && isNatural(splitCount) && splitCount <= SHARDS_MAX;
-  if (status === "elsewhere") return leader === null || (typeof leader === "string" && isHex64(leader));
-  return status === "compacted" || status === "forked";
-}
-
-function isMark(mark: unknown): boolean {
-  return isFields(mark) && isNatural(mark.sequence) && isNatural(mark.check);
-}
-
-function isShard(value: unknown): boolean {
-  return isNatural(value) && value < SHARDS_MAX;
-}
-
-function isNatural(value: unknown): value is number {
-  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
-}
-
-function isString(value: unknown, lengthMax: number): boolean {
-  return typeof value === "string" && value.length <= lengthMax;
-}
-
-function isFields(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null;
-}
-
-function isListOf(value: unknown, lengthMax: number, isItem: (item: unknown) => boolean): boolean {
-  return Array.isArray(value) && value.length <= lengthMax && value.every(isItem);
-}
+/** The form of the response depends on the request, so the consumer decodes it. */
+export const CHANGES = defineCall("changes.stream", {
+  since: SINCE.changeStream,
+  request: REQUEST,
+  response: wire.unchecked(),
+  isForClients: true,
+});

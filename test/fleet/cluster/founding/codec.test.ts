@@ -1,14 +1,15 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeAcceptorState, encodeAcceptorState } from "../../../../src/fleet/cluster/founding/codec.ts";
 import {
-  decodeFoundingAnswer,
-  decodeFoundingMessage,
-  encodeFoundingAnswer,
-  encodeFoundingMessage,
-  type FoundingAnswer,
-  type FoundingMessage,
-  type FoundingValue,
+  decodeAcceptorState,
+  encodeAcceptorState,
+  FOUNDING_ANSWER,
+  FOUNDING_MESSAGE,
+} from "../../../../src/fleet/cluster/founding/codec.ts";
+import type {
+  FoundingAnswer,
+  FoundingMessage,
+  FoundingValue,
 } from "../../../../src/fleet/cluster/founding/founding.ts";
 import { CLUSTER_VERSION_MAX } from "../../../../src/foundation/base/cluster-version.ts";
 import { clusterId } from "../../../../src/foundation/base/ids.ts";
@@ -65,31 +66,33 @@ function decodesOrRefuses(decode: () => unknown): void {
 
 describe("founding questions and answers", () => {
   it.each(MESSAGES)("$type survives the way there", (message) => {
-    expect(decodeFoundingMessage(JSON.parse(JSON.stringify(encodeFoundingMessage(message))))).toEqual(
+    expect(FOUNDING_MESSAGE.decode(JSON.parse(JSON.stringify(FOUNDING_MESSAGE.encode(message))))).toEqual(
       message,
     );
   });
 
   it.each(ANSWERS)("$type survives the way back", (answer) => {
-    expect(decodeFoundingAnswer(JSON.parse(JSON.stringify(encodeFoundingAnswer(answer))))).toEqual(answer);
+    expect(FOUNDING_ANSWER.decode(JSON.parse(JSON.stringify(FOUNDING_ANSWER.encode(answer))))).toEqual(
+      answer,
+    );
   });
 
   it("that are anything else are refused with a WireError", () => {
     fc.assert(
       fc.property(fc.anything(), (data) => {
-        expect(() => decodeFoundingMessage(data)).toThrow(WireError);
-        expect(() => decodeFoundingAnswer(data)).toThrow(WireError);
+        expect(() => FOUNDING_MESSAGE.decode(data)).toThrow(WireError);
+        expect(() => FOUNDING_ANSWER.decode(data)).toThrow(WireError);
       }),
     );
   });
 
   it("with one part replaced decode or are refused, and break nothing else", () => {
-    const tuples = [...MESSAGES.map(encodeFoundingMessage), ...ANSWERS.map(encodeFoundingAnswer)];
+    const tuples = [...MESSAGES.map(FOUNDING_MESSAGE.encode), ...ANSWERS.map(FOUNDING_ANSWER.encode)];
     fc.assert(
       fc.property(fc.constantFrom(...tuples), fc.nat(40), fc.anything(), (tuple, at, leaf) => {
         const changed = withLeaf(tuple, at, leaf);
-        decodesOrRefuses(() => decodeFoundingMessage(changed));
-        decodesOrRefuses(() => decodeFoundingAnswer(changed));
+        decodesOrRefuses(() => FOUNDING_MESSAGE.decode(changed));
+        decodesOrRefuses(() => FOUNDING_ANSWER.decode(changed));
       }),
       { numRuns: 2_000 },
     );
@@ -104,13 +107,13 @@ describe("founding questions and answers", () => {
     ["a voter without weight", { voters: [identityOf(1, { weight: 0 })] }],
     ["a voter without a port", { voters: [identityOf(1, { address: { host: "a", port: 0 } })] }],
   ] satisfies [string, Partial<FoundingValue>][])("refuse a value with %s", (_, change) => {
-    const data = encodeFoundingMessage({ type: "decided", from: sender, value: { ...value, ...change } });
-    expect(() => decodeFoundingMessage(data)).toThrow(WireError);
+    const data = FOUNDING_MESSAGE.encode({ type: "decided", from: sender, value: { ...value, ...change } });
+    expect(() => FOUNDING_MESSAGE.decode(data)).toThrow(WireError);
   });
 
   it("refuse another layout version", () => {
-    const [, ...rest] = encodeFoundingMessage({ type: "probe", from: sender });
-    expect(() => decodeFoundingMessage([2, ...rest])).toThrow(WireError);
+    const [, ...rest] = FOUNDING_MESSAGE.encode({ type: "probe", from: sender });
+    expect(() => FOUNDING_MESSAGE.decode([2, ...rest])).toThrow(WireError);
   });
 });
 

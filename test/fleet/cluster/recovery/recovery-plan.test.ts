@@ -1,10 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ClusterMap } from "../../../../src/fleet/cluster/cluster-map.ts";
-import {
-  decodeFacts,
-  encodeFacts,
-  type RecoveryFacts,
-} from "../../../../src/fleet/cluster/recovery/recovery-facts.ts";
+import { RECOVERY_FACTS, type RecoveryFacts } from "../../../../src/fleet/cluster/recovery/recovery-facts.ts";
 import {
   childrenToCome,
   planRecovery,
@@ -127,14 +123,14 @@ describe("a plan of recovery", () => {
 
 it("facts survive the way, and anything else is refused", () => {
   const said = facts({ 0: [3, 9], 7: [2, 90] }, [1, 2, 3], { leads: [7], hears: [1, 5] });
-  expect(decodeFacts(encodeFacts(said))).toEqual(said);
+  expect(RECOVERY_FACTS.decode(RECOVERY_FACTS.encode(said))).toEqual(said);
   for (const bad of [
     null,
     [],
     [1, [], [[1, true, 1, 1, [], ["no id"]]]],
     [1, [], [[-1, true, 1, 1, [], []]]],
   ])
-    expect(() => decodeFacts(bad)).toThrow(WireError);
+    expect(() => RECOVERY_FACTS.decode(bad)).toThrow(WireError);
 });
 
 describe("a plan of recovery while the shards double", () => {
@@ -179,7 +175,7 @@ describe("a plan of recovery while the shards double", () => {
 
   it("restarts a child empty if its parent has split and no replica of it is left", () => {
     const split = { ...unsplit, replicas: unsplit.replicas.map((each) => ({ ...each, splitCount: 2 })) };
-    expect(decodeFacts(encodeFacts(split))).toEqual(split);
+    expect(RECOVERY_FACTS.decode(RECOVERY_FACTS.encode(split))).toEqual(split);
     const { steps } = planRecovery(map, answersOf([4, split]));
     expect(steps.at(-1)).toMatchObject({ group: 2, lastIndex: 0 });
   });

@@ -1,11 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { shardId } from "../../../../src/foundation/base/ids.ts";
 import { decodeValue, encodeValue } from "../../../../src/foundation/encoding/value-codec.ts";
-import {
-  roomParams,
-  roomRequestOf,
-  usedKeysOf,
-} from "../../../../src/requests/replica/capacity/capacity-messages.ts";
+import { decodePart } from "../../../../src/network/transport/call.ts";
+import { KEYS_USED, MAKE_ROOM } from "../../../../src/requests/replica/capacity/capacity-messages.ts";
 
 const travelled = (value: unknown): unknown => decodeValue(encodeValue(value));
 
@@ -17,11 +14,11 @@ describe("messages about room", () => {
       release: [shardId(7)],
       pace: [[shardId(2), { bytes: 4_096, entries: 10.5 }]],
     } as const;
-    expect(roomRequestOf(travelled(roomParams(request)))).toEqual(request);
+    expect(decodePart(MAKE_ROOM, "request", travelled(MAKE_ROOM.request.encode(request)))).toEqual(request);
   });
 
   it("release nothing when they come from release 0.1", () => {
-    expect(roomRequestOf({ shrink: [], hold: [3] })).toEqual({
+    expect(decodePart(MAKE_ROOM, "request", { shrink: [], hold: [3] })).toEqual({
       shrink: [],
       pace: [],
       hold: [3],
@@ -31,7 +28,7 @@ describe("messages about room", () => {
 
   it("carry keys of any bytes", () => {
     const used = [[shardId(2), ["plain", "\u0000\u0080\u00ff"]]] as const;
-    expect(usedKeysOf(travelled(used))).toEqual(used);
+    expect(decodePart(KEYS_USED, "request", travelled(used))).toEqual(used);
   });
 
   it.each([
@@ -46,7 +43,9 @@ describe("messages about room", () => {
     { shrink: [], hold: [], release: "all" },
     { shrink: Array.from({ length: 5_000 }, () => [1, 1, 1]), hold: [] },
   ])("are refused when malformed: %j", (params) => {
-    expect(() => roomRequestOf(params)).toThrow(expect.objectContaining({ code: "CREMA_PROTOCOL" }));
+    expect(() => decodePart(MAKE_ROOM, "request", params)).toThrow(
+      expect.objectContaining({ code: "CREMA_PROTOCOL" }),
+    );
   });
 
   it.each([
@@ -57,6 +56,8 @@ describe("messages about room", () => {
     [[1, ["k".repeat(65_536)]]],
     [[1, new Array(1_025).fill("k")]],
   ])("so are hints: %j", (params) => {
-    expect(() => usedKeysOf(params)).toThrow(expect.objectContaining({ code: "CREMA_PROTOCOL" }));
+    expect(() => decodePart(KEYS_USED, "request", params)).toThrow(
+      expect.objectContaining({ code: "CREMA_PROTOCOL" }),
+    );
   });
 });

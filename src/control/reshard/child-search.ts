@@ -5,9 +5,8 @@
 
 import type { Survey } from "../../fleet/cluster/recovery/recovery.ts";
 import type { Member } from "../../fleet/member/member.ts";
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { groupOfShard, type ShardId } from "../../foundation/base/ids.ts";
-
-const RETRY_MS = 1_000;
 
 /** `unknown`: no member that responds has a replica, but not all respond. */
 export type ChildState = "exists" | "absent" | "unknown";
@@ -41,14 +40,14 @@ export class ChildSearch {
       (error: unknown) => {
         log("debug", `the search for the children of recovered shards failed, retrying: ${String(error)}`);
         this.#waiting = new Map([...batch, ...this.#waiting]);
-        this.#nextSurveyMs = clock.nowMs() + RETRY_MS;
+        this.#nextSurveyMs = clock.nowMs() + RETRY_MS.outage;
       },
     );
   }
 
   #report(batch: ReadonlyMap<ShardId, Listener>, { answers, plan }: Survey): void {
     const isComplete = plan.lost.length === 0;
-    this.#nextSurveyMs = isComplete ? 0 : this.#node.clock.nowMs() + RETRY_MS;
+    this.#nextSurveyMs = isComplete ? 0 : this.#node.clock.nowMs() + RETRY_MS.outage;
     const replicas = [...answers.values()].flatMap((facts) => facts.replicas);
     const filled = new Set(replicas.flatMap(({ group, voters }) => (voters.length > 0 ? group : [])));
     for (const [child, listener] of batch)

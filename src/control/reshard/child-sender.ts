@@ -7,6 +7,7 @@
  */
 
 import type { Member } from "../../fleet/member/member.ts";
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
@@ -31,7 +32,6 @@ const OPERATION_TIMEOUT_MS = 5_000;
 const STEP_PAUSE_MS = 10;
 /** An idle child sends an empty batch this often, and so learns if the copy was lost. */
 const IDLE_MS = 1_000;
-const RETRY_MS = 100;
 
 export interface SendingNode extends Pick<Member, "clock" | "log" | "lifecycle"> {
   readonly shards: ShardService;
@@ -85,7 +85,7 @@ export class ChildSender {
         );
       }
       this.isCopied = false;
-      await this.#pause(isAbsorbed ? IDLE_MS : RETRY_MS);
+      await this.#pause(isAbsorbed ? IDLE_MS : RETRY_MS.urgent);
     }
   }
 

@@ -12,6 +12,7 @@ import type { StoredPast } from "../../consensus/log-store/log-store.ts";
 import type { Configuration } from "../../consensus/raft/configuration.ts";
 import type { RaftMessage } from "../../consensus/raft/messages.ts";
 import type { Address } from "../../foundation/base/address.ts";
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { type ClusterVersion, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import {
@@ -59,9 +60,6 @@ import type { StoreVersion } from "./store-version.ts";
 import { SystemGroup } from "./system-group.ts";
 import { SystemLeader } from "./system-leader.ts";
 import { Upgrade } from "./upgrade.ts";
-
-/** Pause before a node is drained again whose life the map does not know yet. */
-const DRAIN_RETRY_MS = 100;
 
 export interface ControlPlaneParts {
   readonly identity: () => MemberIdentity;
@@ -388,7 +386,7 @@ export class ControlPlane {
       if (result.reason !== "stale-boot" || clock.nowMs() >= deadlineMs) {
         throw new CremaError("CREMA_ID_CONFLICT", `node ${node} cannot be drained: ${result.message}`);
       }
-      await sleep(clock, DRAIN_RETRY_MS);
+      await sleep(clock, RETRY_MS.urgent);
     }
   }
 

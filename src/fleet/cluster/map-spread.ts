@@ -10,6 +10,7 @@
  */
 
 import type { Gossip } from "../../consensus/host/gossip.ts";
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
@@ -43,8 +44,6 @@ export const FETCH_MAP = defineQuery("cluster.map-fetch", {
 });
 /** Up to so many members are told directly; of larger fleets those who have to act, the others rely on gossip. */
 const DIRECT_MEMBERS_MAX = 64;
-/** A fetch that failed is tried again after this long, while somebody has a newer map. */
-const RETRY_MS = 500;
 /** Between two fetches of one node, for each member: a map of 1,000 members has 100 KB, and is not fetched more often than every 2 s. */
 const PAUSE_PER_MEMBER_MS = 2;
 /** For how long a map that is known to be old is not acted on: whoever has the newer one may not answer, and there is work to be done. */
@@ -181,7 +180,7 @@ export class MapSpread {
     if (!unheard && this.#newest() <= store.version) return;
     const holder = this.#holderOfNewer();
     if (holder === null) {
-      this.#fetchLater(RETRY_MS);
+      this.#fetchLater(RETRY_MS.map);
       return;
     }
     const pauseMs = PAUSE_PER_MEMBER_MS * (store.map?.members.length ?? 0);
@@ -198,11 +197,11 @@ export class MapSpread {
       .then((value) => {
         this.#fetching = false;
         if (this.#closed) return;
-        if (value === null || !store.offer(decodeMap(value))) this.#fetchLater(RETRY_MS);
+        if (value === null || !store.offer(decodeMap(value))) this.#fetchLater(RETRY_MS.map);
       })
       .catch(() => {
         this.#fetching = false;
-        this.#fetchLater(RETRY_MS);
+        this.#fetchLater(RETRY_MS.map);
       });
   }
 

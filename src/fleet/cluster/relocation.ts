@@ -3,7 +3,9 @@
  * It keeps telling until the map does: when all machines
  * have moved there is no majority at first, and the members find each other by gossip before the map can change.
  */
+
 import { sameAddress } from "../../foundation/base/address.ts";
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import { findMember } from "./cluster-map.ts";
@@ -11,7 +13,6 @@ import type { ControlPlane } from "./control-plane.ts";
 import { leadershipFlags } from "./leadership-flags.ts";
 
 const ATTEMPT_MS = 5_000;
-const PAUSE_MS = 500;
 
 export interface RelocationParts {
   readonly control: ControlPlane;
@@ -58,7 +59,7 @@ export class Relocation {
         if (!(error instanceof CremaError)) throw error;
       }
       // The map that says so is on its way here.
-      await sleep(clock, PAUSE_MS);
+      await sleep(clock, RETRY_MS.map);
     }
     this.#telling = false;
   }

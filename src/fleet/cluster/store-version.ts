@@ -4,10 +4,8 @@
  */
 
 import type { StoreFormat } from "../../consensus/log-store/log-store.ts";
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
-
-/** A full disk has no space for it either: it is tried again for ever. */
-const RETRY_MS = 1_000;
 
 export class StoreVersion {
   readonly #format: StoreFormat | null;
@@ -45,7 +43,7 @@ export class StoreVersion {
         await this.#format?.raise(version);
       } catch (error) {
         this.#log(`failed to record cluster version ${version} in the store: ${String(error)}`);
-        await sleep(this.#clock, RETRY_MS);
+        await sleep(this.#clock, RETRY_MS.outage);
       }
     }
   }

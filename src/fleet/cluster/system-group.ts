@@ -5,6 +5,7 @@
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
@@ -27,8 +28,6 @@ const PROPOSE = defineCall("cluster.propose", {
   ),
   isRepeatable: true,
 });
-/** Pause between attempts while nobody leads. */
-const RETRY_MS = 100;
 
 export interface SystemGroupParts {
   readonly self: NodeId;
@@ -79,7 +78,7 @@ export class SystemGroup {
         last = error;
         ambiguous ||= error.ambiguous;
       }
-      await sleep(clock, RETRY_MS);
+      await sleep(clock, RETRY_MS.urgent);
     }
     throw new CremaError("CREMA_NO_LEADER", "the system group has no reachable leader", {
       retryable: true,

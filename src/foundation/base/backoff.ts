@@ -1,4 +1,16 @@
-/** Exponential backoff. Callers add their own jitter, because deterministic code must draw it from a seeded generator. */
+/** Pauses between attempts. Callers add their own jitter, because deterministic code must draw it from a seeded generator. */
+
+/** The fixed pauses between attempts in milliseconds, by what the next attempt waits for. */
+export const RETRY_MS = Object.freeze({
+  /** A leader or a report is missing, and an operation waits for it. */
+  urgent: 100,
+  /** The link to a peer is being dialled again. */
+  link: 200,
+  /** The cluster map could not be fetched or changed, and no request waits for that. */
+  map: 500,
+  /** The failure is likely to last, as that of a disk or a machine does. */
+  outage: 1_000,
+});
 
 /** Returns `firstMs` doubled the given number of times, but at most `maxMs`. */
 export function backoffMs(firstMs: number, maxMs: number, doublings: number): number {

@@ -2,6 +2,7 @@
  * Tells the other members what the clients of this node listen to, and knows when they have heard it. Every link is told everything once, then
  * what has changed. Whoever subscribes waits until the others know: a message that is published after that reaches them.
  */
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -13,8 +14,6 @@ import { TOPIC_KINDS, type Topic, type TopicKind } from "./topic-table.ts";
 
 /** How long a subscriber waits for a member that does not answer. From then on nobody waits for it before it answers again. */
 const PATIENCE_MS = 1_000;
-/** How often a member without a link is tried again. */
-const RETRY_MS = 200;
 /** Names in one frame. */
 const FRAME_NAMES_BYTES_MAX = 64 * 1024;
 
@@ -219,7 +218,7 @@ export class Announcer {
   }
 
   #retryLater(): void {
-    this.#retryTimer ??= this.#node.clock.setTimer(RETRY_MS, () => {
+    this.#retryTimer ??= this.#node.clock.setTimer(RETRY_MS.link, () => {
       this.#retryTimer = null;
       this.#tellAll();
     });

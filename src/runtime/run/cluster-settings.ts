@@ -20,6 +20,7 @@ import {
   type SettingChange,
   type SharedSettings,
 } from "../../fleet/cluster/settings/shared-settings.ts";
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
@@ -66,8 +67,6 @@ const PARAMETER_VERSIONS: ReadonlyMap<string, number> = new Map([
 
 /** Joining usually takes milliseconds. A node that finds no cluster must still answer its operator. */
 const HOLD_MS = 2_000;
-/** The delay before a founder tries again to store its preset. */
-const PRESET_RETRY_MS = 500;
 
 export interface ClusterSettingsDeps {
   readonly current: () => ClusterNode;
@@ -196,7 +195,7 @@ export class ClusterSettings implements SettingsApi {
       } catch (error) {
         if (lifecycle.isClosed) return;
         this.#deps.log("info", `the preset is not yet stored in the cluster, retrying: ${String(error)}`);
-        clock.setTimer(PRESET_RETRY_MS, () => {
+        clock.setTimer(RETRY_MS.map, () => {
           if (!lifecycle.isClosed) this.presetStored = store();
         });
       }

@@ -11,6 +11,7 @@ import { findMember, type MapMember } from "../../../fleet/cluster/cluster-map.t
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import type { Address } from "../../../foundation/base/address.ts";
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId } from "../../../foundation/base/ids.ts";
@@ -26,7 +27,6 @@ const ORPHANED = defineQuery("cluster.orphaned", {
   timeoutMs: 4_000,
 });
 const ASK_ATTEMPTS = 3;
-const ASK_PAUSE_MS = 200;
 const CHECK_MS = 500;
 const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
 /** How long members with data must be silent, if their addresses do not show that they are gone. */
@@ -132,7 +132,7 @@ export async function isOrphanedMember(
       // The call is repeated if the node is unreachable. A node that gives up its cluster closes its connections, and opens its
       // port again.
       if (error.code !== "CREMA_UNREACHABLE" || attempt === ASK_ATTEMPTS) return false;
-      await sleep(clock, ASK_PAUSE_MS);
+      await sleep(clock, RETRY_MS.link);
     }
   }
 }

@@ -29,6 +29,7 @@ import {
 } from "../../../fleet/cluster/settings/discard-reports.ts";
 import type { SharedSettings } from "../../../fleet/cluster/settings/shared-settings.ts";
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
 import { holdersOf } from "../../../foundation/sharding/shard-tree.ts";
@@ -44,7 +45,6 @@ const COMPARE_EVERY_MS = 1_000;
 const COMPARED_MAX = 256;
 const PEERS_NOTED_MAX = 8;
 const REPORT_TIMEOUT_MS = 5_000;
-const REPORT_RETRY_MS = 1_000;
 
 export interface TimelinesDeps extends SuccessorCheckDeps {
   readonly ports: SuccessorCheckDeps["ports"] & Pick<NodePorts, "past">;
@@ -268,7 +268,7 @@ export class Timelines {
         if (!(error instanceof CremaError)) throw error;
         node.log("debug", `the report of discarded writes will be repeated: ${error.message}`);
       }
-      await node.waitFor(() => node.lifecycle.isClosed, REPORT_RETRY_MS);
+      await node.waitFor(() => node.lifecycle.isClosed, RETRY_MS.outage);
     }
   }
 }

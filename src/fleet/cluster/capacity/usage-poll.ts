@@ -1,6 +1,7 @@
 /** Asks the members for their usage and limits: regularly on the leader of the system group, and on demand elsewhere. */
 
 import type { Gossip } from "../../../consensus/host/gossip.ts";
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
@@ -13,7 +14,6 @@ import { type FleetTrends, MEMBER_USAGE, type MemberUsage } from "./member-usage
 
 const USAGE = defineQuery("node.usage", { since: SINCE.replicationFactorChanges, response: MEMBER_USAGE });
 const POLL_MS = 2_000;
-const RETRY_MS = 100;
 /** After the members have changed, placement waits this long for one that has never reported. */
 const FIRST_REPORT_MS = 3_000;
 
@@ -73,7 +73,7 @@ export class UsagePoll {
     const isAwaited = ({ nodeId }: { nodeId: NodeId }) =>
       this.#canAsk(nodeId) && !last?.usage.members.has(nodeId);
     const waits = nowMs - membersChangedAtMs < FIRST_REPORT_MS && holdersIn(map).some(isAwaited);
-    if (!this.#isPolling && (!isCurrent || nowMs - last.atMs >= (waits ? RETRY_MS : POLL_MS))) {
+    if (!this.#isPolling && (!isCurrent || nowMs - last.atMs >= (waits ? RETRY_MS.urgent : POLL_MS))) {
       this.#isPolling = true;
       void this.gather(map, last?.usage).then((usage) => {
         this.#last = { atMs: nowMs, map, usage };

@@ -3,6 +3,7 @@
  * next takes what has changed meanwhile. If too many keys are waiting, or a message may have been lost, the client is told to
  * flush its whole cache instead.
  */
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import type { Redirection } from "../../admin/member-clients-api.ts";
@@ -10,7 +11,6 @@ import type { Redirection } from "../../admin/member-clients-api.ts";
 const WAITING_BYTES_MAX = 512 * 1024;
 /** The overhead that is counted for each waiting key, in addition to its length. */
 const KEY_OVERHEAD_BYTES = 16;
-const RETRY_MS = 200;
 
 export interface InvalidationRelayDeps extends Redirection {
   readonly clock: Pick<Clock, "setTimer">;
@@ -54,7 +54,7 @@ export class InvalidationRelay {
         if (!(error instanceof CremaError)) throw error;
         this.#waiting = null;
         this.#exists = mayReturn();
-        if (this.#exists) await sleep(clock, RETRY_MS);
+        if (this.#exists) await sleep(clock, RETRY_MS.link);
         if (!isActive()) break;
       }
       if (this.#exists) continue;

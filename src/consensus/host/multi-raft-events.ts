@@ -44,7 +44,7 @@ export interface MultiRaftEvents {
 export interface HostProbe extends GroupProbe<RaftGroup<unknown>> {
   /** A replica began on this node, empty, founding or from the store. */
   opened(group: RaftGroup<unknown>): void;
-  /** What the core handed out, before anything of it is done. */
+  /** Raft has returned `ready`, and the host has not processed it yet. */
   ready(group: RaftGroup<unknown>, ready: Ready): void;
   /** The replica was destroyed for good; `tombstone` is what stays. */
   removed(group: RaftGroup<unknown>, tombstone: Tombstone): void;

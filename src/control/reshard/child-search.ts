@@ -8,7 +8,7 @@ import type { Member } from "../../fleet/member/member.ts";
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { groupOfShard, type ShardId } from "../../foundation/base/ids.ts";
 
-/** `unknown`: no member that responds has a replica, but not all respond. */
+/** A child is `unknown` if no member that responds has a replica, but not all respond. */
 export type ChildState = "exists" | "absent" | "unknown";
 
 type Listener = (state: ChildState) => void;
@@ -16,7 +16,7 @@ type Listener = (state: ChildState) => void;
 export class ChildSearch {
   readonly #node: Pick<Member, "clock" | "control" | "log">;
   #waiting = new Map<ShardId, Listener>();
-  /** Infinite during a survey. */
+  /** The earliest time of the next survey. It is infinite while one runs. */
   #nextSurveyMs = 0;
 
   constructor(node: Pick<Member, "clock" | "control" | "log">) {

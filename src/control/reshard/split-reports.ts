@@ -14,7 +14,7 @@ export interface ReplicaSplit {
   readonly leads: boolean;
   /** @see ShardState.splitCount */
   readonly shardCount: number;
-  /** How far its keys are divided for its next split. */
+  /** How far the replica's keys are divided for its next split. */
   readonly keys: (typeof KEY_STATES)[number];
   /** @see ReplicaMerges.isReady */
   readonly isMergeReady: boolean;

@@ -156,7 +156,7 @@ interface PendingWrite {
   readonly method: string;
   /** What this write waited for. */
   readonly after: Promise<void> | null;
-  /** Resolves when its commit has been sent, or it has failed. */
+  /** Resolves when the write has sent its commit, or has failed. */
   readonly sent: Promise<void>;
 }
 

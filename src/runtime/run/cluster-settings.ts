@@ -92,9 +92,9 @@ export class ClusterSettings implements SettingsApi {
   readonly #deps: ClusterSettingsDeps;
   #config: ClusterConfig;
   #hasRedisServer = false;
-  /** null: no port checks users. */
+  /** The users of this process, or null if no port checks users. */
   #users: Users | null = null;
-  /** What is in effect; null before the node has joined. */
+  /** The settings in effect, or null before the node has joined. */
   #applied: SharedSettings | null = null;
   /** The cluster that those settings belong to. */
   #clusterId: ClusterId | null = null;

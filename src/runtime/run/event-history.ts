@@ -24,7 +24,7 @@ const EVENTS = defineQuery("node.events", {
 const CALLS_AT_ONCE = 16;
 /** Members whose whole history a node copies. */
 const SOURCES_MAX = 3;
-/** For so long after it has joined, a node hears of members that were there before it. */
+/** For this long after a node has joined, gossip reports existing members to it as new. */
 const INTRODUCTIONS_MS = 2_000;
 const NOT_RECORDED: readonly NodeEvent["type"][] = [
   "map-changed",
@@ -55,7 +55,7 @@ export class EventHistory {
     });
   }
 
-  /** To be called with every event of this node. */
+  /** Records an event of this node. */
   record(event: NodeEvent): void {
     const { nodeId: self, clock, control, log, worker } = this.#node;
     // The map arrives before the node is ready, and also while shards have no leader.

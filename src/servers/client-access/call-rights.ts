@@ -69,7 +69,7 @@ const mayCount = onKey("incrby", "read-write");
 const mayInclude = onKey("sadd", "write");
 const mayExclude = onKey("srem", "write");
 const mayManage: Rule<unknown> = (user) => needsCommand(user, "crema|manage");
-/** Writes in a single call. A client with a login always prepares and commits instead. */
+/** Refuses a write in a single call. A client with a login always prepares and commits instead. */
 const legacy: Rule<unknown> = () => MALFORMED;
 
 const KEYSPACE_RULES: Readonly<Record<Method, Rule<readonly unknown[]>>> = {

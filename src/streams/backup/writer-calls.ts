@@ -33,7 +33,7 @@ export interface WriterResponse {
   /** The age of the backup, or null if no restorable state is known. */
   readonly ageMs: number | null;
   readonly failure: string | null;
-  /** `refused`: repeating the request cannot help. */
+  /** The outcome is `refused` if repeating the request cannot help. */
   readonly outcome: "done" | "failed" | "refused";
 }
 

@@ -44,11 +44,11 @@ export interface NamedNode {
   readonly clusterId: ClusterId | null;
   /** Whether an invitation makes it give up its cluster. null: it does not know yet whether that is empty. */
   readonly followsInvitation: boolean | null;
-  /** Why it cannot admit a member now; else null. */
+  /** The reason why the node cannot admit a member now, or null. */
   readonly obstacle: string | null;
   /** Whether the node runs an older release, which cannot answer this request. */
   readonly isOlder: boolean;
-  /** false: it waits for a cluster, and its release tries only its own seeds. */
+  /** Whether the node can be invited. A node of an old release that waits for a cluster tries only its own seeds. */
   readonly isInvitable: boolean;
 }
 

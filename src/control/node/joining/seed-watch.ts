@@ -37,7 +37,7 @@ export class SeedWatch {
     this.#deps = deps;
   }
 
-  /** The warning for people; null if a seed leads to this cluster. */
+  /** The warning for operators, or null if a seed leads to this cluster. */
   get problem(): string | null {
     if (this.#misses < MISSES_MIN) return null;
     const addresses = this.#deps.addresses().map(formatAddress);

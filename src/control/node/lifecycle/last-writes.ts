@@ -63,7 +63,7 @@ export class LastWrites {
     this.#deadlineMs = Math.max(untilMs, clock.nowMs() + Math.min(BUDGET_MS_MIN, options.drainTimeoutMs));
   }
 
-  /** Takes at most half of the time. Idempotent. */
+  /** This step is idempotent, and takes at most half of the remaining time. */
   endStreams(): Promise<void> {
     this.#streamsEnded ??= this.#endStreams();
     return this.#streamsEnded;

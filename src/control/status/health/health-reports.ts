@@ -39,11 +39,11 @@ const POLL_MS = 1_000;
 
 /** What a member reports of itself. */
 export interface HealthReport {
-  /** Why it cannot serve; null if it can, or is stopping. */
+  /** Why the member cannot serve; null if it can, or is stopping. */
   readonly unready: string | null;
-  /** The trouble of its own that makes it unready; null if there is none. */
+  /** The local problem that makes the member unready; null if there is none. */
   readonly hindrance: MemberTroubleKind | null;
-  /** Why none of its replicas can acknowledge a write; else null. */
+  /** Why none of the member's replicas can acknowledge a write, or null. */
   readonly unwritable: string | null;
   readonly findings: readonly Finding[];
   /** The ids of the members that relay its links. */
@@ -126,9 +126,9 @@ export class HealthReports {
 
 // Whether this node's log store can acknowledge a write now. An idle node would not notice a stalled disk, so this tries one.
 
-/** Leaves time to respond to the member that has asked. */
+/** The timeout of a test write. It leaves time to respond to the caller. */
 const CONFIRM_MS = 500;
-/** Limits the writes that health checks cause. */
+/** A result is reused for this long, which limits the writes that health checks cause. */
 const REUSE_MS = 1_000;
 const STALLED = "its disk does not confirm writes";
 

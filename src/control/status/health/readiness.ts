@@ -29,12 +29,12 @@ export interface StartedView extends ReadinessView {
   readonly startGate: StartGate;
 }
 
-/** null when `node` is a member of its cluster, and every shard can commit a write. */
+/** Returns null if `node` is a member of its cluster, and every shard can commit a write. */
 export function servingObstacle(node: ReadinessView): string | null {
   return reasonOfNode(node) ?? reasonOfShards(node);
 }
 
-/** null when `node` can serve, and its start has made it safe to stop another node. */
+/** Returns null if `node` can serve, and its start has made it safe to stop another node. */
 export function notReadyReason(node: StartedView): string | null {
   return servingObstacle(node) ?? node.startGate.reason;
 }

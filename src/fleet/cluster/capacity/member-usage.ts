@@ -4,7 +4,7 @@ import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import type { MachineCapacity, ShardSample, Usage } from "../../placement/usage.ts";
 
-/** Stands for Infinity on the wire. */
+/** This number stands for infinity on the wire. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
 
 /** Releases before 0.4.0 report 0 for both counters. */

@@ -31,7 +31,7 @@ interface Poll {
   readonly usage: FleetUsage;
 }
 
-/** Both ends of the call for a member's usage. */
+/** Reports the usage of this node, and gathers that of the other members. */
 export class UsagePoll {
   readonly #self: NodeId;
   readonly #deps: UsagePollDeps;

@@ -47,9 +47,9 @@ export interface LossClaim {
 
 /** The response to a {@link LossClaim}. */
 export interface LossVote {
-  /** null: no node responded. */
+  /** The node that has voted, or null if none responded. */
   readonly voter: NodeId | null;
-  /** null: the voter agrees. */
+  /** The voter's objection, or null if it agrees. */
   readonly objection: string | null;
   /** The voter's latest list. */
   readonly listed: readonly Address[];
@@ -58,7 +58,7 @@ export interface LossVote {
 export interface LossWitnessDeps {
   readonly self: NodeId;
   readonly periodMs: number;
-  /** null: this node has no provider, or does not trust it. */
+  /** The poller of the seed provider, or null if this node has no trusted provider. */
   readonly poller: Pick<SeedPoller, "accelerate" | "addresses" | "listedWithin" | "problems"> | null;
   readonly resolver: Resolver;
   readonly calls: Pick<Rpc, "handle" | "callAddress">;
@@ -67,7 +67,7 @@ export interface LossWitnessDeps {
   readonly hasListed: (member: MapMember) => boolean;
 }
 
-/** Both ends of the call for a vote. */
+/** Votes on claims that machines are lost, and requests the votes of other nodes. */
 export class LossWitness {
   readonly #deps: LossWitnessDeps;
 

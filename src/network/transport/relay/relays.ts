@@ -16,7 +16,7 @@ import type { PeerLinks } from "../peer-links.ts";
 import type { Rpc } from "../rpc.ts";
 import { openTunnel, serveTunnel } from "./tunnels.ts";
 
-/** Longer than a dial that has lost one packet. */
+/** The delay before the first check is longer than a dial that has lost one packet. */
 const FIRST_CHECK_MS = 1_500;
 const CHECK_EVERY_MS = 1_000;
 const PROBE_TIMEOUT_MS = 600;

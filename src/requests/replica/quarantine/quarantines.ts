@@ -224,7 +224,7 @@ export class Quarantines {
     }
   }
 
-  /** This node among them. */
+  /** Returns the living members, including this node. */
   #living(): readonly NodeId[] {
     const { control, gossip, nodeId: self } = this.#node;
     const isGone = (node: NodeId) => ["dead", "left"].includes(gossip.member(node)?.state ?? "");

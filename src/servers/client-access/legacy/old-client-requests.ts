@@ -70,7 +70,7 @@ function whenLeaderKnown(node: LeaderWaitDeps, shard: ShardId, refuse: () => voi
   check();
 }
 
-/** Such a client fetches the map every 5 s. */
+/** An old client fetches the map every 5 s. */
 const MAP_REFRESH_MS = 6_000;
 /** A relayed blocking command that finds nothing is answered after this time, and the client sends it again. */
 const POLL_MS = 100;
@@ -81,7 +81,7 @@ const SPLITTING = refusal(
   "TRYAGAIN the shards have just been split, and this client may not know yet: nothing was changed",
 );
 
-/** For an outcome that no client waits for. */
+/** The sink for an outcome that no client waits for. */
 const UNHEARD: AttemptSink = { answered: () => {}, dropped: () => {} };
 
 export interface RelayingNode extends Pick<Member, "clock" | "control" | "leaders" | "nodeId" | "options"> {
@@ -92,7 +92,7 @@ export interface RelayingNode extends Pick<Member, "clock" | "control" | "leader
 }
 
 export class OldClientRequests implements RequestTarget {
-  /** Open connections of such clients. */
+  /** The number of open connections of old clients. */
   connections = 0;
   readonly #node: RelayingNode;
   readonly #writes: RelayedWrites;

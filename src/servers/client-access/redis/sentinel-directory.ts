@@ -16,7 +16,7 @@ const UNREADY_GRACE_MS = 3_000;
 /** Members that were lost within this time of each other are presumed to be behind the same partition. */
 const SAME_PARTITION_MS = 15_000;
 
-/** `degraded`: the node has been ready, but is not any more. */
+/** A node is `degraded` if it has been ready, but no longer is. */
 const STATES = ["starting", "ready", "degraded", "leaving"] as const;
 type State = (typeof STATES)[number];
 
@@ -46,7 +46,7 @@ interface Report {
 }
 
 interface Candidate extends KnownSentinel {
-  /** `unknown`: the member has no Sentinel port for this name. */
+  /** The state is `unknown` if the member has no Sentinel port for this name. */
   readonly state: State | "unknown";
   readonly liveness: string;
   /** Its link or disk is slow. A slow event loop does not count: Sentinel clients may cause it, and would take it along. */

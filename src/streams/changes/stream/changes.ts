@@ -13,7 +13,7 @@ import { ChangeStream } from "./change-stream.ts";
 import { formatPosition } from "./position.ts";
 import { DEFAULT_STREAM_OPTIONS, type StreamOptions } from "./stream-options.ts";
 
-/** `program`: a caller of `changes()`. `export`: a receiver over TCP or HTTP. */
+/** A `program` is a caller of `changes()`, and an `export` is a receiver over TCP or HTTP. */
 type Consumer = "internal" | "program" | "export";
 
 /** A consumer that has not asked for a batch for this long has stalled. A program may be stopping the node from within its loop. */
@@ -99,7 +99,7 @@ export class Changes {
   /** A position that includes every write acknowledged before this call. Rejects with CREMA_TIMEOUT, or as {@link open} throws. */
   async position({ timeoutMs, signal }: CallOptions & { readonly timeoutMs: number }): Promise<string> {
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
-    // No prefix: the stream carries no records.
+    // A stream without prefixes carries no records.
     const stream = this.open({ from: "now", prefixes: [], onGap: "skip" });
     const abort = (): void =>
       stream.close(new CremaError("CREMA_ABORTED", "the call was aborted", { cause: signal?.reason }));

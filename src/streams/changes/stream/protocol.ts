@@ -54,7 +54,7 @@ export type RequestBody =
   | { readonly type: "wake" }
   | { readonly type: "close" };
 
-/** `consumer`: a name that the consumer chose, and no other has. */
+/** A request with the unique name that its consumer has chosen. */
 export type ChangeRequest = RequestBody & { readonly consumer: string };
 
 /** The state of a shard when it passed a barrier. */

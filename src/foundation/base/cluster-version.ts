@@ -10,7 +10,7 @@
  * | 4 | 0.4.0 | `AGGREGATE COUNT`; smaller accounted sizes; linearizable reads at any replica; relays; claims on backup locations; rollback at limits; larger scripts; chained scripts; server commands in scripts; the empty key; messages of clients; resumed stream reads; any UTF-8 text in ACL rules; refill and repair after a recovery |
  * | 5 | 0.5.0 | the order of requests behind a resent write that is refused; timelines; joins between running nodes; client ids across members; the shard mode; scaled limits; rollback at every limit; narrow key locks; splits during a restore; strings of up to 512 MiB; members without data |
  * | 6 | 0.6.0 | the options of `--shards auto` as a setting of the cluster; read leases; removals at the memory limit; stamp inquiries in eventual keyspaces; wall clocks in pongs; logged messages; grouped waits; long strings in one request |
- * | 7 | 0.7.0 | presets; client names; machine names; the call for starting nodes; confirmed heads of logs |
+ * | 7 | 0.7.0 | presets; client names; machine names; the call for starting nodes; confirmed heads of logs; optimistic eventual writes |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -220,6 +220,8 @@ export const SINCE = Object.freeze({
   machineNames: 7,
   /** The cluster setting `preset`, which older members would not obey. */
   presets: 7,
+  /** Eventual keyspaces: writes without an inquiry, whose confirmations report later values. */
+  optimisticWrites: 7,
   /** The parts of large entries in the segments of automatic backups, which older members would take for damage. */
   backupParts: 7,
   /** The call by which a client tells its name. Used per connection. */

@@ -8,6 +8,7 @@ import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { branchOf, type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
+import type { Stamp } from "../crdt/stamp.ts";
 import type { Collection } from "./collection.ts";
 import type { DeferredAnswer, Responder } from "./exchanges.ts";
 import { answerLacking } from "./legacy/lacking-records.ts";
@@ -23,10 +24,12 @@ import {
   ASK_SURVEY,
   ASK_TAKE,
   ASK_TWIGS,
+  ASK_WRITE,
   digestNumber,
   type HeldStamps,
   isAmong,
   NO_DIGESTS,
+  type ReplicaTimes,
   readAskedGroups,
   readBranch,
   readDigest,
@@ -37,6 +40,7 @@ import {
   writeDigest,
   writeDigests,
   writeHeldStamps,
+  writeReport,
   writeSurvey,
 } from "./questions.ts";
 import type { Receiving } from "./receiving.ts";
@@ -68,7 +72,7 @@ export class Answering implements Responder {
   answer(from: NodeId, question: ByteReader, answer: ByteWriter, speaks: number): DeferredAnswer | null {
     const { receiving, replica } = this.#node;
     const kind = question.u8();
-    if (kind === ASK_KEEP) return receiving.keep(question);
+    if (kind === ASK_KEEP) return receiving.confirm(receiving.hear(question), answer, () => {});
     if (kind === ASK_TAKE) return receiving.take(readOffer(question));
     if (kind === ASK_SURVEY) {
       const hasAllMs = question.varint();
@@ -79,6 +83,7 @@ export class Answering implements Responder {
       return null;
     }
     const id = question.latin1(ID_BYTES_MAX);
+    if (kind === ASK_WRITE) return this.#mergeAndReport(replica.collection(id), question, answer);
     if (kind === ASK_LACKING) {
       const branch = readBranch(question);
       const digests = readDigestList(question);
@@ -118,12 +123,30 @@ export class Answering implements Responder {
     return null;
   }
 
-  #heldStamps(collection: Collection | undefined, groups: readonly string[]): HeldStamps {
+  #mergeAndReport(collection: Collection, question: ByteReader, answer: ByteWriter): DeferredAnswer | null {
+    const { receiving, replica } = this.#node;
+    const conflicts = new Map<string, Stamp>();
+    const ids = receiving.hear(question, ({ id, key }) => {
+      const held = id === collection.id ? collection.map.get(key) : undefined;
+      if (held !== undefined) conflicts.set(key, held.stamp);
+    });
+    const { clockMs, horizonMs, latest } = this.#timesOf(collection);
+    const report = { clockMs, horizonMs, latest, writer: replica.clock.writer, conflicts };
+    return receiving.confirm(ids, answer, (writer) => writeReport(writer, report));
+  }
+
+  #timesOf(collection: Collection | undefined): ReplicaTimes {
     const { replica, clock } = this.#node;
     return {
       clockMs: replica.clock.read(clock.wallMs()),
       horizonMs: Math.max(replica.floorMs, collection?.horizonMs(0) ?? 0),
       latest: collection?.latest ?? TIME_ZERO,
+    };
+  }
+
+  #heldStamps(collection: Collection | undefined, groups: readonly string[]): HeldStamps {
+    return {
+      ...this.#timesOf(collection),
       groups: groups.map((group) => ({
         stamp: collection?.isGrouped === false ? (collection.map.get(group)?.stamp ?? null) : null,
         isWhole: collection?.isWhole(branchOf(group)) ?? false,

@@ -17,6 +17,8 @@ export const SETTINGS_ID: string = KINDS.settings;
 
 export class Collection {
   readonly id: string;
+  /** The name of the keyspace, which is the id without its kind. */
+  readonly name: string;
   readonly map: LwwMap;
   readonly digests: RangeDigests;
   /** By the name of the group, the keys of its records; null: each record is a group of its own. */
@@ -42,6 +44,7 @@ export class Collection {
 
   constructor(id: string, floorMs: number, listener: LwwListener) {
     this.id = id;
+    this.name = id.slice(1);
     const isGrouped = id.startsWith(KINDS.counters) || id.startsWith(KINDS.sets);
     this.#groups = isGrouped ? new Map() : null;
     this.digests = new RangeDigests(isGrouped ? groupOfKey : null);
@@ -55,11 +58,6 @@ export class Collection {
         listener(key, before, now);
       },
     });
-  }
-
-  /** Of the keyspace, without the kind. */
-  get name(): string {
-    return this.id.slice(1);
   }
 
   /** Whether this collection holds counters or sets, which consist of several records each. */

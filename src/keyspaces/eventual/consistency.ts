@@ -28,6 +28,11 @@ export interface Demand {
   readonly timeoutMs: number;
 }
 
+/** Returns `demand` with the part of its timeout that is left after `elapsedMs`. */
+export function remainingDemand({ consistency, timeoutMs }: Demand, elapsedMs: number): Demand {
+  return { consistency, timeoutMs: Math.max(1, timeoutMs - Math.floor(elapsedMs)) };
+}
+
 export const CONSISTENCIES: readonly Consistency[] = Object.freeze([
   "none",
   "one",

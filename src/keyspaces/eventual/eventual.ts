@@ -11,12 +11,13 @@ import { Answering } from "./answering.ts";
 import { CallQueue } from "./call-queue.ts";
 import { type Collection, KINDS } from "./collection.ts";
 import { CommonPast } from "./common-past.ts";
-import { type Demand, TooFewAnswersError } from "./consistency.ts";
+import { type Demand, remainingDemand, TooFewAnswersError } from "./consistency.ts";
 import { type EventualPeers, Exchanges } from "./exchanges.ts";
 import { Farewell, type FarewellTerms } from "./farewell.ts";
 import { gather } from "./gathering.ts";
 import { needsOf } from "./needs.ts";
 import { Neighbourhood } from "./neighbourhood.ts";
+import { OptimisticWrites } from "./optimistic-writes.ts";
 import type { Place } from "./owners.ts";
 import { type Page, Pages } from "./pages.ts";
 import { ASK_READ, type Survey } from "./questions.ts";
@@ -28,7 +29,7 @@ import type { KeyedRecord, Replica } from "./replica.ts";
 import { DEFAULT_SETTINGS } from "./settings.ts";
 import { Spreading } from "./spreading.ts";
 import { StallWatch } from "./stall-watch.ts";
-import { type Findings, NO_FINDINGS, StampInquiries } from "./stamp-inquiries.ts";
+import { type Findings, lateReportError, NO_FINDINGS, StampInquiries } from "./stamp-inquiries.ts";
 
 /** Writes that wait for nobody, in one turn of the event loop: a program that writes in a loop leaves time for the links, too. */
 const WRITES_IN_TURN_MAX = 400;
@@ -49,6 +50,7 @@ export class Eventual {
   readonly #receiving: Receiving;
   readonly #farewell: Farewell;
   readonly #inquiries: StampInquiries;
+  readonly #optimistic: OptimisticWrites;
   readonly #queue = new CallQueue();
   readonly #reading = new Set<Quota>();
   readonly #surveyedBackAtMs = new Map<NodeId, number>();
@@ -72,7 +74,6 @@ export class Eventual {
       surveyed: (from, hasAllMs) => this.#surveyed(from, hasAllMs),
     });
     this.#exchanges = new Exchanges(node, answering);
-    this.#spreading = new Spreading(node, this.#exchanges);
     const parts = {
       node,
       replica,
@@ -81,6 +82,10 @@ export class Eventual {
       past: this.#past,
     };
     this.#inquiries = new StampInquiries(parts);
+    this.#spreading = new Spreading(node, this.#exchanges, this.#inquiries);
+    this.#optimistic = new OptimisticWrites(parts, this.#inquiries, (written, demand) =>
+      this.#replicate(written, written.key, demand, false),
+    );
     this.#repair = new Repair(parts, (peer, survey) => this.#inquiries.surveyed(peer, survey));
     this.#pages = new Pages(parts);
     this.#farewell = new Farewell(parts);
@@ -121,7 +126,7 @@ export class Eventual {
     groups: readonly string[] | null,
     call: () => Promise<Result>,
   ): Promise<Result> {
-    return this.#queue.run(this.replica.collection(id).name, groups, null, call);
+    return this.#enqueue(this.replica.collection(id), groups, null, call);
   }
 
   /** Like {@link Eventual.inOrder}, for a call that stamps records. It first asks their holders, where that is necessary. */
@@ -133,7 +138,7 @@ export class Eventual {
   ): Promise<Result> {
     const collection = this.replica.collection(id);
     const inquiry = this.#inquiries.begin(collection, groups, demand);
-    return this.#queue.run(collection.name, groups, inquiry, (findings) => call(findings ?? NO_FINDINGS));
+    return this.#enqueue(collection, groups, inquiry, (findings) => call(findings ?? NO_FINDINGS));
   }
 
   /**
@@ -154,13 +159,26 @@ export class Eventual {
     const latest = asked.map((each) => this.#inquiries.latestOf(each, everywhere, demand));
     const ready =
       settings === null && latest.length === 0 ? null : Promise.all([settings, Promise.all(latest)]);
-    return this.#queue.run(keyspace, null, ready, (found) => {
+    return this.#enqueue(this.replica.collection(KINDS.values + keyspace), null, ready, (found) => {
       const times = [...(found?.[1] ?? []), ...collections.map((each) => each.latest)];
       return call(found?.[0]?.above(keyspace) ?? null, Math.max(0, ...times.map(({ ms }) => ms)));
     });
   }
 
-  /** Stamps and applies a write at once. Call it from {@link Eventual.afterInquiry}, with its `findings`. @see Replica.write */
+  /** Whether the value of `key` can be written now, without an inquiry. Needs `SINCE.optimisticWrites`. @see OptimisticWrites */
+  allowsOptimisticWrite(id: string, key: string, { consistency }: Demand): boolean {
+    if (consistency === "none") return false;
+    const collection = this.replica.collection(id);
+    if (this.#optimistic.isPending(collection, key) || this.#queue.isBusy(collection.name, key)) return false;
+    const owners = this.#neighbourhood.refresh(collection);
+    const place = owners.at(owners.isUniform ? 0 : branchOf(key));
+    return this.#inquiries.allowsOptimisticWrite(collection, place, consistency);
+  }
+
+  /**
+   * Stamps and applies a write at once. `findings` come from {@link Eventual.afterInquiry}, or are null if
+   * {@link Eventual.allowsOptimisticWrite} is true. @see Replica.write
+   */
   write(
     id: string,
     key: string,
@@ -168,7 +186,7 @@ export class Eventual {
     expiresMs: number,
     group: string,
     demand: Demand,
-    findings = NO_FINDINGS,
+    findings: Findings | null = NO_FINDINGS,
   ): Promise<void> {
     const written = this.replica.write(
       id,
@@ -176,10 +194,11 @@ export class Eventual {
       value,
       expiresMs,
       this.#node.clock.wallMs(),
-      findings.above(group),
+      findings?.above(group),
     );
+    if (findings === null) return this.spread(written, group, demand, true);
     const { waitedMs, isComplete } = findings;
-    const left = waitedMs < 1 ? demand : { ...demand, timeoutMs: demand.timeoutMs - Math.floor(waitedMs) };
+    const left = waitedMs < 1 ? demand : remainingDemand(demand, waitedMs);
     const confirmed = this.spread(written, group, left);
     return isComplete ? confirmed : confirmed.then(() => this.recheck(written, left));
   }
@@ -193,25 +212,30 @@ export class Eventual {
     if (collection.isGrouped) return;
     const place = this.placeOf(collection, key);
     if (await this.#inquiries.confirmIsLatest(collection, place, key, record.stamp, demand)) return;
-    const needed = new Quota(place, needsOf(demand.consistency, place)).needed;
-    const what =
-      "the write may have lost to a value with a later timestamp, which its holders did not report in time";
-    throw new TooFewAnswersError(what, [], needed, false);
+    throw lateReportError(place, demand.consistency);
   }
 
   /**
    * Tells the others of what was written here, in `group`. Rejects with {@link TooFewAnswersError} if fewer have it in time than demanded: the write
    * stays, and spreads all the same.
    */
-  spread(written: KeyedRecord, group: string, demand: Demand): Promise<void> {
+  spread(written: KeyedRecord, group: string, demand: Demand, isOptimistic = false): Promise<void> {
+    this.#writes++;
+    return this.#replicate(written, group, demand, isOptimistic);
+  }
+
+  #replicate(written: KeyedRecord, group: string, demand: Demand, isOptimistic: boolean): Promise<void> {
     const collection = this.replica.collection(written.id);
     const place = this.placeOf(collection, group);
-    this.#writes++;
     this.#repair.start();
     if (!place.isOwn) this.#repair.misplaced();
     const needsDisk = demand.consistency !== "none" && collection.settings.storage === "disk";
     const settings = needsDisk ? this.replica.settingsOf(written.id) : null;
-    const confirmed = this.#spreading.tell(place, written, demand, settings);
+    const sent = this.#spreading.tell(place, written, demand, settings, isOptimistic ? collection : null);
+    const confirmed =
+      isOptimistic && sent !== null
+        ? this.#optimistic.confirm(collection, place, written, sent)
+        : sent?.confirmed;
     const stored = this.replica.keeping?.stored(written.id) ?? null;
     if (stored !== null) return Promise.all([stored, confirmed]).then(() => undefined);
     return confirmed ?? this.#pace();
@@ -222,7 +246,7 @@ export class Eventual {
     const place = this.placeOf(this.replica.collection(written.id), group);
     if (place.others.length === this.#neighbourhood.others.length) return;
     const everywhere = this.#neighbourhood.ownersOf(DEFAULT_SETTINGS).at(0);
-    void this.#spreading.tell(everywhere, written, { consistency: "none", timeoutMs: 1 });
+    this.#spreading.tell(everywhere, written, { consistency: "none", timeoutMs: 1 });
   }
 
   /** Whether a read of `group` that waits for nobody needs nobody. */
@@ -323,6 +347,22 @@ export class Eventual {
     this.#spreading.close();
     this.#exchanges.close();
     for (const quota of this.#reading) quota.end();
+  }
+
+  /** Queues `call` behind the earlier calls on `groups`, including optimistic writes whose stamps may still change. */
+  #enqueue<Ready, Result>(
+    collection: Collection,
+    groups: readonly string[] | null,
+    ready: Promise<Ready> | null,
+    call: (ready: Ready | null) => Promise<Result>,
+  ): Promise<Result> {
+    const final = this.#optimistic.whenFinal(collection, groups);
+    return this.#queue.run<Ready | null, Result>(
+      collection.name,
+      groups,
+      final?.then(() => ready) ?? ready,
+      call,
+    );
   }
 
   #living(collection: Collection, found: Map<string, LwwRecord>): ReadonlyMap<string, LwwRecord> {

@@ -3,6 +3,7 @@
  * records: only what differs travels.
  */
 
+import type { BootNonce } from "../../foundation/base/ids.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { HybridTime } from "../crdt/hybrid-clock.ts";
@@ -32,6 +33,8 @@ export const ASK_LACKING = 7;
 export const ASK_TAKE = 9;
 /** A collection and groups; {@link HeldStamps} are answered. Needs `SINCE.stampInquiries`. */
 export const ASK_STAMPS = 10;
+/** A collection, then records as in {@link ASK_KEEP}. The response is a {@link WriteReport}. Needs `SINCE.optimisticWrites`. */
+export const ASK_WRITE = 11;
 
 /** Of a collection that is not there. */
 export const NO_DIGESTS = new RangeDigests();
@@ -51,14 +54,26 @@ export interface Survey {
   readonly latest: ReadonlyMap<string, HybridTime>;
 }
 
-/** What a write must exceed to replace the records of another replica. */
-export interface HeldStamps {
+/** The times that another replica reports for a whole collection. */
+export interface ReplicaTimes {
   /** The hybrid clock of that replica. */
   readonly clockMs: number;
   /** The replica refuses older records, because of a drop or a purge. */
   readonly horizonMs: number;
   /** @see Collection.latest */
   readonly latest: HybridTime;
+}
+
+/** The state of a holder just after it has merged optimistic writes. */
+export interface WriteReport extends ReplicaTimes {
+  /** The writer in the stamps that the holder issues. */
+  readonly writer: BootNonce;
+  /** The stamps that the holder has for the keys whose writes it has not taken. */
+  readonly conflicts: ReadonlyMap<string, Stamp>;
+}
+
+/** What a write must exceed to replace the records of another replica. */
+export interface HeldStamps extends ReplicaTimes {
   /** In the order of the question. `stamp` is null without a record, and for counters and sets. @see Collection.isWhole */
   readonly groups: readonly { readonly stamp: Stamp | null; readonly isWhole: boolean }[];
 }
@@ -165,32 +180,63 @@ export function readAskedGroups(reader: ByteReader): readonly string[] {
   return Array.from({ length: reader.count(1) }, () => reader.latin1(RECORD_KEY_BYTES_MAX));
 }
 
-export function writeHeldStamps(
-  writer: ByteWriter,
-  { clockMs, horizonMs, latest, groups }: HeldStamps,
-): void {
-  writer.varint(clockMs);
-  writer.varint(horizonMs);
-  writeTime(writer, latest);
-  for (const { stamp, isWhole } of groups) {
+export function writeHeldStamps(writer: ByteWriter, held: HeldStamps): void {
+  writeReplicaTimes(writer, held);
+  for (const { stamp, isWhole } of held.groups) {
     writer.bool(isWhole);
     writer.bool(stamp !== null);
-    if (stamp === null) continue;
-    writeTime(writer, stamp);
-    writer.hex64(stamp.writer);
+    if (stamp !== null) writeStamp(writer, stamp);
   }
 }
 
 /** `count`: the number of groups in the question. */
 export function readHeldStamps(reader: ByteReader, count: number): HeldStamps {
-  const clockMs = reader.varint();
-  const horizonMs = reader.varint();
-  const latest = readTime(reader);
+  const { clockMs, horizonMs, latest } = readReplicaTimes(reader);
   const groups = Array.from({ length: count }, () => {
     const isWhole = reader.bool();
-    return { isWhole, stamp: reader.bool() ? { ...readTime(reader), writer: reader.bootNonce() } : null };
+    return { isWhole, stamp: reader.bool() ? readStamp(reader) : null };
   });
   return { clockMs, horizonMs, latest, groups };
+}
+
+/** Encodes the response to {@link ASK_WRITE}. */
+export function writeReport(writer: ByteWriter, report: WriteReport): void {
+  writeReplicaTimes(writer, report);
+  writer.hex64(report.writer);
+  writer.varint(report.conflicts.size);
+  for (const [key, stamp] of report.conflicts) {
+    writer.latin1(key);
+    writeStamp(writer, stamp);
+  }
+}
+
+/** Decodes the response to {@link ASK_WRITE}. */
+export function readReport(reader: ByteReader): WriteReport {
+  const { clockMs, horizonMs, latest } = readReplicaTimes(reader);
+  const writer = reader.bootNonce();
+  const conflicts = new Map<string, Stamp>();
+  for (let left = reader.count(12); left > 0; left--)
+    conflicts.set(reader.latin1(RECORD_KEY_BYTES_MAX), readStamp(reader));
+  return { clockMs, horizonMs, latest, writer, conflicts };
+}
+
+function writeReplicaTimes(writer: ByteWriter, { clockMs, horizonMs, latest }: ReplicaTimes): void {
+  writer.varint(clockMs);
+  writer.varint(horizonMs);
+  writeTime(writer, latest);
+}
+
+function readReplicaTimes(reader: ByteReader): ReplicaTimes {
+  return { clockMs: reader.varint(), horizonMs: reader.varint(), latest: readTime(reader) };
+}
+
+function writeStamp(writer: ByteWriter, stamp: Stamp): void {
+  writeTime(writer, stamp);
+  writer.hex64(stamp.writer);
+}
+
+function readStamp(reader: ByteReader): Stamp {
+  return { ms: reader.varint(), count: reader.u16(), writer: reader.bootNonce() };
 }
 
 function writeTime(writer: ByteWriter, { ms, count }: HybridTime): void {

@@ -39,8 +39,8 @@ export class Receiving {
     this.#neighbourhood.refresh(collection);
   }
 
-  /** Merges all records of a message, and returns the ids of their collections. */
-  hear(news: ByteReader): ReadonlySet<string> {
+  /** Merges all records of a message, and returns the ids of their collections. `onRejected` gets each record that changed nothing. */
+  hear(news: ByteReader, onRejected?: (keyed: KeyedRecord) => void): ReadonlySet<string> {
     const wallMs = this.#clock.wallMs();
     const records = new RecordReader(news);
     const ids = new Set<string>();
@@ -48,19 +48,25 @@ export class Receiving {
       const keyed = records.read();
       if (!ids.has(keyed.id)) this.refresh(this.#replica.collection(keyed.id));
       ids.add(keyed.id);
-      this.#merge(keyed, wallMs, 0);
+      if (!this.#merge(keyed, wallMs, 0)) onRejected?.(keyed);
     }
     return ids;
   }
 
-  /** Answers `ASK_KEEP`. null: the records are safe, and the empty answer can leave at once. */
-  keep(question: ByteReader): DeferredAnswer | null {
-    const ids = this.hear(question);
+  /** Responds with `write` once the collections `ids` are stored. Returns null if it has written to `answer` at once. */
+  confirm(
+    ids: ReadonlySet<string>,
+    answer: ByteWriter,
+    write: (answer: ByteWriter) => void,
+  ): DeferredAnswer | null {
     if (this.isSealed) return Promise.resolve(null);
     const writes = [...ids].flatMap((id) => this.#replica.keeping?.stored(id) ?? []);
-    if (writes.length === 0) return null;
+    if (writes.length === 0) {
+      write(answer);
+      return null;
+    }
     return Promise.all(writes).then(
-      () => () => {},
+      () => write,
       () => null,
     );
   }

@@ -2,24 +2,40 @@
  * Tells the others of what was written here. All writes of a turn of the event loop travel together, and are confirmed together where somebody waits for
  * that. Who misses them fetches them later.
  */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import type { Collection } from "./collection.ts";
 import { type Demand, TooFewAnswersError } from "./consistency.ts";
 import { ANSWER_TIMEOUT_MS, type EventualPeers, type Exchanges } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
-import { ASK_KEEP } from "./questions.ts";
+import { ASK_KEEP, ASK_WRITE, readReport, type WriteReport } from "./questions.ts";
 import { Quota } from "./quota.ts";
 import { RecordWriter } from "./record-codec.ts";
 import type { KeyedRecord } from "./replica.ts";
+import type { StampInquiries } from "./stamp-inquiries.ts";
 
 /** A message of more is not added to. */
 const MESSAGE_BYTES_AIM = 128 * 1024;
 /** Who did not confirm is told again after this. */
 const RETRY_MS = 200;
 
-/** The writes of a message that wait for the same. */
-interface Waiters extends Demand {
+/** One holder's response to a message of optimistic writes. */
+export interface Confirmation {
+  readonly peer: NodeId;
+  readonly report: WriteReport;
+  /** Whether an earlier attempt to send the message to this holder has failed. */
+  readonly wasResent: boolean;
+  /** Whether this node knew of a fast clock once it had read the report. */
+  readonly revealsFastClock: boolean;
+}
+
+/** The progress of those writes in a message that have the same demand. */
+export interface Confirmations extends Demand {
+  readonly beganMs: number;
+  /** The responses so far. Only optimistic writes collect them. */
+  readonly received: readonly Confirmation[];
   readonly quota: Quota;
   /** Rejects with {@link TooFewAnswersError}. */
   readonly confirmed: Promise<void>;
@@ -28,20 +44,25 @@ interface Waiters extends Demand {
 /** What is told to the same members, as one message. */
 class Parcel {
   readonly place: Place;
+  /** The collection for which the holders report conflicts; null unless the writes are optimistic. */
+  readonly reportOn: Collection | null;
   readonly bytes = new ByteWriter();
   readonly records = new RecordWriter(this.bytes);
-  readonly waiters: Waiters[] = [];
+  readonly waiters: Confirmations[] = [];
+  readonly received: Confirmation[] = [];
   /** Keyspaces whose settings are in the message. */
   readonly introduced = new Set<string>();
 
-  constructor(place: Place) {
+  constructor(place: Place, reportOn: Collection | null) {
     this.place = place;
+    this.reportOn = reportOn;
   }
 }
 
 export class Spreading {
   readonly #node: EventualPeers;
   readonly #exchanges: Exchanges;
+  readonly #inquiries: StampInquiries;
   /** Of this turn. */
   #parcels: Parcel[] = [];
   readonly #open = new Set<Quota>();
@@ -53,40 +74,42 @@ export class Spreading {
     this.#node.flush();
   };
 
-  constructor(node: EventualPeers, exchanges: Exchanges) {
+  constructor(node: EventualPeers, exchanges: Exchanges, inquiries: StampInquiries) {
     this.#node = node;
     this.#exchanges = exchanges;
+    this.#inquiries = inquiries;
   }
 
   /**
-   * Tells the others at `place`. Resolves when as many as demanded have it, for all writes of this turn that wait for the same; null: nobody is waited for.
-   * Rejects with {@link TooFewAnswersError}. `settings` travel along, for peers that must know them before they confirm.
+   * Sends a record to the other members at `place`. Returns null if `demand` requires no confirmation. `settings` travel along, for
+   * peers that must know them before they confirm. An optimistic write passes its collection as `reportOn`.
    */
   tell(
     place: Place,
     { id, key, record }: KeyedRecord,
     demand: Demand,
     settings: KeyedRecord | null = null,
-  ): Promise<void> | null {
+    reportOn: Collection | null = null,
+  ): Confirmations | null {
     if (this.#closed || place.others.length === 0) {
-      const waiters = waitersOf(place, demand);
+      const waiters = this.#confirmationsFor(place, demand, []);
       waiters?.quota.end();
-      return waiters?.confirmed ?? null;
+      return waiters;
     }
-    const parcel = this.#parcelTo(place);
+    const parcel = this.#parcelTo(place, reportOn);
     if (settings !== null && !parcel.introduced.has(settings.key)) {
       parcel.introduced.add(settings.key);
       parcel.records.write(settings.id, settings.key, settings.record);
     }
     parcel.records.write(id, key, record);
     if (demand.consistency === "none") return null;
-    for (const { consistency, timeoutMs, confirmed } of parcel.waiters)
-      if (consistency === demand.consistency && timeoutMs === demand.timeoutMs) return confirmed;
-    const waiters = waitersOf(place, demand);
+    for (const each of parcel.waiters)
+      if (each.consistency === demand.consistency && each.timeoutMs === demand.timeoutMs) return each;
+    const waiters = this.#confirmationsFor(place, demand, parcel.received);
     if (waiters === null) return null;
     parcel.waiters.push(waiters);
     this.#open.add(waiters.quota);
-    return waiters.confirmed;
+    return waiters;
   }
 
   /** Whoever waits has waited in vain. Idempotent. */
@@ -96,18 +119,32 @@ export class Spreading {
     this.#open.clear();
   }
 
-  #parcelTo(place: Place): Parcel {
+  #confirmationsFor(
+    place: Place,
+    { consistency, timeoutMs }: Demand,
+    received: readonly Confirmation[],
+  ): Confirmations | null {
+    const needs = needsOf(consistency, place);
+    if (needs.length === 0) return null;
+    const quota = new Quota(place, needs);
+    const beganMs = this.#node.clock.nowMs();
+    return { consistency, timeoutMs, beganMs, received, quota, confirmed: confirmedBy(quota) };
+  }
+
+  #parcelTo(place: Place, reportOn: Collection | null): Parcel {
     if (this.#parcels.length === 0) this.#node.clock.defer(this.#send);
     for (let at = this.#parcels.length - 1; at >= 0; at--) {
       const parcel = this.#parcels[at];
-      if (parcel?.place === place && parcel.bytes.length < MESSAGE_BYTES_AIM) return parcel;
+      if (parcel?.place === place && parcel.reportOn === reportOn && parcel.bytes.length < MESSAGE_BYTES_AIM)
+        return parcel;
     }
-    const parcel = new Parcel(place);
+    const parcel = new Parcel(place, reportOn);
     this.#parcels.push(parcel);
     return parcel;
   }
 
-  #spread({ place, bytes, waiters }: Parcel): void {
+  #spread(parcel: Parcel): void {
+    const { place, bytes, waiters } = parcel;
     const message = bytes.take();
     if (waiters.length === 0) {
       for (const peer of place.others) this.#exchanges.tell(peer, message);
@@ -129,39 +166,46 @@ export class Spreading {
     };
     // A confirmation waits for the peer's disk, so it gets as long as the caller allows.
     const timeoutMs = Math.max(ANSWER_TIMEOUT_MS, ...waiters.map((each) => each.timeoutMs));
-    for (const peer of place.others) void this.#insist(peer, message, timeoutMs, confirmed, isOver);
+    const insist = async (peer: NodeId, wasResent: boolean): Promise<void> => {
+      if (await this.#request(peer, parcel, message, timeoutMs, wasResent)) confirmed(peer);
+      else if (!isOver() && !this.#closed)
+        this.#node.clock.setTimer(RETRY_MS, () => {
+          if (!isOver() && !this.#closed) void insist(peer, true);
+        });
+    };
+    for (const peer of place.others) void insist(peer, false);
   }
 
-  async #insist(
+  /** Sends `message` once. Resolves to null if `peer` does not confirm it. */
+  #request(
     peer: NodeId,
+    { reportOn, received }: Parcel,
     message: Uint8Array,
     timeoutMs: number,
-    confirmed: (peer: NodeId) => void,
-    isOver: () => boolean,
-  ): Promise<void> {
-    const answer = await this.#exchanges.ask(
+    wasResent: boolean,
+  ): Promise<true | null> {
+    return this.#exchanges.ask(
       peer,
       (question) => {
-        question.u8(ASK_KEEP);
+        question.u8(reportOn === null ? ASK_KEEP : ASK_WRITE);
+        if (reportOn !== null) question.latin1(reportOn.id);
         question.raw(message);
       },
-      () => true,
-      { timeoutMs },
+      (answer): true => {
+        if (reportOn === null) return true;
+        const report = readReport(answer);
+        this.#inquiries.reported(peer, reportOn, report);
+        received.push({
+          peer,
+          report,
+          wasResent,
+          revealsFastClock: this.#inquiries.knowsFastClock(reportOn),
+        });
+        return true;
+      },
+      { timeoutMs, needs: reportOn === null ? 0 : SINCE.optimisticWrites },
     );
-    if (answer !== null) confirmed(peer);
-    else if (!isOver() && !this.#closed)
-      this.#node.clock.setTimer(RETRY_MS, () => {
-        if (!isOver() && !this.#closed) void this.#insist(peer, message, timeoutMs, confirmed, isOver);
-      });
   }
-}
-
-/** null: for what lies at `place` nobody has to answer. */
-function waitersOf(place: Place, demand: Demand): Waiters | null {
-  const needs = needsOf(demand.consistency, place);
-  if (needs.length === 0) return null;
-  const quota = new Quota(place, needs);
-  return { ...demand, quota, confirmed: confirmedBy(quota) };
 }
 
 async function confirmedBy(quota: Quota): Promise<void> {

@@ -1,6 +1,7 @@
 /**
  * Finds out which timestamps a write must exceed. The later stamp wins, so a write would be lost if a replica already held a value from
  * a clock that is ahead. Unless this node is sure to know that value, it asks the holders of the key before it stamps the write.
+ * Most writes that wait for confirmations learn the same from those, and need no inquiry: see `OptimisticWrites`.
  *
  * A holder that does not respond must not block writes. The write is then stamped above everything that the holder can have, as far as
  * this node knows the other clocks. This is the exception, because such stamps also extend the keyspace's TTL.
@@ -12,11 +13,17 @@ import { type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { branchOf } from "../crdt/range-digests.ts";
 import type { Stamp } from "../crdt/stamp.ts";
 import type { Collection } from "./collection.ts";
-import type { Consistency, Demand } from "./consistency.ts";
+import { type Consistency, type Demand, TooFewAnswersError } from "./consistency.ts";
 import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
-import { type HeldStamps, readHeldStamps, type Survey, writeStampsQuestion } from "./questions.ts";
+import {
+  type HeldStamps,
+  type ReplicaTimes,
+  readHeldStamps,
+  type Survey,
+  writeStampsQuestion,
+} from "./questions.ts";
 import { Quota } from "./quota.ts";
 import type { RepairParts } from "./repair-parts.ts";
 
@@ -137,6 +144,34 @@ export class StampInquiries {
   surveyed(peer: NodeId, { clockMs, latest }: Survey): void {
     this.#heard(peer, clockMs);
     for (const [id, time] of latest) this.#parts.replica.collection(id).noteStamp(time);
+  }
+
+  /** Learns the clock and the latest stamp of `peer` from a response. */
+  reported(peer: NodeId, collection: Collection, { clockMs, latest }: ReplicaTimes): void {
+    this.#heard(peer, clockMs);
+    collection.noteStamp(latest);
+  }
+
+  /** Records that `peer` has not responded in time. */
+  markSilent(peer: NodeId): void {
+    this.#silent.add(peer);
+  }
+
+  /** Whether another member's clock, or a stamp in `collection`, is known to be ahead of this node's clock. */
+  knowsFastClock(collection: Collection): boolean {
+    const { replica, node } = this.#parts;
+    const limitMs = replica.clock.read(node.clock.wallMs()) + TOLERANCE_MS;
+    return collection.latest.ms > limitMs || this.#fastestClockMs() > limitMs;
+  }
+
+  /** Whether the confirmations of a write can replace its inquiry: it waits for some, they are likely to come, and the clocks agree. */
+  allowsOptimisticWrite(collection: Collection, place: Place, consistency: Consistency): boolean {
+    const needs = needsOf(consistency, place);
+    if (needs.length === 0 || !this.#isIntroduced(place) || this.knowsFastClock(collection)) return false;
+    if (this.#silent.size === 0) return true;
+    return new Quota(place, needs).isMetBy(
+      place.living.map(({ id }) => id).filter((id) => !this.#silent.has(id)),
+    );
   }
 
   /** Starts inquiries for those `groups` that need one. Returns null if a write can be stamped at once. The promise never rejects. */
@@ -314,8 +349,7 @@ export class StampInquiries {
       this.#silent.add(peer);
       return;
     }
-    this.#heard(peer, held.clockMs);
-    collection.noteStamp(held.latest);
+    this.reported(peer, collection, held);
     inquiry.responded.push(peer);
     inquiry.take(held);
   }
@@ -327,7 +361,7 @@ export class StampInquiries {
   #hasEnough(inquiry: Inquiry): boolean {
     if (inquiry.reports === 0 || !inquiry.isMetBy(inquiry.responded)) return false;
     if (inquiry.isRecheck) return true;
-    return this.#isIntroduced(inquiry.place) && this.#ceiling(inquiry.collection, false) === null;
+    return this.#isIntroduced(inquiry.place) && !this.knowsFastClock(inquiry.collection);
   }
 
   #findingsOf(inquiry: Inquiry, waitedMs: number): Findings {
@@ -348,7 +382,16 @@ export class StampInquiries {
   }
 }
 
-function waitOf({ timeoutMs }: Demand): number {
+/** Returns the error for a write that its holders have confirmed, but that may not have replaced their value. */
+export function lateReportError(place: Place, consistency: Consistency): TooFewAnswersError {
+  const { needed } = new Quota(place, needsOf(consistency, place));
+  const what =
+    "the write may have lost to a value with a later timestamp, which its holders did not report in time";
+  return new TooFewAnswersError(what, [], needed, false);
+}
+
+/** Returns how long a write may wait for the stamps of its holders, in milliseconds. */
+export function waitOf({ timeoutMs }: Demand): number {
   return Math.min(WAIT_MS_MAX, timeoutMs / 3);
 }
 

@@ -22,9 +22,12 @@ const KEYS = 30;
 const REPLICAS = [1, 2, 3, 3, 3, "all"] as const;
 /** The clock errors lie both below and above the largest difference that a hybrid clock adopts from a peer. */
 const SKEWS_MS = [120_000, 120_000, -120_000, 20_000, 3_600_000];
+/** This error is too small to count as a fast clock, so only the confirmations of a write reveal a later value. */
+const SMALL_SKEW_MS = 90;
 const LEVELS: readonly Consistency[] = ["none", "none", "none", "one", "quorum", "each-quorum", "all"];
 /** What happens between the first and the second write of the keys. */
 const TWISTS = ["nothing", "clock corrected", "writer cut off", "keys move", "drop"] as const;
+type Twist = (typeof TWISTS)[number] | "small error";
 const CALL_LIMIT_MS = 30_000;
 const WHOLE_LIMIT_MS = 120_000;
 
@@ -38,6 +41,8 @@ export const eventualClocks: Scenario = {
     await world.found(NODES, () => ({ deadGraceMs: 600_000 }));
     const client = clientProgram(world.fleet, world.livingSeeds()).source;
     await finish(world, client.connect(CALL_LIMIT_MS));
+    // This round comes first, because a hybrid clock stays ahead after a large error.
+    await new Round(world, "small error").runWithSmallError();
     // The linearizable workload shows that shards ignore the jump. One round is enough for that.
     world.workload.start();
     for (const twist of world.random.shuffle([...TWISTS])) {
@@ -47,14 +52,14 @@ export const eventualClocks: Scenario = {
   },
 };
 
-/** One round of the scenario. It sets one clock wrong, and uses a new keyspace that is named after the round's entry in `TWISTS`. */
+/** One round of the scenario. It sets one clock wrong, and uses a new keyspace that is named after its twist. */
 class Round {
   readonly #world: ScenarioWorld;
-  readonly #twist: (typeof TWISTS)[number];
+  readonly #twist: Twist;
   readonly #books = new KeyspaceBooks();
   readonly #keys = Array.from({ length: KEYS }, (_, at) => `key${at}`);
 
-  constructor(world: ScenarioWorld, twist: (typeof TWISTS)[number]) {
+  constructor(world: ScenarioWorld, twist: Twist) {
     this.#world = world;
     this.#twist = twist;
   }
@@ -92,9 +97,25 @@ class Round {
     await this.#check();
   }
 
-  async #configure(life: FleetLife): Promise<void> {
-    const settings = { replicas: this.#world.pick(REPLICAS) };
-    await finish(this.#world, new Keyspaces(apiOf(life)).create(this.#twist, settings));
+  /** Writes each key twice in quick succession. The keys take turns, so that a member does not learn the fast clock from another key. */
+  async runWithSmallError(): Promise<void> {
+    const world = this.#world;
+    const { lives } = world.fleet;
+    const wrong = world.pick(lives);
+    await this.#configure(wrong, world.pick([2, 3]));
+    wrong.process.wallSkewMs = SMALL_SKEW_MS;
+    for (const key of this.#keys) {
+      const second = (): Promise<void> =>
+        this.#write(apiOf(world.pick(lives)), key, world.pick(["second", null]), world.pick(LEVELS));
+      await finish(world, this.#write(apiOf(wrong), key, "first", "all").then(second));
+    }
+    wrong.process.wallSkewMs = 0;
+    await world.pass(2 * REPAIR_INTERVAL_MS);
+    await this.#check();
+  }
+
+  async #configure(life: FleetLife, replicas: number | "all" = this.#world.pick(REPLICAS)): Promise<void> {
+    await finish(this.#world, new Keyspaces(apiOf(life)).create(this.#twist, { replicas }));
   }
 
   async #drop(api: KeyspaceApi): Promise<void> {

@@ -17,15 +17,15 @@ const TWO_DAYS_MS = 2 * TOMBSTONES_KEPT_MS;
 let cluster: VirtualCluster;
 let members: VirtualMember[];
 
-/** `old` lists the members of release 0.5.0. */
-async function start(count: number, old: readonly number[] = []) {
+/** `old` lists the members that speak only `oldVersion`. */
+async function start(count: number, old: readonly number[] = [], oldVersion = 5) {
   cluster = new VirtualCluster(5);
   members = Array.from({ length: count }, (_, at) =>
     cluster.start(
       at + 1,
       [1, 2, 3].slice(0, count),
       { shards: 1, deadGraceMs: 600_000 },
-      { store: new VolatileLogStore(), ...(old.includes(at) ? { speaks: { min: 1, max: 5 } } : {}) },
+      { store: new VolatileLogStore(), ...(old.includes(at) ? { speaks: { min: 1, max: oldVersion } } : {}) },
     ),
   );
   expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
@@ -81,8 +81,8 @@ describe("a write after one from a clock that is ahead", () => {
     expect(await finalValues()).toEqual([null]);
   });
 
-  test("fails as ambiguous if its holders report that value too late", async () => {
-    await start(3);
+  test("fails as ambiguous if its holders report that value too late for its inquiry", async () => {
+    await start(3, [0], 6);
     await create({ replicas: 2 });
     const { eventual } = member(2).node;
     const collection = eventual.replica.collection("vks");
@@ -131,6 +131,127 @@ describe("a write after one from a clock that is ahead", () => {
     ]);
     expect(found).toEqual(KEYS.map(() => [1, ["new"]]));
     expect(member(0).node.eventual.replica.keyspace("ks").settings?.replicas).toBe(2);
+  });
+});
+
+describe("an optimistic write", () => {
+  const QUORUM = { consistency: "quorum", timeoutMs: 10_000 } as const;
+  const values = () => members.map(({ node }) => node.eventual.replica.get("vks", "key")?.value ?? null);
+
+  function cutOff() {
+    for (const at of [0, 1]) cluster.network.partition(member(2).address, member(at).address);
+  }
+
+  /** Starts three members, of which the last has missed a value whose stamp is `aheadMs` in the future. */
+  async function startWithMissedValue(aheadMs: number, old: readonly number[] = []) {
+    await start(3, old, 6);
+    await create({});
+    const stamp = { ms: Math.floor(cluster.clock.wallMs()) + aheadMs, count: 0, writer: writer(9) };
+    for (const at of [0, 1])
+      member(at)
+        .node.eventual.replica.collection("vks")
+        .map.merge("key", { value: "missed", stamp, expiresMs: 0 });
+  }
+
+  test("takes one round trip", async () => {
+    await start(3);
+    await create({});
+    cluster.network.setConditions({ delayMs: 10, jitterMs: 0 });
+    const beganMs = cluster.clock.nowMs();
+    const endedMs = await each((key) =>
+      space(2)
+        .put(key, "v", QUORUM)
+        .then(() => cluster.clock.nowMs()),
+    );
+    expect(Math.round((Math.max(...endedMs) - beganMs) / 20)).toBe(1);
+  });
+
+  test.each([
+    { aheadMs: 50, old: [] },
+    { aheadMs: TWO_MINUTES_MS, old: [] },
+    { aheadMs: 50, old: [0, 1] },
+  ])(
+    "replaces a value that is $aheadMs ms ahead, with the members $old on 0.6.0",
+    async ({ aheadMs, old }) => {
+      await startWithMissedValue(aheadMs, old);
+      const written = space(2).put("key", "new", { consistency: "all" });
+      expect(await cluster.settle(written.then(values))).toEqual(["new", "new", "new"]);
+    },
+  );
+
+  test("survives an earlier drop that its node has missed", async () => {
+    await start(3);
+    await create({});
+    const erasedMs = Math.floor(cluster.clock.wallMs()) + 50;
+    for (const at of [0, 1])
+      member(at).node.eventual.replica.collection("vks").configure({ settings: null, erasedMs });
+    const written = space(2).put("key", "new", { consistency: "all" });
+    expect(await cluster.settle(written.then(values))).toEqual(["new", "new", "new"]);
+  });
+
+  test.each(["none", "quorum"] as const)(
+    "stays before a read and a write at %s that do not await it",
+    async (consistency) => {
+      await startWithMissedValue(50);
+      const ks = space(2);
+      const calls = [ks.put("key", "1", QUORUM), ks.get("key", QUORUM), ks.put("key", "2", { consistency })];
+      expect(await cluster.settle(Promise.all(calls))).toEqual([
+        undefined,
+        expect.stringMatching(/^[12]$/),
+        undefined,
+      ]);
+      await cluster.run(100);
+      expect(values()).toEqual(["2", "2", "2"]);
+    },
+  );
+
+  test("stays before a drop that does not await it", async () => {
+    await startWithMissedValue(TWO_MINUTES_MS);
+    await cluster.settle(Promise.all([space(2).put("key", "1", QUORUM), new Keyspaces(door(2)).drop("ks")]));
+    await cluster.run(3 * REPAIR_INTERVAL_MS);
+    expect(values()).toEqual([null, null, null]);
+  });
+
+  test("does not undo a holder's reaction to it", async () => {
+    await start(3);
+    await create({});
+    cluster.network.stallStreams(member(2).address, member(0).address);
+    const written = space(2).put("key", "job", { consistency: "all" });
+    expect(await cluster.until(() => values()[1] === "job", 1_000)).toBe(true);
+    await cluster.settle(space(1).put("key", "done", { consistency: "all" }));
+    cluster.network.heal();
+    expect(await cluster.settle(written.then(values))).toEqual(["done", "done", "done"]);
+  });
+
+  test("fails as ambiguous if it has lost and a later call has stopped waiting for it", async () => {
+    await startWithMissedValue(TWO_MINUTES_MS);
+    cutOff();
+    const written = space(2).put("key", "1", QUORUM);
+    await cluster.settle(space(2).put("key", "2"));
+    cluster.network.heal();
+    await expect(cluster.settle(written)).rejects.toMatchObject({
+      ambiguous: true,
+      message: expect.stringContaining("later timestamp"),
+    });
+    expect(values()).not.toContain("1");
+  });
+
+  test("delays other calls only once while its holders are unreachable", async () => {
+    await start(3);
+    await create({});
+    cutOff();
+    const first = space(2).put("key", "1", QUORUM);
+    expect(await cluster.settle(space(2).get("key"))).toBe("1");
+    const second = space(2).put("key", "2", QUORUM);
+    const beganMs = cluster.clock.nowMs();
+    const endedMs = await cluster.settle(
+      space(2)
+        .get("key")
+        .then(() => cluster.clock.nowMs()),
+    );
+    expect(endedMs - beganMs).toBeLessThan(5);
+    cluster.network.heal();
+    await cluster.settle(Promise.all([first, second]));
   });
 });
 

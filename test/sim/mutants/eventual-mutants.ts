@@ -122,6 +122,19 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["eventual-order"],
   },
   {
+    name: "beaten-write-keeps-its-stamp",
+    what: "A write that was sent without an inquiry is acknowledged, although a holder has reported a later value.",
+    edits: [
+      {
+        file: "src/keyspaces/eventual/optimistic-writes.ts",
+        find: "report.conflicts.get(key)",
+        replace: "undefined",
+      },
+    ],
+    world: "eventual-clocks",
+    caughtBy: ["eventual-order"],
+  },
+  {
     name: "silent-holder-holds-nothing",
     what: "A write whose holders do not respond is stamped by the local clock, although another clock is known to be ahead.",
     edits: [

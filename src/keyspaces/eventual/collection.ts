@@ -40,6 +40,8 @@ export class Collection {
   readonly #compared = new Set<NodeId>();
   /** Counts how often parts were added. */
   generation = 0;
+  /** The accounted bytes of the records. The replica keeps them up to date. */
+  bytes = 0;
   #latest = TIME_ZERO;
 
   constructor(id: string, floorMs: number, listener: LwwListener) {

@@ -172,7 +172,11 @@ export class Eventual {
     if (this.#optimistic.isPending(collection, key) || this.#queue.isBusy(collection.name, key)) return false;
     const owners = this.#neighbourhood.refresh(collection);
     const place = owners.at(owners.isUniform ? 0 : branchOf(key));
-    return this.#inquiries.allowsOptimisticWrite(collection, place, consistency);
+    // The first write of a turn checks the clocks for the others.
+    return (
+      this.#spreading.hasUnsent(collection, place, consistency) ||
+      this.#inquiries.allowsOptimisticWrite(collection, place, consistency)
+    );
   }
 
   /**

@@ -16,13 +16,14 @@ import type { KeyedRecord } from "./replica.ts";
 import type { Confirmation, Confirmations } from "./spreading.ts";
 import { lateReportError, type StampInquiries, waitOf } from "./stamp-inquiries.ts";
 
-/** A write whose stamp may still change. */
-interface PendingWrite {
+/** Writes that share their confirmations, and therefore one promise. Their stamps may change until `isFinal`. */
+interface Batch {
   readonly collection: Collection;
   readonly place: Place;
-  readonly written: KeyedRecord;
   readonly confirmations: Confirmations;
-  /** Set once another call waits for this write. */
+  readonly writes: KeyedRecord[];
+  readonly done: Promise<void>;
+  /** Set once another call waits for one of the writes. */
   barrier: { readonly passed: Promise<void>; readonly pass: () => void; readonly timer: Timer } | null;
   isFinal: boolean;
 }
@@ -35,7 +36,9 @@ export class OptimisticWrites {
   readonly #deps: RepairParts;
   readonly #inquiries: StampInquiries;
   readonly #replicate: Replicate;
-  readonly #pending = new Map<Collection, Map<string, PendingWrite>>();
+  readonly #batches = new Map<Confirmations, Batch>();
+  /** The batch of each key whose stamp is not final. */
+  readonly #pending = new Map<Collection, Map<string, Batch>>();
 
   constructor(deps: RepairParts, inquiries: StampInquiries, replicate: Replicate) {
     this.#deps = deps;
@@ -47,25 +50,22 @@ export class OptimisticWrites {
     return this.#pending.get(collection)?.has(key) ?? false;
   }
 
-  /** Resolves when the required holders have `written` with a stamp above their earlier values. Rejects with `TooFewAnswersError`. */
+  /**
+   * Resolves when the required holders have `written`, and the other writes with these `confirmations`, with stamps above their earlier
+   * values. Rejects with `TooFewAnswersError`.
+   */
   confirm(
     collection: Collection,
     place: Place,
     written: KeyedRecord,
     confirmations: Confirmations,
   ): Promise<void> {
-    const write: PendingWrite = { collection, place, written, confirmations, barrier: null, isFinal: false };
+    const batch = this.#batches.get(confirmations) ?? this.#open(collection, place, confirmations);
+    batch.writes.push(written);
     const byKey = this.#pending.get(collection);
-    if (byKey === undefined) this.#pending.set(collection, new Map([[written.key, write]]));
-    else byKey.set(written.key, write);
-    return confirmations.confirmed.then(
-      () =>
-        confirmations.received.some(revealsFastClock) ? this.#inquire(write) : this.#complete(write, null),
-      (error: unknown) => {
-        this.#finalize(write);
-        throw error;
-      },
-    );
+    if (byKey === undefined) this.#pending.set(collection, new Map([[written.key, batch]]));
+    else byKey.set(written.key, batch);
+    return batch.done;
   }
 
   /**
@@ -74,14 +74,35 @@ export class OptimisticWrites {
    */
   whenFinal(collection: Collection, keys: readonly string[] | null): Promise<unknown> | null {
     const byKey = this.#pending.get(collection);
-    if (byKey === undefined || byKey.size === 0) return null;
-    const writes = keys === null ? [...byKey.values()] : keys.flatMap((key) => byKey.get(key) ?? []);
-    return writes.length === 0 ? null : Promise.all(writes.map((write) => this.#barrierOf(write)));
+    if (byKey === undefined) return null;
+    const batches = keys === null ? [...byKey.values()] : keys.flatMap((key) => byKey.get(key) ?? []);
+    return batches.length === 0 ? null : Promise.all(batches.map((batch) => this.#barrierOf(batch)));
   }
 
-  #barrierOf(write: PendingWrite): Promise<void> {
-    if (write.barrier !== null) return write.barrier.passed;
-    const { place, confirmations } = write;
+  #open(collection: Collection, place: Place, confirmations: Confirmations): Batch {
+    const done = confirmations.confirmed.then(
+      () => this.#complete(batch),
+      (error: unknown) => {
+        this.#finalize(batch);
+        throw error;
+      },
+    );
+    const batch: Batch = {
+      collection,
+      place,
+      confirmations,
+      writes: [],
+      done,
+      barrier: null,
+      isFinal: false,
+    };
+    this.#batches.set(confirmations, batch);
+    return batch;
+  }
+
+  #barrierOf(batch: Batch): Promise<void> {
+    if (batch.barrier !== null) return batch.barrier.passed;
+    const { place, confirmations } = batch;
     let pass: () => void = () => {};
     const passed = new Promise<void>((resolve) => {
       pass = resolve;
@@ -89,61 +110,73 @@ export class OptimisticWrites {
     const timer = this.#deps.node.clock.setTimer(waitOf(confirmations), () => {
       for (const { id } of place.living)
         if (!confirmations.received.some(({ peer }) => peer === id)) this.#inquiries.markSilent(id);
-      this.#finalize(write);
+      this.#finalize(batch);
     });
-    write.barrier = { passed, pass, timer };
+    batch.barrier = { passed, pass, timer };
     return passed;
   }
 
-  /** Asks all holders. A clock is far ahead, so a holder that has not confirmed the write may have a later value. */
-  async #inquire(write: PendingWrite): Promise<void> {
-    const { key } = write.written;
-    const findings = await this.#inquiries.begin(write.collection, [key], this.#remaining(write));
-    await this.#complete(write, findings?.above(key) ?? null);
+  /** Sends those writes of a confirmed batch again that have lost. */
+  async #complete(batch: Batch): Promise<void> {
+    const { collection, writes } = batch;
+    const { received } = batch.confirmations;
+    // If a clock is far ahead, a holder that has not confirmed the batch may have later values too.
+    const findings = received.some(({ revealsFastClock }) => revealsFastClock)
+      ? await this.#inquiries.begin(
+          collection,
+          writes.map(({ key }) => key),
+          this.#remaining(batch),
+        )
+      : null;
+    // A repair may have delivered a write before it was resent, so the later value may be a reaction to it.
+    const mayRestamp =
+      !batch.isFinal && !this.#deps.replica.isClosed && !received.some(({ wasResent }) => wasResent);
+    this.#finalize(batch);
+    const repeated: Promise<void>[] = [];
+    for (const written of writes) {
+      const above = timeToExceed(written, received, findings?.above(written.key) ?? null);
+      if (above === null) continue;
+      repeated.push(
+        mayRestamp
+          ? this.#restamp(batch, written, above)
+          : this.#failUnlessOverwrittenHere(batch, written, above),
+      );
+    }
+    if (repeated.length > 0) await Promise.all(repeated);
   }
 
-  /** Stamps the write again if it has lost. `inquired` is the result of an additional inquiry. */
-  #complete(write: PendingWrite, inquired: HybridTime | null): Promise<void> | undefined {
-    const { written, confirmations, isFinal } = write;
-    this.#finalize(write);
-    const above = timeToExceed(written, confirmations.received, inquired);
-    if (above === null) return undefined;
+  #restamp(batch: Batch, { id, key, record }: KeyedRecord, above: HybridTime): Promise<void> {
     const { replica, node } = this.#deps;
-    // A repair may have delivered the write before it was resent, so the later value may be a reaction to it.
-    if (isFinal || replica.isClosed || confirmations.received.some(({ wasResent }) => wasResent))
-      return this.#failUnlessOverwrittenHere(write, above);
-    const { id, key, record } = written;
     const restamped = replica.write(id, key, record.value, record.expiresMs, node.clock.wallMs(), above);
-    return this.#replicate(restamped, this.#remaining(write));
+    return this.#replicate(restamped, this.#remaining(batch));
   }
 
   /** A write that cannot be stamped again still succeeds if a later write of this node has replaced it and exceeds `above`. */
-  #failUnlessOverwrittenHere(write: PendingWrite, above: HybridTime): Promise<void> {
-    const { collection, place, written, confirmations } = write;
-    const record = collection.map.get(written.key);
+  #failUnlessOverwrittenHere(batch: Batch, written: KeyedRecord, above: HybridTime): Promise<void> {
+    const record = batch.collection.map.get(written.key);
     const { stamp } = written.record;
     const isOverwritten =
-      write.barrier !== null && record?.stamp.writer === stamp.writer && isAfter(record.stamp, stamp);
+      batch.barrier !== null && record?.stamp.writer === stamp.writer && isAfter(record.stamp, stamp);
     if (!isOverwritten || isAfter(above, record.stamp))
-      return Promise.reject(lateReportError(place, confirmations.consistency));
-    return this.#replicate({ ...written, record }, this.#remaining(write));
+      return Promise.reject(lateReportError(batch.place, batch.confirmations.consistency));
+    return this.#replicate({ ...written, record }, this.#remaining(batch));
   }
 
-  #remaining({ confirmations }: PendingWrite): Demand {
+  #remaining({ confirmations }: Batch): Demand {
     return remainingDemand(confirmations, this.#deps.node.clock.nowMs() - confirmations.beganMs);
   }
 
-  #finalize(write: PendingWrite): void {
-    if (write.isFinal) return;
-    write.isFinal = true;
-    this.#pending.get(write.collection)?.delete(write.written.key);
-    write.barrier?.timer.cancel();
-    write.barrier?.pass();
+  #finalize(batch: Batch): void {
+    if (batch.isFinal) return;
+    batch.isFinal = true;
+    const { collection, confirmations, writes, barrier } = batch;
+    this.#batches.delete(confirmations);
+    const byKey = this.#pending.get(collection);
+    if (byKey?.size === writes.length) this.#pending.delete(collection);
+    else for (const { key } of writes) byKey?.delete(key);
+    barrier?.timer.cancel();
+    barrier?.pass();
   }
-}
-
-function revealsFastClock(confirmation: Confirmation): boolean {
-  return confirmation.revealsFastClock;
 }
 
 /** Returns the time that a second stamp must exceed, or null if the first stamp has won. */

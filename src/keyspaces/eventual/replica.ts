@@ -63,7 +63,6 @@ export class Replica {
   /** Accounted bytes, and what they take of V8's heap. */
   bytes = 0;
   heapBytes = 0;
-  readonly #collectionBytes = new Map<string, number>();
 
   constructor(writer: BootNonce, tombstonesKeptMs = TOMBSTONES_KEPT_MS) {
     this.clock = new HybridClock(writer);
@@ -122,7 +121,7 @@ export class Replica {
       const bytesBefore = this.bytes;
       this.#count(key, before, -1);
       this.#count(key, now, 1);
-      this.#collectionBytes.set(id, this.bytesOf(id) + this.bytes - bytesBefore);
+      made.bytes += this.bytes - bytesBefore;
       if (id === SETTINGS_ID) this.#follow(key, now);
       if (this.#listeners.size > 0)
         for (const listener of this.#listeners.keys()) listener(made, key, now, before);
@@ -286,7 +285,7 @@ export class Replica {
 
   /** Returns the accounted bytes of one collection. */
   bytesOf(id: string): number {
-    return this.#collectionBytes.get(id) ?? 0;
+    return this.#collections.get(id)?.bytes ?? 0;
   }
 
   #follow(name: string, now: LwwRecord | undefined): void {

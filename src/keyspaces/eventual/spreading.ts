@@ -6,7 +6,7 @@ import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Collection } from "./collection.ts";
-import { type Demand, TooFewAnswersError } from "./consistency.ts";
+import { type Consistency, type Demand, TooFewAnswersError } from "./consistency.ts";
 import { ANSWER_TIMEOUT_MS, type EventualPeers, type Exchanges } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
@@ -110,6 +110,14 @@ export class Spreading {
     parcel.waiters.push(waiters);
     this.#open.add(waiters.quota);
     return waiters;
+  }
+
+  /** Whether an optimistic write with these terms waits for the end of this turn. */
+  hasUnsent(collection: Collection, place: Place, consistency: Consistency): boolean {
+    for (const parcel of this.#parcels)
+      if (parcel.place === place && parcel.reportOn === collection)
+        return parcel.waiters[0]?.consistency === consistency;
+    return false;
   }
 
   /** Whoever waits has waited in vain. Idempotent. */

@@ -44,18 +44,16 @@ export function meteredKeyspaces(
     const metered = (...args: readonly unknown[]): unknown => {
       const startedMs = clock.nowMs();
       const request = { isWrite: kind === "write", summary: () => summaryOf(name, args) };
-      const record = (error: CremaError | null): void =>
-        recordOutcome(recorder, request, clock.nowMs() - startedMs, error);
-      const result = call(...args) as Promise<unknown>;
+      const result = Reflect.apply(api[name as keyof KeyspaceApi], api, args) as Promise<unknown>;
       // Only a CremaError is recorded. Any other error means that an argument was invalid and no request was made. The caller
       // gets the rejection in both cases.
       return result.then(
         (value) => {
-          record(null);
+          recordOutcome(recorder, request, clock.nowMs() - startedMs, null);
           return value;
         },
         (error: unknown) => {
-          if (error instanceof CremaError) record(error);
+          if (error instanceof CremaError) recordOutcome(recorder, request, clock.nowMs() - startedMs, error);
           return rethrowForCaller(error);
         },
       );

@@ -14,7 +14,6 @@ export interface BenchArguments {
   readonly shards: readonly Shards[];
   readonly only: RegExp;
   readonly profile: string | null;
-  readonly against: string | null;
   readonly svg: string | null;
 }
 
@@ -28,7 +27,6 @@ export const USAGE = `npm run bench -- [options]
   --json          [{ "name", "ours", "peer", "ratio", "unit", "shards" }] instead of tables
   --svg DIR       writes the plot of the applications, applications.svg, there
   --list          names of the rows
-  --against DIR   only SET and GET, against the build in another checkout
   --profile DIR   the first of our nodes leaves a .cpuprofile and its log with garbage collections there`;
 
 const PAIRS_DEFAULT = "5";
@@ -49,7 +47,6 @@ export function readArguments(argv: readonly string[]): BenchArguments {
       shards: { type: "string", default: "16" },
       only: { type: "string", default: "" },
       profile: { type: "string" },
-      against: { type: "string" },
       svg: { type: "string" },
     },
   });
@@ -63,7 +60,6 @@ export function readArguments(argv: readonly string[]): BenchArguments {
     shards: values.shards.split(",").map(shardsOf),
     only: new RegExp(values.only, "i"),
     profile: values.profile ?? null,
-    against: values.against ?? null,
     svg: values.svg ?? null,
   };
 }

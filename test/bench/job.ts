@@ -16,6 +16,8 @@ export interface Data {
   /** A power of two or ten, or a product of them. @see scattered */
   readonly keys: number;
   readonly valueBytes: number;
+  /** Whether the values are random text, which LZ4 cannot compress. */
+  readonly isRandom?: boolean;
 }
 
 export const DEFAULT_DATA: Data = Object.freeze({ firstKey: 0, keys: KEY_COUNT, valueBytes: VALUE_BYTES });
@@ -94,7 +96,7 @@ export interface RedisBenchmarkWork {
 /** A program with so many tasks, each of which awaits one call after the other, through one client of a library. */
 export interface LibraryWork {
   readonly type: "library";
-  readonly library: "crema" | "ioredis";
+  readonly library: "crema" | "ioredis" | "http";
   readonly command: "SET" | "GET";
   readonly tasks: number;
 }

@@ -13,7 +13,7 @@ import { type Circumstances, type Measurement, measure } from "./measuring.ts";
 import { type Pair, type PairedRun, runPairs } from "./pairing.ts";
 import { findPrograms, missingFor, type Program, type Programs } from "./programs.ts";
 import { applicationMeanOf, applicationPlotOf, metricsOf, type RowResult, tablesOf } from "./report.ts";
-import { ROWS, ROWS_AGAINST_BUILD, type Row, type Side } from "./rows.ts";
+import { ROWS, type Row, type Side } from "./rows.ts";
 import { type Performer, Stage } from "./stage.ts";
 
 const WARM_UP_SECONDS = 0.5;
@@ -22,7 +22,7 @@ const PAIRS_FOR_PUBLICATION = 5;
 const warmCommands = new WeakMap<Performer, Set<string>>();
 
 const given = understood(() => readArguments(process.argv.slice(2)), USAGE);
-const rows = (given.against === null ? ROWS : ROWS_AGAINST_BUILD).filter(({ name }) => given.only.test(name));
+const rows = ROWS.filter(({ name }) => given.only.test(name));
 if (rows.length === 0) {
   console.error(`no row's name matches ${given.only}: npm run bench -- --list names them all`);
   process.exitCode = 2;
@@ -56,7 +56,7 @@ async function run(): Promise<number> {
 
 /** Runs all rows on clusters with these shards. Appends the rows that fail to `failures`. */
 async function runRows(shards: Shards, programs: Programs, failures: string[]): Promise<RowResult[]> {
-  const stage = new Stage(programs, given.profile, shards, given.against ?? undefined, given.readLeases);
+  const stage = new Stage(programs, given.profile, shards, ".", given.readLeases);
   const interrupt = (): void => void stage.close().finally(() => process.exit(130));
   process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   const results: RowResult[] = [];

@@ -39,8 +39,8 @@ export async function measure(
   { duration, pids, programs, expectRunning }: Circumstances,
 ): Promise<Measurement> {
   const { work } = side;
-  const isDirect = work.type === "library" && work.library === "crema";
-  const doors = isDirect ? (cluster.clusterPorts ?? []) : cluster.ports;
+  const portsByLibrary = { crema: cluster.clusterPorts, http: cluster.httpPorts, ioredis: cluster.ports };
+  const doors = work.type === "library" ? (portsByLibrary[work.library] ?? []) : cluster.ports;
   const ports = side.oneDoor ? doors.slice(0, 1) : doors;
   const own = [process.pid, ...pids];
   let loadPid = worker.pid;

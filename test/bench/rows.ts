@@ -3,7 +3,14 @@
  * clusters are started when they are needed and ended when they are not.
  */
 import type { ClusterKind } from "./clusters/cluster.ts";
-import { DEFAULT_DATA, type DeedName, type EtcdWork, type RespWork, type Work } from "./job.ts";
+import {
+  DEFAULT_DATA,
+  type DeedName,
+  type EmbeddedWork,
+  type EtcdWork,
+  type RespWork,
+  type Work,
+} from "./job.ts";
 import { APPLICATION_NAMES } from "./load/applications.ts";
 
 export interface Side {
@@ -109,8 +116,41 @@ export const ROWS: readonly Row[] = [
   ...embedded(),
 ];
 
-/** Instead of these, for `--against`. */
-export const ROWS_AGAINST_BUILD: readonly Row[] = setAndGet("", "crema", "the other build", "crema-other");
+/** The rows of `release.ts`, which runs each on two builds. Every interface has at least one. */
+export const RELEASE_ROWS: Readonly<Record<string, Side>> = {
+  "Redis SET, 64 x P=1": side("crema", resp("SET", 64, 1)),
+  "Redis SET, 64 x P=16": side("crema", resp("SET", 64, 16)),
+  "Redis GET, 64 x P=1": side("crema", resp("GET", 64, 1)),
+  "Redis GET, 64 x P=16": side("crema", resp("GET", 64, 16)),
+  "Redis HSET": side("crema", resp("HSET", 64, 1)),
+  "Redis MULTI of two shards": side("crema", resp("MULTI of two shards", 64, 1)),
+  "Redis EVAL": side("crema", resp("EVAL", 64, 1)),
+  "Redis PUBLISH": side("crema", { ...resp("PUBLISH", 8, 1), subscribers: 100 }),
+  "HTTP PUT": side("crema", { type: "library", library: "http", command: "SET", tasks: 16 }),
+  "HTTP GET": side("crema", { type: "library", library: "http", command: "GET", tasks: 16 }),
+  "CremaClient put()": side("crema", { type: "library", library: "crema", command: "SET", tasks: 64 }),
+  "CremaClient consistentGet()": side("crema", {
+    type: "library",
+    library: "crema",
+    command: "GET",
+    tasks: 64,
+  }),
+  "SET with a change stream": side("crema-followed", resp("SET", 64, 16)),
+  "synced SET of 4 KiB": side("crema-durable", {
+    ...resp("SET", 64, 1),
+    data: { ...DEFAULT_DATA, keys: 10_000, valueBytes: 4_096, isRandom: true },
+  }),
+  "CremaNode put()": side("embedded-three", inProcess("put", 64)),
+  "CremaNode get()": side("embedded-three", inProcess("get", 1)),
+  "eventual put(), none": side("embedded-three", { ...inProcess("put", 64), eventual: "none" }),
+  "eventual put(), quorum": side("embedded-three", { ...inProcess("put", 64), eventual: "quorum" }),
+  "LocalStore set()": side("local-store", inProcess("put", 1)),
+  "LocalStore get()": side("local-store", inProcess("peek", 1)),
+};
+
+function inProcess(command: EmbeddedWork["command"], outstanding: number): EmbeddedWork {
+  return { type: "embedded", command, outstanding, eventual: null };
+}
 
 function writesAgainstEtcd(name: string, cluster: ClusterKind): readonly Row[] {
   const shapes = [

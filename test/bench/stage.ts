@@ -33,22 +33,22 @@ export interface Performer {
 export class Stage {
   readonly #programs: Programs;
   readonly #profileDirectory: string | null;
-  readonly #otherCheckout: string;
+  readonly #checkout: string;
   readonly #running = new Map<ClusterKind, Performer>();
-  readonly #shape: Pick<CremaOptions, "nodes" | "shards" | "flags">;
+  readonly #shape: Pick<CremaOptions, "nodes" | "shards" | "flags" | "checkout">;
   readonly #readLeases: boolean;
 
-  /** `otherCheckout`: the build that this one is compared with. */
+  /** `checkout` is the folder of the build whose nodes and clients run. */
   constructor(
     programs: Programs,
     profileDirectory: string | null,
     shards: number | "auto",
-    otherCheckout = ".",
+    checkout = ".",
     readLeases = false,
   ) {
-    this.#shape = { nodes: NODES, shards, flags: leaseFlags(readLeases) };
+    this.#shape = { nodes: NODES, shards, flags: leaseFlags(readLeases), checkout };
     this.#readLeases = readLeases;
-    this.#otherCheckout = otherCheckout;
+    this.#checkout = checkout;
     this.#programs = programs;
     this.#profileDirectory = profileDirectory;
   }
@@ -93,7 +93,8 @@ export class Stage {
     };
     try {
       const worker =
-        cluster.inside ?? (await WorkerProcess.start(`the load of ${kind}`, "./load/load-main.js"));
+        cluster.inside ??
+        (await WorkerProcess.start(`the load of ${kind}`, "./load/load-main.js", [], this.#checkout));
       const closeBoth = async () => {
         worker.close();
         await close();
@@ -115,14 +116,6 @@ export class Stage {
     switch (kind) {
       case "crema":
         return startCrema({ ...this.#shape, dataDirectory: null, profileDirectory });
-      case "crema-other":
-        return startCrema({
-          ...this.#shape,
-          dataDirectory: null,
-          profileDirectory: null,
-          flags: {},
-          checkout: this.#otherCheckout,
-        });
       case "crema-durable":
         return startCrema({ ...this.#shape, dataDirectory: directory, profileDirectory });
       case "crema-secret":
@@ -140,7 +133,9 @@ export class Stage {
           flags: { ...this.#shape.flags, "max-memory": CACHE_MEMORY },
         });
       case "crema-followed":
-        return startCrema({ ...this.#shape, dataDirectory: null, profileDirectory }).then(withSubscriber);
+        return startCrema({ ...this.#shape, dataDirectory: null, profileDirectory }).then((cluster) =>
+          withSubscriber(cluster, this.#checkout),
+        );
       case "etcd":
         return startEtcd(pathOf(etcd), directory);
       case "redis":
@@ -156,16 +151,17 @@ export class Stage {
       case "bare-one":
         return startBare(1, null);
       case "embedded-one":
-        return startEmbedded(1, this.#shape.shards, this.#readLeases);
+        return startEmbedded(this.#checkout, 1, this.#shape.shards, this.#readLeases);
       case "embedded-three":
-        return startEmbedded(3, this.#shape.shards, this.#readLeases);
+        return startEmbedded(this.#checkout, 3, this.#shape.shards, this.#readLeases);
       case "embedded-follower":
-        return startEmbedded(3, this.#shape.shards, this.#readLeases, "follower");
+        return startEmbedded(this.#checkout, 3, this.#shape.shards, this.#readLeases, "follower");
       case "embedded-near":
-        return startEmbedded(1, this.#shape.shards, this.#readLeases, "near");
+        return startEmbedded(this.#checkout, 1, this.#shape.shards, this.#readLeases, "near");
       case "map":
       case "lru-cache":
-        return startLocal(kind);
+      case "local-store":
+        return startLocal(this.#checkout, kind);
     }
   }
 }

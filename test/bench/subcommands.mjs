@@ -22,6 +22,7 @@ export const SUBCOMMANDS = new Map(
     prices: { file: "flat/prices.ts", summary: "what each part of a node adds to a request" },
     profile: { file: "profile-summary.ts", summary: "a summary of a .cpuprofile" },
     queue: { file: "queue.ts", summary: "BullMQ jobs per second" },
+    release: { file: "release.ts", summary: "processor time per operation against an earlier release" },
     replace: { file: "replace.ts", summary: "the time to replace a node" },
     replica: { file: "replica.ts", summary: "first sync and lag of a read replica" },
     restore: { file: "restore.ts", summary: "restoring a fleet from a backup" },
@@ -39,8 +40,12 @@ export const SUBCOMMANDS = new Map(
   }),
 );
 
-/** Splits a command line into the name of a subcommand and its arguments. A line that is empty or begins with a flag runs `compare`. */
+/**
+ * Splits a command line into the name of a subcommand and its arguments. A line that is empty or begins with a flag runs `compare`,
+ * or `release` if it has `--against`.
+ */
 export function splitSubcommand(argv) {
   const [first = "-", ...rest] = argv;
-  return first.startsWith("-") ? { name: "compare", args: argv } : { name: first, args: rest };
+  if (!first.startsWith("-")) return { name: first, args: rest };
+  return { name: argv.includes("--against") ? "release" : "compare", args: argv };
 }

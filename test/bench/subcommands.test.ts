@@ -26,5 +26,6 @@ it("every subcommand has a program, which is compiled if Node.js runs it", () =>
 it("flags without a subcommand run the comparison", () => {
   expect(splitSubcommand([])).toEqual({ name: "compare", args: [] });
   expect(splitSubcommand(["--only", "queue"])).toEqual({ name: "compare", args: ["--only", "queue"] });
+  expect(splitSubcommand(["--against", ".."]).name).toBe("release");
   expect(splitSubcommand(["queue", "--jobs", "1"])).toEqual({ name: "queue", args: ["--jobs", "1"] });
 });

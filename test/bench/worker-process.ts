@@ -36,10 +36,19 @@ export class WorkerProcess {
     child.on("exit", (code, signal) => this.#onEnd(new Error(`${label} ended, ${signal ?? `code ${code}`}`)));
   }
 
-  /** `program`: compiled, beside this file. Resolves once it is ready for jobs. */
-  static async start(label: string, program: string, argv: readonly string[] = []): Promise<WorkerProcess> {
+  /** `program`: compiled, beside this file. It loads Crema from `checkout`. Resolves once it is ready for jobs. */
+  static async start(
+    label: string,
+    program: string,
+    argv: readonly string[] = [],
+    checkout = ".",
+  ): Promise<WorkerProcess> {
     const path = fileURLToPath(new URL(program, import.meta.url));
-    const child = fork(path, [...argv], { execArgv: [], stdio: ["ignore", "inherit", "inherit", "ipc"] });
+    const child = fork(path, [...argv], {
+      cwd: checkout,
+      execArgv: [],
+      stdio: ["ignore", "inherit", "inherit", "ipc"],
+    });
     const worker = new WorkerProcess(label, child);
     await worker.#until((message) => (message.type === "ready" ? message : null));
     return worker;

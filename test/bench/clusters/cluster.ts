@@ -9,7 +9,6 @@ export type ClusterKind =
   | "crema-secret"
   | "crema-followed"
   | "crema-cache"
-  | "crema-other"
   | "etcd"
   | "redis"
   | "redis-cache"
@@ -21,6 +20,7 @@ export type ClusterKind =
   | "embedded-three"
   | "embedded-near"
   | "embedded-follower"
+  | "local-store"
   | "map"
   | "lru-cache";
 
@@ -29,6 +29,8 @@ export interface Cluster {
   readonly ports: readonly number[];
   /** Where nodes and clients of the product connect; absent: it is not the product. */
   readonly clusterPorts?: readonly number[];
+  /** The HTTP ports of Crema's nodes. */
+  readonly httpPorts?: readonly number[];
   /** Server processes, except the one of `inside`. */
   readonly pids: readonly number[];
   /** The process that does the jobs; null: a load process of its own does. */

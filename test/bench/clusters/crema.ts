@@ -80,6 +80,7 @@ export async function startCrema({
       ports: nodes.map((node) => node.respPort),
       status: () => first.status(),
       clusterPorts: nodes.map(({ ready }) => Number(ready.cluster.split(":").at(-1))),
+      httpPorts: nodes.map(({ ready }) => Number(ready.http.split(":").at(-1))),
       pids: nodes.map(({ server }) => server.pid),
       inside: null,
       expectRunning: () => nodes.forEach(({ server }) => void server.expectRunning()),

@@ -11,6 +11,7 @@ const PROGRAM = "./embedded/embedded-main.js";
 
 /** With the role `near`, the working program has a near cache. With `follower`, the last program does the work. */
 export async function startEmbedded(
+  checkout: string,
   nodes: number,
   shards: Shards,
   readLeases: boolean,
@@ -19,14 +20,19 @@ export async function startEmbedded(
   const ports = await freePorts(nodes);
   // Each is ready once all are members, so nobody waits for another one here.
   const starting = ports.map((port, at) =>
-    WorkerProcess.start(`embedded node ${at + 1}`, PROGRAM, [
-      role,
-      String(nodes),
-      String(shards),
-      String(readLeases),
-      String(port),
-      ...(at === 0 ? [] : [`127.0.0.1:${ports[0]}`]),
-    ]),
+    WorkerProcess.start(
+      `embedded node ${at + 1}`,
+      PROGRAM,
+      [
+        role,
+        String(nodes),
+        String(shards),
+        String(readLeases),
+        String(port),
+        ...(at === 0 ? [] : [`127.0.0.1:${ports[0]}`]),
+      ],
+      checkout,
+    ),
   );
   const started = await Promise.allSettled(starting);
   const workers = started.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
@@ -43,8 +49,11 @@ export async function startEmbedded(
   return { ports: [], pids: others.map(({ pid }) => pid), inside, expectRunning: () => {}, close };
 }
 
-/** A plain Map, or an `lru-cache`, instead. */
-export async function startLocal(kind: "map" | "lru-cache"): Promise<Cluster> {
-  const inside = await WorkerProcess.start(`the ${kind}`, PROGRAM, [kind]);
+/** Starts the same program with a `Map`, an `lru-cache` or a `LocalStore` instead of a node. */
+export async function startLocal(
+  checkout: string,
+  kind: "map" | "lru-cache" | "local-store",
+): Promise<Cluster> {
+  const inside = await WorkerProcess.start(`the ${kind}`, PROGRAM, [kind], checkout);
   return { ports: [], pids: [], inside, expectRunning: () => {}, close: async () => inside.close() };
 }

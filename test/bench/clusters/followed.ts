@@ -13,9 +13,10 @@ console.log("started");
 for await (const batch of feed);
 `;
 
-export async function withSubscriber(cluster: Cluster): Promise<Cluster> {
+export async function withSubscriber(cluster: Cluster, checkout: string): Promise<Cluster> {
   const nodes = (cluster.clusterPorts ?? []).map((port) => `127.0.0.1:${port}`);
   const child = spawn(process.execPath, ["--input-type=module", "-e", SUBSCRIBER, ...nodes], {
+    cwd: checkout,
     stdio: ["pipe", "pipe", "inherit"],
   });
   const exited = once(child, "exit");

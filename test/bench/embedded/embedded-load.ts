@@ -17,6 +17,7 @@ export interface InProcessCache {
 const PREFILL_OUTSTANDING = 256;
 /** Reads between two looks at the clock, which costs as much as some of them. */
 const READS_PER_LOOK = 256;
+const WRITES_PER_TURN = 1_024;
 
 interface Values {
   get(key: string): string | undefined;
@@ -26,6 +27,7 @@ interface Values {
 /** A plain Map or `lru-cache` behind the same signatures: what there is to lose. */
 export class LocalCache implements InProcessCache {
   readonly #values: Values;
+  #writes = 0;
 
   constructor(values: Values) {
     this.#values = values;
@@ -41,6 +43,8 @@ export class LocalCache implements InProcessCache {
 
   async put(key: string, value: string): Promise<void> {
     this.#values.set(key, value);
+    // Without a turn of the event loop, the timer that ends the measurement would never fire.
+    if (++this.#writes % WRITES_PER_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * A node inside this process and a program that uses it through the public API; or, with `map` and `lru-cache`, the same program with one of these
- * behind the same signature. Arguments: `map`; `lru-cache`; or `node`, how many there will be, the shards, whether it uses read leases, its cluster port, and its seeds; `near` instead of
+ * A node inside this process and a program that uses it through the public API; or, with `map`, `lru-cache` and `local-store`, the same program with one of these
+ * behind the same signature. Arguments: one of those three; or `node`, how many there will be, the shards, whether it uses read leases, its cluster port, and its seeds; `near` instead of
  * `node`: values are kept near.
  */
 import { join } from "node:path";
@@ -17,8 +17,8 @@ import { EmbeddedLoad, type InProcessCache, LocalCache } from "./embedded-load.t
 const SETTLED_WITHIN_MS = 60_000;
 
 const [kind, nodes = "1", shards = "16", readLeases = "false", port = "0", ...seeds] = process.argv.slice(2);
-if (kind === "map" || kind === "lru-cache") {
-  const cache = new LocalCache(kind === "map" ? new Map() : new LRUCache({ max: KEY_COUNT }));
+if (kind === "map" || kind === "lru-cache" || kind === "local-store") {
+  const cache = new LocalCache(await openValues(kind));
   serveJobs((work, _ports, tally, once) => new EmbeddedLoad(work, cache, tally, once));
 } else {
   const node = await openNode(Number(port), seeds);
@@ -35,6 +35,12 @@ if (kind === "map" || kind === "lru-cache") {
   serveJobs(
     (work, _ports, tally, once) => new EmbeddedLoad(work, cacheFor(work, node) ?? cache, tally, once),
   );
+}
+
+async function openValues(kind: "map" | "lru-cache" | "local-store") {
+  if (kind !== "local-store") return kind === "map" ? new Map() : new LRUCache({ max: KEY_COUNT });
+  const { product } = await import("../local/workload.ts");
+  return new product.LocalStore({ maxBytes: 64 * 1024 * 1024 });
 }
 
 /** null: the work is not about an eventual keyspace. */
@@ -57,6 +63,7 @@ async function openNode(port: number, seeds: readonly string[]): Promise<CremaNo
     port,
     seeds,
     shards: shardsOf(shards),
-    readLeases: readLeases === "true",
+    // Earlier releases do not know this option.
+    ...(readLeases === "true" ? { readLeases: true } : {}),
   });
 }

@@ -1,6 +1,7 @@
 /**
  * What a load can do again and again, each time with the key of another number: one request, or several that belong together.
  */
+import { randomBytes } from "node:crypto";
 import { type DeedName, keyText, type RespWork, valueText } from "../job.ts";
 import type { ExpectedReply } from "./reply-counter.ts";
 
@@ -16,7 +17,10 @@ export const LIMITER =
 export const CHANNEL = "news";
 
 export function deedOf(command: DeedName, { mayMiss, data }: RespWork): Deed {
-  const value = (number: number): string => valueText(number, data.valueBytes);
+  const value = (number: number): string =>
+    data.isRandom
+      ? randomBytes(data.valueBytes).toString("base64").slice(0, data.valueBytes)
+      : valueText(number, data.valueBytes);
   switch (command) {
     case "SET":
       return one("status", (number) => ["SET", keyText(number), value(number)]);

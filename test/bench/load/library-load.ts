@@ -1,19 +1,24 @@
 /**
- * Load as a program makes it: tasks that each await one call after the other, through the client of the product or through ioredis.
+ * Load as a program makes it: tasks that each await one call after the other, through the client of the product, ioredis or HTTP.
  */
+import { once } from "node:events";
+import { Agent, request } from "node:http";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
 import { KEY_COUNT, keyText, type LibraryWork, scattered, valueText } from "../job.ts";
 import type { Tally } from "../tally.ts";
 import type { Load } from "./load.ts";
 
-/** What both libraries can do. */
+/** What all libraries can do. */
 interface Library {
   get(key: string): Promise<string | null>;
   set(key: string, value: string): Promise<unknown>;
   close(): void;
 }
+
+const OPENERS = { crema: openClient, ioredis: openRedis, http: openHttp };
 
 export class LibraryLoad implements Load {
   readonly finished: Promise<void>;
@@ -39,7 +44,7 @@ export class LibraryLoad implements Load {
   }
 
   async #run(ports: readonly number[]): Promise<void> {
-    const library = await (this.#work.library === "crema" ? openClient(ports) : openRedis(ports));
+    const library = await OPENERS[this.#work.library](ports);
     this.#library = library;
     await Promise.all(Array.from({ length: this.#work.tasks }, () => this.#goOn(library)));
   }
@@ -65,6 +70,25 @@ async function openClient(ports: readonly number[]): Promise<Library> {
     get: (key) => client.consistentGet(key),
     set: (key, value) => client.put(key, value),
     close: () => void client.close(),
+  };
+}
+
+/** Sends requests to the nodes in turn, over connections that stay open. */
+async function openHttp(ports: readonly number[]): Promise<Library> {
+  const agent = new Agent({ keepAlive: true });
+  let next = 0;
+  const send = async (method: string, key: string, value?: string): Promise<string> => {
+    const port = ports[next++ % ports.length];
+    const sent = request({ agent, host: "127.0.0.1", port, method, path: `/kv/${key}` });
+    const [response] = await once(sent.end(value), "response");
+    const body = await text(response);
+    if (response.statusCode >= 300) throw new Error(`${method} ${key}: ${response.statusCode} ${body}`);
+    return body;
+  };
+  return {
+    get: (key) => send("GET", key),
+    set: (key, value) => send("PUT", key, value),
+    close: () => agent.destroy(),
   };
 }
 

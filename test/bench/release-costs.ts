@@ -1,0 +1,29 @@
+/** Decides from paired measurements whether this build needs more processor time per operation than another one. */
+import type { Work } from "./job.ts";
+import type { Measurement } from "./measuring.ts";
+import { median, type Pair } from "./pairing.ts";
+
+/** A row fails below this speed relative to the other build. The margin allows for noise. */
+export const RATIO_MIN = 0.85;
+
+export interface Comparison {
+  /** The median processor time per operation of each build, in microseconds. */
+  readonly oursUs: number;
+  readonly otherUs: number;
+  /** The median over the pairs. Above 1, this build is faster. */
+  readonly ratio: number;
+  readonly isSlower: boolean;
+}
+
+export function compareCosts(work: Work, pairs: readonly Pair<Measurement>[]): Comparison {
+  const ours = pairs.map((pair) => costUs(work, pair.ours));
+  const other = pairs.map((pair) => costUs(work, pair.peer));
+  const ratio = median(ours.map((us, at) => other[at] / us));
+  return { oursUs: median(ours), otherUs: median(other), ratio, isSlower: !(ratio >= RATIO_MIN) };
+}
+
+/** The load process counts only if it runs Crema's code. */
+function costUs(work: Work, { serverCores, loadCores, perSecond }: Measurement): number {
+  const countsLoad = work.type === "embedded" || (work.type === "library" && work.library === "crema");
+  return (1e6 * serverCores.reduce((sum, cores) => sum + cores, countsLoad ? loadCores : 0)) / perSecond;
+}

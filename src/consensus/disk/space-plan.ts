@@ -16,6 +16,8 @@ export interface GroupSpace {
   readonly newestFileBytes: number;
   /** The size of the fallback's files, or null if the group has no fallback. */
   readonly fallbackFileBytes: number | null;
+  /** Whether the group has given up its fallback, and waits for a copy of its checkpoint. */
+  readonly isCopyOwed: boolean;
   /** The size of the group's entries since its oldest checkpoint. */
   readonly logBytes: number;
   /** The size of the group's entries since its newest checkpoint. */
@@ -82,8 +84,8 @@ export function planSpace(space: StoreSpace): SpacePlan {
       const fits = nextBytes + Math.min(nextBytes, DATABASE_BYTES) < lastFreeBytes;
       return fits && gainBytes > GAIN_BYTES_MIN + LOG_SHARE_MIN * nextBytes;
     }
-    // A fallback that is too old would be replaced by a copy. A checkpoint that is due soon replaces it with less work.
-    const dueAgeBytes = each.ageBytes > logBytesMax ? periodBytes / 2 : periodBytes;
+    // A fallback that is too old or already gone would be replaced by a copy. A checkpoint that is due soon replaces it with less work.
+    const dueAgeBytes = each.isCopyOwed || each.ageBytes > logBytesMax ? periodBytes / 2 : periodBytes;
     if (each.newAgeBytes > dueAgeBytes && !isWorthRestating(each)) return true;
     return isOverBudget && hasShrunk(each.newestFileBytes, each);
   };

@@ -298,6 +298,7 @@ export class StoreSize {
           : dataBytes + (this.#estimates.get(group)?.excessBytes ?? 0),
       newestFileBytes,
       fallbackFileBytes: files.length > 0 && newest?.isDamaged === false ? fallbackFileBytes : null,
+      isCopyOwed: newest?.copy === "owed",
       logBytes,
       newLogBytes: bytesOfSegments(segments, firstNew),
       ageBytes: index.bytesFrom(firstOf(indexed)),

@@ -28,3 +28,25 @@ it.each([
   });
   expect(plan).toMatchObject({ checkpoints: takes ? [1] : [], releases: [1] });
 });
+
+it.each([
+  { newMib: 30, isCopyOwed: true, takes: true },
+  { newMib: 10, isCopyOwed: true, takes: false },
+  { newMib: 30, isCopyOwed: false, takes: false },
+])(
+  "after $newMib of 36 MiB, with a copy owed: $isCopyOwed, a checkpoint is taken: $takes",
+  ({ newMib, isCopyOwed, takes }) => {
+    const logBytes = newMib * MIB;
+    const sizes = { dataBytes: 40 * MIB, newestFileBytes: 40 * MIB, fallbackFileBytes: null };
+    const ages = { logBytes, newLogBytes: logBytes, ageBytes: logBytes, newAgeBytes: logBytes };
+    const plan = planSpace({
+      groups: [{ group: 1, isCopyOwed, ...sizes, ...ages }],
+      logBytes,
+      checkpointsKept: 2,
+      baseBytes: 32 * MIB,
+      spareBytes: 1_000 * MIB,
+      lastFreeBytes: null,
+    });
+    expect(plan.checkpoints).toEqual(takes ? [1] : []);
+  },
+);

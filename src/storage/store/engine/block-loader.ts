@@ -1,6 +1,6 @@
 /**
  * Loads key blocks: validates each record, copies it into the key log, and indexes it with this process' hash seed. Strings never pass through
- * V8's heap. A collection is decoded once to validate it, and stored packed.
+ * V8's heap. A collection is decoded once to validate it, and its bytes are copied too.
  */
 
 import { copyBytes } from "../../../foundation/base/argument-bytes.ts";
@@ -17,7 +17,7 @@ import type { HashIndex } from "./hash-index.ts";
 import { KeyBlockReader } from "./key-block.ts";
 import type { KeyHasher } from "./key-hasher.ts";
 import type { KeyLog } from "./key-log.ts";
-import { packedOfFields } from "./packed-collection.ts";
+import { packedHeaderBytesFor, writePackedHeader } from "./packed-collection.ts";
 import {
   HEADER_BYTES,
   INLINE,
@@ -105,7 +105,7 @@ export class BlockLoader {
       return;
     }
     const { pool, values } = this.#parts;
-    const block = values.allocateOverflow(segment, at, valueBytes);
+    const block = values.allocateOverflow(segment, at, valueBytes, false);
     copyBytes(reader.view, keyAt + keyBytes, pool.segmentOf(block).view, valueOffsetOf(block), valueBytes);
   }
 
@@ -115,10 +115,25 @@ export class BlockLoader {
     if (isExpiringHash(value))
       this.#parts.fieldExpiries.added(readLatin1(reader.bytes, keyAt, keyBytes), value);
     const accountedBytes = bytesOf(value);
-    const packed = packedOfFields(readLatin1(reader.bytes, keyAt + keyBytes, valueBytes), accountedBytes);
-    const recordBytes = recordBytesFor(keyBytes, packed.length <= INLINE_BYTES_MAX ? packed.length : 0);
+    const headerBytes = packedHeaderBytesFor(accountedBytes);
+    // The tag is the first byte both of the header and of the value in the block.
+    const tagAt = keyAt + keyBytes;
+    const packedBytes = headerBytes + valueBytes - 1;
+    const isInline = packedBytes <= INLINE_BYTES_MAX;
+    const recordBytes = recordBytesFor(keyBytes, isInline ? packedBytes : 0);
     const segment = this.#addRecord(reader, recordBytes, keyBytes);
-    this.#parts.values.writePacked(segment, segment.usedBytes - recordBytes, packed);
+    const at = segment.usedBytes - recordBytes;
+    let target = segment;
+    let start = at + HEADER_BYTES + keyBytes;
+    if (isInline) {
+      setPlace(segment.view, at, INLINE, true, packedBytes);
+    } else {
+      const block = this.#parts.values.allocateOverflow(segment, at, packedBytes, true);
+      target = this.#parts.pool.segmentOf(block);
+      start = valueOffsetOf(block);
+    }
+    writePackedHeader(target.bytes, start, reader.view.getUint8(tagAt), accountedBytes);
+    copyBytes(reader.view, tagAt + 1, target.view, start + headerBytes, valueBytes - 1);
     this.valueBytes += accountedBytes;
   }
 

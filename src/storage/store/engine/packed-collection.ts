@@ -42,12 +42,27 @@ export function fieldsOfPacked(packed: string): string {
   return packed.charAt(0) + packed.slice(last + 1);
 }
 
-/** The inverse of {@link fieldsOfPacked}. */
-export function packedOfFields(fields: string, accountedBytes: number): string {
-  const writer = new StringWriter();
-  writer.u8(fields.charCodeAt(0));
-  writer.varint(accountedBytes);
-  return writer.text + fields.slice(1);
+/** Returns the length of the tag and the accounted bytes of the packed collection at offset `at`. */
+export function packedHeaderBytesAt(bytes: Uint8Array, at: number): number {
+  let last = at + 1;
+  while ((bytes[last] as number) > 0x7f) last++;
+  return last + 1 - at;
+}
+
+/** Returns the length that {@link writePackedHeader} needs. */
+export function packedHeaderBytesFor(accountedBytes: number): number {
+  let length = 2;
+  for (let rest = accountedBytes; rest > 0x7f; rest = Math.floor(rest / 0x80)) length++;
+  return length;
+}
+
+/** Writes the tag and the accounted bytes of a packed collection at offset `at`. */
+export function writePackedHeader(bytes: Uint8Array, at: number, tag: number, accountedBytes: number): void {
+  let end = at;
+  let rest = accountedBytes;
+  bytes[end++] = tag;
+  for (; rest > 0x7f; rest = Math.floor(rest / 0x80)) bytes[end++] = (rest % 0x80) | 0x80;
+  bytes[end] = rest;
 }
 
 class StringWriter implements ValueWriter {

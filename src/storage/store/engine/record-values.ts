@@ -129,20 +129,16 @@ export class RecordValues {
     this.#fit(segment, at, 0);
   }
 
-  /** The packed form of a collection that is not an object. */
-  readPacked(segment: Segment, at: number): string {
-    return this.#text(segment, at);
+  /** Returns the stored length of the value in a block of the value log. */
+  overflowBytes(block: number): number {
+    return this.#overflow.lengthOf(block);
   }
 
-  writePacked(segment: Segment, at: number, packed: string): void {
-    this.#writeText(segment, at, packed, true);
-  }
-
-  /** Gives a new record a block of the value log for a string of `length` bytes, which the caller writes. Returns the block. */
-  allocateOverflow(segment: Segment, at: number, length: number): number {
+  /** Gives a new record a block of the value log for a value of `length` bytes, which the caller writes. Returns the block. */
+  allocateOverflow(segment: Segment, at: number, length: number, isCollection: boolean): number {
     const block = this.#overflow.allocate(segment.addressOf(at), length);
     segment.view.setInt32(valueAt(segment.view, at), block, true);
-    setPlace(segment.view, at, OVERFLOW, false);
+    setPlace(segment.view, at, OVERFLOW, isCollection);
     return block;
   }
 

@@ -14,7 +14,7 @@ import {
 } from "../keyspace.ts";
 import type { EngineParts } from "./block-loader.ts";
 import { BLOCK_VALUE_BYTES_MAX, KeyBlockWriter } from "./key-block.ts";
-import { fieldsOfPacked, isPackable, packCollection } from "./packed-collection.ts";
+import { fieldsOfPacked, isPackable, packCollection, packedHeaderBytesAt } from "./packed-collection.ts";
 import { freeze, PreImages } from "./pre-images.ts";
 import {
   DEAD,
@@ -164,21 +164,32 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
     const at = this.#at;
     const place = placeAt(view, at);
     if (place !== INLINE && place !== OVERFLOW) return false;
-    if (isCollectionAt(view, at)) {
-      const fields = fieldsOfPacked(values.readPacked(segment, at));
-      this.#beginRecord(writer, created, fields.length, 0);
-      writer.appendText(fields);
-    } else if (place === INLINE) {
-      const valueBytes = inlineBytesAt(view, at);
-      this.#beginRecord(writer, created, valueBytes, valueBytes);
-    } else {
+    const isCollection = isCollectionAt(view, at);
+    if (place === OVERFLOW) {
       const block = view.getInt32(valueAt(view, at), true);
-      const valueBytes = values.bytesOf(segment, at);
-      this.#beginRecord(writer, created, valueBytes, 0);
-      writer.append(pool.segmentOf(block), valueOffsetOf(block), valueBytes);
+      const source = pool.segmentOf(block);
+      const valueBytes = values.overflowBytes(block);
+      if (isCollection) {
+        this.#copyPacked(writer, created, source, valueOffsetOf(block), valueBytes);
+      } else {
+        this.#beginRecord(writer, created, valueBytes, 0);
+        writer.append(source, valueOffsetOf(block), valueBytes);
+      }
+    } else {
+      const valueBytes = inlineBytesAt(view, at);
+      if (isCollection) this.#copyPacked(writer, created, segment, valueAt(view, at), valueBytes);
+      else this.#beginRecord(writer, created, valueBytes, valueBytes);
     }
     this.#at = at + recordBytesAt(view, at);
     return true;
+  }
+
+  /** Writes the current record with the packed collection at `start` of `source`. A block omits the accounted bytes after the tag. */
+  #copyPacked(writer: KeyBlockWriter, created: number, source: Segment, start: number, length: number): void {
+    const headerBytes = packedHeaderBytesAt(source.bytes, start);
+    this.#beginRecord(writer, created, 1 + length - headerBytes, 0);
+    writer.append(source, start, 1);
+    writer.append(source, start + headerBytes, length - headerBytes);
   }
 
   /** Writes the header and the key of the current record, and the `inlineBytes` that follow the key. */

@@ -1,12 +1,12 @@
 /** Snapshots that carry keys in blocks. The conformance suite of keyspaces compares them with a `Map` under random writes. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { readCheckpoint } from "../../../../src/consensus/disk/checkpoint-file.ts";
 import { COPIED_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
 import { NO_HOST, ShardMachine } from "../../../../src/requests/replica/shard-machine.ts";
 import { decodeSnapshotChunk } from "../../../../src/storage/shard-codec/snapshot-codec.ts";
-import { BLOCK_VALUE_BYTES_MAX } from "../../../../src/storage/store/engine/key-block.ts";
+import { BLOCK_VALUE_BYTES_MAX, KeyBlockWriter } from "../../../../src/storage/store/engine/key-block.ts";
 import { SegmentKeyspace } from "../../../../src/storage/store/engine/segment-keyspace.ts";
 import { ENGINE_COSTS } from "../../../../src/storage/store/memory-cost.ts";
 import { loaded, slicesOf, variedShard } from "./varied-shard.ts";
@@ -43,6 +43,21 @@ describe("a snapshot in blocks", () => {
     });
     expect(Buffer.concat(slices).equals(Buffer.concat(expected))).toBe(true);
     expect(Buffer.concat(slices).includes("SECRET")).toBe(false);
+  });
+
+  test("copies packed collections of every size as bytes", () => {
+    const shard = variedShard();
+    for (let bytes = 1; bytes < 600; bytes++)
+      shard.run({ type: "call", args: ["rpush", `list${bytes}`, "v".repeat(bytes)] });
+    const packed = loaded(slicesOf(shard.machine, "blocks"));
+    const appendText = vi.spyOn(KeyBlockWriter.prototype, "appendText");
+    onTestFinished(() => appendText.mockRestore());
+    const copy = loaded(slicesOf(packed, "blocks"));
+    expect(appendText.mock.calls.length).toBe(0);
+    expect([copy.digest(), copy.accountedBytes]).toEqual([
+      shard.machine.digest(),
+      shard.machine.accountedBytes,
+    ]);
   });
 
   test("is written only if the cluster version allows it", () => {

@@ -13,7 +13,7 @@ const MEBIBYTE = 1_024 ** 2;
 /** Alive and garbage together: beyond, up to a quarter of it was alive when it was collected last. */
 const SMALL_BYTES_MAX = 256 * MEBIBYTE;
 const SMALL_GROWING_PERCENT = 300;
-const TIGHT_GROWING_PERCENT = 100;
+const TIGHT_GROWING_PERCENT = 25;
 /** V8's own judgement. */
 const UNSET_PERCENT = 0;
 const LOOK_INTERVAL_MS = 1_000;
@@ -30,7 +30,7 @@ const V8: HeapControl = {
 };
 
 export class HeapGrowth {
-  /** Memory is short, so a small heap only doubles. */
+  /** Memory is short, so a small heap grows only by a quarter. */
   isTight = false;
   readonly #heap: HeapControl;
   #percent = UNSET_PERCENT;

@@ -9,10 +9,6 @@ import type { HostOptions } from "./options.ts";
 
 /** A tail that nobody needs has one part in so many of what the machine has. */
 const MACHINE_SHARE = 16;
-/** So many entries stay, however large: who leads next must have what somebody is one or two values behind with, or that one can acknowledge nothing before a snapshot. */
-const ENTRIES_MIN = 16;
-/** While the logs of all replicas of a node take more than this, no entry stays for a member that may lack it. */
-export const CROWDED_BYTES = 48 * 1024 * 1024;
 /** What a snapshot under way will need after it may grow to so many times the limits. */
 const SNAPSHOT_FACTOR = 4;
 /** Cutting copies what stays: one part in so many must go. */
@@ -27,7 +23,7 @@ export interface TailedLog {
   readonly heldByAll: number;
 }
 
-export type TailLimits = Pick<HostOptions, "logEntriesMax" | "logBytesMax" | "logBytesMin">;
+export type TailLimits = Pick<HostOptions, "logEntriesMax" | "logBytesMax" | "logBytesMin" | "logEntriesMin">;
 
 /**
  * The index up to which `log` is to be cut, or null. `machineBytes`: what a snapshot of the machine would have; `snapshots`: at which indexes snapshots
@@ -47,7 +43,7 @@ export function cutOfLog(
   if (!tooMuch && logBytes <= Math.max(logBytesMin, machineBytes / MACHINE_SHARE)) return null;
   let to = applied - Math.floor((tooMany ? logEntriesMax : kept) / 2);
   if (!tooMuch) {
-    to = Math.min(to, log.heldByAll, applied - ENTRIES_MIN);
+    to = Math.min(to, log.heldByAll, applied - limits.logEntriesMin);
     if (to - firstIndex + 1 < kept / WORTHWHILE_SHARE) return null;
   }
   // A large snapshot takes long, and a steady stream of small writes must not outrun it. The limit on bytes still bounds the memory.
@@ -59,15 +55,15 @@ export function cutOfLog(
 }
 
 /**
- * As {@link cutOfLog}, while the logs of a node exceed {@link CROWDED_BYTES}. Large values cause that: the last entries of many shards
+ * As {@link cutOfLog}, while the logs of a node exceed `crowdedLogBytes`. Large values cause that: the last entries of many shards
  * would together take more than their data. Only a log whose last entries are large is cut, and only by what no member is known to lack.
  */
 export function cutOfCrowdedLog(
   { applied, firstIndex, logBytes, heldByAll }: TailedLog,
   snapshots: ReadonlyMap<unknown, number>,
-  { logBytesMin }: TailLimits,
+  { logBytesMin, logEntriesMin }: TailLimits,
 ): number | null {
-  const hasLargeEntries = logBytes / (applied - firstIndex + 1) > logBytesMin / ENTRIES_MIN;
+  const hasLargeEntries = logBytes / (applied - firstIndex + 1) > logBytesMin / logEntriesMin;
   const to = Math.min(applied, heldByAll, ...snapshots.values());
   return logBytes > logBytesMin && hasLargeEntries && to >= firstIndex ? to : null;
 }

@@ -54,7 +54,6 @@ import { GroupSplits } from "./group-splits.ts";
 import { type FrameFlush, GroupTurns } from "./group-turns.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { LeasePolicy } from "./lease-policy.ts";
-import { CROWDED_BYTES } from "./log-tail.ts";
 import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
 import type { HostOptions } from "./options.ts";
 import { countedOn, type PeerEar, PeerWatch } from "./peer-watch.ts";
@@ -542,7 +541,8 @@ export class MultiRaft {
       this.#guarded(group, () => group.raft.tick());
       if (group.raft.hasReady() || group.holdsCommands) this.markDirty(group.id);
     }
-    if (logBytes > CROWDED_BYTES) for (const group of this.#groups.values()) group.cutCrowdedLog();
+    if (logBytes > this.#options.crowdedLogBytes)
+      for (const group of this.#groups.values()) group.cutCrowdedLog();
     this.#peerWatch.tick(busyPeers);
   }
 

@@ -10,6 +10,10 @@ export interface HostOptions {
   readonly logBytesMax: number;
   /** Bytes that the log of a small machine may have even when no member is known to need them. Default 1 MiB. */
   readonly logBytesMin: number;
+  /** Entries that stay whatever their size, so that the next leader needs no snapshot for a follower that is just behind. Default 16. */
+  readonly logEntriesMin: number;
+  /** While all logs of a node exceed this size, large entries stay only if a member is known to lack them. Default 48 MiB. */
+  readonly crowdedLogBytes: number;
   /** A checkpoint is due when the log has grown by so many bytes, and by the size of the last one. Default 16 MiB. */
   readonly checkpointLogBytes: number;
   /** A checkpoint is due when the last one is so old, and there is any log behind it. Default 5 min. */
@@ -25,6 +29,8 @@ export const DEFAULT_HOST_OPTIONS: HostOptions = Object.freeze({
   logEntriesMax: 10_000,
   logBytesMax: 16 * 1024 * 1024,
   logBytesMin: 1024 * 1024,
+  logEntriesMin: 16,
+  crowdedLogBytes: 48 * 1024 * 1024,
   checkpointLogBytes: 16 * 1024 * 1024,
   checkpointIntervalMs: 300_000,
   applySliceMs: 8,

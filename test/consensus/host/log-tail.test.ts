@@ -7,7 +7,12 @@ import {
   type TailLimits,
 } from "../../../src/consensus/host/log-tail.ts";
 
-const LIMITS: TailLimits = { logEntriesMax: 1_000, logBytesMax: 16_000, logBytesMin: 2_000 };
+const LIMITS: TailLimits = {
+  logEntriesMax: 1_000,
+  logBytesMax: 16_000,
+  logBytesMin: 2_000,
+  logEntriesMin: 16,
+};
 const NOBODY = new Map<string, number>();
 const ALL = Number.POSITIVE_INFINITY;
 

@@ -31,6 +31,7 @@ import { KnownLeaders } from "../../../requests/routing/known-leaders.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
+import { logRetention } from "./retention-limits.ts";
 
 export interface ConsensusLayer {
   readonly groups: MultiRaft;
@@ -242,6 +243,7 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps, leases
     raftOptions: resolveRaftOptions({ electionTimeoutTicks: options.electionTimeoutTicks }),
     options: {
       ...DEFAULT_HOST_OPTIONS,
+      ...logRetention(options.maxMemoryBytes),
       checkpointLogBytes: options.checkpointLogBytes,
       checkpointIntervalMs: options.checkpointIntervalMs,
       ...ports.host,

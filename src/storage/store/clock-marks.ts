@@ -15,14 +15,14 @@ export interface ClockMark {
 }
 
 export interface ClockMarks {
-  /** Machine time at which the leader took them. */
+  /** The machine time at which the leader took the marks. */
   readonly atMs: number;
   /** Milliseconds since 1970 at machine time 0, for reporting when a key with a relative TTL ends. */
   readonly epochMs: number;
   readonly nodes: readonly ClockMark[];
 }
 
-/** Nodes in one set of marks, at most. */
+/** The maximum number of nodes in one set of marks. */
 export const CLOCK_MARKS_MAX = 16;
 
 /** The expiry time since 1970 of a key for which none is known. */

@@ -26,7 +26,7 @@ const RECORD_START = TAG_RECORD_PREFIX.charCodeAt(0);
 export interface TagCandidate {
   readonly key: string;
   readonly entry: Entry;
-  /** Machine time at which a restore wrote it. Known to this replica only. */
+  /** The machine time at which a restore wrote the key. Only this replica knows it. */
   restoredAtMs: number;
   /** The bytes of its key and value if it counts in {@link ComputedIndex.pinned}. */
   pinnedBytes: number;
@@ -70,7 +70,7 @@ export class ComputedIndex {
     return this.#candidates.size;
   }
 
-  /** The name of the guard of `key`, if it has one. */
+  /** Returns the name of the guard of `key`, if it has one. */
   guardOf(key: string): string | undefined {
     return this.#guards.get(key);
   }
@@ -83,7 +83,7 @@ export class ComputedIndex {
     return this.#candidates.values();
   }
 
-  /** Accounted size of the tag records, which eviction cannot free. */
+  /** Returns the accounted size of the tag records, which eviction cannot free. */
   pinned(costs: MemoryCosts): { readonly bytes: number; readonly entries: number } {
     for (const candidate of this.#changed) {
       const { key, entry } = candidate;

@@ -25,29 +25,29 @@ export class FieldExpiryIndex {
     return this.size === 0 ? 0 : this.#keys.bytes - this.#keys.sealedBytes;
   }
 
-  /** `key` was added with this value. */
+  /** Indexes a new key if its value has expiring fields. */
   added(key: string, value: StoredValue): void {
     if (isExpiringHash(value)) this.#set(key, value.nextExpiryMs);
   }
 
-  /** `value` is about to be changed in place. */
+  /** Notes that `value` is about to be changed in place. */
   willChange(value: StoredValue): void {
     if (isExpiringHash(value)) this.#changing.add(value);
   }
 
-  /** It was changed. A collection that has never had expiries costs no look-up. */
+  /** Updates the index after a change in place. A collection that has never had expiries costs no look-up. */
   changed(key: string, value: StoredValue): void {
     if (isExpiringHash(value) || (this.size !== 0 && this.#changing.delete(value as object)))
       this.update(key, value);
   }
 
-  /** `key` has another value. */
+  /** Updates the index after the value of `key` was replaced. */
   update(key: string, value: StoredValue): void {
     if (isExpiringHash(value)) this.#set(key, value.nextExpiryMs);
     else this.remove(key);
   }
 
-  /** The first field of `key` expires at `firstMs`, which may be infinite. */
+  /** Records that the first field of `key` expires at `firstMs`, which may be infinite. */
   #set(key: string, firstMs: number): void {
     if (this.#keys.get(key) === firstMs) return;
     this.#keys.set(key, firstMs);
@@ -58,12 +58,12 @@ export class FieldExpiryIndex {
     if (this.size !== 0 && this.#keys.delete(key)) this.#findNext();
   }
 
-  /** How many hashes have a field that expires at or before `nowMs`. */
+  /** Returns how many hashes have a field that expires at or before `nowMs`. */
   countDue(nowMs: number): number {
     return this.nextMs > nowMs ? 0 : this.#keys.countBelow(nowMs, true);
   }
 
-  /** Up to `max` of their keys. */
+  /** Returns up to `max` keys of hashes with a field that expires at or before `nowMs`. */
   dueKeys(nowMs: number, max: number): string[] {
     const keys: string[] = [];
     const count = Math.min(max, this.countDue(nowMs));

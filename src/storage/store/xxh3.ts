@@ -26,7 +26,7 @@ const FIRST_LANES = [PRIME32_3, PRIME64_1, PRIME64_2, PRIME64_3, PRIME64_4, PRIM
 const STRIPE_BYTES = 64;
 const STRIPES_PER_BLOCK = 16;
 
-/** The hash of a binary string, as 16 hexadecimal digits. */
+/** Returns the hash of a binary string, as 16 hexadecimal digits. */
 export function xxh3(text: string): string {
   const input = viewOf(bytesOfText(text));
   const { length } = text;
@@ -89,7 +89,7 @@ function hashLong(input: DataView): bigint {
   return avalanche(sum);
 }
 
-/** In halves of 32 bits, which is many times faster than with `bigint`. */
+/** Adds one stripe to the accumulators. It computes in halves of 32 bits, which is many times faster than `bigint`. */
 function accumulate(lanes: DataView, input: DataView, start: number, secretAt: number): void {
   for (let at = 0; at < STRIPE_BYTES; at += 8) {
     const low = input.getUint32(start + at, true);

@@ -18,7 +18,7 @@ const SLOTS_PER_KEY = 1.5;
 const KEYS_MIN = 16;
 const TIME_BITS = 15;
 const TIME_MASK = (1 << TIME_BITS) - 1;
-/** Time units in which a hand evicts as many keys as the shard holds. */
+/** The number of time units in which a hand evicts as many keys as the shard holds. */
 const TURNOVER = 256;
 /** A key that returns within this time would have stayed if its hand had somewhat more of the shard. */
 const NEAR_MISS = 0.3 * TURNOVER;
@@ -32,10 +32,10 @@ export class Ghosts {
   probationShare = PROBATION_SHARE_START;
   #slots = NO_SLOTS;
   #keys = KEYS_MIN;
-  /** By hand. */
+  /** The clock of each hand, which advances with its victims. */
   readonly #times: [number, number] = [0, 0];
 
-  /** `hand` has chosen `key` in a shard of `keys`. */
+  /** Records that `hand` has evicted `key` from a shard with `keys` keys. */
   add(key: string, hand: HandKind, keys: number): void {
     this.#keys = Math.max(KEYS_MIN, keys);
     if (this.#slots.length < this.#keys) this.#slots = new Int32Array(Math.ceil(SLOTS_PER_KEY * this.#keys));
@@ -73,7 +73,7 @@ export class Ghosts {
   }
 }
 
-/** Never 0, which an empty slot holds. */
+/** Returns the fingerprint of a hash. It is never 0, which marks an empty slot. */
 function fingerprintOf(hash: number): number {
   return hash >>> 16 || 1;
 }

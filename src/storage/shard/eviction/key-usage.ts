@@ -16,19 +16,19 @@ export class KeyUsage {
   epoch = 1;
   #keysInEpoch = 0;
 
-  /** The heat of a new key. Here and below, `keys` is the size of the shard. */
+  /** Returns the heat of a new key. `keys` is the number of keys in the shard. */
   created(meter: HeatMeter, key: string, keys: number): number {
     this.#countKey(keys);
     return meter.used(this.epoch, this.ghosts.readmit(key) ? 1 : 0);
   }
 
-  /** `heat` after one more use. Allocates nothing. */
+  /** Returns `heat` after one more use, without allocating. `keys` is the number of keys in the shard. */
   touched(meter: HeatMeter, heat: number, keys: number): number {
     if (epochOf(heat) !== this.epoch) this.#countKey(keys);
     return meter.used(this.epoch, usesOf(heat) + 1);
   }
 
-  /** Epochs since the last use. They wrap around, so an old key can look young for a while, but never the reverse. */
+  /** Returns the epochs since the last use. They wrap around, so an old key can look young for a while, but never the reverse. */
   ageOf(heat: number): number {
     const epoch = epochOf(heat);
     return epoch === 0 ? EPOCH_MAX : (this.epoch - epoch + EPOCH_MAX) % EPOCH_MAX;

@@ -19,11 +19,11 @@ const SPARE_SLOTS_MIN = 16;
 
 class Arena {
   readonly buffer = new ArrayBuffer(ARENA_SLOTS * SLOT_BYTES);
-  /** The last one is used next, so resident slots come before untouched ones. */
+  /** The offsets of the free slots. The last one is used next, so resident slots come before untouched ones. */
   readonly freeOffsets = Array.from({ length: ARENA_SLOTS }, (_, at) => (ARENA_SLOTS - 1 - at) * SLOT_BYTES);
 }
 
-/** Its contents are arbitrary when it is taken. */
+/** A range of an arena. Its initial contents are arbitrary. */
 export interface Slot {
   readonly arena: Arena;
   readonly offset: number;
@@ -57,7 +57,7 @@ export class Arenas {
     return this.#usedSlots * SLOT_BYTES;
   }
 
-  /** `bytes` is a power of two from {@link PART_BYTES_MIN} to {@link SLOT_BYTES}. */
+  /** Allocates a slot. `bytes` is a power of two from {@link PART_BYTES_MIN} to {@link SLOT_BYTES}. */
   take(bytes = SLOT_BYTES): Slot {
     if (bytes < SLOT_BYTES) return this.#takePart(bytes);
     let arena: Arena | undefined;
@@ -72,14 +72,14 @@ export class Arenas {
     return { arena, offset: arena.freeOffsets.pop() as number };
   }
 
-  /** Views on the slot must not be used afterwards. */
+  /** Frees a slot. Views on the slot must not be used afterwards. */
   giveBack(slot: Slot): void {
     this.#free(slot);
     for (let arena = this.#takeSurplus(); arena !== undefined; arena = this.#takeSurplus())
       freeBuffer(arena.buffer);
   }
 
-  /** Gives back whatever `slots` holds when `owner` has been garbage collected. */
+  /** Frees the remaining `slots` when `owner` has been garbage collected. */
   giveBackAfter(owner: object, slots: Set<Slot>): void {
     this.#owners.register(owner, slots);
   }

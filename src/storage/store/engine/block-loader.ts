@@ -59,7 +59,7 @@ export class BlockLoader {
   readonly computedKeys: string[] = [];
   readonly #parts: EngineParts;
   readonly #heat: number;
-  /** Records of the batch that are in the log and not yet in the index. */
+  /** The number of records of the batch that are in the log and not yet in the index. */
   #unindexed = 0;
 
   constructor(parts: EngineParts, lastCreated: number, heat: number) {

@@ -40,7 +40,7 @@ export interface ByteAccessParts {
 
 export class ByteAccess implements ByteKeyspace {
   readonly #parts: ByteAccessParts;
-  /** The selected record. An address, not a segment, so that selecting stores no pointer. */
+  /** The address of the selected record. Unlike a segment, an address can be stored without a write barrier. */
   #address = NO_ADDRESS;
 
   constructor(parts: ByteAccessParts) {

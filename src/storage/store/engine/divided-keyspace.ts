@@ -44,9 +44,9 @@ export class DividedKeyspace implements Keyspace, Halves {
   readonly byBytes: ByteKeyspace;
   insertions = 0;
   readonly #leaves: (key: string) => boolean;
-  /** Over `staying`; null when every key is in its half. */
+  /** The cursor over the unexamined keys of `staying`, or null when every key is in its half. */
   #frontier: KeyCursor | null;
-  /** Keys that were added behind the frontier since {@link keepUp}. */
+  /** The number of keys that were added behind the frontier since {@link keepUp}. */
   #added = 0;
 
   /** Takes over `whole` and `target`, which must not be changed directly any more. All keys of `target` were created before those of `whole`. */
@@ -64,13 +64,13 @@ export class DividedKeyspace implements Keyspace, Halves {
     return this.#frontier === null;
   }
 
-  /** Looks at the next keys, about `bytesMax` of them. It invalidates the entries of those that it moves, so it runs between log entries. */
+  /** Examines the next keys, about `bytesMax` of them. It invalidates the entries of those that it moves, so it runs between log entries. */
   advance(bytesMax: number): void {
     for (let left = bytesMax; left > 0 && !this.isDivided; ) left -= KEY_COST_BYTES + this.#step();
     this.maintain();
   }
 
-  /** As {@link advance} for as many keys as were added, so that no rate of writes keeps the division from ending. */
+  /** Advances by as many keys as were added, so that no rate of writes keeps the division from ending. */
   keepUp(): void {
     for (; this.#added > 0; this.#added--) this.#step();
   }
@@ -237,7 +237,7 @@ export class DividedKeyspace implements Keyspace, Halves {
     return this.leaving.owns(entry) ? this.leaving : this.staying;
   }
 
-  /** Looks at one key, and returns the bytes that it has copied. */
+  /** Examines one key, and returns the bytes that it has copied. */
   #step(): number {
     const frontier = this.#frontier;
     if (frontier?.next() === true)

@@ -18,7 +18,7 @@ const ITEM_BYTES = 20;
 class Page {
   /** Machine time in milliseconds. */
   readonly times: Float64Array;
-  /** The same since 1970. */
+  /** The expiry times in milliseconds since 1970. */
   readonly moments: Float64Array;
   readonly addresses: Int32Array;
 
@@ -34,7 +34,7 @@ class Page {
 }
 
 export class ExpiryHeap {
-  /** {@link size} by database. */
+  /** The number of expiring keys in each database. */
   readonly databaseSizes = new Int32Array(DATABASES);
   readonly #pool: SegmentPool;
   readonly #pages: Page[] = [];
@@ -65,7 +65,7 @@ export class ExpiryHeap {
     return this.#pageOf(position).addresses[position & PAGE_MASK] as number;
   }
 
-  /** The record of this position has moved. */
+  /** Updates the address at `position` after its record has moved. */
   setAddress(position: number, address: number): void {
     this.#pageOf(position).addresses[position & PAGE_MASK] = address;
   }

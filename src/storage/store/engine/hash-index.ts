@@ -11,7 +11,7 @@ import { NO_ADDRESS, offsetOf, type SegmentPool } from "./segment.ts";
 const CACHE_LINE_BYTES = 64;
 const PAGE_SLOTS = 4_096;
 const PAGE_SLOTS_MIN = 16;
-/** A fuller page is doubled or split. */
+/** The load factor above which a page is doubled or split. */
 const LOAD_MAX = 0.8;
 /** A page is split into at most 16. That bounds the pause, and the memory that a false expectation takes. */
 const SPLIT_BITS_MAX = 4;
@@ -35,11 +35,11 @@ function emptySlots(slotCount: number): Int32Array {
 }
 
 class Page {
-  /** Hash and address of each slot in turn. */
+  /** Two numbers for each slot: its hash and its address. */
   readonly slots: Int32Array;
   /** Wraps an index into `slots`, and keeps it even. */
   readonly mask: number;
-  /** All its hashes share this many high bits. */
+  /** The number of high bits that all hashes in this page share. */
   readonly depth: number;
   count = 0;
 
@@ -58,7 +58,7 @@ class Page {
     this.count++;
   }
 
-  /** The slot that holds `address`. */
+  /** Returns the slot that holds `address`. */
   slotOf(hash: number, address: number): number {
     const { slots, mask } = this;
     for (let at = (hash << 1) & mask; slots[at + 1] !== NO_ADDRESS; at = (at + 2) & mask)
@@ -82,7 +82,7 @@ export class HashIndex {
     return 8 * this.#slotCount;
   }
 
-  /** The address of the key whose `length` bytes lie at `start` of `key`, or {@link NO_ADDRESS}. Reads up to 4 bytes beyond them. */
+  /** Returns the address of the key whose `length` bytes lie at `start` of `key`, or {@link NO_ADDRESS}. Reads up to 4 bytes beyond them. */
   find(hash: number, key: DataView, start: number, length: number): number {
     const { slots, mask } = this.#pageOf(hash);
     for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {

@@ -19,7 +19,7 @@ import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
 import { NO_MOMENT } from "../clock-marks.ts";
 import { type KeyBlock, NEVER_MS } from "../keyspace.ts";
 
-/** Part of the format. Longer values travel as entries of their own. */
+/** The longest value in a block. This limit is part of the format; longer values travel as entries of their own. */
 export const BLOCK_VALUE_BYTES_MAX = 16 * 1024;
 
 const COLLECTION = 1;
@@ -110,7 +110,7 @@ export class KeyBlockWriter implements Memory {
     this.#end = 0;
   }
 
-  /** Blocks that were taken stay in the former buffer. */
+  /** Moves the current block to a larger buffer. Blocks that were taken stay in the former buffer. */
   #grow(moreBytes: number): void {
     const block = this.bytes.subarray(this.#start, this.#end);
     this.bytes = new Uint8Array(Math.max(BUFFER_BYTES_MIN, 2 * (this.#end + moreBytes)));

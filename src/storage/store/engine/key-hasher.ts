@@ -16,7 +16,7 @@ export class KeyHasher {
     this.#high = high | 0;
   }
 
-  /** The hash of `length` bytes at `start`. Reads up to 4 bytes beyond them, which do not count. */
+  /** Returns the hash of `length` bytes at `start`. Reads up to 4 bytes beyond them, which do not count. */
   hash(view: DataView, start: number, length: number): number {
     let v0 = this.#low;
     let v1 = this.#high;

@@ -20,7 +20,7 @@ import {
 import { copyRecord, type Segment, type SegmentPool } from "./segment.ts";
 
 const REVISION_OFFSET_MAX = 2 ** 32 - 1;
-/** Less garbage is not worth a sweep. */
+/** The least garbage for which a sweep starts. */
 const GARBAGE_BYTES_MIN = 2_048;
 /** Bytes that a sweep passes for each byte of new garbage. So it ends before the garbage has grown by another eighth of the log. */
 const SWEPT_PER_GARBAGE_BYTE = 8;
@@ -28,7 +28,7 @@ const SWEPT_PER_GARBAGE_BYTE = 8;
 const WASTE_SHARE_MIN = 1 / 16;
 
 export interface RecordOwner {
-  /** The record at address `from` now lies at `at` of `segment`. */
+  /** Reports that the record at address `from` now lies at `at` of `segment`. */
   moved(from: number, segment: Segment, at: number): void;
   databaseAt(segment: Segment, at: number): number;
 }
@@ -36,7 +36,7 @@ export interface RecordOwner {
 export class KeyLog {
   readonly #pool: SegmentPool;
   readonly #owner: RecordOwner;
-  /** By ascending `baseRevision`. */
+  /** The segments in ascending order of `baseRevision`. */
   readonly #segments: Segment[] = [];
   #liveBytes = 0;
   #garbageBytes = 0;
@@ -67,7 +67,7 @@ export class KeyLog {
       this.#release(this.#indexFor(segment.baseRevision));
   }
 
-  /** Gives up the end of a record's value area. */
+  /** Frees the end of a record's value area. */
   shrink(segment: Segment, at: number, recordBytes: number): void {
     const cutBytes = recordBytesAt(segment.view, at) - recordBytes;
     setRecordBytes(segment.view, at, recordBytes);
@@ -92,12 +92,12 @@ export class KeyLog {
     if (this.#sweepAt >= this.#segments.length) this.#sweepAt = -1;
   }
 
-  /** The segment in which the keys created after `revision` begin, unless they begin in the next one. */
+  /** Returns the segment in which the keys created after `revision` begin, unless they begin in the next one. */
   segmentAround(revision: number): Segment | undefined {
     return this.#segments[Math.max(0, this.#indexFor(revision))];
   }
 
-  /** The next segment that may have keys of `database`; 0 stands for all databases. */
+  /** Returns the next segment that may have keys of `database`; 0 stands for all databases. */
   segmentAfter(segment: Segment, database: number): Segment | undefined {
     const segments = this.#segments;
     let index = this.#indexFor(segment.baseRevision) + 1;
@@ -105,7 +105,10 @@ export class KeyLog {
     return segments[index];
   }
 
-  /** The revision after which the newest records with at least `share` of the live bytes were created. Reads the records of one segment. */
+  /**
+   * Returns the revision after which the newest records with at least `share` of the live bytes were created. Reads the records of one
+   * segment.
+   */
   revisionBeforeNewest(share: number): number {
     let surplusBytes = -Math.max(1, share * this.#liveBytes);
     for (let index = this.#segments.length - 1; index >= 0; index--) {
@@ -121,7 +124,7 @@ export class KeyLog {
     return 0;
   }
 
-  /** Index of the last segment whose base is at most `revision`; -1 if there is none. */
+  /** Returns the index of the last segment whose base is at most `revision`; -1 if there is none. */
   #indexFor(revision: number): number {
     let low = 0;
     let high = this.#segments.length;
@@ -133,7 +136,7 @@ export class KeyLog {
     return low - 1;
   }
 
-  /** The segment before `index` if it can take the record; otherwise a new one, inserted at `index`. */
+  /** Returns the segment before `index` if it can take the record; otherwise a new one, inserted at `index`. */
   #segmentFor(index: number, recordBytes: number, createdRevision: number): Segment {
     if (index > 0) {
       const last = this.#segments[index - 1] as Segment;

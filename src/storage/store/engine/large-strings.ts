@@ -18,7 +18,7 @@ interface Chunk {
 
 export class LargeString {
   text: string;
-  /** null while the text is on the heap. */
+  /** The chunk that holds the text, or null while the text is on the heap. */
   chunk: Chunk | null = null;
 
   constructor(text: string) {
@@ -26,7 +26,7 @@ export class LargeString {
   }
 }
 
-/** Where chunks are assembled, unless they are longer. One serves all keyspaces. */
+/** The buffer in which all keyspaces assemble their chunks, unless a chunk is longer. */
 let staging: Uint8Array | null = null;
 const STAGING_BYTES = 3 * OUTSIDE_HEAP_BYTES_MIN;
 
@@ -46,7 +46,7 @@ export class LargeStrings {
     return this.#chunkBytes;
   }
 
-  /** The newest string always waits. If it is overwritten next, as by a series of APPENDs, it is never copied. */
+  /** Stores a string. The newest one always stays on the heap. If it is overwritten next, as by a series of APPENDs, it is never copied. */
   add(text: string): LargeString {
     if (this.#waitingBytes >= OUTSIDE_HEAP_BYTES_MIN) this.#join();
     const value = new LargeString(text);
@@ -54,7 +54,7 @@ export class LargeStrings {
     return value;
   }
 
-  /** The text of `value` is outside the heap already, and becomes a chunk without a copy. */
+  /** Makes `value` a chunk of its own without a copy. Its text must be outside the heap already. */
   adopt(value: LargeString): void {
     if (value.chunk !== null) return;
     this.#stopWaiting(value);

@@ -14,7 +14,7 @@ import type {
 export interface Halves {
   readonly staying: Keyspace;
   readonly leaving: Keyspace;
-  /** Rises whenever a half gets a key. */
+  /** The number of keys that have been inserted into either half. */
   readonly insertions: number;
 }
 
@@ -34,7 +34,7 @@ class Lookahead {
     this.#half = half;
   }
 
-  /** The creation revision of the half's first key after `passed`, or {@link END}. */
+  /** Returns the creation revision of the half's first key after `passed`, or {@link END}. */
   peek(passed: number, database: number, insertions: number): number {
     if (this.#created > passed) {
       this.entry = this.#half.get(this.key);
@@ -86,7 +86,7 @@ export class MergedCursor implements KeyCursor {
   }
 }
 
-/** It has no blocks, because a block holds consecutive keys. */
+/** A snapshot of both halves. It yields no blocks, because the keys of a block must be consecutive. */
 export class MergedSnapshot implements KeyspaceSnapshot {
   readonly #halves: readonly [KeyspaceSnapshot, KeyspaceSnapshot];
   #ahead: [FrozenEntry | null, FrozenEntry | null];

@@ -35,7 +35,7 @@ export function accountedBytesOfPacked(packed: string): number {
   return reader.varint();
 }
 
-/** The tag and the fields, without the accounted bytes. */
+/** Returns the tag and the fields, without the accounted bytes. */
 export function fieldsOfPacked(packed: string): string {
   let last = 1;
   while (packed.charCodeAt(last) > 0x7f) last++;

@@ -49,7 +49,7 @@ export class RecordEntry implements Entry {
     return this.#records === records;
   }
 
-  /** The segment in which the record lies now. */
+  /** Returns the segment in which the record lies now. */
   locate(): Segment {
     const segment = this.#segment;
     return segment.isReleased || placeAt(segment.view, this.at) === DEAD ? this.#findAgain() : segment;
@@ -108,7 +108,7 @@ export class RecordCursor implements KeyCursor {
   readonly #database: number;
   /** Keys created up to this revision lie behind the cursor. */
   #passedRevision: number;
-  /** null: the place must be searched for. */
+  /** The segment of the next record, or null if it must be searched for. */
   #segment: Segment | null = null;
   /** Offset of the next record to look at. */
   #at = 0;
@@ -170,7 +170,7 @@ export function databaseAt({ bytes, view }: Segment, at: number): number {
   return databaseOfBytes(bytes, at + HEADER_BYTES, keyBytesAt(view, at));
 }
 
-/** The database of the key whose `length` bytes lie at `start`. */
+/** Returns the database of the key whose `length` bytes lie at `start`. */
 export function databaseOfBytes(bytes: Uint8Array, start: number, length: number): number {
   if (length < DATABASE_MARK_BYTES || bytes[start] !== DATABASE_MARK_START) return 0;
   return databaseOf(readLatin1(bytes, start, DATABASE_MARK_BYTES));

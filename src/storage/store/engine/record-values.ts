@@ -51,7 +51,7 @@ class HeapCollection {
   owner: number;
   /** The round of maintenance before which it was last changed. */
   changedInRound = -1;
-  /** Its share of the totals. */
+  /** The bytes that this collection contributes to the totals. */
   bytes = 0;
   sealedBytes = 0;
 
@@ -108,7 +108,7 @@ export class RecordValues {
     return value;
   }
 
-  /** Accounted bytes of the value. */
+  /** Returns the accounted bytes of the value. */
   bytesOf(segment: Segment, at: number): number {
     const { view } = segment;
     const place = placeAt(view, at);
@@ -125,8 +125,8 @@ export class RecordValues {
       return;
     }
     this.release(segment, at);
-    this.#hold(segment, at, value);
-    this.#fit(segment, at, 0);
+    this.#storeOnHeap(segment, at, value);
+    this.#shrinkToFit(segment, at, 0);
   }
 
   /** Returns the stored length of the value in a block of the value log. */
@@ -147,10 +147,10 @@ export class RecordValues {
     if (placeAt(segment.view, at) === OBJECT) return;
     const value = this.read(segment, at);
     this.release(segment, at);
-    this.#hold(segment, at, typeof value === "string" ? PagedString.from(value) : value);
+    this.#storeOnHeap(segment, at, typeof value === "string" ? PagedString.from(value) : value);
   }
 
-  /** An unpacked value was changed in place. */
+  /** Updates the totals after an unpacked value was changed in place. */
   changed(segment: Segment, at: number): void {
     const held = this.#objectAt(segment.view, at) as HeapCollection;
     if (isShortPaged(held.value)) this.write(segment, at, held.value);
@@ -168,7 +168,7 @@ export class RecordValues {
     setPlace(view, at, INLINE, false);
   }
 
-  /** The record has moved to `at` of `segment`. */
+  /** Updates the value's reference to its record, which has moved to `at` of `segment`. */
   moved(segment: Segment, at: number): void {
     const { view } = segment;
     const place = placeAt(view, at);
@@ -223,7 +223,7 @@ export class RecordValues {
       if (placeAt(view, at) !== INLINE || isCollectionAt(view, at)) this.release(segment, at);
       writeText(segment.bytes, start, text);
       setPlace(view, at, INLINE, isCollection, length);
-      if (areaBytes - length > SLACK_BYTES) this.#fit(segment, at, length);
+      if (areaBytes - length > SLACK_BYTES) this.#shrinkToFit(segment, at, length);
       return;
     }
     const isOverwritten =
@@ -240,11 +240,11 @@ export class RecordValues {
       view.setInt32(start, this.#addObject(this.#large.add(text as string)), true);
       setPlace(view, at, LARGE_STRING, isCollection);
     }
-    this.#fit(segment, at, 0);
+    this.#shrinkToFit(segment, at, 0);
   }
 
   /** Returns the end of the value area to the key log if much of it is unused. */
-  #fit(segment: Segment, at: number, inlineBytes: number): void {
+  #shrinkToFit(segment: Segment, at: number, inlineBytes: number): void {
     const { view } = segment;
     const recordBytes = recordBytesFor(keyBytesAt(view, at), inlineBytes);
     const unusedBytes = recordBytesAt(view, at) - recordBytes;
@@ -252,7 +252,7 @@ export class RecordValues {
       this.#keys.shrink(segment, at, recordBytes);
   }
 
-  #hold(segment: Segment, at: number, value: Collection): void {
+  #storeOnHeap(segment: Segment, at: number, value: Collection): void {
     const held = new HeapCollection(value, segment.addressOf(at));
     segment.view.setInt32(valueAt(segment.view, at), this.#addObject(held), true);
     setPlace(segment.view, at, OBJECT, !(value instanceof PagedString));
@@ -301,7 +301,10 @@ export class RecordValues {
   }
 }
 
-/** Such a string is stored flat, so code that looks only at short strings never meets a paged one. */
+/**
+ * Whether `value` is a short paged string. Such a string is stored flat, so code that looks only at short strings never meets a
+ * paged one.
+ */
 function isShortPaged(value: Collection): boolean {
   return value instanceof PagedString && value.length <= COPIED_BYTES_MAX;
 }

@@ -23,7 +23,7 @@ export const NOT_EXPIRING = -1;
 /** Where the value lies. */
 export const DEAD = 0;
 export const INLINE = 1;
-/** In the value log. */
+/** The value lies in the value log. */
 export const OVERFLOW = 2;
 export const LARGE_STRING = 3;
 /** A collection or a paged string on V8's heap. */
@@ -35,7 +35,7 @@ const INLINE_MASK = (1 << 10) - 1;
 const COLLECTION = 1 << 28;
 const PLACE_SHIFT = 29;
 
-/** Size of a record whose value area takes `valueBytes`. */
+/** Returns the size of a record whose value area takes `valueBytes`. */
 export function recordBytesFor(keyBytes: number, valueBytes: number): number {
   return aligned(HEADER_BYTES + keyBytes + Math.max(LOCATOR_BYTES, valueBytes));
 }
@@ -64,7 +64,7 @@ export function keyBytesAt(view: DataView, at: number): number {
   return view.getInt32(at, true) & KEY_MASK;
 }
 
-/** Offset of the value area. */
+/** Returns the offset of the value area. */
 export function valueAt(view: DataView, at: number): number {
   return at + HEADER_BYTES + keyBytesAt(view, at);
 }
@@ -92,7 +92,7 @@ export function setPlace(
   view.setInt32(at, keyBytesAt(view, at) | value, true);
 }
 
-/** Position in the expiry heap, or {@link NOT_EXPIRING}. */
+/** Returns the position in the expiry heap, or {@link NOT_EXPIRING}. */
 export function expiryPositionAt(view: DataView, at: number): number {
   return (view.getInt32(at + 4, true) >>> 8) - 1;
 }

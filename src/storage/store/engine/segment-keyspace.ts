@@ -49,7 +49,7 @@ import { SegmentSnapshot } from "./segment-snapshot.ts";
 /** Up to this length a loop copies a key faster than Node.js does. */
 const LOOP_BYTES_MAX = 48;
 
-/** The key that is being looked up, with space for reading beyond its end. One serves all keyspaces. */
+/** The key that is being looked up, with space for reading beyond its end. All keyspaces share this buffer. */
 const wantedBytes = new Uint8Array(NAME_BYTES_MAX + 9);
 const wanted = new DataView(wantedBytes.buffer);
 /** The key in `wanted`, and its hash by `hasher`. A command looks its key up several times: for its cost, its expiry and its value. */
@@ -73,7 +73,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     databaseAt,
   });
   readonly #snapshots: SegmentSnapshot[] = [];
-  /** Keys by database. That of database 0 is not counted here. */
+  /** The number of keys in each database except database 0. */
   readonly #databaseKeys: number[] = new Array(DATABASES).fill(0);
   #otherKeys = 0;
   #lastCreated = 0;

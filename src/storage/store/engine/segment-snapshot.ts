@@ -52,7 +52,7 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
   /** The record to look at next. Without a segment, it must be searched for. */
   #segment: Segment | undefined;
   #at = 0;
-  /** Only pre-images are left. */
+  /** Whether all live records have been read, so that only pre-images are left. */
   #isAtEnd = false;
   /** A key that was read for a block, and did not fit into one. */
   #pending: FrozenEntry | null = null;
@@ -145,7 +145,7 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
     return END;
   }
 
-  /** The next key: the record that was created at `created`, or a pre-image that replaces or precedes it. */
+  /** Returns the next key: the record that was created at `created`, or a pre-image that replaces or precedes it. */
   #takeEntry(created: number): FrozenEntry | null {
     const { firstCreated } = this.#preImages;
     if (created === END && firstCreated === END) return null;

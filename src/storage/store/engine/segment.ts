@@ -27,16 +27,16 @@ const SPARES_PER_SIZE_MAX = 4;
 
 export class Segment {
   readonly id: number;
-  /** Both may begin anywhere in their buffer. */
+  /** `bytes` and `view` cover the same memory, which may begin anywhere in their buffer. */
   readonly bytes: Uint8Array;
   readonly view: DataView;
-  /** null: a small segment, with a buffer of its own. The contents of either are arbitrary at first. */
+  /** The arena slot, or null for a small segment with its own buffer. The initial contents are arbitrary in both cases. */
   readonly slot: Slot | null;
   /** Records lie below this offset. */
   usedBytes = 0;
-  /** The part of that which is not garbage. */
+  /** The used bytes that are not garbage. */
   liveBytes = 0;
-  /** The segment was released, and its memory and id may belong to another one. */
+  /** Whether the segment was released. Its memory and id may then belong to another one. */
   isReleased = false;
   /** In the key log: creation revisions are stored relative to this one, and are lower than that of the next segment. */
   baseRevision = 0;
@@ -95,7 +95,7 @@ export class SegmentPool {
   #slots: Set<Slot> | null = null;
   #allocatedBytes = 0;
 
-  /** Memory of all segments. */
+  /** The total size of all segments. */
   get allocatedBytes(): number {
     return this.#allocatedBytes;
   }
@@ -104,7 +104,10 @@ export class SegmentPool {
     return this.#byId[address >>> OFFSET_BITS] as Segment;
   }
 
-  /** A segment for a record of `recordBytes` in a log of `logBytes`. Small logs get small segments, because a node may hold thousands of shards. */
+  /**
+   * Allocates a segment for a record of `recordBytes` in a log of `logBytes`. Small logs get small segments, because a node may hold
+   * thousands of shards.
+   */
   allocate(recordBytes: number, logBytes: number): Segment {
     let bytes = SEGMENT_BYTES_MIN;
     while (bytes < SEGMENT_BYTES && (bytes < 4 * recordBytes || SEGMENTS_MIN * bytes < logBytes)) bytes *= 2;

@@ -15,7 +15,7 @@ const GARBAGE_BYTES_MIN = 2_048;
 
 export class ValueLog {
   readonly #pool: SegmentPool;
-  /** All but the tail. */
+  /** All segments except the tail. */
   readonly #full = new Set<Segment>();
   #tail: Segment | null = null;
   #liveBytes = 0;
@@ -32,7 +32,7 @@ export class ValueLog {
     return block;
   }
 
-  /** As {@link ValueLog.add}, but the caller writes the `length` bytes, at {@link valueOffsetOf}. */
+  /** Allocates a block, and returns its address. The caller writes the `length` bytes at {@link valueOffsetOf}. */
   allocate(owner: number, length: number): number {
     const bytes = BLOCK_HEADER_BYTES + aligned(length);
     const segment = this.#tailFor(bytes);
@@ -128,7 +128,7 @@ export class ValueLog {
   }
 }
 
-/** Where the value of a block lies in its segment. */
+/** Returns the offset of a block's value in its segment. */
 export function valueOffsetOf(block: number): number {
   return offsetOf(block) + BLOCK_HEADER_BYTES;
 }

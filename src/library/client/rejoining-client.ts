@@ -125,11 +125,11 @@ export class RejoiningClient {
   #open(): ClusterClient {
     const client = new ClusterClient(this.#ports, this.#settings);
     client.onSuccessor = (map, previous) => this.#rejoin(map, previous.clusterId);
-    client.onReachability = (error) => this.#reached(error);
+    client.onReachability = (error) => this.#onReachability(error);
     return client;
   }
 
-  #reached(error: CremaError | null): void {
+  #onReachability(error: CremaError | null): void {
     const { map } = this.#current;
     const state = error?.code ?? "connected";
     if (state === this.#state || this.#isClosed) return;
@@ -139,7 +139,7 @@ export class RejoiningClient {
     else if (map !== null) this.#emit("connected", { type: "connected", clusterId: map.clusterId });
   }
 
-  /** Each listener runs by itself: one that throws disturbs neither the client nor the others. */
+  /** Calls each listener in a task of its own, so that one that throws disturbs neither the client nor other listeners. */
   #emit<Type extends keyof ClientEvents>(type: Type, event: ClientEvents[Type]): void {
     for (const listener of this.#listeners[type]) this.#ports.clock.defer(() => listener(event));
   }

@@ -65,7 +65,7 @@ export class RemoteMessages implements MessageRoute {
     number,
     { readonly topics: readonly Topic[]; readonly reader: SubscriptionReader }
   >();
-  /** Ids in the order of their calls. One that is in neither table is a subscription that has ended. */
+  /** The ids of unsent calls, in order. An id that is in neither table stands for an unsubscription. */
   readonly #unsent = new Set<number>();
   #topicBytes = 0;
   #lastId = 0;
@@ -120,7 +120,7 @@ export class RemoteMessages implements MessageRoute {
   /** Sends as much as the connection takes. Call it when a link is up or has drained. */
   flush(): void {
     if (this.#unsent.size === 0 || this.#refusal !== null) return;
-    this.#channel ??= this.#choose();
+    this.#channel ??= this.#chooseChannel();
     for (const id of this.#unsent) {
       if (this.#channel === null || !this.#send(this.#channel, id)) break;
       this.#unsent.delete(id);
@@ -132,7 +132,7 @@ export class RemoteMessages implements MessageRoute {
     });
   }
 
-  /** Throws `WireError` on damage. */
+  /** Handles a pub/sub frame from the member. Throws `WireError` if it is malformed. */
   onFrame(body: Uint8Array): void {
     const reader = new ByteReader(body);
     const operation = reader.u8();
@@ -176,8 +176,8 @@ export class RemoteMessages implements MessageRoute {
     this.flush();
   }
 
-  /** A random member, connected and in the client's zone if possible. null while it is being dialled. */
-  #choose(): Channel | null {
+  /** Returns the channel to a random member, preferably a connected one in the client's zone. Returns null while it is being dialled. */
+  #chooseChannel(): Channel | null {
     const { links, random } = this.#deps;
     const shuffled = random.shuffle([...this.#deps.members()]);
     const members = this.#deps.zoneFirst?.(shuffled) ?? shuffled;

@@ -18,16 +18,16 @@ import type { Rpc } from "../../network/transport/rpc.ts";
 
 /** How long a silent cluster is waited for when the new one has at least as many members as a majority of the old one. */
 export const SILENCE_MS = 10_000;
-/** The same when the new cluster is smaller: it may be a restarted node on the client's side of a partition. */
+/** The wait if the new cluster is smaller. That cluster may be a restarted node on the client's side of a partition. */
 export const SILENCE_FOR_SMALLER_MS = 120_000;
 /** A larger cluster is judged by a sample of its members. */
 export const PROBED_MEMBERS_MAX = 32;
 const PROBE_TIMEOUT_MS = 2_000;
 
-/** What was found at an address. */
+/** The result of probing one address. */
 interface Probe {
   readonly address: Address;
-  /** null: no node answered, or one without a cluster. */
+  /** The cluster at the address, or null if no node responded or the node has no cluster. */
   readonly clusterId: ClusterId | null;
   /** Whether the node that had this address is certainly not running there. */
   readonly isGone: boolean;
@@ -44,7 +44,7 @@ export interface SuccessorSearch {
   readonly silentMs: number;
 }
 
-/** `alive`: the client's cluster answered. `unknown`: it did not, but no other cluster qualifies yet. */
+/** The map of the new cluster; `alive` if the old cluster has responded; or `unknown` if it has not, and no other qualifies yet. */
 export type Succession = ClusterMap | "alive" | "unknown";
 
 /** Probes the given addresses and those of the old members. Rejects with `CremaError` if the new cluster's map cannot be fetched. */
@@ -95,7 +95,7 @@ function isRefused({ message, cause }: CremaError): boolean {
   );
 }
 
-/** A probe of the cluster that answered at most addresses, and at `least` of them. */
+/** Returns a probe of the cluster that responded at the most addresses, or null if those are fewer than `least`. */
 function commonest(probes: readonly Probe[], least = 1): Probe | null {
   const addressesOf = ({ clusterId }: Probe): number =>
     new Set(

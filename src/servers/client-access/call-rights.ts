@@ -133,7 +133,7 @@ function nameOf(keyspace: unknown, key: unknown): string | null {
   return isValid ? `${keyspace}/${key}` : null;
 }
 
-/** Wider code units would be cut to bytes on the way to other members, and name another key there. */
+/** Whether `value` is a string of bytes. Wider code units would be cut to bytes on the way to other members, and name another key there. */
 function isBinary(value: unknown): value is string {
   return typeof value === "string" && !/[\u0100-\uffff]/.test(value);
 }

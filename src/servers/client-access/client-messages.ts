@@ -54,7 +54,7 @@ export class ClientMessages {
     this.#queue = new MessageQueue(channel);
   }
 
-  /** Throws `WireError` for a frame that no client sends. */
+  /** Handles a pub/sub frame from the client. Throws `WireError` if it is malformed. */
   onFrame(body: Uint8Array): void {
     const reader = new ByteReader(body);
     const operation = reader.u8();

@@ -28,7 +28,7 @@ import { EXTRA_MS_MAX } from "../../storage/shard/transactions/part-options.ts";
 import type { StageOp } from "../../storage/shard/transactions/stage-op.ts";
 import type { Part } from "../../storage/shard/transactions/transaction.ts";
 
-/** Why a request is refused, as a binary string; null: it is allowed. */
+/** The reason for refusing a request, as a binary string, or null if it is allowed. */
 export type Denial = string | null;
 
 type Rules<Request extends { readonly type: string }> = {
@@ -43,7 +43,7 @@ export const MALFORMED = "the request is malformed";
 const SHOWN_BYTES_MAX = 200;
 const COLLECTION_GROUPS: ReadonlySet<string> = new Set(["hash", "list", "set", "sorted-set", "stream"]);
 
-/** The request concerns only state that belongs to the client itself. */
+/** Allows a request that concerns only the client's own state. */
 const ownState = (): Denial => null;
 
 /** Operations on named keys. Only these can be steps of a transaction: any other step would lock a whole shard. */
@@ -117,7 +117,7 @@ export function denialOfLock(user: UserRights, name: string): Denial {
   return denialOf(name) && denialOf(name.replace(/^lock:election:/, "lock:"));
 }
 
-/** `command` may be a right such as `crema|manage`. */
+/** Requires the right to run `command`, which may be a subcommand such as `crema|manage`. */
 export function needsCommand(user: UserRights, command: string): Denial {
   const at = command.indexOf("|");
   const isAllowed = someRules(user, (rules) =>
@@ -126,7 +126,7 @@ export function needsCommand(user: UserRights, command: string): Denial {
   return isAllowed ? null : ruleRequired(`+${command}`);
 }
 
-/** For a request that several calls share. */
+/** Requires the right to run one of `commands`. This suits a request that several API calls send. */
 export function needsOneOf(user: UserRights, commands: readonly string[]): Denial {
   return commands.some((command) => needsCommand(user, command) === null)
     ? null
@@ -163,7 +163,7 @@ export function notAvailable(what: string): string {
   return `${what} is not available to clients that log in as a user`;
 }
 
-/** The message of CREMA_NOT_ALLOWED, as a binary string. */
+/** Returns the message of CREMA_NOT_ALLOWED, as a binary string. */
 export function denialText(user: UserRights, denial: string): string {
   return `permission denied for user ${user.name}: ${denial}`;
 }
@@ -245,7 +245,7 @@ function needsKeys(user: UserRights, command: string, keys: readonly string[], a
   });
 }
 
-/** The text that all matches of a glob begin with. For a pattern of load guards, the text that their keys begin with. */
+/** Returns the prefix of all matches of a glob. For a pattern of load guards, it is the prefix of the guarded keys. */
 function literalPrefix(pattern: string): string {
   const glob = pattern.startsWith(GUARD_GLOB) ? pattern.slice(GUARD_GLOB.length) : pattern;
   const [literal = ""] = /^(?:\\.|[^\\*?[])*/s.exec(glob.slice(0, 2 * KEY_BYTES_MAX)) ?? [];

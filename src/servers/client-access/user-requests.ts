@@ -27,7 +27,7 @@ import {
 
 const FOREIGN = "the request names state of another client";
 const LOOKUP_TIMEOUT_MS = 2_000;
-/** Sessions in other shards whose owner is remembered. */
+/** The maximum number of sessions in other shards whose owner is cached. */
 const KNOWN_SESSIONS_MAX = 8_192;
 
 /** Responds to a request in place of the shard. */
@@ -43,11 +43,11 @@ export class UserRequests implements RequestTarget {
   readonly #node: UserRequestsDeps;
   readonly #login: Login;
   readonly #client: Identity;
-  /** By `shard:session`, whether the client opened that session. */
+  /** Whether the client opened a session, keyed by `shard:session`. */
   readonly #isOwn = new Map<string, boolean>();
   /** Shards that are being asked for the owner of a session. */
   readonly #asked = new Set<ShardId>();
-  /** By shard, the state of blocked calls that the client began on an earlier connection, and so perhaps under other rules. */
+  /** Each shard's state of blocked calls that the client began on an earlier connection, and so perhaps under other rules. */
   readonly #earlierWaits = new Map<ShardId, "allowed" | "ending">();
 
   constructor(node: UserRequestsDeps, login: Login, client: Identity) {
@@ -125,7 +125,7 @@ export class UserRequests implements RequestTarget {
     };
   }
 
-  /** null: the operation may enter the log. */
+  /** Checks a write. Returns null if it may enter the log. */
   #checkWrite(shard: ShardId, { session, command }: SessionOp): Interception | null {
     const denial = denialOfOp(this.#login.user, command) ?? this.#denialOfNames(shard, command);
     if (denial !== null) return this.#deny(shard, denial);

@@ -8,7 +8,7 @@ import type { OldClientRequests } from "./old-client-requests.ts";
 import { OldClientWatches } from "./old-client-watches.ts";
 
 export interface OldClientDeps extends Pick<UserServingNode, "forwarding" | "watches"> {
-  /** Absent on a node that relays no requests. */
+  /** The relay for requests of old clients. It is absent on a node that relays none. */
   readonly oldClients?: OldClientRequests;
 }
 
@@ -18,7 +18,7 @@ interface OldClientChannel {
   close(): void;
 }
 
-/** Counts `channel` as such a connection until the result is closed. */
+/** Adapts `channel` to a client of release 0.2.0, and counts the connection until the result is closed. */
 export function adaptToOldClient(
   { oldClients, forwarding, watches }: OldClientDeps,
   channel: Channel,

@@ -70,11 +70,11 @@ function whenLeaderKnown(node: LeaderWaitDeps, shard: ShardId, refuse: () => voi
   check();
 }
 
-/** An old client fetches the map every 5 s. */
+/** The time within which an old client has a new map. It fetches the map every 5 s. */
 const MAP_REFRESH_MS = 6_000;
 /** A relayed blocking command that finds nothing is answered after this time, and the client sends it again. */
 const POLL_MS = 100;
-/** Of each group. They are asked for the outcomes of their relays even if they are no voters any more. */
+/** The number of former leaders remembered per group. They are asked for the outcomes of their relays even if they no longer vote. */
 const RECENT_LEADERS_MAX = 4;
 
 const SPLITTING = refusal(
@@ -82,7 +82,7 @@ const SPLITTING = refusal(
 );
 
 /** The sink for an outcome that no client waits for. */
-const UNHEARD: AttemptSink = { answered: () => {}, dropped: () => {} };
+const IGNORING_SINK: AttemptSink = { answered: () => {}, dropped: () => {} };
 
 export interface RelayingNode extends Pick<Member, "clock" | "control" | "leaders" | "nodeId" | "options"> {
   readonly tasks: Tasks;
@@ -115,13 +115,13 @@ export class OldClientRequests implements RequestTarget {
     this.#recentLeaders.set(group, [leader, ...others].slice(0, RECENT_LEADERS_MAX));
   }
 
-  /** Whether such a client may still route by fewer shards than there are, or by more than exist. */
+  /** Whether an old client may still route by fewer shards than there are, or by more than exist. */
   get mayBeOutdated(): boolean {
     this.#noteLayout();
     return this.#node.clock.nowMs() - this.#doublingSeenMs < MAP_REFRESH_MS;
   }
 
-  /** Whether such a client has a map with one shard, or soon will. @see src/fleet/cluster/legacy/unsplit-map.ts */
+  /** Whether an old client has a map with one shard, or soon will. @see src/fleet/cluster/legacy/unsplit-map.ts */
   get hasOneShard(): boolean {
     const { control, shards } = this.#node;
     const fewest = control.map?.foundingShards ?? control.map?.shardCount ?? 0;
@@ -153,7 +153,7 @@ export class OldClientRequests implements RequestTarget {
       shard,
       command,
       this.#intercepted(shard, sink, answered, (reply, index) =>
-        this.#written(shard, sent, reply, index, UNHEARD),
+        this.#written(shard, sent, reply, index, IGNORING_SINK),
       ),
     );
   }
@@ -207,7 +207,7 @@ export class OldClientRequests implements RequestTarget {
     encodeSessionOp(writer, { session: 0, sequence: 0, lowWater: 0, command: { type: "relay-session", id } });
     let failure: AttemptFailure | null = null;
     shards.propose(shard, writer.view(), {
-      ...UNHEARD,
+      ...IGNORING_SINK,
       dropped(why) {
         failure = why;
       },
@@ -219,7 +219,7 @@ export class OldClientRequests implements RequestTarget {
     shard: ShardId,
     sink: AttemptSink,
     answered: AttemptSink["answered"],
-    appliedLater: AttemptSink["answered"] = UNHEARD.answered,
+    appliedLater: AttemptSink["answered"] = IGNORING_SINK.answered,
   ): AttemptSink {
     return {
       answered,
@@ -259,7 +259,7 @@ export class OldClientRequests implements RequestTarget {
     const name = `${shard}:${session}:${sequence}`;
     const isRepeated = reply instanceof ErrorReply && reply.text === MISPLACED_BEFORE.text;
     const isStep = command.type === "prepare" || command.type === "commit";
-    // Only if the split has overtaken the cluster version here. The client opens a new session, and sends the command again.
+    // This happens only if the split has overtaken the cluster version here. The client opens a new session, and sends the command again.
     if (isShardSplit(reply)) sink.answered(FAULTS["session-expired"], index);
     else if (!(isRepeated || isMisplaced(reply)) || isStep || !this.#hasMoved(shard, command, null))
       sink.answered(isRepeated ? MISPLACED : reply, index);
@@ -298,7 +298,7 @@ export class OldClientRequests implements RequestTarget {
     } else this.#relay(shard, command, null, ended);
   }
 
-  /** False for a key that a placement rule has put elsewhere. */
+  /** Whether resharding has moved the request's keys. Returns false for a key that a placement rule has put elsewhere. */
   #hasMoved(shard: ShardId, command: LogOp | null, query: Query | null): boolean {
     const { router } = this.#node;
     if (this.hasOneShard) return true;
@@ -357,7 +357,7 @@ function concernsShard(command: LogOp | null, query: Query | null): boolean {
 
 /** Keeps the relays of a shard in the order of its log when its leader changes: none begins before those of former leaders have ended. */
 class RelayOrder {
-  /** By shard, what the next relay has to wait for. */
+  /** The promise that the next relay of each shard must wait for. */
   readonly #tails = new Map<ShardId, Promise<unknown>>();
 
   /** Later relays of `shard` wait for `foreign`, which must not reject. */

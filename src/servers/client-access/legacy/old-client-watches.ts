@@ -37,7 +37,7 @@ export class OldClientWatches {
     this.#channel = channel;
   }
 
-  /** A WATCH frame of the client. Throws `WireError` on damage. */
+  /** Handles a WATCH frame from the client. Throws `WireError` if it is malformed. */
   onFrame(body: Uint8Array): void {
     const reader = new ByteReader(body);
     const [operation, id] = [reader.u8(), reader.varint()];

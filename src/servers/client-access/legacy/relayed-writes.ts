@@ -24,10 +24,10 @@ const OUTCOME = defineQuery("node.relayed-write", {
 const KEPT_MS = 10_000;
 /** How long a former leader waits to apply the first refusal, if its successor asks before that. */
 const CATCH_UP_MS = 1_000;
-/** Slows down a client that repeats a write whose outcome nobody knows. */
+/** The pause that slows down a client which repeats a write with an unknown outcome. */
 const UNKNOWN_PAUSE_MS = 100;
 
-/** The reply to a write, or undefined if the write may or may not have been applied. */
+/** The reply to a relayed write, or undefined if it is unknown whether the write was applied. */
 export type Outcome = Reply | undefined;
 
 interface Relay {
@@ -46,7 +46,7 @@ interface Expected {
 export class RelayedWrites {
   readonly #clock: Clock;
   readonly #calls: Rpc;
-  /** The relayed writes by name, oldest first. */
+  /** The relays by the name of their write, oldest first. */
   readonly #relays = new Map<string, Relay>();
   readonly #expected = new Map<string, Expected>();
   /** When this node first asked others for an outcome, the oldest first. */
@@ -83,7 +83,7 @@ export class RelayedWrites {
     });
   }
 
-  /** The outcome of a write that this node or one of `others` may have relayed. */
+  /** Finds the outcome of a write that this node or one of `others` may have relayed. */
   async find(name: string, others: readonly NodeId[]): Promise<Outcome> {
     if (!this.knows(name)) this.#soughtAtMs.set(name, this.#clock.nowMs());
     const own = this.#relays.get(name)?.outcome;

@@ -11,12 +11,12 @@ import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineCall } from "../../../network/transport/call.ts";
 import type { KnownSentinel, SentinelApi, SentinelView } from "../../admin/sentinel-api.ts";
 
-/** Every node is unready during an election. That must not move clients. */
+/** How long a node may be unready before clients are moved. Every node is briefly unready during an election. */
 const UNREADY_GRACE_MS = 3_000;
 /** Members that were lost within this time of each other are presumed to be behind the same partition. */
 const SAME_PARTITION_MS = 15_000;
 
-/** A node is `degraded` if it has been ready, but no longer is. */
+/** The states that a member reports. A `degraded` node was ready before, but no longer is. */
 const STATES = ["starting", "ready", "degraded", "leaving"] as const;
 type State = (typeof STATES)[number];
 
@@ -46,10 +46,10 @@ interface Report {
 }
 
 interface Candidate extends KnownSentinel {
-  /** The state is `unknown` if the member has no Sentinel port for this name. */
+  /** The reported state, or `unknown` if the member has no Sentinel port for this name. */
   readonly state: State | "unknown";
   readonly liveness: string;
-  /** Its link or disk is slow. A slow event loop does not count: Sentinel clients may cause it, and would take it along. */
+  /** Whether the member's link or disk is slow. A slow event loop does not count, because moving its clients would move the cause. */
   readonly isSlow: boolean;
   readonly aliveAtMs: number;
 }
@@ -160,7 +160,7 @@ export class SentinelDirectory implements SentinelApi {
   }
 }
 
-/** The best class of members that is not empty. */
+/** Returns the members that should get clients, which are those in the best state that any member has. */
 function primariesOf(all: readonly Candidate[]): readonly Candidate[] {
   const alive = all.filter(({ liveness }) => liveness === "alive");
   const ready = alive.filter(({ state }) => state === "ready");
@@ -187,7 +187,7 @@ function knownOf(all: readonly Candidate[]): readonly KnownSentinel[] {
   ];
 }
 
-/** The workers of a machine share its ports. The last of them stands for it. */
+/** Returns the last worker of each machine, because the workers of a machine share its ports. */
 function byMachine(members: readonly KnownSentinel[]): readonly KnownSentinel[] {
   return [...new Map(members.map((member) => [member.id, member])).values()];
 }

@@ -26,7 +26,7 @@ interface Environment {
   close(): Promise<void>;
 }
 
-/** The directories that are open here. LMDB itself lets any number of users share one. */
+/** The directories that are open in this process. LMDB itself lets any number of users share one. */
 const inUse = new Set<string>();
 
 /**
@@ -87,7 +87,10 @@ async function openEnvironment(directory: string): Promise<Environment> {
   return { lmdb, close: () => lmdb.close().finally(() => inUse.delete(path)) };
 }
 
-/** A read takes a slot in LMDB's table of readers, which stays taken until its process closes the directory or ends. */
+/**
+ * Whether another process has the directory open. A read takes a slot in LMDB's table of readers, which stays taken until its
+ * process closes the directory or ends.
+ */
 function hasOtherProcess(lmdb: Lmdb): boolean {
   lmdb.doesExist(Uint8Array.of(PLAIN));
   lmdb.readerCheck();

@@ -12,7 +12,10 @@ type Reply =
   | { readonly rows: SqlValue[][]; readonly error?: undefined }
   | { readonly error: { readonly message: string; readonly code: string } };
 
-/** Source text instead of a file, so that it runs unchanged from ES modules and CommonJS. Each message is one transaction. */
+/**
+ * The thread's program is source text instead of a file, so that it runs unchanged from ES modules and CommonJS. Each message is one
+ * transaction.
+ */
 const PROGRAM = `
 const { parentPort, workerData } = require("node:worker_threads");
 const Database = require(workerData.driver);

@@ -11,13 +11,13 @@ import { ASK_BRANCHES, type BranchesAnswer, readBranches } from "./questions.ts"
 import type { RepairParts } from "./repair-parts.ts";
 import type { KeyedRecord } from "./replica.ts";
 
-/** Records named in one question. */
+/** The maximum number of digests in one offer. */
 const NAMED_MAX = 8_192;
-/** Bytes of records in one message, unless it is a single larger record. */
+/** The target size of a message. A single record may exceed it. */
 const MESSAGE_BYTES_AIM = 256 * 1024;
 /** How long a receipt may wait for the peer's disk. */
 const DISK_TIMEOUT_MS = 30_000;
-/** Branches in transit at a time. They share the writes of a slow disk, and together fit a link's buffer. */
+/** The number of branches in transit at a time. They share the writes of a slow disk, and together fit a link's buffer. */
 const BRANCHES_AT_ONCE = 8;
 
 export interface Delivered {
@@ -34,7 +34,7 @@ export class Delivery {
   readonly #parts: RepairParts;
   readonly #isFarewell: boolean;
 
-  /** `isFarewell`: this node is ending, and any peer may take its records. Otherwise only their owners do. */
+  /** With `isFarewell`, this node is stopping, and any peer may take its records. Otherwise only their owners may. */
   constructor(parts: RepairParts, isFarewell: boolean) {
     this.#parts = parts;
     this.#isFarewell = isFarewell;
@@ -72,12 +72,12 @@ export class Delivery {
     return { custody, declined, obsolete };
   }
 
-  /** Has `peer` confirm all that it holds of `collection` now. */
+  /** Requests a confirmation for all records of `collection` that `peer` holds now. */
   confirmAll(peer: NodeId, collection: Collection): Promise<Pick<Delivered, "custody">> {
     return this.#offer(peer, collection, null, { digests: [], records: [] });
   }
 
-  /** The branch digests of `peer`; null without an answer. */
+  /** Fetches the branch digests of `peer`. Resolves to null if it does not respond. */
   branchesOf(peer: NodeId, { id }: Collection): Promise<BranchesAnswer | null> {
     const ask = (question: ByteWriter): void => {
       question.u8(ASK_BRANCHES);
@@ -114,7 +114,7 @@ export function isConfirmed({ custody }: Pick<Delivered, "custody">): boolean {
   return custody === "memory" || custody === "disk" || custody === "unknown";
 }
 
-/** The records of `branch`, tombstones included. */
+/** Returns the records of `branch`, including tombstones. */
 export function recordsOfBranch({ id, map, digests }: Collection, branch: number): readonly KeyedRecord[] {
   return [...digests.keysOfBranch(branch)].flatMap((key) => {
     const record = map.get(key);

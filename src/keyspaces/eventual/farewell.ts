@@ -11,11 +11,11 @@ import { BRANCHES } from "./owners.ts";
 import { differing } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
 
-/** The pause between two attempts, and between two looks at the deadline. */
+/** The interval between two attempts, and between two checks of the deadline. */
 const RETRY_MS = 100;
 
 export interface FarewellTerms {
-  /** The node will start again with its disk, so what is stored there needs no copy. */
+  /** Whether the node will restart with its disk, so that stored records need no copy. */
   readonly keepsDisk: boolean;
   /** The deadline on the monotonic clock. It may move. */
   untilMs(): number;
@@ -25,7 +25,7 @@ export interface FarewellTerms {
 
 /** The state of one run. */
 interface Run {
-  /** The branches that nobody has confirmed yet. */
+  /** The branches that no peer has confirmed yet. */
   readonly open: Map<Collection, Set<number>>;
   /** Peers that did not answer in this attempt. */
   readonly silent: Set<NodeId>;
@@ -49,7 +49,7 @@ export class Farewell {
     const { replica, node } = this.#parts;
     if (replica.isUnused) return true;
     const run: Run = { open: new Map(), silent: new Set(), failing: new Set(), isOver: false };
-    const work = this.#work(run, terms);
+    const work = this.#transferAll(run, terms);
     const deadline = async (): Promise<boolean> => {
       while (!run.isOver && !this.#closed && node.clock.nowMs() < terms.untilMs()) await this.#pause();
       return false;
@@ -63,7 +63,7 @@ export class Farewell {
     this.#closed = true;
   }
 
-  async #work(run: Run, { keepsDisk, retries }: FarewellTerms): Promise<boolean> {
+  async #transferAll(run: Run, { keepsDisk, retries }: FarewellTerms): Promise<boolean> {
     // Keyspaces in memory go first: they do not wait for any disk.
     const collections = [...this.#parts.replica.collections.values()];
     for (const collection of [
@@ -90,12 +90,12 @@ export class Farewell {
     const { neighbourhood } = this.#parts;
     const heirs = neighbourhood.heirsOf(collection.settings);
     const branches = [...open];
-    /** Confirmed in memory only, while this node has them on disk. */
+    /** The branches that a peer has confirmed only in memory, while this node has them on disk. */
     const volatile = new Set<number>();
     const needsDisk = collection.settings.storage === "disk" && this.#parts.replica.keeping !== null;
-    const give = async (peer: NodeId, some: readonly number[]): Promise<void> => {
+    const transfer = async (peer: NodeId, some: readonly number[]): Promise<void> => {
       if (some.length === 0 || run.isOver || run.silent.has(peer)) return;
-      const custody = await this.#give(peer, collection, some);
+      const custody = await this.#transferBranches(peer, collection, some);
       if (custody === "silent") run.silent.add(peer);
       if (custody === "failing") run.failing.add(peer);
       if (!isConfirmed({ custody })) return;
@@ -106,13 +106,13 @@ export class Farewell {
     };
     const inheritedBy = (peer: NodeId): readonly number[] =>
       branches.filter((branch) => heirs.at(branch).living.some(({ id }) => id === peer));
-    await Promise.all(neighbourhood.living.map((peer) => give(peer, inheritedBy(peer))));
-    for (const peer of neighbourhood.living) await give(peer, [...open]);
-    // If no member has a disk, memory is the best there is.
+    await Promise.all(neighbourhood.living.map((peer) => transfer(peer, inheritedBy(peer))));
+    for (const peer of neighbourhood.living) await transfer(peer, [...open]);
+    // If no member has a disk, a copy in memory must suffice.
     if (run.failing.size === 0) for (const branch of volatile) open.delete(branch);
   }
 
-  async #give(
+  async #transferBranches(
     peer: NodeId,
     collection: Collection,
     branches: readonly number[],

@@ -8,11 +8,11 @@ import { ID_BYTES_MAX, RecordReader, RecordWriter } from "./record-codec.ts";
 import type { KeyedRecord } from "./replica.ts";
 
 export interface Offer {
-  /** The collection. */
+  /** The id of the collection. */
   readonly id: string;
-  /** null: the offer is empty, and asks for a confirmation of the whole collection. */
+  /** The offered branch. With null, the offer is empty and requests a confirmation of the whole collection. */
   readonly branch: number | null;
-  /** The sender is ending, so the receiver takes the records whether or not it owns them. */
+  /** Whether the sender is stopping. The receiver then also takes records that it does not own. */
   readonly isFarewell: boolean;
   /** `Replica.syncedMs` of the sender. */
   readonly syncedMs: number;
@@ -22,7 +22,7 @@ export interface Offer {
   readonly records: readonly KeyedRecord[];
 }
 
-/** `refused`: not an owner, or ending. `failing`: its disk has failed. Otherwise where the receiver holds the records. */
+/** Where the receiver holds the records. It reports `refused` if it is no owner or is stopping, and `failing` if its disk has failed. */
 export type Custody = "refused" | "failing" | "memory" | "disk";
 const CUSTODIES: readonly Custody[] = ["refused", "failing", "memory", "disk"];
 
@@ -36,7 +36,7 @@ export interface Receipt {
 
 /** What the sender knows after an offer. */
 export interface OfferOutcome extends Omit<Receipt, "custody"> {
-  /** `unknown`: the peer has the records, but perhaps not on disk yet. `silent`: no answer. */
+  /** With `unknown`, the peer has the records, but perhaps not on disk yet. With `silent`, it has not responded. */
   readonly custody: Custody | "unknown" | "silent";
 }
 
@@ -57,7 +57,7 @@ export function writeOffer(writer: ByteWriter, offer: Offer): void {
   for (const { key, record } of offer.records) records.write(id, key, record);
 }
 
-/** Reads what follows the kind of the question. Throws `WireError`. */
+/** Decodes an offer whose request type has been read. Throws `WireError`. */
 export function readOffer(reader: ByteReader): Offer {
   const id = reader.latin1(ID_BYTES_MAX);
   const branch = reader.bool() ? readBranch(reader) : null;
@@ -79,7 +79,7 @@ export function writeReceipt(writer: ByteWriter, { custody, lacking, obsolete }:
   }
 }
 
-/** Throws `WireError`. */
+/** Decodes a receipt. Throws `WireError`. */
 export function readReceipt(reader: ByteReader): Receipt {
   const custody = CUSTODIES[reader.u8()] ?? reader.fail("unknown custody");
   const readIndexes = (): number[] => Array.from({ length: reader.count(1) }, () => reader.varint());

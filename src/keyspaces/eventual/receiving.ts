@@ -23,9 +23,9 @@ export class Receiving {
   readonly #clock: Clock;
   readonly #replica: Replica;
   readonly #neighbourhood: Neighbourhood;
-  /** Records received from others, and how many of them were news. */
+  /** The number of records received from peers, and the number of those that changed this replica. */
   readonly counters = { received: 0, news: 0 };
-  /** The node is about to end. */
+  /** Whether the node is about to stop, and therefore confirms nothing. */
   isSealed = false;
 
   constructor(clock: Clock, replica: Replica, neighbourhood: Neighbourhood) {
@@ -71,7 +71,7 @@ export class Receiving {
     );
   }
 
-  /** Answers `ASK_TAKE`. */
+  /** Handles `ASK_TAKE`. */
   async take(offer: Offer): DeferredAnswer {
     const taken = this.#take(offer);
     const receipt = taken === REFUSED || (await this.whenStored(offer.id)) ? taken : FAILING;
@@ -111,7 +111,7 @@ export class Receiving {
     return isNews;
   }
 
-  /** False if the storage failed. The keeper has logged why. */
+  /** Waits until the collection `id` is stored. Resolves to false if the storage failed, which the keeper has logged. */
   async whenStored(id: string): Promise<boolean> {
     const stored = this.#replica.keeping?.stored(id) ?? null;
     return (
@@ -124,7 +124,7 @@ export class Receiving {
   }
 }
 
-/** The indexes of those `digests` that name no record of `branch`. */
+/** Returns the indexes of those `digests` that name no record of `branch`. */
 export function lackingOf(collection: Collection, branch: number, digests: readonly Digest[]): number[] {
   if (digests.length === 0) return [];
   const known = new Set<number>();

@@ -1,8 +1,11 @@
-/** Detects that this process stood still, so that a request which waited in a socket meanwhile is not applied after its sender has given up. */
+/**
+ * Detects that this process was paused, so that a request which waited in a socket meanwhile is not applied after its sender has
+ * given up.
+ */
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 
 const TICK_MS = 250;
-/** A shorter gap between two ticks is no stall. */
+/** The shortest gap between two ticks that counts as a stall. */
 const STALL_MS_MIN = 2 * TICK_MS;
 
 export class StallWatch {

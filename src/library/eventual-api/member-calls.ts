@@ -11,7 +11,7 @@ import { asAmbiguous } from "./write-outcome.ts";
 
 export interface RemoteKeyspaceDeps {
   readonly calls: Rpc;
-  /** Living members, the best one to ask first. */
+  /** Returns the live members in order of preference. */
   members(): readonly NodeId[];
   readonly requestTimeoutMs: number;
 }
@@ -37,7 +37,7 @@ export class MemberCalls {
     this.#parts = parts;
   }
 
-  /** Everything that this client has read or written is earlier than this; null before its first answer. */
+  /** A stamp that is later than all reads and writes of this client, or null before its first response. */
   get seen(): Stamp | null {
     return this.#seen;
   }
@@ -82,7 +82,7 @@ export class MemberCalls {
   async #askOne(member: NodeId, method: Method, given: readonly unknown[]): Promise<unknown> {
     const { calls, requestTimeoutMs } = this.#parts;
     const { needs } = METHODS[method];
-    // The member waits for as long as it is told, and then its answer has to arrive.
+    // The timeout covers the member's own wait and the round trip.
     const options = { timeoutMs: requestTimeoutMs + waitOf(given), needs };
     const answer = await calls
       .call(member, KEYSPACES, [method, ...given], options)

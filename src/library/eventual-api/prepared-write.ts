@@ -11,7 +11,7 @@ import type { KeyedRecord } from "../../keyspaces/eventual/replica.ts";
 
 /** The timestamps that a member has reserved for some keys. */
 export interface Reservation {
-  /** For every key that is not in `exceptions`. */
+  /** The stamp of every key that is not in `exceptions`. */
   readonly stamp: Stamp;
   /** Stamps by the index of their key. */
   readonly exceptions: readonly (readonly [index: number, stamp: Stamp])[];
@@ -22,7 +22,7 @@ export interface Reservation {
 }
 
 export interface PreparedWrite extends Reservation {
-  /** The collection. */
+  /** The id of the collection. */
   readonly id: string;
   /** Record keys with their values; null deletes. */
   readonly entries: readonly (readonly [key: string, value: string | null])[];
@@ -36,7 +36,7 @@ export interface Plan<Result> {
 
 const WRITER = /^[0-9a-f]{16}$/;
 
-/** The records of `write`. Throws CREMA_PROTOCOL for any that other members could not decode. */
+/** Returns the records of `write`. Throws CREMA_PROTOCOL for any that other members could not decode. */
 export function recordsOf({
   id,
   entries,

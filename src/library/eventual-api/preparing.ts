@@ -12,7 +12,7 @@ import type { PreparedWrite, Reservation } from "./prepared-write.ts";
 /** The group that an inquiry names for an addition to a set. Any holder will do, because only a drop or a purge can beat an addition. */
 export const ANY_GROUP = "";
 
-/** Stamps for `keys` of the collection `id` that win against everything known here, and against `findings`. `ttlMs` 0: the values do not expire. */
+/** Reserves stamps for `keys` that exceed this replica's records and `findings`. With `ttlMs` 0, the values do not expire. */
 export function reserve(
   replica: Replica,
   id: string,
@@ -40,12 +40,12 @@ export function reserve(
   return { stamp, exceptions, expiresMs: expiryOf(ttlMs, wallMs) };
 }
 
-/** `LwwRecord.expiresMs` for a value that is written at `wallMs`. */
+/** Returns `LwwRecord.expiresMs` for a value that is written at `wallMs`. */
 export function expiryOf(ttlMs: number, wallMs: number): number {
   return ttlMs === 0 ? 0 : Math.min(Math.ceil(wallMs + ttlMs), Number.MAX_SAFE_INTEGER);
 }
 
-/** Deletes exactly the writes that `records` are: a concurrent write of the same key wins. */
+/** Prepares the deletion of exactly these `records`, so that a concurrent write of the same key wins. */
 export function retraction(
   replica: Replica,
   id: string,

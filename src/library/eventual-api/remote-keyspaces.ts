@@ -15,10 +15,10 @@ import { inclusion } from "./sets.ts";
 
 const WATCH_TIMEOUT_MS = 10_000;
 
-/** The arguments of a call: the keyspace, and mostly a key. */
+/** The arguments of a call: the keyspace, usually followed by a key. */
 type Given = readonly [keyspace: string, ...more: unknown[]];
 
-/** The keyspaces of a client. */
+/** Creates the keyspace API of a client. */
 export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
   const members = new MemberCalls(parts);
   const order = new CallOrder();
@@ -126,7 +126,7 @@ function orderKey([keyspace, key]: Given): string {
   return `${keyspace.length} ${keyspace}${typeof key === "string" ? key : ""}`;
 }
 
-/** Yields the changes that the first connected member sees. The watch ends with that connection, because it cannot resume. */
+/** Watches through the first member. The watch ends with that connection, because changes during a reconnection would be missed. */
 async function* watchFrom(
   { calls, members }: RemoteKeyspaceDeps,
   keyspace: string,
@@ -154,7 +154,7 @@ async function* watchFrom(
 
 interface PendingWrite {
   readonly method: string;
-  /** What this write waited for. */
+  /** The earlier write that this one waits for, or null. */
   readonly after: Promise<void> | null;
   /** Resolves when the write has sent its commit, or has failed. */
   readonly sent: Promise<void>;

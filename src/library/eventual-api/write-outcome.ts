@@ -14,7 +14,7 @@ export async function allWrites<Result>(writes: readonly Promise<Result>[]): Pro
   throw hasChanged ? asAmbiguous(errors[0], "some of the writes were applied") : errors[0];
 }
 
-/** `error` with `ambiguous` set, and `why` appended to its message if that is new. */
+/** Returns `error` marked as ambiguous. If it was not yet, `why` is appended to its message. */
 export function asAmbiguous(error: unknown, why: string): unknown {
   if (!(error instanceof CremaError) || error.ambiguous) return error;
   const { code, message, retryable } = error;

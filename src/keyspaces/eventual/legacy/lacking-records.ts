@@ -6,7 +6,7 @@ import type { Collection } from "../collection.ts";
 import type { DeferredAnswer } from "../exchanges.ts";
 import { lackingOf, type Receiving } from "../receiving.ts";
 
-/** Answers `ASK_LACKING`. That request has no refusal, so it stays unanswered instead. */
+/** Handles `ASK_LACKING`. That request cannot be refused, so it gets no response if the records cannot be confirmed. */
 export async function answerLacking(
   receiving: Receiving,
   collection: Collection,

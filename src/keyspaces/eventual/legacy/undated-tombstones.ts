@@ -2,7 +2,7 @@
 import type { LwwRecord } from "../../crdt/lww-map.ts";
 import { compareStamps } from "../../crdt/stamp.ts";
 
-/** Gives such a tombstone the time `wallMs`, or it would be purged before every replica has it. Returns any other unchanged. */
+/** Dates an undated tombstone at `wallMs`, so that it is not purged before every replica has it. Returns other tombstones unchanged. */
 export function dated(tombstone: LwwRecord, known: LwwRecord | undefined, wallMs: number): LwwRecord {
   if (tombstone.expiresMs !== 0 || known?.expiresMs !== 0) return tombstone;
   return compareStamps(known.stamp, tombstone.stamp) === 0

@@ -14,20 +14,20 @@ import { syncFolder } from "./checkpoint-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 
 const WORKERS = "workers";
-/** Of a folder that is being deleted. */
+/** The suffix of a folder that is being deleted. */
 const RETIRED = ".retired";
 
 export function workerFolder(dataDir: string, number: number): string {
   return number === 1 ? dataDir : join(dataDir, WORKERS, String(number));
 }
 
-/** The further workers that have a folder, in ascending order. */
+/** Returns the numbers of the additional workers that have a folder, in ascending order. */
 export async function storedWorkers(dataDir: string): Promise<readonly number[]> {
   const names = (await namesIn(dataDir)).filter((name) => /^[1-9]\d*$/.test(name));
   return names.map(Number).sort((left, right) => left - right);
 }
 
-/** The id of the machine. `drawn` becomes it if there is none yet. */
+/** Returns the stored id of the machine. If there is none yet, it stores and returns `drawn`. */
 export async function storedMachineId(dataDir: string, drawn: NodeId): Promise<NodeId> {
   const path = join(dataDir, WORKERS, "machine");
   const names = await namesIn(dataDir);
@@ -46,7 +46,7 @@ export async function storedMachineId(dataDir: string, drawn: NodeId): Promise<N
   return drawn;
 }
 
-/** For a worker that has left the cluster. It is renamed first, so that a crash leaves either all of it or nothing. */
+/** Deletes the folder of a worker that has left. The folder is renamed first, so that a crash leaves all of it or nothing. */
 export async function removeWorkerFolder(dataDir: string, number: number): Promise<void> {
   const folder = workerFolder(dataDir, number);
   await rename(folder, `${folder}${RETIRED}`);

@@ -4,7 +4,7 @@
  */
 
 const MAPPED_BYTES = 32 * 1024 * 1024;
-/** Less is not worth a mapping. */
+/** The smallest amount of data that gets a mapped buffer. */
 const MAPPED_BYTES_MIN = 2 * 1024 * 1024;
 /** The end of the log stays in memory after it is applied, so it lies in small buffers. */
 const TAIL_SHARE = 1 / 8;
@@ -16,7 +16,7 @@ export class ReplayMemory {
   #leftBytes: number;
   #free = new Uint8Array(0);
 
-  /** `totalBytes`: about as many will be kept, and no more. */
+  /** `totalBytes` is a close upper bound for the size of all entries that will be kept. */
   constructor(totalBytes: number) {
     this.#leftBytes = totalBytes;
     this.#tailBytes = Math.min(TAIL_BYTES_MAX, Math.floor(totalBytes * TAIL_SHARE));

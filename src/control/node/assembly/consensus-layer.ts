@@ -31,7 +31,7 @@ import { KnownLeaders } from "../../../requests/routing/known-leaders.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
-import { logRetention } from "./retention-limits.ts";
+import { logRetention } from "./log-retention.ts";
 
 export interface ConsensusLayer {
   readonly groups: MultiRaft;

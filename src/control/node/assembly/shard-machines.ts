@@ -24,7 +24,6 @@ import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";
 import type { RequestLayer } from "./request-layer.ts";
-import { changeRetentionBytes } from "./retention-limits.ts";
 
 type HoldingNode = BaseLayer & ConsensusLayer & DataLayer & RequestLayer;
 
@@ -43,7 +42,6 @@ export function createShardMachine(
     options: {
       // The boot nonce is random, and only members of the cluster know it.
       hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
-      changeHistoryBytesMax: changeRetentionBytes(node.options.maxMemoryBytes),
       onProgress: node.turns.progress,
       clusterVersion: () => node.version.current,
     },

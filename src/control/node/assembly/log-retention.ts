@@ -1,9 +1,8 @@
 /**
- * Limits the recent writes that a node keeps beside its data: the tails of its logs, and the changes for watchers that resume. At their
- * defaults, 16 shards keep about 100 MiB of large values, which would double a node with a small memory limit.
+ * Limits the log tails that a node keeps beside its data. At their defaults they would take a large part of a small memory limit.
+ * The changes kept for watchers do not shrink, because programs rely on how far back a watch can resume.
  */
 import { DEFAULT_HOST_OPTIONS, type HostOptions } from "../../../consensus/host/options.ts";
-import { DEFAULT_CACHE_OPTIONS } from "../../../storage/shard/options.ts";
 
 /** The defaults apply from this memory limit on. Below it they shrink in proportion, down to {@link SHARE_MIN}. */
 const FULL_RETENTION_BYTES = 1024 ** 3;
@@ -21,11 +20,6 @@ export function logRetention(
     logEntriesMin: Math.max(LOG_ENTRIES_MIN, scaled(logEntriesMin, maxMemoryBytes)),
     crowdedLogBytes: scaled(crowdedLogBytes, maxMemoryBytes),
   };
-}
-
-/** Returns the bytes of changes that one of 16 shards keeps for watchers. */
-export function changeRetentionBytes(maxMemoryBytes: number): number {
-  return scaled(DEFAULT_CACHE_OPTIONS.changeHistoryBytesMax, maxMemoryBytes);
 }
 
 function scaled(limit: number, maxMemoryBytes: number): number {

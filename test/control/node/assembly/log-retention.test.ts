@@ -8,7 +8,7 @@ test.each([
   { limitMib: 0, keepsAll: true },
   { limitMib: 128, keepsAll: false },
 ])(
-  "with a limit of $limitMib MiB, a shard keeps 900 kB of recent writes: $keepsAll",
+  "with a limit of $limitMib MiB, a shard keeps 900 kB of changes for watchers, and their log entries: $keepsAll",
   async ({ limitMib, keepsAll }) => {
     const cluster = new VirtualCluster(1);
     const { node } = cluster.start(1, [], { shards: 16, maxMemoryBytes: limitMib * MIB });
@@ -18,8 +18,7 @@ test.each([
     for (let count = 0; count < 30; count++)
       await cluster.settle(promisedReply((sink) => node.router.write(shard, write, 5_000, sink)));
     const { cache } = node.shards.machine(shard);
-    expect(cache.changesSince(20)).toHaveLength(10);
-    expect(cache.changesSince(0) !== "compacted").toBe(keepsAll);
+    expect(cache.changesSince(0)).toHaveLength(30);
     expect(node.shards.group(shard).raft.logBytes > MIB / 4).toBe(keepsAll);
   },
 );

@@ -41,10 +41,17 @@ test.each([
 ])("a poll for %s ends although no entry is applied", async (type, polls) => {
   const { shards, boot } = leader().node;
   const [machine, answered] = [shards.machine(0), vi.fn()];
-  machine[polls].ask(machine.cache, { type, owner: boot, known: [] }, shards.group(0).machineClock.nowMs(), {
-    answered,
-  });
-  await cluster.run(1_200);
+  machine[polls].ask(
+    machine.cache,
+    { type, owner: boot, oldest: 0, probe: 0 },
+    shards.group(0).machineClock.nowMs(),
+    {
+      answered,
+    },
+  );
+  await cluster.run(900);
+  expect(answered).not.toHaveBeenCalled();
+  await cluster.run(300);
   expect(answered).toHaveBeenCalledOnce();
 });
 

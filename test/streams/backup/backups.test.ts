@@ -330,7 +330,9 @@ test("a leader that cannot open its stream says so at once, and lets go of the s
     onFailed: (_shard: ShardId, _node: NodeId, error: unknown) => void failed.push(error),
   } as never);
   for (let round = 0; round < 3; round++) {
-    await expect(serve([0, 1], { node: "00000000000000aa" } as never, 1_000, 1)).rejects.toBe(busy);
+    await expect(
+      serve({ shard: 0, ticket: 1, takenAtMs: null }, { node: "00000000000000aa" } as never, 1_000, 1),
+    ).rejects.toBe(busy);
   }
   expect(failed).toEqual([busy, busy, busy]);
   expect(cache.snapshotsOpen).toBe(0);

@@ -15,11 +15,11 @@ interface Waiter<Result> {
 export class EntryWaiters<Result> {
   /** Oldest first; indexes ascend. */
   #waiters: Waiter<Result>[] = [];
-  /** Those that were taken, and have a sink that still wants its result. */
+  /** The waiters that `takeAll` removed, and that have a sink which still wants its result. */
   #abandoned: Waiter<Result>[] = [];
   readonly #late = new LateSinks<Result>();
 
-  /** Commands without an outcome. */
+  /** The number of commands without an outcome. */
   get size(): number {
     let size = this.#late.size;
     for (const waiter of this.#waiters) size += waiter.sinks.length;

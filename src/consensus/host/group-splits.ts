@@ -22,7 +22,7 @@ import type { Beginning } from "./group-beginning.ts";
 import type { RaftGroup } from "./raft-group.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** Begins the stored checkpoint of a child that has none of its own yet. No slice of a snapshot begins like this. */
+/** The prefix of the stored checkpoint of a child that has none of its own yet. No slice of a snapshot begins like this. */
 const DERIVED = "split of";
 const DERIVED_BYTES = 1 + DERIVED.length + 4;
 /** Pauses between the first candidacies of a child, whose other replicas open a moment later. */
@@ -30,7 +30,7 @@ const CAMPAIGNS_MS = [5, 10, 20, 40, 80, 160] as const;
 /** A checkpoint that is not there after this time has failed, and is requested again. */
 const CHECKPOINT_RETRY_MS = 10_000;
 
-/** The groups of a node. */
+/** The operations on a node's Raft groups that splits need. */
 export interface SplitHost {
   readonly durable: boolean;
   readonly failedGroups: ReadonlySet<GroupId>;
@@ -53,11 +53,11 @@ type BeginGroup = (
 
 interface Child {
   readonly parent: GroupId;
-  /** Of the split entry. */
+  /** The log index of the split entry. */
   readonly index: LogIndex;
-  /** What an earlier process has stored of the child; null once it is open. */
+  /** The child's state as an earlier process stored it, or null once the child is open. */
   stored: StoredGroup | null;
-  /** null until a checkpoint has been requested. */
+  /** The request for the child's first checkpoint, or null until one is made. */
   checkpoint: { readonly requestedAtMs: number; readonly isTaken: () => boolean } | null;
 }
 
@@ -93,13 +93,13 @@ export class GroupSplits {
     return this.#children.get(group)?.stored != null;
   }
 
-  /** The lowest commit index that `group` is known to have, because it has applied its splits before. */
+  /** Returns the lowest commit index that `group` is known to have, because it has applied its splits before. */
   committedIn(group: GroupId): number {
     const indexes = [...this.#children.values()].map(({ parent, index }) => (parent === group ? index : 0));
     return Math.max(0, ...indexes);
   }
 
-  /** At start. Holds back the children among `groups` that have no checkpoint yet, and returns the other groups. */
+  /** Runs at startup. Holds back the children among `groups` that have no checkpoint yet, and returns the other groups. */
   holdBack(groups: readonly StoredGroup[]): readonly StoredGroup[] {
     const usable = new Map<GroupId, StoredGroup>();
     // A parent has a lower id than its children.
@@ -118,8 +118,8 @@ export class GroupSplits {
   }
 
   /**
-   * `parent` is applying the entry at `index`, which splits off `child` of `generation`. Opens the child with the result of
-   * `createMachine`, unless this node has had a replica of it already. Returns whether it did.
+   * Opens `child` of `generation` with the result of `createMachine`, while `parent` applies the split entry at `index`. Does nothing if this
+   * node has had a replica of the child already. Returns whether the child was opened.
    */
   found(
     parent: GroupId,
@@ -143,7 +143,7 @@ export class GroupSplits {
       host.reopen({ ...stored, checkpoint: null }, createMachine());
       return true;
     }
-    // Its tombstone keeps the vote that the empty replica may have given.
+    // The tombstone keeps the vote that the empty replica may have given.
     if (open !== undefined) host.remove(child);
     const split = source.raft.committedMetadata(index);
     // Every holder of a lease on the parent has the split entry, so the child need not wait for any.
@@ -155,7 +155,7 @@ export class GroupSplits {
     return true;
   }
 
-  /** A merge has ended `group`. */
+  /** Stops tracking the child `group`, which a merge has ended. */
   forget(group: GroupId): void {
     this.#children.delete(group);
   }
@@ -183,14 +183,14 @@ export class GroupSplits {
     return false;
   }
 
-  /** The child cannot be rebuilt here. Its leader will fill it again, and until then it votes by what it had. */
+  /** Replaces a child that cannot be rebuilt here with a tombstone, by which it votes until its leader has refilled it. */
   #bury({ group, base, hardState, entries }: StoredGroup): void {
     const { index: lastIndex, term: lastTerm } = entries.at(-1) ?? base;
     const tombstone = { term: hardState.term, vote: hardState.vote, lastIndex, lastTerm };
     this.#host.bury({ group, tombstone, what: "the log of its parent no longer has the split" });
   }
 
-  /** The parent's leader stands for the child. Every replica checks repeatedly, because that leadership may be in transfer. */
+  /** Campaigns for the child if this node leads the parent. Every replica checks repeatedly, because that leadership may be in transfer. */
   #campaign(parent: GroupId, id: GroupId, attempt: number): void {
     const group = this.#host.get(id);
     if (group === undefined || group.raft.leader !== null) return;
@@ -211,7 +211,7 @@ function derivedFrom(parent: GroupId): Uint8Array {
   return writer.copy();
 }
 
-/** The parent of a child that has no checkpoint of its own; otherwise null. A store keeps a checkpoint this small in memory. */
+/** Returns the parent of a child without a checkpoint of its own, or null. A store keeps a checkpoint this small in memory. */
 function parentIn({ checkpoint }: StoredGroup): GroupId | null {
   const [slice] = Array.isArray(checkpoint) ? (checkpoint as readonly Uint8Array[]) : [];
   if (slice?.length !== DERIVED_BYTES || slice[0] !== DERIVED.length) return null;

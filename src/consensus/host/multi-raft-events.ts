@@ -8,7 +8,7 @@ import type { TakenCheckpoint } from "./group-checkpoints.ts";
 import type { GroupProbe } from "./observers.ts";
 import type { RaftGroup } from "./raft-group.ts";
 
-/** What the groups of a node report to the rest of it. */
+/** The events that a node's Raft groups report to the rest of the node. */
 export interface MultiRaftEvents {
   onLeadership(group: GroupId, leadership: Leadership): void;
   onConfiguration(group: GroupId, configuration: Configuration): void;
@@ -20,7 +20,7 @@ export interface MultiRaftEvents {
   onSilent(node: NodeId): void;
   /** An invariant broke: the group has stopped on this node. */
   onGroupFailed(group: GroupId, error: unknown): void;
-  /** The machine of a group has halted at an entry; `error`: what was thrown, or null. @see quarantine/entry-guard.ts */
+  /** A group's state machine has halted at an entry. `error` is the exception, or null. @see quarantine/entry-guard.ts */
   onHalt?(group: GroupId, error: unknown): void;
   /** The group has lost entries that were committed here, in a power loss of other nodes. The replica was destroyed, and its leader restores it. */
   onOverruled(group: GroupId, error: OverruledError): void;
@@ -42,7 +42,7 @@ export interface MultiRaftEvents {
  * turn and entry. A probe only records, and must not throw: the host would treat that as a broken invariant of the group.
  */
 export interface HostProbe extends GroupProbe<RaftGroup<unknown>> {
-  /** A replica began on this node, empty, founding or from the store. */
+  /** A replica was opened on this node: empty, as a founder, or from the store. */
   opened(group: RaftGroup<unknown>): void;
   /** Raft has returned `ready`, and the host has not processed it yet. */
   ready(group: RaftGroup<unknown>, ready: Ready): void;
@@ -50,7 +50,7 @@ export interface HostProbe extends GroupProbe<RaftGroup<unknown>> {
   removed(group: RaftGroup<unknown>, tombstone: Tombstone): void;
   /** The group has reached a later generation. `replica` was destroyed, and `tombstone` replaces all that was promised. */
   outdated(group: GroupId, replica: RaftGroup<unknown> | undefined, tombstone: Tombstone): void;
-  /** The store had lost a replica's data: it begins anew, as if it had been destroyed. Before it is opened. */
+  /** The store has lost a replica's data, so the replica restarts as if it had been destroyed. Called before it is opened. */
   buried(group: GroupId, tombstone: Tombstone): void;
   /** The replica is about to become the only voter of its group, whatever the others were promised. */
   forced(group: RaftGroup<unknown>): void;

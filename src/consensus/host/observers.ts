@@ -7,29 +7,29 @@ import type { ApplyJournal } from "./quarantine/apply-journal.ts";
 import type { Halt } from "./quarantine/entry-guard.ts";
 import type { Standing } from "./standing.ts";
 
-/** What a group tells whoever watches it from inside. @see HostProbe */
+/** The events that a group reports to the simulator's checkers. @see HostProbe */
 export interface GroupProbe<Group> {
   /** `entry` has been applied to the machine of `group`, next in order. */
   applied(group: Group, entry: Entry): void;
   /** A snapshot has replaced the machine's state. */
   installed(group: Group): void;
-  /** The machine has halted at an entry; `error`: what was thrown, or null. */
+  /** The state machine has halted at an entry. `error` is the exception, or null. */
   halted?(group: Group, halt: Halt, error: unknown): void;
   /** The state before the halted entry was rebuilt. */
   rebuilt?(group: Group): void;
-  /** The core took the read `context`; its grant comes with a `Ready` or never. */
+  /** Raft has accepted the read request `context`. The read is granted in a later `Ready`, or never. */
   readAsked(group: Group, context: number): void;
 }
 
-/** What a group tells its host. Called during the host's turn. */
+/** The events that a group reports to its host, during the host's turn. */
 export interface GroupObserver<Group> {
-  /** Something is to be done for this group in this turn. */
+  /** The group has work to do in this turn. */
   onDirty(): void;
   onLeadership(group: GroupId, leadership: Leadership): void;
   onConfiguration(group: GroupId): void;
-  /** The machine has halted at an entry; `error`: what was thrown, or null. */
+  /** The state machine has halted at an entry. `error` is the exception, or null. */
   onHalt?(group: GroupId, error: unknown): void;
-  /** Where entries are marked while they are replayed. Left out: nowhere. */
+  /** The journal that marks entries while they are replayed. Without one, entries are not marked. */
   readonly journal?: ApplyJournal | null;
   /** Whether this node should lead. */
   standing(): Standing;

@@ -17,15 +17,15 @@ import type { JournalFile } from "../../log-store/log-store.ts";
 
 const MARK_BYTES = 64;
 const NO_MARK = new Uint8Array(MARK_BYTES);
-/** The oldest are dropped beyond this. */
+/** The maximum number of crash records. The oldest are dropped first. */
 const DEATHS_MAX = 2_048;
 
-/** Where a process was in applying an entry. */
+/** The log entry and step that a process was applying. */
 export interface ApplyMark {
   readonly group: number;
   readonly index: number;
   readonly step: number;
-  /** Skip records for the entry that were in force. Deaths under other skips do not add up. */
+  /** The number of skip records in force for the entry. The count of crashes restarts when this number changes. */
   readonly skips: number;
 }
 
@@ -63,7 +63,7 @@ export class ApplyJournal {
     this.#isMarked = true;
   }
 
-  /** No entry is being applied. */
+  /** Removes the mark, because no entry is being applied. */
   clear(): void {
     if (!this.#isMarked) return;
     this.#isMarked = false;
@@ -89,7 +89,7 @@ export class ApplyJournal {
     );
   }
 
-  /** The mark goes first, so that an interrupted save never counts it twice. */
+  /** Stores the crash counts. The mark is cleared first, so that an interrupted save never counts it twice. */
   #save(): void {
     this.#isMarked = false;
     this.#file.write(NO_MARK, 0);
@@ -130,7 +130,7 @@ function readDeaths(reader: ByteReader): { readonly environment: string; readonl
   return { environment, deaths };
 }
 
-/** null: nothing was written there, or not completely. */
+/** Decodes a checksummed frame. Returns null if the frame is absent or incomplete. */
 function unframe<Content>(bytes: Uint8Array, read: (reader: ByteReader) => Content): Content | null {
   try {
     const reader = new ByteReader(bytes);

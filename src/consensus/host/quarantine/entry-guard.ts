@@ -17,20 +17,20 @@ import type { MachineRecovery, StateMachine } from "../state-machine.ts";
 import type { ApplyJournal } from "./apply-journal.ts";
 import { isSkipRecord, NO_COMMANDS, type SkipRecord, skipRecordIn } from "./skip-record.ts";
 
-/** Failures at one entry after which it is not tried again. */
+/** The number of failures at one entry after which it is not tried again. */
 const FAILURES_MAX = 2;
 const REASON_CHARACTERS_MAX = 300;
 
 type Results<Result> = readonly (Result | LateResult<Result>)[];
 
-/** Why a machine does not go on. */
+/** The entry at which a state machine has halted, and the cause. */
 export interface Halt {
   /** `failed`: the entry threw, or the process died. `diverged`: the entry is a skip record that was not obeyed. `salvaged`: one replica computes the state for all. */
   readonly kind: "failed" | "diverged" | "salvaged";
   readonly entry: DataEntry;
   readonly step: number;
   readonly failures: number;
-  /** Skip records for the entry that were in force. */
+  /** The number of skip records for the entry that were in force. */
   readonly skips: number;
   readonly reason: string;
 }
@@ -39,15 +39,15 @@ export interface EntryGuardDeps<Result> {
   readonly group: GroupId;
   readonly raft: Raft;
   readonly machine: StateMachine<Result>;
-  /** null in memory mode. */
+  /** The journal of crashes, or null in memory mode. */
   readonly journal: ApplyJournal | null;
   readonly isDurable: boolean;
-  /** `error`: what was thrown, if anything. */
+  /** Called when the state machine halts. `error` is the exception, or null. */
   readonly onHalt: (halt: Halt, error: unknown) => void;
 }
 
 export class EntryGuard<Result> {
-  /** null while entries are applied. */
+  /** The current halt, or null while entries are applied. */
   halt: Halt | null = null;
   /** The machine was set aside and is empty. */
   isDamaged = false;
@@ -96,12 +96,12 @@ export class EntryGuard<Result> {
     return order?.source === this.#deps.raft.self && order.at !== this.#salvagedFor ? order : null;
   }
 
-  /** The skip records in the log that are not applied yet, committed or not. */
+  /** Returns the skip records in the log that are not applied yet, committed or not. */
   recordsAhead(after: number = this.#deps.raft.applied): readonly SkipRecord[] {
     return this.#deps.raft.entriesAfter(after).flatMap((entry) => skipRecordIn(entry) ?? []);
   }
 
-  /** `entry` is committed and queued. */
+  /** Notes that `entry` is committed and queued, and remembers it if it is a skip record. */
   notice(entry: Entry): void {
     this.#noticedTo = entry.index;
     const record = this.#deps.machine.recovery === undefined ? null : skipRecordIn(entry);
@@ -110,7 +110,7 @@ export class EntryGuard<Result> {
     if (record.index > this.#deps.raft.applied) this.#suspects.add(record.index);
   }
 
-  /** Applies `entry`. null: not now, because it is still being prepared or {@link isBlocked}. */
+  /** Applies `entry`. Returns null if the entry is still being prepared, or if {@link isBlocked} is set. */
   apply(entry: DataEntry, isTimeUp: () => boolean): Results<Result> | null {
     const { machine, journal, group } = this.#deps;
     const { recovery } = machine;
@@ -132,7 +132,7 @@ export class EntryGuard<Result> {
     }
   }
 
-  /** The host stops applying for now. */
+  /** Clears the journal's mark when the host pauses applying. */
   pause(): void {
     this.#deps.journal?.clear();
   }
@@ -148,20 +148,20 @@ export class EntryGuard<Result> {
     for (const { at } of records) obeyed.add(at);
   }
 
-  /** The machine holds the state before the halted entry again. `obeyed`: as {@link replay} left it. */
+  /** Records that the machine holds the state before the halted entry again. `obeyed` is the set that {@link replay} filled. */
   rebuilt(obeyed: Set<number>): void {
     this.#obeyed = obeyed;
     this.isDamaged = false;
   }
 
-  /** The machine holds the state that `order` asked for. */
+  /** Records that the machine holds the state that `order` asked for. */
   salvaged(order: SkipRecord): void {
     this.#salvagedFor = order.at;
     this.rebuildFloor = order.index;
     this.isDamaged = false;
   }
 
-  /** The state of another replica at `index` has replaced the machine's. Deaths stay on record until a checkpoint has passed them. */
+  /** Resumes after another replica's state at `index` was installed. Crashes stay on record until a checkpoint has passed them. */
   replaced(index: LogIndex): void {
     for (const suspect of this.#suspects) if (suspect <= index) this.#suspects.delete(suspect);
     this.#noticedTo = Math.max(this.#noticedTo, index);
@@ -196,7 +196,7 @@ export class EntryGuard<Result> {
     return this.#applyStepwise(entry, recovery, records);
   }
 
-  /** Marks each step, so that a death names the command. */
+  /** Applies `entry` and marks each step, so that a crash can be attributed to one command. */
   #applyStepwise(
     entry: DataEntry,
     recovery: MachineRecovery<Result>,
@@ -278,7 +278,7 @@ export class EntryGuard<Result> {
   }
 }
 
-/** The newest record that names a source. */
+/** Returns the newest record that names a source. */
 function sourceAmong(records: readonly SkipRecord[]): SkipRecord | undefined {
   return records.findLast(({ source }) => source !== null);
 }
@@ -291,7 +291,7 @@ function dataAfter(records: readonly SkipRecord[], data: Uint8Array): Uint8Array
   return skipsStep(records, WHOLE_ENTRY) ? NO_COMMANDS : data;
 }
 
-/** A step that fails although it is skipped leaves only the whole entry. */
+/** Returns the step that has failed, or the whole entry if that step is already skipped. */
 function stepToSkip(records: readonly SkipRecord[], failed: number): number {
   return skipsStep(records, failed) ? WHOLE_ENTRY : failed;
 }

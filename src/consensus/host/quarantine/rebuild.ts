@@ -10,11 +10,11 @@ import type { RaftGroup } from "../raft-group.ts";
 import type { StateMachine } from "../state-machine.ts";
 import { skipRecordIn } from "./skip-record.ts";
 
-/** Entries that are replayed in one background step, at most; and their bytes. */
+/** The limits on the entries, and on their bytes, that one background step replays. */
 const ENTRIES_PER_STEP_MAX = 64;
 const BYTES_PER_STEP_MAX = 64 * 1024;
 
-/** What `group` can be rebuilt from; null: nothing. */
+/** Returns the checkpoint and log from which `group` can be rebuilt, or null if there are none. */
 export async function sourceOf(group: RaftGroup<unknown>, store: LogStore): Promise<StoredReplica | null> {
   const { raft, guard } = group;
   const hasWholeLog = raft.firstIndex === FOUNDING_INDEX + 1;

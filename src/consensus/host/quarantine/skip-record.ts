@@ -15,11 +15,11 @@ const MAGIC = new Uint8Array(8).fill(0xff);
 export const NO_COMMANDS = new Uint8Array(0);
 
 export interface Skip {
-  /** Of the entry that cannot be applied. */
+  /** The log index of the entry that cannot be applied. */
   readonly index: number;
-  /** @see shard/entry-steps.ts */
+  /** The step of the entry to skip. @see shard/entry-steps.ts */
   readonly step: number;
-  /** The replica that salvages its state, which all others copy. null: each replica computes the state itself. */
+  /** The replica that salvages its state, which all others copy, or null if each replica computes the state itself. */
   readonly source: NodeId | null;
 }
 
@@ -44,7 +44,7 @@ export function isSkipRecord(data: Uint8Array): boolean {
   return true;
 }
 
-/** null for every other entry. Throws `WireError` on damage. */
+/** Returns the skip record in `entry`, or null for any other entry. Throws `WireError` on damage. */
 export function skipRecordIn(entry: Entry): SkipRecord | null {
   if (entry.kind !== "data" || !isSkipRecord(entry.data)) return null;
   const reader = new ByteReader(entry.data, MAGIC.length);

@@ -117,7 +117,7 @@ export class RuleChanges {
     return unconfirmed;
   }
 
-  /** Returns the state that completes the change. */
+  /** Fences the keys on every shard and checks them again. Returns the state that completes the change. */
   async #prepare(
     pending: RuleState,
     checked: ReadonlyMap<ShardId, number>,
@@ -184,7 +184,7 @@ export class RuleChanges {
   }
 }
 
-/** `current` returns the node's present instance. */
+/** Creates the API for placement rules. `current` returns the node's current instance. */
 export function placementApi(current: () => { readonly placement: RuleChanges }): PlacementApi {
   return {
     list: () => current().placement.list(),

@@ -39,7 +39,7 @@ export class RuleSweep {
     return state.next !== null || this.#busy.size > 0 ? SOON : IDLE;
   }
 
-  /** Bypasses the router's refusal, because a cluster that restores its backup needs the rules too. */
+  /** Writes the rules to `shard`. Bypasses the router's refusal, because a cluster that restores its backup needs the rules too. */
   #install(shard: ShardId, state: RuleState): void {
     const { router, clock } = this.#node;
     const deadlineMs = clock.nowMs() + STEP_TIMEOUT_MS;

@@ -23,7 +23,7 @@ export class ChildSearch {
     this.#node = node;
   }
 
-  /** `listener` gets the result of a survey that begins after this call. */
+  /** Queues a search for `child`. `listener` gets the result of a survey that begins after this call. */
   find(child: ShardId, listener: Listener): void {
     this.#waiting.set(child, listener);
   }

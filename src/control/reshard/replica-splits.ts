@@ -64,7 +64,7 @@ export class ReplicaSplits {
     });
   }
 
-  /** Once the map has doubled or halved, all requests to the shard would wait for the transaction, not only those for its keys. */
+  /** Whether a slow transaction holds keys of `shard`. After a doubling or halving, all requests to the shard would wait for it. */
   #isHeldUp(shard: ShardId): boolean {
     const { shards, capacity } = this.#node;
     // While writers are paced, the end of a transaction may wait behind them in its lane, and they in turn wait for this split.
@@ -107,7 +107,7 @@ export class ReplicaSplits {
     const group = this.#node.shards.group(shard);
     if (group?.isReadyLeader !== true || this.#proposed.has(shard)) return;
     this.#proposed.add(shard);
-    // The next look repeats a proposal that was lost.
+    // The next call of `look` repeats a proposal that was lost.
     const ended = (): void => void this.#proposed.delete(shard);
     const submit = (foundsChild: boolean): void =>
       this.#node.shards.reshard(
@@ -128,7 +128,7 @@ export class ReplicaSplits {
     });
   }
 
-  /** The next split of this replica; null if none is due, or if the replica is too far behind to know. */
+  /** Returns the next split of this replica, or null if none is due or the replica is too far behind to know. */
   #orderFor(shard: ShardId, splitter: ShardSplitter): SplitOrder | null {
     const { map } = this.#node.control;
     if (map === null || shard >= map.shardCount) return null;

@@ -1,6 +1,6 @@
 /**
- * What a change of the shards or of the replication factor would copy and remove, and why the cluster cannot take it. A pure function of the cluster
- * map and of what the members report.
+ * Computes what a change of the shards or of the replication factor would copy and remove, and why the cluster cannot take it. A pure function
+ * of the cluster map and of what the members report.
  */
 
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
@@ -19,7 +19,7 @@ import type { ReshardPlan, ReshardTarget } from "../../servers/admin/reshard-api
 import type { ClusterStatus, MemberStatus } from "../../servers/admin/status.ts";
 import { memoryShortages } from "./merge-obstacles.ts";
 
-/** Obstacles of one kind that are listed. The others are counted. */
+/** The number of obstacles of one kind that are listed. The others are only counted. */
 const LISTED_MAX = 3;
 
 export interface ReshardSituation {
@@ -98,12 +98,12 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
   };
 }
 
-/** The members that placement may use. The workers of a machine count as one. */
+/** Counts the members that placement may use. The workers of a machine count as one. */
 export function eligibleCount(map: ClusterMap): number {
   return machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
 }
 
-/** Rounded down, so that the parts never exceed the whole. */
+/** Rounds a usage down, so that the parts never exceed the whole. */
 function roundedDown({ bytes, entries, heapBytes }: Usage): Usage {
   return { bytes: Math.floor(bytes), entries: Math.floor(entries), heapBytes: Math.floor(heapBytes) };
 }
@@ -142,7 +142,7 @@ function memberShortage(map: ClusterMap, factor: number): readonly string[] {
   ];
 }
 
-/** Members that the map lists as dead or draining are no obstacle: the plan does not use them. */
+/** Describes the unhealthy members. Members that the map lists as dead or draining are omitted: the plan does not use them. */
 function unhealthyMembers({ fleet: { map, usage }, status }: ReshardSituation): readonly string[] {
   const eligible = new Set(holdersIn(map).flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : [])));
   return status.members.flatMap((member) => {
@@ -162,7 +162,7 @@ function unhealthyShards({ fleet: { usage }, status }: ReshardSituation): readon
   });
 }
 
-/** A member beyond its limit would evict keys or refuse writes. One that does not grow is no obstacle, even if it is full. */
+/** Describes the members that would exceed a limit, and so evict keys or refuse writes. Omits full members that do not grow. */
 function exceededLimits(
   { fleet, status }: ReshardSituation,
   planned: readonly (readonly NodeId[])[],

@@ -74,7 +74,7 @@ export class Resharding {
     );
   }
 
-  /** Of this node and of the members that respond. */
+  /** Returns the usage of this node and of the members that respond. */
   async usages(): Promise<ReadonlyMap<NodeId, MemberUsage>> {
     return (await this.#whileOpen(this.#node.control.usage.gather(this.#map()))).members;
   }
@@ -151,7 +151,7 @@ export class Resharding {
     return { target, phase, shardsReady: 2 * pairsReady, waitingFor };
   }
 
-  /** Proposes even what this node's map already says, because that map may be stale. */
+  /** Commits `target` to the cluster map, even if this node's map already has it, because that map may be stale. */
   async #commit(target: ReshardTarget): Promise<ReshardPlan> {
     const { shards, replicationFactor } = checkedTarget(target);
     const plans: ReshardPlan[] = [];
@@ -167,7 +167,7 @@ export class Resharding {
     let mapVersion = 0;
     if (shards === "auto" || (shards !== undefined && shardModeOf(this.#map()) === "auto")) {
       await checkedVersion();
-      // First, so that no automatic split replaces the target.
+      // The mode is changed first, so that no automatic split replaces the target.
       const change = shardModeChange(shards === "auto" ? shards : "pinned");
       const { control, options } = this.#node;
       await this.#whileOpen(control.settings.change(() => [change], options.requestTimeoutMs));
@@ -188,7 +188,7 @@ export class Resharding {
     return { ...(plans.at(-1) as ReshardPlan), mapVersion };
   }
 
-  /** Proposes the result of `create` until it meets the map that it was made for. Returns the version of the map that has it. */
+  /** Proposes the result of `create`, and retries if the map has changed meanwhile. Returns the map version with the change. */
   async #propose(create: () => Promise<MapCommand & { readonly mapVersion: number }>): Promise<number> {
     const { clock, control, options } = this.#node;
     const deadlineMs = clock.nowMs() + options.requestTimeoutMs;
@@ -235,7 +235,7 @@ export class Resharding {
     }
   }
 
-  /** What a closed node has gathered is incomplete, and its failures are caused by closing. */
+  /** Awaits `work`, but rejects with CREMA_CLOSED if the node has closed, because neither its result nor its error is reliable then. */
   #whileOpen<Result>(work: Promise<Result>): Promise<Result> {
     return work.finally(() => this.#map());
   }

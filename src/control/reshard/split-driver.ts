@@ -29,7 +29,7 @@ const SETTLING_MS = 1_000;
 /** The pause between two checks of a blocked merge. */
 const OBSTACLE_PAUSE_MS = 1_000;
 
-/** What a member reports of its clients. */
+/** A member's report on its connected clients. */
 export type ClientReport = Pick<SplitReport, "awaitsClients" | "olderClients">;
 
 export class SplitDriver {
@@ -40,7 +40,7 @@ export class SplitDriver {
   #isBusy = false;
   #nextRoundMs = 0;
   #outdatedSinceMs: number | null = null;
-  /** When this node first saw all parents absorb their children at this layout version. */
+  /** The time when this node first saw all parents absorb their children at this layout version. */
   #absorbed = { layoutVersion: 0, atMs: 0 };
   #loggedObstacle: string | undefined;
 

@@ -1,4 +1,4 @@
-/** What members report of the splits and merges of their replicas, and what follows from all reports together. */
+/** The members' reports on the splits and merges of their replicas, and the progress that follows from them. */
 
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
@@ -28,7 +28,7 @@ export interface SplitReport {
   readonly olderClients: readonly string[];
 }
 
-/** The shards that are ready for the next step: for the end of the doubling if one is under way, and otherwise for the next doubling. */
+/** Counts the shards that are ready for the next step: the end of the doubling if one is under way, and otherwise the next doubling. */
 export function readyShards({ shardCount, split }: ClusterMap, reports: readonly SplitReport[]): number {
   const ready = new Set<ShardId>();
   const replicas = reports.flatMap((report) => report.replicas).filter(({ shard }) => shard < shardCount);
@@ -41,7 +41,7 @@ export function readyShards({ shardCount, split }: ClusterMap, reports: readonly
   return ready.size;
 }
 
-/** The pairs that are ready for the next step of a merge. A child that its parent has absorbed needs no leader. */
+/** Counts the pairs that are ready for the next step of a merge. A child that its parent has absorbed needs no leader. */
 export function readyPairs({ shardCount, split }: ClusterMap, reports: readonly SplitReport[]): number {
   const leaders = reports.flatMap((report) => report.replicas).filter(({ leads }) => leads);
   const ready = new Set<number>(leaders.flatMap(({ shard, isMergeReady }) => (isMergeReady ? shard : [])));

@@ -17,7 +17,7 @@ export class SplitWatch {
     this.#node = node;
   }
 
-  /** A node may skip versions of the map, so one call can cover several steps. */
+  /** Emits the events for a change of the map. A node may skip versions of the map, so one call can cover several steps. */
   mapChanged(map: ClusterMap, previous: ClusterMap | null): void {
     const { shardCount, split } = map;
     const { nodeId, boot, clock, events } = this.#node;

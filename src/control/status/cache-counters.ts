@@ -20,7 +20,7 @@ const COUNTERS: Readonly<Record<string, keyof CacheStatistics>> = Object.freeze(
 export class CacheCounters {
   readonly #groups: MultiRaft;
   readonly #totals = Object.fromEntries(Object.keys(COUNTERS).map((name) => [name, 0]));
-  /** By state machine: its statistics at the last reading. */
+  /** The statistics of each state machine at the last reading. */
   readonly #counted = new WeakMap<object, CacheStatistics>();
 
   constructor(groups: MultiRaft) {

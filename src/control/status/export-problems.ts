@@ -10,7 +10,7 @@ import type { Changes } from "../../streams/changes/stream/changes.ts";
 const PROBLEMS = defineQuery("node.export-problems", { since: SINCE.backupClaims, response: wire.strings });
 
 export class ExportProblems {
-  /** Why this process cannot push to its collector, or null. */
+  /** Returns why this process cannot push to its collector, or null. */
   ofCollector: () => string | null = () => null;
   readonly #node: Member & { readonly changes: Changes };
 
@@ -19,7 +19,7 @@ export class ExportProblems {
     node.calls.handle(PROBLEMS, () => this.own());
   }
 
-  /** One sentence for each stalled export of this node. */
+  /** Returns one sentence for each stalled export of this node. */
   own(): readonly string[] {
     const { changes, nodeId } = this.#node;
     const stalled = `an export of the change stream from node ${nodeId} has stalled: its receiver takes no data`;

@@ -2,7 +2,7 @@
 import type { MemberStatus } from "../../servers/admin/status.ts";
 
 export interface MachineStatus {
-  /** Of a member without workers, its node id. */
+  /** The machine id, or the node id of a member without workers. */
   readonly id: string;
   /** The worker that stands for the machine: the first that is alive, or else the first. */
   readonly first: MemberStatus;
@@ -23,7 +23,7 @@ export function machinesIn(members: readonly MemberStatus[]): readonly MachineSt
   });
 }
 
-/** The node ids on the machine of `nodeId`. */
+/** Returns the node ids on the machine of `nodeId`. */
 export function workersWith(members: readonly MemberStatus[], nodeId: string): readonly string[] {
   const machine = machinesIn(members).find(({ workers }) =>
     workers.some((worker) => worker.nodeId === nodeId),

@@ -89,7 +89,7 @@ export function mentionsId(text: string): boolean {
   return /[0-9a-f]{16}/.test(text);
 }
 
-/** Labels for every node the status mentions. */
+/** Returns labels for every node the status mentions. */
 export function labelsOf(status: ClusterStatus): NodeLabels {
   const groups = [status.system, ...status.shards];
   return new NodeLabels(

@@ -18,17 +18,17 @@ const SETTINGS = defineQuery("node.settings", {
 
 type Pairs = readonly (readonly [name: string, value: string])[];
 
-/** What one member has in effect. */
+/** The settings that are in effect on one member. */
 export interface OwnSettings {
-  /** A member omits what does not apply to it, such as parameters of a closed port. */
+  /** The settings by name. A member omits what does not apply to it, such as parameters of a closed port. */
   readonly values: Pairs;
-  /** A digest of the rules of each user that the member defines itself. null if it has no port that checks users. */
+  /** A digest of the rules of each user that the member defines itself, or null if it has no port that checks users. */
   readonly localUsers: Pairs | null;
 }
 
 export class SettingDifferences {
   readonly #node: Member;
-  /** Set by the process that runs the node. */
+  /** Returns the settings of the process. The code that runs the node sets this callback. */
   ofProcess: () => OwnSettings = () => ({ values: [], localUsers: null });
 
   constructor(node: Member) {
@@ -36,7 +36,7 @@ export class SettingDifferences {
     node.calls.handle(SETTINGS, () => this.#own());
   }
 
-  /** The settings of this node, and of all members that are alive, new enough and respond in time. */
+  /** Returns the settings of this node, and of all members that are alive, new enough and respond in time. */
   async gather(): Promise<ReadonlyMap<NodeId, OwnSettings>> {
     const { nodeId: self, control, gossip } = this.#node;
     const members = (control.map?.members ?? []).map(({ nodeId }) => nodeId);
@@ -69,7 +69,7 @@ export class SettingDifferences {
   }
 }
 
-/** The settings in which `reports` differ. Of users it shows only which members agree, because their digests cover passwords. */
+/** Returns the settings in which `reports` differ. Users show only which members agree, because their digests cover passwords. */
 export function differencesIn(reports: ReadonlyMap<NodeId, OwnSettings>): readonly SettingDifference[] {
   const byName = new Map<string, Map<string, NodeId[]>>();
   const add = (name: string, value: string, node: NodeId): void => {
@@ -102,7 +102,7 @@ export function differencesIn(reports: ReadonlyMap<NodeId, OwnSettings>): readon
     }));
 }
 
-/** Options that cannot change while a node runs, and that make a cluster behave differently depending on the node. */
+/** Returns the options that are fixed while a node runs, and that make a cluster behave differently depending on the node. */
 function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): Pairs {
   return [
     ["--auto-recover", `${options.autoRecoverMs} ms`],

@@ -28,7 +28,7 @@ import type { NodePorts } from "../node-ports.ts";
 import { waitFor } from "../wait-for.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
 
-/** Set by the code that runs the node. */
+/** Callbacks that the code which runs the node sets. */
 export interface NodeHooks {
   /** The node met a member of another cluster at `address`, and should give up its own empty cluster for that one. */
   onGiveUp: (address: Address) => void;
@@ -59,21 +59,21 @@ export interface BaseLayer {
   readonly worker: WorkerPlace | undefined;
   /** Whether the node was restarted from its log store. */
   readonly isBack: boolean;
-  /** What all members may use: `version.allows(SINCE.provenMembers)`. */
+  /** The cluster version, which gates features: `version.allows(SINCE.provenMembers)`. */
   readonly version: ClusterVersion;
   readonly storeVersion: StoreVersion;
   readonly turns: TurnWatch;
   readonly background: Background;
   readonly tasks: Tasks;
   readonly ownAddress: OwnAddress;
-  /** The Redis and HTTP ports that the node advertises; 0: closed. */
+  /** The Redis and HTTP ports that the node advertises. A closed port is 0. */
   readonly serverPorts: { respPort: number; httpPort: number };
   readonly links: PeerLinks;
   readonly calls: Rpc;
   readonly bulk: Bulk;
-  /** The node as the cluster map lists it. */
+  /** Returns the node's identity as the cluster map lists it. */
   identity(): MemberIdentity;
-  /** The node as it introduces itself on a link. */
+  /** Returns the identity that the node sends in a link's handshake. */
   linkIdentity(): Identity;
   /** Resolves with true when `condition` holds, and with false after `timeoutMs`. */
   waitFor(condition: () => boolean, timeoutMs: number): Promise<boolean>;

@@ -160,7 +160,7 @@ type ServingMember = LinkedMember &
   ExpiringMember &
   EventualSource & { readonly calls: Rpc; readonly services: ServiceRegistry };
 
-/** The services that a node offers on its cluster port: to other members, to clients, and to programs that make service calls. */
+/** Registers the handlers of the cluster port, which serve other members, clients, and programs that make service calls. */
 function servePeers(node: ServingMember): void {
   const { calls, services } = node;
   dispatchFrames(node);

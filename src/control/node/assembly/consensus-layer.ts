@@ -42,7 +42,7 @@ export interface ConsensusLayer {
   readonly knownLeaders: KnownLeaders;
   readonly responsiveness: Responsiveness;
   readonly clockSkew: ClockSkew;
-  /** The leader of `group` as far as this node knows. */
+  /** Returns the leader of `group` as far as this node knows. */
   leaderOf(group: GroupId): NodeId | null;
   presumedState(member: NodeId): PresumedState;
 }

@@ -1,4 +1,4 @@
-/** Layer 3 of a node: what holds its data, limits it, and copies it between nodes. */
+/** Layer 3 of a node: the components that store its data, limit its size, and copy it between nodes. */
 
 import { SnapshotTransfer } from "../../../consensus/host/snapshot-transfer.ts";
 import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";

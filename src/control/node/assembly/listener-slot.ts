@@ -1,5 +1,5 @@
 /**
- * How a lower layer of a node calls the layers above it, which do not exist yet when it is built.
+ * Lets a lower layer of a node call the layers above it, which do not exist yet when it is built.
  * The layer declares a listener interface and gets a slot; `connect-layers.ts` fills the slot once all layers exist.
  */
 import { assert } from "../../../foundation/base/assert.ts";

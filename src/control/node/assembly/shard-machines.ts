@@ -27,7 +27,7 @@ import type { RequestLayer } from "./request-layer.ts";
 
 type HoldingNode = BaseLayer & ConsensusLayer & DataLayer & RequestLayer;
 
-/** The state machine of a new replica of `shard`. */
+/** Creates the state machine of a new replica of `shard`. */
 export function createShardMachine(
   node: HoldingNode,
   shard: ShardId,
@@ -58,7 +58,7 @@ export function createShardMachine(
   return machine;
 }
 
-/** `cache` returns the replica's current state, which a snapshot replaces. */
+/** Connects a replica to its node. `cache` returns the replica's current state, which a snapshot replaces. */
 function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine): ShardHost {
   const { capacity, watches, shardClocks, version, tasks } = node;
   return {
@@ -108,7 +108,7 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
   };
 }
 
-/** The size of a replica as an entry of cluster version `version` counts it. */
+/** Returns the size of a replica as an entry of cluster version `version` counts it. */
 function sizeAt(cache: CacheMachine, version: number): ShardSize {
   return { accountedBytes: cache.accountedBytesAt(version), entryCount: cache.entryCount };
 }

@@ -42,7 +42,7 @@ export interface NamedNode {
   readonly nodeId: NodeId;
   /** The id of the node's cluster, or null while the node waits to join one. */
   readonly clusterId: ClusterId | null;
-  /** Whether an invitation makes it give up its cluster. null: it does not know yet whether that is empty. */
+  /** Whether an invitation makes the node give up its cluster, or null if it does not know yet whether that cluster is empty. */
   readonly followsInvitation: boolean | null;
   /** The reason why the node cannot admit a member now, or null. */
   readonly obstacle: string | null;
@@ -57,7 +57,7 @@ export interface SilentAddress {
   readonly address: Address;
   readonly nodeId: null;
   readonly reason: string;
-  /** A node runs there, and cannot be in one cluster with this one. */
+  /** Whether a node runs at the address that cannot share a cluster with this node. */
   readonly isBlocked: boolean;
 }
 
@@ -72,7 +72,7 @@ export interface InvitationsDeps extends Member {
 export class Invitations {
   readonly #node: InvitationsDeps;
   #heldUntilMs = Number.NEGATIVE_INFINITY;
-  /** Requests of this node to hold another. */
+  /** The number of this node's {@link hold} requests in flight. */
   #holding = 0;
 
   constructor(node: InvitationsDeps) {
@@ -93,7 +93,7 @@ export class Invitations {
     });
   }
 
-  /** Another node is about to join this one's cluster, so this one must not give it up. */
+  /** Whether another node is about to join this node's cluster, which must then not be given up. */
   get isHeld(): boolean {
     return this.#node.clock.nowMs() < this.#heldUntilMs;
   }
@@ -120,7 +120,7 @@ export class Invitations {
     return this.#ask(address, false);
   }
 
-  /** As {@link ask}. Unless the result has an obstacle, that node keeps its cluster until this one has given up its own. */
+  /** Queries a node like {@link ask}. Unless it reports an obstacle, it keeps its cluster until this node has given up its own. */
   async hold(address: Address): Promise<NamedNode | SilentAddress> {
     this.#holding++;
     try {
@@ -143,7 +143,7 @@ export class Invitations {
     }
   }
 
-  /** Of two nodes that want to join each other, the one with the lower id stays. */
+  /** Holds this cluster for `holder`, or returns the obstacle. If two nodes want to join each other, the lower id stays. */
   #holdFor(holder: NodeId): string | null {
     if (this.#holding > 0 && holder < this.#node.nodeId) return "it is about to join another cluster";
     this.#heldUntilMs = this.#node.clock.nowMs() + HOLD_MS;

@@ -13,7 +13,7 @@ import type { OwnAddress } from "../membership/own-address.ts";
 import type { OtherClusters } from "./other-clusters.ts";
 
 const CHECK_MS = 4_000;
-/** Consecutive failed checks before the warning, so that the restart of a seed causes none. */
+/** The number of consecutive failed checks before the warning, so that the restart of a seed causes none. */
 const MISSES_MIN = 3;
 const ASKED_AT_ONCE_MAX = 8;
 const ASK_TIMEOUT_MS = 2_000;
@@ -55,7 +55,7 @@ export class SeedWatch {
     ]);
   }
 
-  /** Call when the node has entered a cluster. A node without seeds is never warned. */
+  /** Starts the periodic check, once the node has entered a cluster. A node without seeds is never warned. */
   start(): void {
     this.#timer?.cancel();
     if (this.#isClosed || this.#deps.node.options.seeds.length === 0) return;
@@ -70,7 +70,7 @@ export class SeedWatch {
   async #check(): Promise<void> {
     const { node, addresses } = this.#deps;
     this.start();
-    // This node's data belongs to another cluster than its seeds lead to. It has said so, with better advice.
+    // This node's data belongs to another cluster than its seeds lead to. That is already logged, with better advice.
     if (node.otherClusters.refusal !== null) return;
     const seeds = addresses();
     const isLed = seeds.some((seed) => this.#isKnownMember(seed)) || (await this.#askSome(seeds));
@@ -87,7 +87,7 @@ export class SeedWatch {
     );
   }
 
-  /** A seed may lead to a member under an address that it does not advertise, as a load balancer does. */
+  /** Returns whether some of `seeds` reach a member, possibly under an address that it does not advertise, as with a load balancer. */
   async #askSome(seeds: readonly Address[]): Promise<boolean> {
     const from = (this.#misses * ASKED_AT_ONCE_MAX) % Math.max(1, seeds.length);
     const asked = [...seeds.slice(from), ...seeds.slice(0, from)].slice(0, ASKED_AT_ONCE_MAX);

@@ -6,7 +6,7 @@ import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
 import type { FarewellTerms } from "../../../keyspaces/eventual/farewell.ts";
 import { otherMembers } from "./whole-stop.ts";
 
-/** Time for the hand-over even if the drain has used up the budget. */
+/** The minimum time for the hand-over, even if the drain has used up its timeout. */
 const HAND_OVER_MS_MIN = 2_000;
 
 /** Resolves when the records are confirmed, the time is over, or no member is left that could take them. If some are unconfirmed, logs a warning and resolves with false. */
@@ -29,7 +29,7 @@ export async function handOverEventual(
   return isConfirmed;
 }
 
-/** False for a member that is gone or is ending too, so that a fleet which stops as a whole does not wait for itself. */
+/** Returns false for a member that is gone or is ending too, so that a fleet which stops as a whole does not wait for itself. */
 function mayStay({ gossip }: Member, peer: NodeId): boolean {
   const heard = gossip.member(peer);
   return (heard?.state === "alive" || heard?.state === "suspect") && !heard.meta.reluctant;

@@ -6,7 +6,7 @@ import { workersWith } from "../../../fleet/cluster/machine-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 
-/** `target` and the members that stop or leave with it. */
+/** Returns `target` and the members that stop or leave with it. */
 export function goingWith(
   { control, gossip, nodeId, worker }: Pick<Member, "control" | "gossip" | "nodeId" | "worker">,
   target: NodeId = nodeId,

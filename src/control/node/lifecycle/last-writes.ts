@@ -18,7 +18,7 @@ import type { ChangeServer } from "../../../streams/changes/stream/change-server
 import type { Changes } from "../../../streams/changes/stream/changes.ts";
 import { holdsNothing } from "./without-data.ts";
 
-/** The result is the member's {@link STEPS step}, or null if it is not ending. */
+/** Returns the member's {@link STEPS step}, or null if it is not ending. */
 export const STOP_STEP_CALL = defineQuery("node.stop-step", {
   since: SINCE.backupClaims,
   response: wire.nullable(wire.number),
@@ -41,12 +41,12 @@ export interface LastWritesDeps extends Member {
 }
 
 export class LastWrites {
-  /** No member will go on serving. */
+  /** Whether the whole cluster is stopping, so that no member will go on serving. */
   isClusterStopping = false;
   readonly #node: LastWritesDeps;
   #step: number = STEPS.serving;
   #deadlineMs = 0;
-  /** The cluster is stopping, and has a backup or consumers. */
+  /** Whether the cluster is stopping, and has a backup or consumers. */
   #isFinal = false;
   #streamsEnded: Promise<void> | null = null;
 
@@ -55,7 +55,7 @@ export class LastWrites {
     node.calls.handle(STOP_STEP_CALL, () => (node.lifecycle.isEnding ? this.#step : null));
   }
 
-  /** Call this first. `untilMs` ends the budget of the stop. */
+  /** Sets the deadline of the steps from `untilMs`, the deadline of the stop. Must be called before any step. */
   begin(isClusterStopping: boolean, untilMs: number): void {
     const { clock, options, control, changeServer } = this.#node;
     this.isClusterStopping = isClusterStopping && control.isListed;
@@ -63,7 +63,7 @@ export class LastWrites {
     this.#deadlineMs = Math.max(untilMs, clock.nowMs() + Math.min(BUDGET_MS_MIN, options.drainTimeoutMs));
   }
 
-  /** This step is idempotent, and takes at most half of the remaining time. */
+  /** Delivers the last changes to the stream's consumers. Is idempotent, and takes at most half of the remaining time. */
   endStreams(): Promise<void> {
     this.#streamsEnded ??= this.#endStreams();
     return this.#streamsEnded;
@@ -78,7 +78,7 @@ export class LastWrites {
     await node.waitFor(() => router.outstanding === 0 || this.#isCutOff, limitMs);
   }
 
-  /** Resolves with the reason if the final backup has failed. */
+  /** Flushes the final backup. Resolves with the reason of a failure, or null. */
   async backUp(): Promise<string | null> {
     const { automaticBackups, control, durable, eventual, log, options } = this.#node;
     // A node that the cluster has removed has handed everything over.

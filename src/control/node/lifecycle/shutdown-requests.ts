@@ -16,9 +16,9 @@ import type { CloseServers } from "./shutdown.ts";
 import { holdsNothing } from "./without-data.ts";
 
 export interface ShutdownRequestsDeps {
-  /** Of the running node, which outlives its instances. */
+  /** The lifecycle of the running node, which outlives its instances. */
   readonly lifecycle: Lifecycle;
-  /** The current instance. */
+  /** Returns the current instance of the node. */
   readonly current: () => ClusterNode;
   readonly closeServers: CloseServers;
 }
@@ -34,7 +34,7 @@ export class ShutdownRequests {
     this.#deps = deps;
   }
 
-  /** Rejects with CREMA_LEAVE_REFUSED if data would be lost. The node then goes on serving. */
+  /** Leaves the cluster. Rejects with CREMA_LEAVE_REFUSED if data would be lost. The node then goes on serving. */
   leave({ force = false }: LeaveOptions = {}): Promise<void> {
     if (force) this.#acceptLoss("until-timeout");
     this.#procedure ??= this.#leave("until-safe-or-all-leave");
@@ -67,7 +67,7 @@ export class ShutdownRequests {
     return this.#procedure;
   }
 
-  /** As {@link stop}, but waits only briefly for unreachable members, and logs failures instead of rejecting. */
+  /** Stops like {@link stop}, but waits only briefly for unreachable members, and logs failures instead of rejecting. */
   async close(): Promise<void> {
     const { log } = this.#deps.current();
     this.#acceptLoss("while-peers-reachable");

@@ -22,14 +22,13 @@ import { waitFor } from "../wait-for.ts";
 import { formerSelfAt } from "./duplicate-id-check.ts";
 import type { SeekingMember } from "./member-addresses.ts";
 
-/** The wait at the start for providers, and again for DNS. */
+/** The timeout at startup for the seed providers, and again for DNS. */
 const LOOKUP_MS = 1_500;
 const ASK_TIMEOUT_MS = 1_000;
-/** Longer than the check at the start, so that a clone which exits there is never seen twice. */
+/** The interval between checks. It outlasts the check at startup, so that a clone which exits there is never seen twice. */
 const CHECK_EVERY_MS = 5_000;
 const ASKED_MAX = 64;
 
-/** What {@link CloneWatch} needs of its node. */
 export interface CloneWatchDeps {
   readonly node: SeekingMember;
   readonly ports: NodePorts;
@@ -41,7 +40,7 @@ export interface CloneWatchDeps {
 export class CloneWatch {
   readonly #deps: CloneWatchDeps;
   #timer: Timer | null = null;
-  /** Of the previous check. Each names both processes. */
+  /** The id conflicts that the previous check found. Each names both processes. */
   #conflicts: readonly string[] = [];
   #isReported = false;
   #isClosed = false;
@@ -50,7 +49,7 @@ export class CloneWatch {
     this.#deps = deps;
   }
 
-  /** Describes a clone that runs at a seed; null if none is found. */
+  /** Returns a description of a clone that runs at a seed, or null if none is found. */
   async findAtStart(): Promise<string | null> {
     const { node, ports } = this.#deps;
     const stored = ports.past?.node?.map;
@@ -111,7 +110,7 @@ export class CloneWatch {
     return poller.addresses;
   }
 
-  /** Omits names whose lookup takes too long. */
+  /** Resolves the host names among `seeds`, and omits those whose lookup takes too long. */
   async #resolve(seeds: readonly Address[]): Promise<readonly Address[]> {
     const { node, ports } = this.#deps;
     const names = seeds.filter(({ host }) => !isIpAddress(host));

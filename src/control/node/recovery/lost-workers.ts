@@ -23,7 +23,7 @@ export class LostWorkers {
     this.#node = node;
   }
 
-  /** `lost`: the node ids of workers that have exited. Only one worker of a machine may be given them. */
+  /** Recovers the groups of the exited workers in `lost`. Only one worker of a machine may be given them. */
   follow(lost: readonly NodeId[]): void {
     this.#lost = lost;
     if (!this.#isChecking) void this.#checkWhileNeeded();

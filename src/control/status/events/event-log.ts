@@ -18,10 +18,10 @@ interface Kept {
 }
 
 export class EventLog {
-  /** By type, the newest first. */
+  /** The events by type, newest first. */
   readonly #kept = new Map<string, Kept[]>();
 
-  /** The newest first. */
+  /** All retained events, newest first. */
   get all(): readonly RecordedEvent[] {
     return [...this.#kept.values()]
       .flat()
@@ -46,7 +46,7 @@ export class EventLog {
   }
 }
 
-/** Equal for records of one type that may describe the same event. */
+/** Returns a key that is equal for records of one type that may describe the same event. */
 function subjectOf({ nodeId, machine = nodeId, event }: RecordedEvent): string {
   switch (event.type) {
     case "member-joined":
@@ -69,7 +69,7 @@ function subjectOf({ nodeId, machine = nodeId, event }: RecordedEvent): string {
   }
 }
 
-/** What one node has emitted twice did happen twice. */
+/** Whether two records describe one occurrence. Records that one node emitted at different times never do. */
 function isSameOccurrence(one: RecordedEvent, other: RecordedEvent): boolean {
   const apartMs = Math.abs(one.wallMs - other.wallMs);
   return one.nodeId === other.nodeId ? apartMs === 0 : apartMs < SAME_EVENT_MS;

@@ -1,4 +1,4 @@
-/** Which events are news to a person, when several workers observe the same thing or are affected by it together. */
+/** Identifies duplicate events, which arise when several workers observe the same thing or are affected by it together. */
 import type { NodeEvent } from "../../../fleet/member/node-events.ts";
 
 /** Whether `event` is only a step of a worker, which an event of its machine covers. */
@@ -6,7 +6,7 @@ export function isWorkerDetail(event: NodeEvent): boolean {
   return "machine" in event && event.machine?.scope === "detail";
 }
 
-/** Equal for events of one type in which the workers of a machine report the same thing, although their figures differ. */
+/** Returns a key that is equal for events of one type in which a machine's workers report the same thing with different numbers. */
 export function eventSubject(event: NodeEvent): string {
   switch (event.type) {
     case "member-joined":

@@ -24,7 +24,7 @@ export class MemberEvents {
   readonly #waiting = new Map<NodeId, { readonly event: MemberEvent; readonly untilMs: number }>();
   /** The members whose last event was `member-joined`. */
   readonly #present = new Set<NodeId>();
-  /** By machine id: the last event of the whole machine, and the numbers of the workers that have died alone since. */
+  /** The last event of each whole machine, by its id, and the numbers of the workers that have died alone since. */
   readonly #reported = new Map<string, { type: MemberEvent["type"] | null; readonly dead: Set<number> }>();
 
   constructor(node: EventsNode) {

@@ -1,6 +1,6 @@
 /**
- * What only a member itself can notice: that it is unready, that its disk takes no writes, or one of `problems/own-problems.ts`.
- * The status and safe-to-stop ask all members. For readiness, a node polls those that decline leadership.
+ * Reports the problems that only a member itself can notice: that it is unready, that its disk takes no writes, or one of
+ * `problems/own-problems.ts`. The status and safe-to-stop ask all members. For readiness, a node polls those that decline leadership.
  */
 
 import { askMembers } from "../../../fleet/member/ask-members.ts";
@@ -37,18 +37,18 @@ const HEALTH = defineQuery("node.health", {
 });
 const POLL_MS = 1_000;
 
-/** What a member reports of itself. */
+/** A member's report on its own health. */
 export interface HealthReport {
-  /** Why the member cannot serve; null if it can, or is stopping. */
+  /** The reason why the member cannot serve, or null if it can or is stopping. */
   readonly unready: string | null;
   /** The local problem that makes the member unready; null if there is none. */
   readonly hindrance: MemberTroubleKind | null;
-  /** Why none of the member's replicas can acknowledge a write, or null. */
+  /** The reason why none of the member's replicas can acknowledge a write, or null. */
   readonly unwritable: string | null;
   readonly findings: readonly Finding[];
-  /** The ids of the members that relay its links. */
+  /** The ids of the members that relay this member's links. */
   readonly relays: readonly string[];
-  /** The addresses of running members that its trusted seed provider omits. */
+  /** The addresses of running members that this member's trusted seed provider omits. */
   readonly omitted: readonly string[];
 }
 
@@ -93,7 +93,7 @@ export class HealthReports {
     );
   }
 
-  /** Returns the reports of this node and the living members that respond, or `only` of some. */
+  /** Returns the reports of this node and the living members that respond. `only` restricts the members that are asked. */
   async gather(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, HealthReport>> {
     const { nodeId, figures } = this.#node;
     const [responses, own] = await Promise.all([
@@ -124,7 +124,6 @@ export class HealthReports {
   }
 }
 
-// Whether this node's log store can acknowledge a write now. An idle node would not notice a stalled disk, so this tries one.
 
 /** The timeout of a test write. It leaves time to respond to the caller. */
 const CONFIRM_MS = 500;
@@ -137,7 +136,7 @@ interface WriteProbeDeps extends Pick<Member, "clock" | "lifecycle"> {
   readonly membership: { testWrite(): Promise<void> | null };
 }
 
-/** Tests the log store, with at most one write in progress. */
+/** Tests the log store with a write, because an idle node would not notice a stalled disk. At most one write is in progress. */
 class WriteProbe {
   readonly #node: WriteProbeDeps;
   #result: Promise<string | null> = Promise.resolve(null);
@@ -147,7 +146,7 @@ class WriteProbe {
     this.#node = node;
   }
 
-  /** Why the store cannot acknowledge a write; null if it can. A disk that is only nearly full still can. */
+  /** Returns why the store cannot acknowledge a write, or null if it can. A disk that is only nearly full still can. */
   async obstacle(): Promise<string | null> {
     const { clock, lifecycle, standing, membership } = this.#node;
     if (standing.storeFailure !== null) return "its log store has failed";

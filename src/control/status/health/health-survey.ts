@@ -1,5 +1,5 @@
 /**
- * One round of questions to all members, from which the status and safe-to-stop are judged. This file only gathers facts;
+ * One round of requests to all members, from which the status and safe-to-stop are judged. This file only gathers facts;
  * `health-verdicts.ts` decides what they mean.
  */
 
@@ -11,10 +11,10 @@ import type { MemberTrouble } from "../../../servers/admin/status.ts";
 import type { HealthReport, HealthReports } from "./health-reports.ts";
 import type { MemberTroubles } from "./member-health.ts";
 
-/** A new leader has heard from its followers by then. */
+/** The delay before a survey is repeated. A new leader has heard from its followers by then. */
 const SECOND_LOOK_MS = 250;
 
-/** What the members have reported at about one moment. */
+/** The reports of all members at about one moment. */
 export interface HealthSurvey {
   /** The best report of each group. */
   readonly reports: ReadonlyMap<GroupId, GroupReport>;
@@ -31,7 +31,7 @@ export interface SurveyingMember extends Member {
   readonly quarantines: Quarantines;
 }
 
-/** Takes less than a second. */
+/** Gathers the reports of all members, which takes less than a second. */
 export async function surveyHealth(
   node: SurveyingMember,
   memberTroubles: MemberTroubles,
@@ -52,7 +52,7 @@ export async function surveyHealth(
   };
 }
 
-/** `survey` without lag and unreadiness that pass in a moment, as they do when a leader or a replica moves. */
+/** Returns `survey` without lag and unreadiness that pass in a moment, as they do when a leader or a replica moves. */
 export async function withoutTransients(node: SurveyingMember, survey: HealthSurvey): Promise<HealthSurvey> {
   const hasLag = ({ voters, lagging }: GroupReport): boolean =>
     voters.some((voter) => lagging.includes(voter));

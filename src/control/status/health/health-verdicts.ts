@@ -9,16 +9,16 @@ import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../../
 import type { MemberStatus, MemberTrouble, MemberTroubleKind } from "../../../servers/admin/status.ts";
 import type { HealthSurvey } from "./health-survey.ts";
 
-/** Such a member may acknowledge a write now, but no majority should depend on it. */
+/** A member with one of these troubles may acknowledge a write now, but no majority should depend on it. */
 const UNRELIABLE: readonly MemberTroubleKind[] = ["disk-full", "disk-stalled", "store-failed"];
 
-/** Why no replica on `member` can acknowledge a write; else null. */
+/** Returns why no replica on `member` can acknowledge a write, or null if there is no obstacle. */
 function obstacleOf({ silent, health }: HealthSurvey, member: NodeId): string | null {
   if (silent.has(member)) return "it does not respond";
   return health.get(member)?.unwritable ?? null;
 }
 
-/** The reports of `survey`, in which `lagging` lists every replica that cannot acknowledge a write. */
+/** Returns the reports of `survey`, in which `lagging` lists every replica that cannot acknowledge a write. */
 export function assessedReports(survey: HealthSurvey): ReadonlyMap<GroupId, GroupReport> {
   const assessed = [...survey.reports].map(([group, report]) => {
     const quarantined = group === SYSTEM_GROUP ? [] : (survey.quarantined.get(shardOfGroup(group)) ?? []);
@@ -33,21 +33,21 @@ export function assessedReports(survey: HealthSurvey): ReadonlyMap<GroupId, Grou
   return new Map(assessed);
 }
 
-/** `member` with what the survey knows beyond gossip. */
+/** Returns `member` with the state and trouble that the survey has found beyond gossip. */
 export function assessedMember({ silent, troubles }: HealthSurvey, member: MemberStatus): MemberStatus {
   const trouble = troubles.get(member.nodeId) ?? slowTrouble(member);
   const state = member.state === "alive" && silent.has(member.nodeId) ? "suspect" : member.state;
   return { ...member, state, ...(trouble === undefined ? {} : { trouble }) };
 }
 
-/** A member that avoids leadership is expected to be slow. */
+/** Returns a member's slowness as a trouble, unless it is recovering, or avoids leadership and so is expected to be slow. */
 function slowTrouble({ slowness, avoidsLeadership }: MemberStatus): MemberTrouble | undefined {
   if (slowness === undefined || slowness.isRecovering || avoidsLeadership === true) return undefined;
   const reason = `its ${causeName(slowness.cause)} is slower than that of other members, which lead its shards`;
   return { kind: `slow-${slowness.cause}`, reason };
 }
 
-/** Why the members `stopping` are needed although the leaders find their groups complete; null if they are not. */
+/** Returns why the members in `stopping` are needed although the leaders find their groups complete, or null. */
 export function unsafeByHealth(survey: HealthSurvey, stopping: readonly NodeId[]): string | null {
   const replicas = [...survey.reports.values()].flatMap((report) => [
     ...report.voters,

@@ -1,5 +1,5 @@
 /**
- * Whether a node can serve, and why not, from what it knows without asking. `/readyz`, `/servingz`, the readiness events, the gauges behind
+ * Decides whether a node can serve, and why not, from what it knows without asking. `/readyz`, `/servingz`, the readiness events, the gauges behind
  * the alerts and the node's health report all use these verdicts.
  */
 
@@ -11,9 +11,9 @@ import { quorumLossAdvice } from "../loss-advice.ts";
 import { ownHindrance, type ServingMember, totalHindrance } from "./member-health.ts";
 import type { StartGate } from "./start-gate.ts";
 
-/** Shards that a ready node looks at each time: all of a cluster of the default size, a part of a larger one. */
+/** The number of shards that a ready node checks at a time. It covers a whole cluster of the default size. */
 const SHARDS_AT_ONCE = 64;
-/** Readiness also depends on timeouts and on the reports of other members, which cause no wake-up. */
+/** The polling interval. Readiness also depends on timeouts and on the reports of other members, which cause no wake-up. */
 const CHECK_MS = 1_000;
 
 /** A member that knows which members cannot acknowledge writes. */
@@ -21,7 +21,7 @@ export interface ReadinessView extends ServingMember {
   readonly health: { readonly unwritable: ReadonlySet<NodeId> };
 }
 
-/** `electing` and `unreachable`: no leader, with and without a majority. `unwritable`: disk problems leave no majority. */
+/** A shard's state. A leaderless one is `electing` with a majority, else `unreachable`. Disk problems can make it `unwritable`. */
 type ShardVerdict = "serving" | "replaying" | "electing" | "unreachable" | "unwritable";
 
 /** A member that also knows whether its start is complete. */
@@ -72,7 +72,7 @@ export class ReadinessWatch {
     return this.#wasServing;
   }
 
-  /** Whether the node is ready, if that has changed since it was last asked; else null. A thousand shards take it 1.6 s. */
+  /** Returns the node's readiness if it has changed since the last call, or null. A pass over a thousand shards takes 1.6 s. */
   change(): boolean | null {
     this.#wasServing = reasonOfNode(this.#node) === null && this.#shardsServe();
     const ready = this.#wasServing && this.#node.startGate.reason === null;
@@ -120,7 +120,7 @@ function reasonOfNode(node: ReadinessView): string | null {
   return ownHindrance(node)?.reason ?? null;
 }
 
-/** Leader transfers and the elections of a split do not count: many nodes would report not ready at the same moment. */
+/** Returns a shard's state. Leader transfers and a split's elections are ignored, or many nodes would be unready at once. */
 function verdictOn(node: ReadinessView, group: GroupId): ShardVerdict {
   const { splitWatch, knownLeaders, groups, health } = node;
   const lacksLeader =
@@ -134,7 +134,7 @@ function verdictOn(node: ReadinessView, group: GroupId): ShardVerdict {
     : "serving";
 }
 
-/** The number of shards with each verdict. */
+/** Returns the number of shards with each verdict. */
 export function shardVerdicts(node: ReadinessView): Readonly<Record<ShardVerdict, number>> {
   const counts = { serving: 0, replaying: 0, electing: 0, unreachable: 0, unwritable: 0 };
   for (const group of shardsOf(node.control.map).groups) counts[verdictOn(node, group)]++;

@@ -51,7 +51,7 @@ export const TROUBLE_PROBLEMS: Readonly<Record<MemberTroubleKind, ProblemKind>> 
   "slow-link": "member-slow",
 };
 
-/** How a member is, in a word or two: what keeps it from its part says more than that it lives. */
+/** Returns a member's state in a word or two. The trouble of a live member takes precedence. */
 export function memberState({ state, trouble, slowness }: MemberStatus): string {
   if (trouble === undefined && state === "alive" && slowness?.isRecovering === true) return "recovering";
   if (trouble === undefined || (state !== "alive" && state !== "joining")) return state;
@@ -59,7 +59,7 @@ export function memberState({ state, trouble, slowness }: MemberStatus): string 
   return TROUBLE_WORDS[trouble.kind] ?? trouble.kind;
 }
 
-/** `ok`, or what is going on: no leader or nobody to elect one, a joint change, replicas on their way, too few of them. */
+/** Returns a group's state for display: `ok`, or a condition such as `no leader`, `no quorum`, `moving` or `few copies`. */
 export function groupState(group: GroupStatus, members: readonly MemberStatus[]): string {
   if (group.quarantined !== undefined) return "quarantined";
   const { leader, voters, wanted, unavailable = [] } = group;
@@ -85,14 +85,14 @@ export function isDown(group: GroupStatus, members: readonly MemberStatus[]): bo
 /** The part of a status that describes members and groups. */
 export type ClusterState = Pick<ClusterStatus, "nodeId" | "members" | "system" | "shards" | "shardCount">;
 
-/** The list of problems in the status of a node of any release. */
+/** Returns the list of problems in the status of a node of any release. */
 export function problemsOf(status: ClusterStatus): readonly Problem[] {
   if (status.problemList !== undefined) return status.problemList;
   const reported = (status.problems ?? []).map((text) => problem("other", text));
   return status.replica === undefined ? [...reported, ...stateProblems(status)] : reported;
 }
 
-/** The problems that fail `crema status --check`, as that command prints them. Empty: the cluster is healthy. */
+/** Returns the problems that fail `crema status --check`, as that command prints them. A healthy cluster has none. */
 export function troublesIn(status: ClusterStatus): readonly string[] {
   return sentences(
     status,
@@ -100,7 +100,7 @@ export function troublesIn(status: ClusterStatus): readonly string[] {
   );
 }
 
-/** The texts of `problems`, with names or short ids in place of node ids. */
+/** Returns the texts of `problems`, with names or short ids in place of node ids. */
 export function sentences(status: ClusterStatus, problems: readonly Problem[]): readonly string[] {
   const labels = labelsOf(status);
   return problems.map(({ text, nodes }) =>
@@ -108,12 +108,12 @@ export function sentences(status: ClusterStatus, problems: readonly Problem[]): 
   );
 }
 
-/** The problems of members, then those of groups. */
+/** Returns the problems of members, then those of groups. */
 export function stateProblems(state: ClusterState): readonly Problem[] {
   return [...troubledMembers(state), ...quarantinedShards(state), ...troubledGroups(state)];
 }
 
-/** One problem for each shard and log entry at which replicas are quarantined. */
+/** Returns one problem for each shard and log entry at which replicas are quarantined. */
 function quarantinedShards({ shards }: ClusterState): readonly Problem[] {
   return shards.flatMap(({ shard, quarantined = [] }) =>
     [...new Set(quarantined.map(({ index }) => index))].map((index) => {
@@ -125,11 +125,11 @@ function quarantinedShards({ shards }: ClusterState): readonly Problem[] {
   );
 }
 
-/** Members that are down, or cannot serve normally. */
+/** Returns a problem for each member that is down or cannot serve normally. */
 export function troubledMembers({ members }: ClusterState): readonly Problem[] {
   return subjectsOf(members).flatMap(([nodeId, { address, state, trouble, weight }]) => {
     const subject = `${nodeId} at ${address}`;
-    // The cluster loses nothing with such a member, and removes it.
+    // The cluster loses nothing with a member of weight 0, and removes it.
     if (weight === 0 && (state === "dead" || state === "suspect")) return [];
     if (state === "dead") return problem("member-down", `${subject} is dead`, [nodeId]);
     if (state === "suspect") return problem("member-down", `${subject} is not responding`, [nodeId]);
@@ -138,7 +138,7 @@ export function troubledMembers({ members }: ClusterState): readonly Problem[] {
   });
 }
 
-/** A machine whose workers all fare alike appears once, under its own id. */
+/** Returns the members with their ids. A machine whose workers all have the same state appears once, under its own id. */
 function subjectsOf(members: readonly MemberStatus[]): readonly (readonly [string, MemberStatus])[] {
   return machinesIn(members).flatMap(({ id, first, workers }) =>
     workers.length > 1 && workers.every((worker) => memberState(worker) === memberState(first))
@@ -178,7 +178,7 @@ function groupProblem(state: string, subject: string): Problem {
   return problem(kind, `${subject}: ${state}`);
 }
 
-/** It passes by itself, or is as it should be. */
+/** Whether a group's state is a problem, which means neither normal nor transient. */
 function isTrouble(groupState: string): boolean {
   return !["ok", "moving", "changing", "splitting"].includes(groupState);
 }
@@ -188,7 +188,7 @@ function isGone(node: string, members: readonly MemberStatus[]): boolean {
   return state === undefined || state === "dead" || state === "left";
 }
 
-/** Whether a majority of the voters may answer: who is suspected may not. */
+/** Whether a majority of the voters can respond. Suspected members count as unresponsive. */
 function hasQuorum(
   { voters, wanted, unavailable = [] }: GroupStatus,
   members: readonly MemberStatus[],

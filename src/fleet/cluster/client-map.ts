@@ -12,7 +12,7 @@ export function needsClientCopy(map: ClusterMap, speaks: number): boolean {
   return speaks < map.clusterVersion || map.shared !== undefined || map.raisedFrom !== undefined;
 }
 
-/** A client must not see password hashes, and refuses a map with a field or cluster version that it does not know. */
+/** Returns `map` without password hashes, and without the fields and cluster version that the client would refuse as unknown. */
 export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
   const {
     shared,

@@ -1,27 +1,27 @@
-/** Which members of the cluster map share a machine. A member without workers is a machine by itself. */
+/** Determines which members of the cluster map share a machine. A member without workers is a machine by itself. */
 
 import type { Address } from "../../foundation/base/address.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { type ClusterMap, findMember, type MapMember, type MemberIdentity } from "./cluster-map.ts";
 
-/** Equal for the workers of one machine, and different for all other members. */
+/** Returns an id that is equal for the workers of one machine, and different for all other members. */
 export function machineOf({ nodeId: id, worker }: Pick<MemberIdentity, "nodeId" | "worker">): NodeId {
   return worker?.machine ?? id;
 }
 
-/** As {@link machineOf}. A node that the map does not list counts as a machine by itself. */
+/** Returns the machine id of `node`. A node that the map does not list counts as a machine by itself. */
 export function machineOfNode(map: ClusterMap, node: NodeId): NodeId {
   return findMember(map, node)?.worker?.machine ?? node;
 }
 
-/** `node` and the other members on its machine. */
+/** Returns `node` and the other members on its machine. */
 export function workersWith(map: ClusterMap, node: NodeId): readonly NodeId[] {
   const machine = findMember(map, node)?.worker?.machine;
   if (machine === undefined) return [node];
   return map.members.flatMap((member) => (machineOf(member) === machine ? member.nodeId : []));
 }
 
-/** The address under which seeds list the machine of `member`: that of its first worker. Further workers have the following ports. */
+/** Returns the address under which seeds list the machine of `member`: its first worker's. Other workers use the next ports. */
 export function machineAddress({ members }: ClusterMap, { address, worker }: MemberIdentity): Address {
   if (worker === undefined || worker.number === 1) return address;
   const first = members.find(

@@ -29,7 +29,7 @@ import { ruleStateOf } from "./settings/rule-state.ts";
 
 type Outcome = ClusterMap | Extract<MapResult, { type: "refused" }>;
 
-/** The split of `map`; for a map without one, a split that has nothing left to do. */
+/** Returns the split of `map`, or a completed split if the map has none. */
 export function splitOf({ split, shardCount }: ClusterMap): SplitProgress {
   return split ?? { target: shardCount, isPaused: false, isDoubling: false };
 }
@@ -52,7 +52,7 @@ export function isMerge({ split, shardCount }: ClusterMap): boolean {
   );
 }
 
-/** The halvings that every shard has completed. */
+/** Counts the halvings that every shard has completed. */
 export function settledHalvings({ halvings = 0, split }: ClusterMap): number {
   return split?.mergePhase === "halving" ? halvings - 1 : halvings;
 }
@@ -62,7 +62,7 @@ export interface MapLayout extends ShardLayout {
   readonly split?: Pick<SplitProgress, "isDoubling" | "mergePhase">;
 }
 
-/** The layout by which requests are routed. */
+/** Returns the layout by which requests are routed. */
 export function servingLayout(map: MapLayout): ShardLayout {
   return layoutAt(map, servingVersion(map));
 }
@@ -71,7 +71,7 @@ export function servingVersion({ shardCount, halvings = 0, split }: MapLayout): 
   return layoutVersionOf(halvings, split?.mergePhase === "halving" ? shardCount / 2 : shardCount);
 }
 
-/** The layout that the cluster of `map` has at `version`, as far as `map` tells. */
+/** Returns the layout that the cluster of `map` has at `version`, as far as `map` tells. */
 export function layoutAt(map: MapLayout, version: number): ShardLayout {
   const [shardCount, halvings] = [shardCountIn(version), halvingsIn(version)];
   const fewest = map.foundingShards ?? map.shardCount;
@@ -84,7 +84,7 @@ export function layoutAt(map: MapLayout, version: number): ShardLayout {
   };
 }
 
-/** With crc16 each shard has one range of slots, and those of the founding do not join in the pairs that would merge. */
+/** Returns the lowest shard count that merges can reach. With crc16 it is the founding count: those slot ranges do not pair up. */
 export function fewestShardsOf({ keyHash, foundingShards, shardCount }: ShardLayout): number {
   return keyHash === "crc16" ? (foundingShards ?? shardCount) : rootCountOf(shardCount);
 }
@@ -160,7 +160,7 @@ export function advanceMerge(map: ClusterMap, { step, layoutVersion }: AdvanceMe
     : withSplit({ ...map, halvings }, { ...split, mergePhase: "halving" });
 }
 
-/** Shards that have not come so far catch up by themselves, and children that the map still lists hand over their keys. */
+/** Moves the map to the shards' newer layout. Lagging shards catch up by themselves, and listed children hand over their keys. */
 export function followLayout(map: ClusterMap, { layoutVersion }: FollowLayout): Outcome {
   const [shardCount, halvings] = [shardCountIn(layoutVersion), halvingsIn(layoutVersion)];
   if (halvings <= (map.halvings ?? 0) || !isDoubled(fewestShardsOf(map), shardCount)) return map;
@@ -172,7 +172,7 @@ export function followLayout(map: ClusterMap, { layoutVersion }: FollowLayout): 
   return withSplit({ ...withShards(map, count), halvings }, { ...split, target: count });
 }
 
-/** `map` with its first `shardCount` shards. */
+/** Returns `map` with its first `shardCount` shards. */
 export function withShards({ foundingShards, ...map }: ClusterMap, shardCount: number): ClusterMap {
   return {
     ...map,

@@ -41,7 +41,7 @@ const SIZE_MOVES_MAX = 16;
 const EXCHANGES_MAX = 4;
 /** The most nodes, and the most shards, that a search for room considers. */
 const CANDIDATES_MAX = 16;
-/** Above every result of `ReplicaTable.crowdingAt`. */
+/** A bound above every result of `ReplicaTable.crowdingAt`. */
 const CROWDING_MAX = 100;
 /** Only a full node sheds a shard below this share of its average one. */
 const TINY_SHARE = 0.1;
@@ -82,7 +82,7 @@ export class LimitedReplicas {
   readonly #members: readonly PlacementMember[];
   readonly #quotas: readonly Quota[];
   readonly #sizes: readonly Usage[];
-  /** undefined: the node has not reported, and has room for no data. */
+  /** The capacity of each node. It is undefined if the node has not reported, and that node then has room for no data. */
   readonly #capacities: readonly (MachineCapacity | undefined)[];
   readonly #largestFirst: readonly number[];
   /** The nodes that hold each shard before the plan. */
@@ -98,7 +98,7 @@ export class LimitedReplicas {
   /** Functions that revert the changes so far, the latest last. */
   readonly #undo: (() => void)[] = [];
 
-  /** `members` are the nodes of `table`, by index. `followsWeights`: an operator has given them different weights. */
+  /** `members` are the nodes of `table`, by index. `followsWeights` says that an operator has given them different weights. */
   constructor(
     table: ReplicaTable,
     members: readonly PlacementMember[],
@@ -132,7 +132,7 @@ export class LimitedReplicas {
     });
   }
 
-  /** Aims at `target` replicas of each shard. `former`: how many each has now, dead and draining ones included. */
+  /** Plans `target` replicas of each shard. `former` has each shard's current count, including dead and draining replicas. */
   plan(target: number, former: readonly number[], departure: Departure): Fit {
     const table = this.#table;
     for (const shard of this.#largestFirst)
@@ -148,7 +148,7 @@ export class LimitedReplicas {
     return shortfall ?? this.#fit(target);
   }
 
-  /** How the data would fit after {@link plan} has replaced the replicas of the `lost` nodes. The table stays as it is. */
+  /** Returns how the data would fit after {@link plan} has replaced the replicas of the `lost` nodes. The table stays as it is. */
   fitWithout(
     lost: readonly NodeIndex[],
     replicationFactor: number,
@@ -167,7 +167,7 @@ export class LimitedReplicas {
     return fit;
   }
 
-  /** The share of its limit that `node` uses once the plan is carried out. */
+  /** Returns the share of its limit that `node` uses once the plan is carried out. */
   fillOf(node: NodeIndex): number {
     return fillOf(this.#planned[node] ?? NO_USAGE, this.#capacities[node]?.limit);
   }
@@ -281,8 +281,8 @@ export class LimitedReplicas {
   }
 
   /**
-   * Adds a replica of `shard` on a node that has room only after other shards have left it. `from`: the node that gives the replica up,
-   * or null for a missing copy. Returns the moves that make the room; null, with nothing changed, if there are none.
+   * Adds a replica of `shard` on a node that has room only after other shards have left it. `from` is the node that gives the replica up, or
+   * null for a missing copy. Returns the moves that make the room, or null, with nothing changed, if there are none.
    */
   #addByDisplacing(
     shard: number,
@@ -541,7 +541,7 @@ export class LimitedReplicas {
     return !this.#table.holds(node, shard) && this.#fillWith(node, shard) <= fillMax;
   }
 
-  /** The fill of `node` if `shard` arrives before any other has left. */
+  /** Returns the fill of `node` if `shard` arrives before any other has left. */
   #fillWith(node: NodeIndex, shard: number): number {
     return fillOf(this.#transient[node] ?? NO_USAGE, this.#capacities[node]?.limit, this.#sizes[shard]);
   }
@@ -569,7 +569,7 @@ export class LimitedReplicas {
     return [...this.#table.shardsOf(node)].some((shard) => !this.#original[shard]?.includes(node));
   }
 
-  /** The most loaded node of `shard` on the host or in the zone with most of its replicas. */
+  /** Returns the most loaded node of `shard` on the host or in the zone with most of its replicas. */
   #mostCrowded(shard: number): NodeIndex {
     const crowded = this.#table.crowdedNodes(shard);
     return (crowded.length > 0 ? crowded : this.#table.nodesOf(shard)).reduce((most, node) => {
@@ -578,12 +578,12 @@ export class LimitedReplicas {
     });
   }
 
-  /** The replicas of `node` above the upper end of its quota; negative below it. */
+  /** Returns the number of replicas of `node` minus the upper end of its quota. */
   #surplus(node: NodeIndex): number {
     return this.#table.countOf(node) - (this.#quotas[node]?.high ?? 0);
   }
 
-  /** The shards of `node`, the largest first. */
+  /** Returns the shards of `node`, the largest first. */
   #shardsOf(node: NodeIndex): readonly number[] {
     return [...this.#table.shardsOf(node)].sort(
       (left, right) => this.#bytesOf(right) - this.#bytesOf(left) || left - right,
@@ -594,7 +594,7 @@ export class LimitedReplicas {
     return this.#nodes.filter((node) => !this.#table.holds(node, shard));
   }
 
-  /** The few of `nodes` that are emptiest, with `shard` if one is given. */
+  /** Returns the few of `nodes` that are emptiest, with `shard` if one is given. */
   #emptiest(nodes: readonly NodeIndex[], shard = this.#table.shards): readonly NodeIndex[] {
     return nodes
       .map((node) => ({ node, fill: this.#fillWith(node, shard) }))
@@ -604,7 +604,7 @@ export class LimitedReplicas {
   }
 }
 
-/** The first of `nodes` with the lowest cost. */
+/** Returns the first of `nodes` with the lowest cost. */
 function lowest(nodes: readonly NodeIndex[], costOf: (node: NodeIndex) => number): NodeIndex | undefined {
   const costs = nodes.map(costOf);
   return nodes[costs.indexOf(Math.min(...costs))];

@@ -8,7 +8,7 @@ import { type PlacementMember, sortedMembers } from "./placement-member.ts";
 
 /** A member that may be one of several workers. */
 export interface MachineMember extends PlacementMember {
-  /** Stands for its machine in a plan. A member that runs alone has its own id here. */
+  /** The id of the member's machine in a plan. A member without workers uses its own id. */
   readonly machine: NodeId;
 }
 
@@ -18,7 +18,7 @@ type Row = readonly NodeId[];
 const STATES = ["alive", "draining", "dead"] as const;
 
 export class Machines {
-  /** One for each machine. */
+  /** One placement member for each machine. */
   readonly members: readonly PlacementMember[];
   readonly #machineOf: ReadonlyMap<NodeId, NodeId>;
   /** The workers that have their machine's state, by ascending id. */
@@ -49,7 +49,7 @@ export class Machines {
     });
   }
 
-  /** The machines of `nodes`, each once. */
+  /** Returns the machines of `nodes`, each once. */
   of(nodes: Row): Row {
     return [...new Set(nodes.map((node) => this.#machineOf.get(node) ?? node))];
   }
@@ -85,7 +85,7 @@ interface Slot {
   holder: NodeId | undefined;
 }
 
-/** Leaderships are divided first, because they cost the most processor time. */
+/** Divides a machine's replicas among its workers. Leaderships come first, because they cost the most processor time. */
 function divide(workers: Row, led: readonly Slot[], followed: readonly Slot[]): void {
   const counts = new Map(workers.map((worker) => [worker, 0]));
   for (const slots of [led, followed]) {

@@ -16,15 +16,15 @@ export type Usage = Readonly<Record<(typeof USAGE_UNITS)[number], number>>;
 
 export const NO_USAGE: Usage = Object.freeze({ bytes: 0, entries: 0, heapBytes: 0 });
 
-/** What a machine can hold. Infinity: no limit. */
+/** The limits of a machine. Infinity means no limit. */
 export interface MachineCapacity {
-  /** Beyond it, the machine evicts keys or refuses writes. */
+  /** The usage beyond which the machine evicts keys or refuses writes. */
   readonly limit: Usage;
   /** The part of the limit that data outside the shards takes. */
   readonly reserved: Usage;
-  /** Beyond it, the machine would run out of memory. */
+  /** The size beyond which the machine would run out of memory. */
   readonly fatalBytes: number;
-  /** Whether its present policy makes room by evicting keys. Otherwise it refuses writes at its limit. */
+  /** Whether the machine's current policy makes room by evicting keys. Otherwise it refuses writes at its limit. */
   readonly evicts: boolean;
   /** The number of processes that share the limit of the heap. Default 1. */
   readonly workers?: number;
@@ -32,13 +32,13 @@ export interface MachineCapacity {
 
 /** Keys that no split divides. */
 export interface KeyGroup {
-  /** Their shard in the layout with the most shards that doubling can reach. Among `count` shards they are in `position % count`. */
+  /** The keys' shard in the layout with the most shards that doubling can reach. Among `count` shards they are in `position % count`. */
   readonly position: number;
-  /** Their share of the shard's bytes. */
+  /** The keys' share of the shard's bytes. */
   readonly share: number;
 }
 
-/** What a sample of keys says about one shard. */
+/** The distribution of a shard's data, as estimated from a sample of its keys. */
 export interface ShardSample {
   readonly groups: readonly KeyGroup[];
   /** The size of the shard as extrapolated from the sample, in relation to its real size; at most 1. */
@@ -47,20 +47,19 @@ export interface ShardSample {
 
 /** The input of a plan that respects memory. */
 export interface FleetSizes {
-  /** By shard. A missing one is empty. */
+  /** The size of each shard. A missing shard counts as empty. */
   readonly shards: readonly Usage[];
-  /** By machine. A missing one has not reported, and has room for no data. */
+  /** The capacity of each machine. A missing machine has not reported, and has room for no data. */
   readonly machines: ReadonlyMap<NodeId, MachineCapacity>;
-  /** By shard, how a split would divide it. */
+  /** The key sample of each shard, which shows how a split would divide it. */
   readonly samples?: ReadonlyMap<number, ShardSample>;
-  /** Most data is on members that are full and evict keys, so being full is the normal state of this cluster. */
+  /** Whether most data is on members that are full and evict keys, so being full is the normal state of this cluster. */
   readonly isCache?: boolean;
 }
 
 /** Limits within this ratio count as equal: machines of one type differ a little in their memory. */
 export const SIMILAR_RATIO = 0.9;
 
-/** The sum in each unit. */
 export function addUsage(left: Usage, right: Usage = NO_USAGE): Usage {
   return {
     bytes: left.bytes + right.bytes,
@@ -69,12 +68,11 @@ export function addUsage(left: Usage, right: Usage = NO_USAGE): Usage {
   };
 }
 
-/** The product in each unit. */
 export function scaleUsage({ bytes, entries, heapBytes }: Usage, factor: number): Usage {
   return { bytes: bytes * factor, entries: entries * factor, heapBytes: heapBytes * factor };
 }
 
-/** The share of the nearest limit that `used` takes, together with `more`. */
+/** Returns the share of the nearest limit that `used` takes, together with `more`. */
 export function fillOf(used: Usage, limit: Usage = NO_USAGE, more: Usage = NO_USAGE): number {
   return Math.max(
     shareOf(used.bytes + more.bytes, limit.bytes),
@@ -88,7 +86,7 @@ function shareOf(amount: number, limit: number): number {
 }
 
 /**
- * `members` with weights in proportion to their limits. One without a known limit counts like the largest. Weights that differ
+ * Returns `members` with weights in proportion to their limits. One without a known limit counts like the largest. Weights that differ
  * already are an operator's choice, and stay.
  */
 export function weightedByLimit(

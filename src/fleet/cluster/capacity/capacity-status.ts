@@ -1,4 +1,4 @@
-/** How full the machines are, which failures the cluster can take, and which goals of placement lack memory. */
+/** Computes how full the machines are, which failures the cluster can take, and which goals of placement lack memory. */
 
 import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
@@ -17,10 +17,10 @@ export interface MachineUsage {
   readonly machine: string;
   /** Accounted bytes, as `maxMemoryBytes` counts them. */
   readonly bytes: number;
-  /** The configured limit, or what the memory of the machine allows if that is less. null: no limit. */
+  /** The configured limit, or what the memory of the machine allows if that is less. It is null if there is no limit. */
   readonly bytesMax: number | null;
   readonly keys: number;
-  /** null: no limit. */
+  /** The maximum number of keys, or null if there is no limit. */
   readonly keysMax: number | null;
 }
 
@@ -46,7 +46,7 @@ export interface CapacityStatus {
   readonly machineLoss: LossOutcome;
   /** The most data that would not fit after the loss of one host. Absent if all would fit, and before release 0.6.0. */
   readonly machineLossExcess?: ExcessData;
-  /** The result of losing any one zone. null if no member has a zone. */
+  /** The result of losing any one zone, or null if no member has a zone. */
   readonly zoneLoss: LossOutcome | null;
   /** The copies that no machine has the memory for. Absent if there are none, and before release 0.7.0. */
   readonly missingCopies?: MissingCopies;
@@ -58,7 +58,7 @@ type Reports = ReadonlyMap<GroupId, GroupReport>;
 /** The machines of each host or zone. */
 type Domains = ReadonlyMap<string, ReadonlySet<NodeId>>;
 
-/** Counts only on the machines in `usage`: the others have not responded. */
+/** Computes the capacity of the cluster. Relies only on the machines in `usage`, because the others have not responded. */
 export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Reports): CapacityStatus {
   const used = new Map<NodeId, Usage>();
   const zones = new Map<string, Set<NodeId>>();
@@ -109,12 +109,12 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
   };
 }
 
-/** What placement cannot achieve for lack of memory. Empty while the limit of some machine is unknown. */
+/** Returns the goals that placement cannot meet for lack of memory. Returns none while the limit of some machine is unknown. */
 export function unmetGoals(fleet: FleetSnapshot): readonly string[] {
   if (fleet.unreported.length > 0) return [];
   const { map, plan } = fleet;
   const { unmet, shards, overfilling, displaced } = plan;
-  // Such a plan covers only the repair.
+  // A plan with displaced replicas covers only the repair.
   if (displaced.size > 0) return [];
   const blocked = shards.filter(
     (row, shard) => !overfilling.has(shard) && !fleet.hasRoomFor(shard, row, false),
@@ -128,7 +128,7 @@ export function unmetGoals(fleet: FleetSnapshot): readonly string[] {
       : []),
   ];
   if (goals.length === 0 && unmet.balance + blocked > 0) goals.push("to balance the replicas");
-  // The cluster is about to help itself.
+  // The cluster is already making room, so the operator need not act.
   if (goals.length > 0 && fleet.isMakingRoom) return [];
   return goals.map((goal) => `not enough memory ${goal}: add machines or raise their limits`);
 }
@@ -144,7 +144,7 @@ function keepsMajorities(fleet: FleetSnapshot, domains: readonly ReadonlySet<Nod
   );
 }
 
-/** The data that would not fit, rounded for people; null if everything fits. */
+/** Returns the amount of data that would not fit, rounded up, or null if everything fits. */
 export function excessOf({ excess }: Fit): ExcessData | null {
   const [bytes, keys] = [Math.ceil(excess.bytes), Math.ceil(excess.entries)];
   return bytes + keys > 0 ? { bytes, keys } : null;

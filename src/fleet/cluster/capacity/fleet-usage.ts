@@ -14,7 +14,7 @@ import type { ClusterMap } from "../cluster-map.ts";
 import { machineOf, machineOfNode, workersWith } from "../machine-members.ts";
 import type { FleetTrends, MemberUsage } from "./member-usage.ts";
 
-/** Immutable, so that plans can be cached by it. */
+/** The combined usage of all members. It is immutable, so that plans can be cached by it. */
 export interface FleetUsage extends FleetSizes {
   /** The members that have reported. */
   readonly members: ReadonlyMap<NodeId, MemberUsage>;
@@ -32,7 +32,7 @@ const UNLIMITED: MachineCapacity = Object.freeze({
   evicts: false,
 });
 
-/** A shard has the size of its largest replica. A member whose release `cannotReport` counts as unlimited. */
+/** Combines the reports. A shard has the size of its largest replica. A member whose release `cannotReport` counts as unlimited. */
 export function fleetUsage(
   map: ClusterMap,
   members: ReadonlyMap<NodeId, MemberUsage>,
@@ -85,8 +85,8 @@ export function isFull({ shards, limit }: MemberUsage): boolean {
 }
 
 /**
- * A worker of release 0.3.0 reports only its part of the limits, which follows its part of the machine's shards. It reports no policy,
- * and is taken to have the default one.
+ * Estimates a machine's capacity from a worker of release 0.3.0. Such a worker reports only its part of the limits, which follows its part of
+ * the machine's shards. It reports no policy, and is taken to have the default one.
  */
 function estimatedCapacity(map: ClusterMap, node: NodeId, { limit }: MemberUsage): MachineCapacity {
   const countOn = (nodes: readonly NodeId[]): number =>

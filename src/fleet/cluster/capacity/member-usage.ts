@@ -1,4 +1,4 @@
-/** What a member's replicas hold and may hold, and how it reports that to another member. */
+/** The sizes and limits of a member's replicas, and their wire format. */
 
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
@@ -7,12 +7,12 @@ import type { MachineCapacity, ShardSample, Usage } from "../../placement/usage.
 /** This number stands for infinity on the wire. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
 
-/** Releases before 0.4.0 report 0 for both counters. */
+/** The size and counters of one replica. Releases before 0.4.0 report 0 for both counters. */
 export interface ReplicaUsage extends Usage {
-  /** Keys that the replica has evicted for lack of memory. */
+  /** The number of keys that the replica has evicted for lack of memory. */
   readonly evictions: number;
   readonly revision: number;
-  /** How a split would divide the shard. Only its leader reports that, from release 0.6.0. */
+  /** A sample of how a split would divide the shard. Only its leader reports that, from release 0.6.0. */
   readonly sample?: ShardSample | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface FleetTrends {
   /** The unproven members that have only just joined after other newcomers died. They get replicas only if no other member can. */
   readonly distrusted: ReadonlySet<NodeId>;
   readonly slow: ReadonlySet<NodeId>;
-  /** The data has grown since the members last changed. */
+  /** Whether the data has grown since the members last changed. */
   readonly isGrowing: boolean;
 }
 
@@ -31,7 +31,7 @@ export interface MemberUsage {
   /** The limit for all replicas together, or infinity if there is none. */
   readonly limit: Usage;
   readonly shards: ReadonlyMap<ShardId, ReplicaUsage>;
-  /** The limits of its whole machine, with the heap and the reserved memory of this process. Absent before release 0.4.0. */
+  /** The limits of the member's whole machine, with the heap and the reserved memory of this process. Absent before release 0.4.0. */
   readonly machine?: MachineCapacity;
   /** Only the leader of the system group reports its trends, from release 0.7.0. */
   readonly trends?: FleetTrends | undefined;

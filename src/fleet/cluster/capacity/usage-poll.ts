@@ -51,7 +51,7 @@ export class UsagePoll {
     this.#deps.calls.handle(USAGE, report);
   }
 
-  /** The usage now. A member that does not respond is omitted, unless `earlier` has its report. */
+  /** Returns the current usage of the fleet. A member that does not respond is omitted, unless `earlier` has its report. */
   async gather(map: ClusterMap, earlier?: FleetUsage): Promise<FleetUsage> {
     const members = new Map([...(earlier?.members ?? [])].filter(([node]) => findMember(map, node) !== null));
     // The replicas of a member that is gone say nothing about today's sizes.
@@ -65,7 +65,7 @@ export class UsagePoll {
     return fleetUsage(map, members, (node) => this.#isTooOld(node));
   }
 
-  /** The usage to plan `map` with; null while it is outdated or incomplete. Starts a poll if one is due, and calls `onPolled` after it. */
+  /** Returns the usage to plan `map` with, or null while it is outdated or incomplete. Starts a due poll, then calls `onPolled`. */
   forPlanning(map: ClusterMap, membersChangedAtMs: number, onPolled: () => void): FleetUsage | null {
     const nowMs = this.#deps.clock.nowMs();
     const last = this.#last;
@@ -84,7 +84,7 @@ export class UsagePoll {
     return isCurrent && !waits ? last.usage : null;
   }
 
-  /** The map may list a new member before gossip does. */
+  /** Whether `node` can be polled. A node unknown to gossip can, because the map may list a new member first. */
   #canAsk(node: NodeId): boolean {
     const state = this.#deps.gossip.member(node)?.state;
     return state !== "dead" && state !== "left" && !this.#isTooOld(node);
@@ -95,7 +95,7 @@ export class UsagePoll {
   }
 }
 
-/** A split changes the sizes of all shards, and the end of a pause releases many moves at once. */
+/** Whether a poll is still valid. A split changes the sizes of all shards, and the end of a pause releases many moves at once. */
 function isSamePhase(before: ClusterMap, now: ClusterMap): boolean {
   return (
     before.shardCount === now.shardCount &&

@@ -11,7 +11,7 @@ import type { ShardMemberState, ShardSituation } from "./shard-situation.ts";
 
 export type GroupGoal = Pick<ShardSituation, "wanted" | "memberStates" | "machineOf" | "leaderRank">;
 
-/** null if the map has no such group. */
+/** Returns the goal of `group`, or null if the map has no such group. */
 export function groupGoal(
   map: ClusterMap,
   group: GroupId,

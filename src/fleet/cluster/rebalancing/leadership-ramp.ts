@@ -7,7 +7,7 @@ import type { BootNonce, GroupId, NodeId } from "../../../foundation/base/ids.ts
 
 export const RAMP_MS = 10_000;
 const BUSY_ENTRIES_PER_MS = 10 / 1_000;
-/** Multiples of it are spread evenly over the unit interval, so leaders need not agree on an order. */
+/** Multiples of the golden ratio are spread evenly over the unit interval, so leaders need not agree on an order. */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 interface LogGrowth {
@@ -18,7 +18,7 @@ interface LogGrowth {
 
 export class LeadershipRamp {
   readonly #growth = new Map<GroupId, LogGrowth>();
-  /** When a leadership was first due to move to each process. */
+  /** The time when a leadership was first due to move to each process. */
   readonly #ramps = new Map<NodeId, { readonly boot: BootNonce; readonly beganMs: number }>();
   readonly #bootOf: (node: NodeId) => BootNonce | undefined;
 
@@ -27,7 +27,7 @@ export class LeadershipRamp {
     this.#bootOf = bootOf;
   }
 
-  /** To be called every few seconds for each group that this node leads, and before {@link delays}. */
+  /** Samples the growth of a group's log. Call it every few seconds for each group that this node leads, and before {@link delays}. */
   observe(group: GroupId, lastIndex: number, nowMs: number): void {
     const before = this.#growth.get(group);
     const isBusy =

@@ -17,7 +17,7 @@ import { RecoveryLoop } from "./recovery-loop.ts";
 import { type RecoveryStep, withData } from "./recovery-plan.ts";
 
 const CHECK_EVERY_MS = 500;
-/** After a survey that found every shard able to elect a leader, unless the unreachable members change. */
+/** The pause after a survey that found every shard able to elect a leader, unless the unreachable members change. */
 const QUIET_MS = 30_000;
 
 export interface AutoRecoveryDeps {
@@ -33,7 +33,7 @@ export interface AutoRecoveryDeps {
 
 export class AutoRecovery {
   readonly #deps: AutoRecoveryDeps;
-  /** When each loss was first found, in an unbroken series of surveys. @see lossOf */
+  /** The time when each loss was first found, in an unbroken series of surveys. @see lossOf */
   #lostSinceMs: ReadonlyMap<string, number> = new Map();
   /** The last survey that found nothing to do. */
   #quiet = { ballot: 0, absent: "", atMs: 0 };
@@ -95,12 +95,12 @@ export class AutoRecovery {
   }
 }
 
-/** Names a shard and its surviving voters. If another of them goes silent, the wait starts again, so that it gets its time to return. */
+/** Returns a key for a shard and its surviving voters. If another voter goes silent, the key changes and the wait restarts. */
 function lossOf({ group, answering }: RecoveryStep): string {
   return `${group} ${answering.join()}`;
 }
 
-/** A recovery removes every unresponsive member. One that no lost shard has waited for must at least have had its `--dead-grace`. */
+/** Whether each unresponsive member, which a recovery removes, was awaited by a lost shard or has had its `--dead-grace`. */
 function givesUpOnlyTheDead({ map, plan }: Survey): boolean {
   return withData(map, plan.lost).every(
     (node) =>

@@ -35,7 +35,7 @@ const VOTE = defineCall("cluster.recovery-vote", {
 /** After a request, the providers are polled at the fast pace for this long. */
 const WATCH_MS = 30_000;
 
-/** What a coordinator asks the listed nodes to confirm. */
+/** The loss that a coordinator asks the listed nodes to confirm. */
 export interface LossClaim {
   readonly clusterId: string;
   readonly mapVersion: number;
@@ -51,7 +51,7 @@ export interface LossVote {
   readonly voter: NodeId | null;
   /** The voter's objection, or null if it agrees. */
   readonly objection: string | null;
-  /** The voter's latest list. */
+  /** The addresses that the voter's seed providers listed last. */
   readonly listed: readonly Address[];
 }
 
@@ -76,14 +76,14 @@ export class LossWitness {
     deps.calls.handle(VOTE, (claim) => this.vote(claim));
   }
 
-  /** The vote of this node. */
+  /** Returns the vote of this node. */
   async vote(claim: LossClaim): Promise<LossVote> {
     const { self, poller } = this.#deps;
     poller?.accelerate(WATCH_MS);
     return { voter: self, listed: poller?.addresses ?? [], objection: await this.#objectionTo(claim) };
   }
 
-  /** The vote of the node at `address`. A failed call counts as an objection. */
+  /** Requests the vote of the node at `address`. A failed call counts as an objection. */
   async ask(address: Address, claim: LossClaim): Promise<LossVote> {
     try {
       const { value, remote } = await this.#deps.calls.callAddress(address, VOTE, claim);
@@ -133,7 +133,7 @@ export class LossWitness {
       : `${unknown} does not resolve, so a lost machine may still be listed`;
   }
 
-  /** Only the coordinator's machine judges this: other voters may have started after the loss. */
+  /** Returns a lost address that the provider never listed. Only the coordinator's machine checks: others may postdate the loss. */
   #neverListed(map: ClusterMap, coordinator: Address, lost: readonly Address[]): Address | undefined {
     const own = findMember(map, this.#deps.self);
     if (own === null || !sameAddress(machineAddress(map, own), coordinator)) return undefined;
@@ -141,7 +141,7 @@ export class LossWitness {
     return map.members.find((member) => isLost(member) && !this.#deps.hasListed(member))?.address;
   }
 
-  /** The addresses behind the names among `addresses`; none for a failed lookup. */
+  /** Resolves the host names among `addresses`. A failed lookup yields no addresses. */
   async #resolve(addresses: readonly Address[]): Promise<ReadonlyMap<string, readonly Address[]>> {
     const lookups = addresses
       .filter(({ host }) => !isIpAddress(host))

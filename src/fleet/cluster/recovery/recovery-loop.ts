@@ -6,7 +6,7 @@ interface RecoveryLoopDeps {
   readonly clock: Clock;
   readonly intervalMs: number;
   readonly check: () => Promise<void>;
-  /** A refused recovery is expected, and is not logged. */
+  /** Called when a recovery is refused, which is expected and is not logged. */
   readonly onRefused?: () => void;
   readonly warn: (text: string) => void;
 }

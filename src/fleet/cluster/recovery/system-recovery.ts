@@ -88,7 +88,7 @@ export class SystemRecovery {
     await control.recovery.runAsSurvivor(latest);
   }
 
-  /** Spares a large fleet a survey by every member. If no replica is left, the plan chooses the lowest id. */
+  /** Whether this node holds a system replica or has the lowest id, which is chosen if no replica is left. Others need not survey. */
   #mayCoordinate(): boolean {
     const { self, control, gossip, version, lacksMajority } = this.#deps;
     if (!version.allows(SINCE.automaticRecovery) || !lacksMajority()) return false;
@@ -98,7 +98,7 @@ export class SystemRecovery {
     return control.system.group !== undefined || lowest?.nodeId === self;
   }
 
-  /** Identifies the loss that `survey` shows; null if there is none, or another node must coordinate. */
+  /** Returns a key for the loss that `survey` shows, or null if there is none or another node must coordinate. */
   #lossIn({ map, plan }: Survey): string | null {
     const { steps, obstacle } = plan;
     const lost = withData(map, plan.lost);
@@ -107,7 +107,7 @@ export class SystemRecovery {
     return obstacle === null && lost.length > 0 ? `${step.lastTerm} ${step.lastIndex} ${lost.join()}` : null;
   }
 
-  /** null if this machine and a majority of the listed nodes agree; otherwise the reason to wait. */
+  /** Returns null if this machine and a majority of the listed nodes agree; otherwise the reason to wait. */
   async #collectVotes({ map, plan }: Survey): Promise<string | null> {
     const { self, witness } = this.#deps;
     const member = findMember(map, self);
@@ -123,7 +123,7 @@ export class SystemRecovery {
     const own = await ((member.worker?.number ?? 1) === 1
       ? witness.vote(claim)
       : witness.ask(coordinator, claim));
-    // Asked even if this machine objects, so that all nodes watch their providers during the same period.
+    // The others are asked even if this machine objects, so that all nodes watch their providers during the same period.
     const withoutData = map.members.filter(({ nodeId }) => isWithoutData(map, nodeId));
     const listed = own.listed.filter(
       (each) => !withoutData.some(({ address }) => sameAddress(address, each)),

@@ -1,10 +1,10 @@
 /**
- * What one seed provider has listed during an unbroken series of answers. Time counts only between answers: a failed call or a gap
+ * The addresses that one seed provider has listed during an unbroken series of answers. Time counts only between answers: a failed call or a gap
  * ends the series, and the time since the last answer proves nothing. @see docs/decisions/0015-forced-recovery.md
  */
 import type { Address } from "../../../foundation/base/address.ts";
 
-/** Beyond so many remembered addresses, the series starts again. */
+/** The series restarts if it holds more addresses than this. */
 const ADDRESSES_MAX = 10_000;
 /** The last answer is current for this long after the next call was due. */
 const OVERDUE_MS = 2_000;
@@ -12,12 +12,12 @@ const OVERDUE_MS = 2_000;
 /** The series of answers of one provider. */
 export class ListingHistory {
   readonly #pauseMsMax: number;
-  /** By address text. `droppedAtMs`: when the first answer without it arrived; Infinity while it is listed. */
+  /** The addresses by their string form. `droppedAtMs` is the time of the first answer without one, or Infinity while it is listed. */
   readonly #seen = new Map<string, { readonly address: Address; droppedAtMs: number }>();
   #series: { readonly sinceMs: number; readonly askedAtMs: number; readonly answeredAtMs: number } | null =
     null;
 
-  /** `pauseMsMax`: the longest regular pause between an answer and the next call. */
+  /** `pauseMsMax` is the longest regular pause between an answer and the next call. */
   constructor(pauseMsMax: number) {
     this.#pauseMsMax = pauseMsMax;
   }
@@ -37,7 +37,7 @@ export class ListingHistory {
     this.#seen.clear();
   }
 
-  /** Every address that may have been listed in the last `periodMs`; null unless answers cover that whole period. */
+  /** Returns every address that may have been listed in the last `periodMs`, or null unless answers cover that whole period. */
   listedWithin(periodMs: number, nowMs: number): readonly Address[] | null {
     if (this.#series === null || !this.#isCurrent(nowMs)) return null;
     const fromMs = this.#series.askedAtMs - periodMs;

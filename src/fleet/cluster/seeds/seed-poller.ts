@@ -16,34 +16,34 @@ import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import { ListingHistory } from "./listing-history.ts";
 
 export const LIST_TIMEOUT_MS = 10_000;
-/** Of a longer list the first addresses in sorted order are used, which are the same on all machines. */
+/** A longer list is cut to its first addresses in sorted order, which are the same on all machines. */
 export const LISTED_MAX = 1_000;
 const INTERVAL_MS = Object.freeze({ fast: 2_000, slow: 30_000 });
 const BACKOFF_INTERVALS_MAX = 8;
 /** Every pause varies by this fraction, either way. */
 const JITTER = 0.25;
 
-/** `fast`: a cluster is being sought. `slow`: for members. `off`: for clients that are connected. */
+/** The polling rate: `fast` while a cluster is being sought, `slow` for members, and `off` for connected clients. */
 export type PollingPace = "fast" | "slow" | "off";
 
 export interface SeedPollerDeps {
   readonly providers: readonly SeedProvider[];
-  /** For addresses that name none. */
+  /** The default port for addresses without one. */
   readonly port: number;
   readonly clock: Clock;
   readonly random: Random;
-  /** `addresses` or `isComplete` has changed. */
+  /** Called when `addresses` or `isComplete` has changed. */
   readonly onChange: () => void;
   readonly log: (level: "info" | "warn", message: string) => void;
 }
 
 interface Polled {
   readonly provider: SeedProvider;
-  /** By text, sorted. null before the first good answer. */
+  /** The last good answer, keyed and sorted by address string. It is null before the first one. */
   answer: ReadonlyMap<string, Address> | null;
   readonly history: ListingHistory;
   failure: string | null;
-  /** Consecutive ones. */
+  /** The number of consecutive failures. */
   failures: number;
   endedAtMs: number;
   /** The deadline of the call in progress, or else the pause. */
@@ -82,12 +82,12 @@ export class SeedPoller {
     return [...new Map(this.#polled.flatMap(({ answer }) => [...(answer ?? [])])).values()];
   }
 
-  /** Every provider has answered at least once. */
+  /** Whether every provider has answered at least once. */
   get isComplete(): boolean {
     return this.#polled.every(({ answer }) => answer !== null);
   }
 
-  /** Some provider has not answered its latest call, or has had none. */
+  /** Whether some provider has not answered its latest call, or has had none. */
   get isFailing(): boolean {
     return this.#polled.some(({ answer, failure }) => answer === null || failure !== null);
   }
@@ -106,7 +106,7 @@ export class SeedPoller {
     return this.#polled.flatMap(({ provider }) => provider.advice?.() ?? []);
   }
 
-  /** Every address that a provider has listed in the last `periodMs`; null unless all have answered throughout. Needs the fast pace. */
+  /** Returns the addresses listed in the last `periodMs`, or null unless all providers answered throughout. Needs the fast pace. */
   listedWithin(periodMs: number): readonly Address[] | null {
     const lists = this.#polled.map(({ history }) => history.listedWithin(periodMs, this.#deps.clock.nowMs()));
     return lists.every((list) => list !== null) ? lists.flat() : null;
@@ -154,7 +154,7 @@ export class SeedPoller {
     for (const each of this.#polled) if (each.call === null) this.#schedule(each);
   }
 
-  /** Tells the providers where this node is. */
+  /** Announces this node's address to the providers. */
   announce(address: Address): void {
     for (const { provider } of this.#polled) {
       try {
@@ -223,7 +223,7 @@ export class SeedPoller {
     if (isChanged) onChange();
   }
 
-  /** Returns whether `answer` differs from the last one. */
+  /** Records a good answer, and returns whether it differs from the last one. */
   #answered(each: Polled, answer: ReadonlyMap<string, Address>): boolean {
     const before = each.answer;
     const isChanged = before?.size !== answer.size || [...answer.keys()].some((text) => !before.has(text));
@@ -247,7 +247,7 @@ export class SeedPoller {
   }
 }
 
-/** One bad entry spoils the answer: skipping it would hide a node from a founding. */
+/** Parses a provider's list. Throws on any bad entry, because skipping it could hide a node from a founding. */
 function readAnswer(listed: readonly (string | Address)[], port: number): ReadonlyMap<string, Address> {
   if (!Array.isArray(listed)) throw new TypeError("list() must return an array");
   const entries = listed.map((entry: string | Address | null) => {

@@ -1,5 +1,5 @@
 /**
- * What remains to be done after forced recoveries, as one shared setting. A recovery closes its shards here before it forces them, so
+ * The work that remains after forced recoveries, as one shared setting. A recovery closes its shards here before it forces them, so
  * that no client and no backup sees them empty. Needs `SINCE.recoveryRepair`. @see backup/restore/repairs.ts
  */
 
@@ -10,13 +10,13 @@ import type { SettingChange, SharedSettings } from "./shared-settings.ts";
 
 const NAME = "repair";
 
-/** In place of a log index: a refill has begun to replace the keys of the shard. */
+/** Replaces the log index of a closed shard once a refill has begun to replace its keys. */
 export const REFILLING = -1;
 
 export interface RepairState {
-  /** Rises with each change, so that a coordinator notices another one. */
+  /** A counter that rises with each change, so that a coordinator notices another one. */
   readonly epoch: number;
-  /** Shards that serve nothing, each with the last log index that survived; 0: none. */
+  /** Shards that serve nothing, each with the last log index that survived, or 0 if none did. */
   readonly closed: ReadonlyMap<ShardId, number>;
   /** Shards whose tags are not repaired yet. It includes the closed ones. */
   readonly recovered: ReadonlySet<ShardId>;
@@ -49,7 +49,7 @@ export function repairStateOf(settings: SharedSettings | undefined): RepairState
   return { epoch, closed: new Map(closed), recovered: new Set(recovered), reserved, refilled };
 }
 
-/** Stores `next`, a changed copy of a state. Throws CREMA_BUSY unless `settings` still have that state. */
+/** Returns the change that stores `next`, a modified copy of a state. Throws CREMA_BUSY unless `settings` still have that state. */
 export function repairChange(settings: SharedSettings, next: RepairState): SettingChange {
   const { epoch, closed, recovered, reserved, refilled } = next;
   if (repairStateOf(settings).epoch !== epoch)
@@ -62,7 +62,7 @@ export function repairChange(settings: SharedSettings, next: RepairState): Setti
   );
 }
 
-/** `state` after the recovery of `shards`, each with its last log index. */
+/** Returns `state` after the recovery of `shards`, each with its last log index. */
 export function withRecovered(state: RepairState, shards: ReadonlyMap<ShardId, number>): RepairState {
   const closed = new Map(state.closed);
   for (const [shard, lastIndex] of shards)

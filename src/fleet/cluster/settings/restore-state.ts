@@ -9,7 +9,7 @@ import {
   withChanges,
 } from "./shared-settings.ts";
 
-/** Present from the founding until the restore is complete. Its value is the revision at which the latest attempt is fenced. */
+/** This setting exists from the founding until the restore is complete. It holds the revision at which the latest attempt is fenced. */
 export const PENDING = "pending";
 /** The cluster whose history was the latest in the location. */
 export const PREDECESSOR = "predecessor";
@@ -20,9 +20,9 @@ export const RESTORED_AT = "restored-at";
 /** The ids of the predecessor and of its ancestors, separated by commas. */
 export const ANCESTORS = "ancestors";
 
-/** Why the restore, or the refill of lost shards, cannot go on. */
+/** The reason why the restore, or the refill of lost shards, cannot go on. */
 export const OBSTACLE = "obstacle";
-/** Present if the restore or refill may end without all keys. */
+/** This setting is present if the restore or refill may end without all keys. */
 export const PARTIAL = "partial";
 
 export const RESTORING = "the cluster is restoring its backup";
@@ -31,12 +31,12 @@ export function pendingRestore(): SharedSettings {
   return withChanges(NO_SHARED_SETTINGS, [{ kind: "restore", name: PENDING, value: "0" }]);
 }
 
-/** The clusters that this one descends from by restores, latest first. */
+/** Returns the clusters that this one descends from by restores, latest first. */
 export function ancestorsOf(map: Pick<ClusterMap, "shared"> | null): readonly string[] {
   return map?.shared?.restore.get(ANCESTORS)?.split(",") ?? [];
 }
 
-/** Such a cluster serves no data. */
+/** Whether the cluster is restoring its backup, during which it serves no data. */
 export function isRestoring(map: ClusterMap | null): boolean {
   return map?.shared?.restore.has(PENDING) === true;
 }
@@ -46,12 +46,12 @@ export function awaitsRestoredSettings({ restore }: SharedSettings): boolean {
   return restore.get(PENDING) === "0";
 }
 
-/** null removes the entry. */
+/** Returns a change that sets a restore setting, or removes it if `value` is null. */
 export function restoreSetting(name: string, value: string | number | null): SettingChange {
   return { kind: "restore", name, value: value === null ? null : String(value) };
 }
 
-/** `status`, followed by the obstacle if there is one. */
+/** Returns `status`, followed by the obstacle if there is one. */
 export function withObstacle(status: string, map: ClusterMap | null): string {
   const obstacle = map?.shared?.restore.get(OBSTACLE);
   return obstacle === undefined ? status : `${status}; ${textFromBinary(obstacle)}`;

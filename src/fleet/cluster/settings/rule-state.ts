@@ -17,12 +17,12 @@ export function ruleChange({ epoch, movedRevision, rules, next }: RuleState): Se
   return { kind: "placement", name: NAME, value: lines.join("\n") };
 }
 
-/** The fields of a map that has `shared`. */
+/** Returns the fields of a cluster map that derive from `shared`. */
 export function sharedFields(shared: SharedSettings): Pick<ClusterMap, "shared" | "keyRules"> {
   return shared.placement.size === 0 ? { shared } : { shared, keyRules: ruleStateOf(shared).rules };
 }
 
-/** The part of `settings` that a client needs to find keys. */
+/** Returns the part of `settings` that a client needs to find keys. */
 export function settingsForClients(settings: SharedSettings): SharedSettings {
   return { ...NO_SHARED_SETTINGS, placement: settings.placement };
 }

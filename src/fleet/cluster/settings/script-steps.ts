@@ -2,19 +2,18 @@
 import { SCRIPT_STEPS_MAX } from "../../../foundation/base/limits.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 
-/** The name of the setting. */
 export const SCRIPT_STEPS = "script-max-steps";
 
-/** Valid values. A script blocks the nodes that run it, at the upper end for 10 to 20 s. */
+/** The valid step limits. A script blocks the nodes that run it, at the upper end for 10 to 20 s. */
 export const SCRIPT_STEPS_RANGE = Object.freeze({ min: 1_000, max: 10 * SCRIPT_STEPS_MAX });
 
-/** null if `text` is no valid limit. */
+/** Parses a step limit. Returns null if `text` is invalid or out of range. */
 export function parseScriptSteps(text: string): number | null {
   const steps = /^[0-9]+$/.test(text) ? Number(text) : 0;
   return steps >= SCRIPT_STEPS_RANGE.min && steps <= SCRIPT_STEPS_RANGE.max ? steps : null;
 }
 
-/** The limit in force. */
+/** Returns the step limit that is in force. */
 export function scriptStepsOf(map: ClusterMap | null): number {
   const text = map?.shared?.config.get(SCRIPT_STEPS);
   return (text === undefined ? null : parseScriptSteps(text)) ?? SCRIPT_STEPS_MAX;

@@ -23,7 +23,7 @@ export interface SettingsWriterDeps {
   readonly system: Pick<SystemGroup, "propose">;
   readonly spread: Pick<MapSpread, "ask" | "deliver">;
   readonly version: VersionGate;
-  /** Throws CREMA_NOT_READY while there is none. */
+  /** Returns the cluster map. Throws CREMA_NOT_READY while the node has none. */
   readonly map: () => ClusterMap;
 }
 

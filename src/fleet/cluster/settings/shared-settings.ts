@@ -6,19 +6,19 @@
 import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 
-/** `user`: ACL rules by user name. `config`: values by parameter name. `restore`: see `restore-state.ts`. `placement`: see `rule-state.ts`. */
+/** `user` holds ACL rules by user name, and `config` values by parameter. For the rest see `restore-state.ts` and `rule-state.ts`. */
 export type SettingKind = "user" | "config" | "restore" | "placement";
 
-/** All texts are binary strings. */
+/** The cluster's settings by kind and name. Names and values are binary strings. */
 export interface SharedSettings extends Readonly<Record<SettingKind, ReadonlyMap<string, string>>> {
-  /** Rises by one with every change. */
+  /** A counter that rises by one with every change. */
   readonly version: number;
 }
 
 export interface SettingChange {
   readonly kind: SettingKind;
   readonly name: string;
-  /** null removes the entry. */
+  /** The new value, or null to remove the entry. */
   readonly value: string | null;
 }
 
@@ -36,7 +36,7 @@ export const NO_SHARED_SETTINGS: SharedSettings = Object.freeze({
 
 const KINDS: readonly SettingKind[] = ["user", "config", "restore", "placement"];
 
-/** Returns `settings` itself if `changes` change nothing. */
+/** Returns a copy of `settings` with `changes` applied, or `settings` itself if nothing changes. */
 export function withChanges(settings: SharedSettings, changes: readonly SettingChange[]): SharedSettings {
   if (changes.every(({ kind, name, value }) => (settings[kind].get(name) ?? null) === value)) return settings;
   const next = {
@@ -53,7 +53,7 @@ export function withChanges(settings: SharedSettings, changes: readonly SettingC
   return next;
 }
 
-/** Why `entries` are too many or too large, or null. */
+/** Returns an error message if `entries` are too many or too large, and otherwise null. */
 export function sizeRefusal(entries: readonly SettingChange[]): string | null {
   const bytes = entries.reduce((sum, { name, value }) => sum + name.length + (value?.length ?? 0), 0);
   return entries.length > SHARED_SETTINGS_MAX || bytes > SHARED_SETTINGS_BYTES_MAX
@@ -70,7 +70,7 @@ export function writeSettings(writer: ByteWriter, settings: SharedSettings): voi
   writeChanges(writer, entriesOf(settings));
 }
 
-/** Throws `WireError`. */
+/** Decodes the settings. Throws `WireError` on malformed input. */
 export function readSettings(reader: ByteReader): SharedSettings {
   const version = reader.varint();
   return { ...withChanges(NO_SHARED_SETTINGS, readChanges(reader)), version };
@@ -86,7 +86,7 @@ export function writeChanges(writer: ByteWriter, changes: readonly SettingChange
   }
 }
 
-/** Throws `WireError`. */
+/** Decodes a list of changes. Throws `WireError` on malformed input. */
 export function readChanges(reader: ByteReader): readonly SettingChange[] {
   return Array.from({ length: reader.count(3, SHARED_SETTINGS_MAX) }, () => ({
     kind: KINDS[reader.u8()] ?? reader.fail("unknown kind of setting"),

@@ -4,7 +4,7 @@ import { type Address, parseAddress } from "../../foundation/base/address.ts";
 
 export const LIST_BYTES_MAX = 1024 * 1024;
 
-/** Accepts UTF-8, and UTF-16 with a byte order mark. Throws an `Error` that names the first bad line. */
+/** Parses a list in UTF-8, or in UTF-16 with a byte order mark. Throws an `Error` that names the first bad line. */
 export function readAddressList(bytes: Uint8Array, port: number): readonly Address[] {
   const mark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
   const text = new TextDecoder(mark === 0xfffe ? "utf-16le" : mark === 0xfeff ? "utf-16be" : "utf-8").decode(
@@ -14,7 +14,7 @@ export function readAddressList(bytes: Uint8Array, port: number): readonly Addre
     const words = (line.split("#")[0] ?? "").split(/[\s,]+/).filter((word) => word !== "");
     return words.map((word) => {
       const address = isIPv6(word) ? { host: word.toLowerCase(), port } : parseAddress(word, port);
-      // Stricter than a seed on the command line, so that JSON or a quoted address is not taken for host names.
+      // The check is stricter than for a seed on the command line, so that JSON or a quoted address is not taken for host names.
       if (address !== null && /^[\w.:-]{1,253}$/.test(address.host)) return address;
       throw new Error(`line ${at + 1}: ${JSON.stringify(word.slice(0, 60))} is not host or host:port`);
     });

@@ -10,7 +10,7 @@ const SECRET_VARIABLE = /^CREMA_\w*(SECRET|PASSWORD|TOKEN)$/i;
 
 export function execProvider(program: string, args: readonly string[]): SeedProvider {
   return {
-    // Without the arguments, which may hold a token.
+    // The name omits the arguments, which may hold a token.
     name: `exec:${program}`,
     list: async ({ port, signal }) => readAddressList(await outputOf(program, args, signal), port),
   };
@@ -18,7 +18,7 @@ export function execProvider(program: string, args: readonly string[]): SeedProv
 
 function outputOf(program: string, args: readonly string[], signal: AbortSignal): Promise<Uint8Array> {
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !SECRET_VARIABLE.test(name)));
-  // In a process group of its own, so that the children of a script end with it.
+  // The program runs in a process group of its own, so that the children of a script end with it.
   const child = spawn(program, args, {
     env,
     stdio: ["ignore", "pipe", "pipe"],

@@ -53,7 +53,7 @@ export function kubernetesProvider(name: string, source: KubernetesSource): Seed
     }
   };
   async function* podsIn(phase: string, namespace: string, signal: AbortSignal): AsyncGenerator<Pod> {
-    // Read anew each time, because Kubernetes rotates the token.
+    // The files are read each time, because Kubernetes rotates the token.
     const [token, ca] = await Promise.all([read("token"), read("ca.crt")]);
     const headers = { authorization: `Bearer ${token}`, accept: "application/json" };
     const query = new URLSearchParams({
@@ -108,7 +108,7 @@ export function kubernetesProvider(name: string, source: KubernetesSource): Seed
   };
 }
 
-/** Kubernetes lists the pod of a dead machine as running until the pod is deleted by force, or its Node is. */
+/** Returns advice on terminating pods. Kubernetes lists a dead machine's pod as running until it is deleted by force, or its Node is. */
 function adviceOn(terminating: readonly string[], namespace: string): string | null {
   if (terminating.length === 0) return null;
   const command = `kubectl delete pod --force --namespace ${namespace} ${terminating.slice(0, PODS_NAMED_MAX).join(" ")}`;

@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import { UnusableSetting } from "../../foundation/config/unusable-setting.ts";
 
-/** Throws a `TypeError` that says what to install. */
+/** Loads the package `name`. If it is missing, throws a `TypeError` that says what to install. */
 export function loadPackage<Package>(name: string, users: string): Package {
   let path: string;
   try {

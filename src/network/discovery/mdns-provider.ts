@@ -24,7 +24,7 @@ const SERVICE = "_crema._tcp.local";
 const TTL_SECONDS = 120;
 /** A record is multicast at most once a second (RFC 6762 §6). */
 const RESPONSE_PAUSE_MS = 1_000;
-/** Longer than that pause, so every node can respond. */
+/** The time for which responses are collected. It exceeds {@link RESPONSE_PAUSE_MS}, so that every node can respond. */
 const COLLECT_MS = 1_200;
 /** A node is listed until it has missed this many queries: multicast is lossy, above all over Wi-Fi. */
 const MISSED_MAX = 3;
@@ -36,7 +36,7 @@ export class MdnsProvider implements SeedProvider {
   readonly #open = loadPackage<() => MulticastDNS & { update(): void }>("multicast-dns", "mdns: seeds");
   readonly #subtype: string;
   readonly #label = `crema-${randomBytes(8).toString("hex")}`;
-  /** By address, the number of the query after which it was last heard. */
+  /** The number of the query after which each address was last received. */
   readonly #heard = new Map<string, number>();
   #queries = 0;
   #socket: MulticastDNS | null = null;

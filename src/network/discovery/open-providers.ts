@@ -7,7 +7,7 @@ import { isSeedProvider } from "../../foundation/config/options.ts";
 import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import { isProviderSeed, parseSeedSource } from "../../foundation/config/seed-source.ts";
 
-/** The providers among `seeds`, registered in `resources`. Rejects with `TypeError` if one cannot work in this process. */
+/** Opens the providers among `seeds`, and registers them in `resources`. Rejects with `TypeError` if one cannot work in this process. */
 export async function openProviders(
   seeds: readonly (string | Address | SeedProvider)[],
   resources: CloseStack,

@@ -6,10 +6,10 @@ const ROOT = "/sys/fs/cgroup";
 /** Above `memory.high` the kernel throttles a process until it is of no use. */
 const MEMORY_FILES = ["memory.max", "memory.high", "memory.limit_in_bytes"];
 
-/** Returns null for a file that cannot be read. */
+/** Returns the content of a file, or null if it cannot be read. */
 export type ReadFile = (path: string) => string | null;
 
-/** The lowest processor quota, in cores. Infinity: none. */
+/** Returns the lowest CPU quota in cores, or Infinity if there is none. */
 export function cpuQuota(read: ReadFile): number {
   return lowest(
     foldersOf("cpu", read).map((folder) => {
@@ -21,7 +21,7 @@ export function cpuQuota(read: ReadFile): number {
   );
 }
 
-/** The lowest memory limit, in bytes. Infinity: none. `ownBytes` is the limit that Node.js has found, or 0. */
+/** Returns the lowest memory limit in bytes, or Infinity if there is none. `ownBytes` is the limit that Node.js has found, or 0. */
 export function memoryLimit(read: ReadFile = readIfPresent, ownBytes = process.constrainedMemory()): number {
   const limits = foldersOf("memory", read).flatMap((folder) => [
     ...MEMORY_FILES.map((name) => read(posix.join(folder, name))),
@@ -31,7 +31,6 @@ export function memoryLimit(read: ReadFile = readIfPresent, ownBytes = process.c
   return lowest([ownBytes, ...limits.map(Number)]);
 }
 
-/** Reads from the file system. */
 export const readIfPresent: ReadFile = (path) => {
   try {
     return readFileSync(path, "utf8");
@@ -41,7 +40,7 @@ export const readIfPresent: ReadFile = (path) => {
   }
 };
 
-/** The process's group and its ancestors. In a container the path may be that of the host, and only the root exists. */
+/** Returns the process's group and its ancestors. In a container the path may be that of the host, and only the root exists. */
 function foldersOf(controller: string, read: ReadFile): string[] {
   const folders: string[] = [];
   for (const line of (read("/proc/self/cgroup") ?? "").split("\n")) {
@@ -55,7 +54,7 @@ function foldersOf(controller: string, read: ReadFile): string[] {
   return folders;
 }
 
-/** Ignores what stands for no limit: 0, -1, and the NaN of "max". */
+/** Returns the lowest limit. Ignores the values that mean no limit: 0, -1, and the NaN of "max". */
 function lowest(limits: readonly number[]): number {
   return Math.min(...limits.filter((limit) => limit > 0));
 }

@@ -10,7 +10,7 @@ const UPTIME_ERROR_MS = 1_000;
 /** The clocks that keep running during a suspend, in milliseconds. */
 export interface SuspendClocks {
   wallMs(): number;
-  /** NaN if it cannot be read. */
+  /** Returns the system's uptime, or NaN if it cannot be read. */
   uptimeMs(): number;
 }
 
@@ -31,7 +31,7 @@ export class SuspendedTime {
     this.#wallLeadMs = clocks.wallMs() - nowMs;
   }
 
-  /** The total at the monotonic time `nowMs`. It never decreases. */
+  /** Returns the total suspended time at the monotonic time `nowMs`. It never decreases. */
   totalMs(nowMs: number): number {
     if (nowMs >= this.#checkAtMs) this.#check(nowMs);
     return this.#totalMs;

@@ -11,16 +11,16 @@ import { LINK_TLS, type SecureDial } from "./secret/secure-links.ts";
 import { type ServerTrust, verifying } from "./server-trust.ts";
 
 const PROTOCOL = "crema-user/1";
-/** As a ClientHello lists it. */
+/** The protocol name as the ALPN list of a ClientHello encodes it. */
 const PROTOCOL_ENTRY = Buffer.from(String.fromCharCode(PROTOCOL.length) + PROTOCOL, "latin1");
 
-/** In PEM. */
+/** A certificate and its private key, in PEM format. */
 export interface ServerCertificate {
   readonly cert: Buffer;
   readonly key: Buffer;
 }
 
-/** The node's side. */
+/** Accepts the TLS connections of clients that log in as users. */
 export class UserTlsAcceptor {
   readonly #certificate: () => ServerCertificate;
   #last: { readonly certificate: ServerCertificate; readonly context: SecureContext } | null = null;
@@ -53,7 +53,7 @@ export class UserTlsAcceptor {
   }
 }
 
-/** The client's side. */
+/** Opens a TLS connection to a node, for a client that logs in as a user. */
 export function dialAsUser(to: TcpSocketConnectOpts, trust: ServerTrust): SecureDial {
   const { host = "", port } = to;
   const socket = connect({ ...to, ...LINK_TLS, ...verifying(trust, host), ALPNProtocols: [PROTOCOL] });

@@ -1,4 +1,4 @@
-/** What the transport knows of clients that log in as users. Such a connection is never a member, whatever its hello says. */
+/** The transport's view of clients that log in as users. Such a connection is never a member, whatever its hello says. */
 import type { Address } from "../../foundation/base/address.ts";
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import type { WithSelectors } from "../../foundation/base/selectors.ts";
@@ -21,7 +21,7 @@ export interface AccessRules {
 
 /** The authentication of one connection. */
 export interface Login {
-  /** Unique in this process. */
+  /** An id that is unique in this process. */
   readonly id: number;
   readonly user: UserRights;
   /** Calls `listener` once the password or the rules of the login are outdated. Returns a function that ends the observation. */

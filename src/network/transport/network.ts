@@ -8,9 +8,9 @@ import type { Address } from "../../foundation/base/address.ts";
 export interface Datagrams {
   /** The address bound, with the real port. */
   readonly local: Address;
-  /** Fire and forget. A failure to send is counted by the adapter and looks like loss. */
+  /** Sends a datagram without confirmation. A failure to send is counted by the adapter and looks like loss. */
   send(to: Address, bytes: Uint8Array): void;
-  /** Set once, before the first message can arrive. `bytes` belongs to the receiver. */
+  /** Receives each datagram. It must be set once, before the first message can arrive. `bytes` belongs to the receiver. */
   onMessage: (from: Address, bytes: Uint8Array) => void;
   close(): Promise<void>;
 }
@@ -18,28 +18,28 @@ export interface Datagrams {
 /** One reliable, ordered byte stream. Callbacks are set by the owner right after it gets the connection. */
 export interface Connection {
   readonly remote: Address;
-  /** The other end is a process of this machine, so a loopback address means the same to both. */
+  /** Whether the other end is a process of this machine, so a loopback address means the same to both. */
   readonly isLocal: boolean;
-  /** The other end knows nothing of the secret that this cluster has: it may be told so, and nothing else. Left out: it may go on. */
+  /** True if the peer does not use the cluster's secret. Such a peer may be sent that refusal, and nothing else. */
   readonly isStranger?: boolean;
-  /** The connection is encrypted, but the other end has proved nothing: it must log in as a user. Valid once data arrives. */
+  /** True if the connection is encrypted but unauthenticated, so that the peer must log in as a user. Valid once data arrives. */
   readonly needsLogin?: boolean;
   /**
-   * Queues `bytes` for sending. No effect once closed. True: the network has taken all of them, and the caller may fill them with
-   * something else; otherwise nobody may change them any more.
+   * Queues `bytes` for sending, unless the connection is closed. Returns true if the network has taken all of them, so that the caller may
+   * reuse the buffer. Otherwise the buffer must not be changed any more.
    */
   write(bytes: Uint8Array): boolean;
   /** Bytes accepted by `write` and not yet handed to the network. */
   readonly bufferedBytes: number;
   /** Called for an outgoing connection once it is usable. Never called for an incoming one. */
   onOpen: () => void;
-  /** `bytes` may be a view of a reused or shared buffer: copy what must outlive the call. */
+  /** Receives incoming data. `bytes` may be a view of a reused or shared buffer: copy what must outlive the call. */
   onData: (bytes: Uint8Array) => void;
-  /** `bufferedBytes` fell to zero after having been above it. */
+  /** Called when `bufferedBytes` falls back to zero. */
   onDrain: () => void;
-  /** Called exactly once, whoever closed; `error` tells why when it was not in order. */
+  /** Called exactly once, whichever side has closed. `error` is null after an orderly close. */
   onClose: (error: Error | null) => void;
-  /** Stops or resumes reading. Left out: the connection always reads. */
+  /** Stops or resumes reading. A connection without this method always reads. */
   setReading?(isReading: boolean): void;
   /** Sends what is buffered, then closes. Idempotent. */
   end(): void;
@@ -52,13 +52,13 @@ export interface Streams {
   readonly local: Address;
   /** Dials `to`; the connection reports `onOpen`, or `onClose` with the reason. Never throws. */
   connect(to: Address, timeoutMs: number): Connection;
-  /** Set once, before the first connection can arrive. */
+  /** Receives each incoming connection. It must be set once, before the first connection can arrive. */
   onConnection: (connection: Connection) => void;
   close(): Promise<void>;
 }
 
-/** Resolves configured seeds, which may be names, to addresses. Asked again for every attempt. */
+/** Resolves configured seeds, which may be names, to addresses. It is called again for every attempt. */
 export interface Resolver {
-  /** All addresses behind `seed` (A, AAAA, SRV); an empty list when the name does not resolve now. */
+  /** Returns all addresses behind `seed` (A, AAAA, SRV), or an empty list if the name does not resolve now. */
   resolve(seed: Address): Promise<readonly Address[]>;
 }

@@ -61,7 +61,7 @@ async function handshake(): Promise<void> {
   }
 }
 
-/** One end of a connection in memory. Data arrives in a later turn, as from a network. */
+/** Creates one end of a connection in memory. Data arrives in a later turn, as from a network. */
 function pipeTo(other: () => Duplex): Duplex {
   return new Duplex({
     read() {},

@@ -9,11 +9,11 @@ export const USER_BYTES_MAX = 256;
 export const PASSWORD_BYTES_MAX = 1_024;
 export const LOGIN_TOKEN_BYTES = 16;
 
-/** Binary strings. */
+/** The credentials of a login, as binary strings. */
 export interface LoginProof {
   readonly user: string;
   readonly password: string;
-  /** Random, and the same on all connections of one client. The client's ids derive from it. */
+  /** A random value that is the same on all connections of one client. The client's ids derive from it. */
   readonly token: string;
 }
 
@@ -23,7 +23,7 @@ export function encodeLogin({ user, password, token }: LoginProof): Proof {
   return { scheme: LOGIN_SCHEME, bytes: writer.copy() };
 }
 
-/** Throws `WireError`. */
+/** Decodes the credentials in a proof. Throws `WireError` if it is malformed or has another scheme. */
 export function decodeLogin({ scheme, bytes }: Proof): LoginProof {
   if (scheme !== LOGIN_SCHEME) throw new WireError(`expected a login, got proof scheme ${scheme}`, 0);
   const reader = new ByteReader(bytes);

@@ -29,12 +29,11 @@ const REACHES = defineQuery("relay.reaches", {
   timeoutMs: 2 * PROBE_TIMEOUT_MS,
 });
 
-/** What {@link Relays} needs of its node. */
 export interface RelaysDeps {
   readonly links: PeerLinks;
   readonly calls: Rpc;
   readonly version: VersionGate;
-  /** The state of `peer` in gossip, which also probes through other members. */
+  /** Returns the state of `peer` in gossip, which also probes through other members. */
   readonly stateOf: (peer: NodeId) => "alive" | "suspect" | "dead" | "left" | undefined;
   readonly log: (level: "info" | "warn", message: string) => void;
 }
@@ -65,7 +64,7 @@ export class Relays {
     return [...this.#routes.values()].map(({ relay }) => relay);
   }
 
-  /** One line for operators per relayed peer. */
+  /** Returns one line for operators per relayed peer. */
   problems(): readonly string[] {
     return [...this.#routes].map(([peer, { relay }]) => this.#describe(peer, relay));
   }
@@ -140,7 +139,7 @@ export class Relays {
     links.reconnect(peer);
   }
 
-  /** The first of some directly linked peers to confirm that it reaches `peer` directly. */
+  /** Returns the first of some directly linked peers to confirm that it reaches `peer` directly. */
   #findRelay(peer: NodeId): Promise<NodeId | null> {
     const { links } = this.#deps;
     const direct = links.linkedPeers.filter((other) => !this.#routes.has(other));

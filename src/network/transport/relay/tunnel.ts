@@ -25,13 +25,13 @@ export class Tunnel implements Connection {
   #state: "opening" | "open" | "ending" | "closed" = "opening";
   #unsentBytes = 0;
   #creditBytes = 0;
-  /** Received, and not yet returned to the sender as credit. */
+  /** The bytes that were received and not yet returned to the sender as credit. */
   #owedBytes = TUNNEL_WINDOW_BYTES;
   onOpen: () => void = () => {};
   onData: (bytes: Uint8Array) => void = () => {};
   onDrain: () => void = () => {};
   onClose: (error: Error | null) => void = () => {};
-  /** For the tunnel's creator; called once, before `onClose`. */
+  /** Lets the tunnel's creator clean up. It is called once, before `onClose`. */
   onRelease: () => void = () => {};
 
   constructor(clock: Clock, relay: Address, openTimeoutMs: number) {

@@ -10,7 +10,7 @@ import { FRAME_TUNNEL_OPEN } from "../format/frame-types.ts";
 import type { PeerLinks } from "../peer-links.ts";
 import { Tunnel } from "./tunnel.ts";
 
-/** Connects to `target` through `relay`; null if `relay` is no peer. Calls `onEnd` when the tunnel closes or fails to open. */
+/** Connects to `target` through `relay`. Returns null if `relay` is no peer. Calls `onEnd` when the tunnel closes or fails to open. */
 export function openTunnel(
   links: PeerLinks,
   relay: NodeId,

@@ -1,34 +1,34 @@
 import type { OutcomeSink, ProposalFailure } from "../../consensus/host/state-machine.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 
-/** How one attempt ended without an answer. */
+/** The reason why an attempt ended without a reply. */
 export type AttemptFailure =
   | ProposalFailure
-  /** Not appended, because the shard may not grow now. */
+  /** The write was not appended, because the shard may not grow now. */
   | "capacity"
-  /** Not appended, because no replica of the shard can apply its log. */
+  /** The write was not appended, because no replica of the shard can apply its log. */
   | "quarantined"
-  /** Not appended, because an earlier write of its lane has failed here and has to be sent again first, or because writers are slowed. */
+  /** The write was not appended, because an earlier write of its lane has failed here and must be resent first, or writers are slowed. */
   | "out-of-order"
-  /** Decided, but the answer cannot travel. */
+  /** The request was executed, but its reply is too large to send. */
   | "too-large";
 
-/** Where the outcome of one attempt goes, on this node or over a link. */
+/** Receives the outcome of one attempt, on this node or over a link. */
 export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
-  /** The requester can no longer receive the reply. Absent if that cannot happen. */
+  /** Whether the requester can no longer receive the reply. Absent if that cannot happen. */
   readonly isGone?: boolean;
 }
 
-/** Where the outcomes of a batch of requests go. Each call of a method concerns the next request, in order. */
+/** Receives the outcomes of a batch of requests. Each call of a method concerns the next request, in order. */
 export interface BatchSink extends AttemptSink {
   /** Returns a sink of its own for the next request, whose outcome may then come at any time. */
   split(): AttemptSink;
 }
 
-/** Encoded session commands, one after the other. Valid during the call that gets them. */
+/** Concatenated encoded session commands. They are valid only during the call that receives them. */
 export interface EncodedCommands {
   readonly bytes: Uint8Array;
   readonly count: number;
-  /** Where each command ends. */
+  /** The end offset of each command. */
   readonly ends: readonly number[];
 }

@@ -4,13 +4,13 @@ import type { SettingsChange } from "./settings-api.ts";
 /** A placement rule that would have avoided cross-shard work. */
 export interface PlacementSuggestion {
   readonly pattern: string;
-  /** Roughly how many recent commands, scripts and transactions it would have kept on one shard. */
+  /** The approximate number of recent commands, scripts and transactions that the rule would have kept on one shard. */
   readonly operations: number;
 }
 
 /**
- * A change rejects with `RangeError` for an invalid or unknown pattern, CREMA_PLACEMENT_REFUSED if a key would have to move, CREMA_BUSY during
- * another change, CREMA_PROTOCOL before cluster version 3, and the errors of a write if a shard is unavailable.
+ * Manages the placement rules. A change rejects with `RangeError` for an invalid or unknown pattern, CREMA_PLACEMENT_REFUSED if a key would
+ * have to move, CREMA_BUSY during another change, CREMA_PROTOCOL before cluster version 3, and a write's errors if a shard is unavailable.
  */
 export interface PlacementApi {
   list(): readonly string[];

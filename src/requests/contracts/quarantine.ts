@@ -30,7 +30,7 @@ export interface SkipOrder {
   readonly step: number;
 }
 
-/** What skipping would do to one quarantined shard. */
+/** The effects that a skip would have on one quarantined shard. */
 export interface SkipPlan extends SkipOrder {
   readonly reason: string;
   /**
@@ -49,11 +49,11 @@ export interface SkipPlan extends SkipOrder {
   readonly removedKeyCount: number;
   /** Unresponsive replicas. If one of them applied and acknowledged the entry, skipping loses that write. */
   readonly silent: readonly NodeId[];
-  /** Why the skip cannot run now, or null if it can. */
+  /** The reason why the skip cannot run now, or null if it can. */
   readonly obstacle: string | null;
 }
 
-/** `ambiguous`: an earlier attempt of the write may be in the log, and is applied when the shard resumes. */
+/** Creates CREMA_QUARANTINED. `ambiguous` says that an earlier attempt may be in the log, to be applied when the shard resumes. */
 export function quarantinedError(shard: ShardId, ambiguous: boolean): CremaError {
   return new CremaError(
     "CREMA_QUARANTINED",

@@ -1,4 +1,4 @@
-/** What a read replica reports, and what the servers can ask of it. @see docs/guides/read-replicas.md */
+/** The status of a read replica, and the admin API that its servers use. @see docs/guides/read-replicas.md */
 import type { ClusterId } from "../../foundation/base/ids.ts";
 
 /**
@@ -10,17 +10,17 @@ export type ReplicaState = "loading" | "following" | "disconnected" | "source-re
 /** The status of a read replica. */
 export interface ReplicaStatus {
   readonly state: ReplicaState;
-  /** The cluster that was copied; null before the first contact. */
+  /** The cluster that was copied, or null before the first contact. */
   readonly sourceClusterId: ClusterId | null;
-  /** The cluster addresses of its members, as last known. */
+  /** The cluster addresses of the source's members, as last known. */
   readonly sourceAddresses: readonly string[];
-  /** The copy includes every write that was acknowledged this many milliseconds ago; null if that is not known. */
+  /** The copy includes every write that was acknowledged this many milliseconds ago. The lag is null if that is not known. */
   readonly lagMs: number | null;
-  /** The position of the copy that reads see; null if there is none. */
+  /** The position of the copy that reads see, or null if there is none. */
   readonly position: string | null;
-  /** The key prefixes that the replica holds. Empty: all keys. */
+  /** The key prefixes that the replica holds. An empty list means all keys. */
   readonly prefixes: readonly string[];
-  /** Keys of all databases, including expired ones that the source has not removed yet. */
+  /** The number of keys in all databases, including expired ones that the source has not removed yet. */
   readonly keys: number;
   /** Accounted bytes, as the memory limit counts them. */
   readonly bytes: number;
@@ -34,7 +34,7 @@ export interface ReplicaStatus {
 export interface PromoteOptions {
   /** Promotes although the source is reachable, or the copy is partial. Default false. */
   readonly force?: boolean;
-  /** The cluster port of the new node; 0 = any free port. Default 7946. */
+  /** The cluster port of the new node, or 0 for any free port. Default 7946. */
   readonly port?: number;
   /** The address that other nodes connect to, as `host` or `host:port`. Default: the bound address. */
   readonly advertise?: string;
@@ -43,7 +43,7 @@ export interface PromoteOptions {
 /** The cluster that a promotion has founded. */
 export interface Promoted {
   readonly clusterId: ClusterId;
-  /** `host:port`, as a seed for further nodes. */
+  /** The new node's `host:port`, which further nodes use as a seed. */
   readonly address: string;
   readonly keys: number;
 }

@@ -17,12 +17,12 @@ import type {
 export const LOGGED_REPLY_BYTES_MAX = 4 * 1024;
 
 /**
- * Order: the requests of one node to one shard are decided in the order they were asked, across retries and changes of
- * leaders too. A linearizable read sees every write that was asked before it, answered or not; it may also see later
- * ones, so a caller that promises more (a pipeline on one connection) holds a write back until the reads before it are answered.
+ * Routes requests to shards. The requests of one node to one shard are executed in the order of submission, even across retries and changes of
+ * leader. A linearizable read sees every write submitted before it, answered or not. It may also see later writes, so a caller that promises
+ * more (a pipeline on one connection) holds a write back until the reads before it are answered.
  */
 export interface RequestApi extends ShardApi {
-  /** Absent where requests have to be inspected or rewritten. */
+  /** The fast path for undecoded requests. It is absent where requests have to be inspected or rewritten. */
   readonly byBytes?: ByteRequests | undefined;
   transact(
     steps: readonly TransactionStep[],
@@ -38,7 +38,7 @@ export interface RequestApi extends ShardApi {
     timeoutMs: number,
     sink: ReplySink,
   ): WaitingCall;
-  /** The answer to a `stats` query, for a backup: also from a node that answers nobody else, so that its data can be saved. */
+  /** Runs a `stats` query for a backup. It works even on a node that refuses other requests, so that its data can be saved. */
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
 }
 
@@ -47,8 +47,9 @@ export interface EmbeddedApi extends RequestApi {
   /** Whether {@link ShardApi.readLeased} is worth trying. */
   readonly usesLeases?: boolean | undefined;
   /**
-   * What a `local` read of `shard` would be answered by this node's replica, now; undefined when there is none that was ever filled, or it is
-   * behind what callers of this node were told, so that `read` has to wait or to ask another node. Throws what `read` fails with at once, and counts as it does, except for undefined.
+   * Runs a `local` read on this node's replica synchronously. Returns undefined if there is no filled replica, or if it is behind replies that
+   * this node has given, so that `read` has to wait or to ask another node. Throws the errors with which `read` fails at once. Counts in the
+   * metrics like `read`, unless it returns undefined.
    */
   readHere(shard: ShardId, query: Query): Reply | undefined;
 }
@@ -57,7 +58,7 @@ export interface EmbeddedApi extends RequestApi {
 export interface ByteRequests extends StringSource {
   /** Whether the other members and {@link ShardApi.shardMap} may be used now. */
   readonly isReady: boolean;
-  /** As `write`, or a linearizable `read`, of what `encode` makes of `source`. The sink is never called before this returns. */
+  /** Sends the write or linearizable read that `encode` makes of `source`. The sink is never called before this returns. */
   send<Source>(
     shard: ShardId,
     isWrite: boolean,
@@ -76,11 +77,11 @@ export interface ByteRequests extends StringSource {
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
   /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */
   raiseReadFloor(shard: ShardId): void;
-  /** Absent while read leases are off. */
+  /** The reads that use a lease. Absent while read leases are off. */
   readonly leased?: LeasedByteReads | undefined;
 }
 
-/** As {@link ShardApi.readLeased}, for a connection whose earlier requests all have their replies. */
+/** The byte form of {@link ShardApi.readLeased}, for a connection whose earlier requests all have their replies. */
 export interface LeasedByteReads extends StringSource {
   readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined;
 }

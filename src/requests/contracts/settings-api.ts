@@ -1,4 +1,4 @@
-/** Users and configuration values that belong to the cluster. All texts are binary strings. */
+/** Users and configuration values that belong to the cluster. Names and values are binary strings. */
 import type { NodeId } from "../../foundation/base/ids.ts";
 
 /** The origin of a change that the embedding program makes. */
@@ -12,7 +12,7 @@ export interface SettingsChange {
 
 /** The result of deleting cluster users. */
 export interface UserDeletion extends SettingsChange {
-  /** The names that the cluster had. */
+  /** The requested names that existed as cluster users. */
   readonly deleted: readonly string[];
   /** Members that define one of the names themselves, as in an ACL file. There the user can still sign in. */
   readonly stillLocalOn: readonly NodeId[];
@@ -21,7 +21,7 @@ export interface UserDeletion extends SettingsChange {
 /** A user of the cluster. */
 export interface ClusterUser {
   readonly name: string;
-  /** In the syntax of `ACL LIST`, with passwords as hashes. */
+  /** The user's rules in the syntax of `ACL LIST`, with passwords as hashes. */
   readonly rules: string;
 }
 
@@ -32,15 +32,16 @@ export interface ConfigValue {
   readonly value: string;
   /** The cluster's value, or null if each node uses its own. */
   readonly clusterValue: string | null;
-  /** Present if the value comes from a flag of the responding node, such as `--eviction lru`, or from a preset, as in `preset cache`. */
+  /** The flag of the responding node (`--eviction lru`) or the preset (`preset cache`) that the value comes from, if any. */
   readonly origin?: string;
-  /** Present if the responding node was started with a flag that is not in force, such as `--eviction none`. */
+  /** The responding node's flag for this parameter, such as `--eviction none`, if that flag is not in force. */
   readonly overriddenFlag?: string;
 }
 
 /**
- * Invalid arguments reject with `RangeError`. `by` names the origin of a change for the log. Unless that is the program itself, a change is
- * refused if no user could manage users afterwards. @see SettingsWriter.change for the other errors
+ * Manages the cluster's users and configuration. Invalid arguments reject with `RangeError`. `by` names the origin of a change for the log.
+ * Unless that is the program itself, a change is refused if no user could manage users afterwards.
+ * @see SettingsWriter.change for the other errors
  */
 export interface SettingsApi {
   /** Whether `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster instead of one node. */
@@ -51,6 +52,6 @@ export interface SettingsApi {
   setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange>;
   deleteUsers(names: readonly string[], by: string): Promise<UserDeletion>;
   config(): readonly ConfigValue[];
-  /** A null value removes the cluster's value, and each node returns to its own. */
+  /** Sets cluster-wide parameters. A null value removes the cluster's value, and each node returns to its own. */
   setConfig(values: ReadonlyMap<string, string | null>, by: string): Promise<SettingsChange>;
 }

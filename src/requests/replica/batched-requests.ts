@@ -13,7 +13,7 @@ import { decodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-c
 import { answerConfirmed } from "./confirmed-reads.ts";
 import type { ShardMachine } from "./shard-machine.ts";
 
-/** What a batch needs of the `ShardService`. */
+/** The methods of `ShardService` that a batch uses. */
 export interface SingleRequests {
   group(shard: ShardId): RaftGroup<Reply> | undefined;
   machine(shard: ShardId): ShardMachine | undefined;
@@ -66,7 +66,7 @@ export function isKeyRead({ type }: Query): boolean {
   );
 }
 
-/** A whole batch of such queries is little work. */
+/** Whether `type` is a plain GET, of which even a whole batch is little work. */
 function isGet(type: Query["type"]): boolean {
   return type === "get" || type === "get-versioned";
 }

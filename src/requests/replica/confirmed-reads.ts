@@ -21,9 +21,9 @@ import { ShardMachine } from "./shard-machine.ts";
 export const UNCONFIRMED = 0;
 
 export interface ReadConfirmation {
-  /** Of the responding replica; 0 if there is none. */
+  /** The term of the responding replica, or 0 if the node has no replica. */
   readonly term: number;
-  /** The read must see the entry at this index; or {@link UNCONFIRMED}. */
+  /** The index of the entry that the read must see, or {@link UNCONFIRMED}. */
   readonly index: number;
   /** The leader's machine time, by which the read judges expiry. */
   readonly nowMs: number;
@@ -42,7 +42,7 @@ export function confirmRead(
   return { term: raft.term, index, nowMs: group.machineClock.nowMs() };
 }
 
-/** The state of `group`, if it has applied the entry at `index` of the leader of `term`. After a forced recovery it may hold another history. */
+/** Returns the state of `group` if it has applied entry `index` of the leader of `term`. A forced recovery can change that history. */
 export function cacheAt(
   group: RaftGroup<Reply> | undefined,
   index: number,
@@ -54,14 +54,14 @@ export function cacheAt(
   return (raft.termAt(index) ?? 0) >= term ? machine.cache : undefined;
 }
 
-/** The reply to a confirmed read at the leader's time `nowMs`. Returns undefined if the query has to take the general path at the leader. */
+/** Answers a confirmed read at the leader's time `nowMs`. Returns undefined if the query must take the general path at the leader. */
 export function answerConfirmed(cache: CacheMachine, query: Query, nowMs: number): Reply | undefined {
   if (needsLeader(cache, query)) return undefined;
   const reply = cache.query(query, nowMs);
   return reply instanceof ExpiredFirst ? undefined : reply;
 }
 
-/** As {@link answerConfirmed} for a GET or MGET, whose values it copies to `to`. @see StringSource */
+/** Answers a confirmed GET or MGET like {@link answerConfirmed}, but copies the values to `to`. @see StringSource */
 export function copyConfirmed(
   cache: CacheMachine,
   args: ArgumentBytes,

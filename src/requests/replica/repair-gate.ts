@@ -1,4 +1,4 @@
-/** What a replica refuses between the forced recovery of its shard and the end of the repair. @see cluster/settings/repair-state.ts */
+/** The requests that a replica refuses between the forced recovery of its shard and the end of the repair. @see cluster/settings/repair-state.ts */
 
 import type { StateMachine } from "../../consensus/host/state-machine.ts";
 import type { RepairState } from "../../fleet/cluster/settings/repair-state.ts";
@@ -42,7 +42,7 @@ export function isClosed(machine: StateMachine<Reply> | undefined): boolean {
   return machine instanceof ShardMachine && machine.repair === "closed";
 }
 
-/** A command of a lost session passes, because only the state machine can tell its sender that the session has expired. */
+/** Whether a closed shard refuses a command. One of a lost session passes, because only the state machine can report the expiry. */
 export function refusesCommand(machine: StateMachine<Reply>, encoded: Uint8Array): boolean {
   if (!(machine instanceof ShardMachine) || machine.repair !== "closed") return false;
   const { session, command } = decodeSessionOp(new ByteReader(encoded));
@@ -52,7 +52,7 @@ export function refusesCommand(machine: StateMachine<Reply>, encoded: Uint8Array
   );
 }
 
-/** `invalidateTag` must not scan a tag record that may be incomplete. */
+/** Whether a shard under repair refuses `query`. `invalidateTag` must not scan a tag record that may be incomplete. */
 export function refusesQuery(machine: StateMachine<Reply>, query: Query): boolean {
   if (!(machine instanceof ShardMachine) || machine.repair === null) return false;
   if (machine.repair === "closed") return query.type !== "session-owner" && query.type !== "libraries";

@@ -21,7 +21,7 @@ import type { ReplySink } from "../../storage/shard/shard-api.ts";
 import { type TagMember, TagWalk } from "../../storage/shard/tag-walk.ts";
 import { ShardMachine } from "./shard-machine.ts";
 
-/** Members that are checked at a time, and per look while no keys are removed. With the longest keys a batch still fits one request. */
+/** The members checked per batch, and per run while no keys are removed. With the longest keys a batch still fits one request. */
 const BATCH = 128;
 /** Further members that are checked for each key that expired or was evicted, so that the sweep keeps pace. */
 const CHECKS_PER_REMOVAL = 4;
@@ -86,7 +86,7 @@ export class TagSweep {
     this.#isRunning = false;
   }
 
-  /** The next members, by the shard of their record. */
+  /** Returns the next members, by the shard of their record. */
   #nextBatch(): { readonly batch: ReadonlyMap<ShardId, readonly TagMember[]>; readonly steps: number } {
     const nowMs = this.#clock.nowMs();
     const batch = new Map<ShardId, TagMember[]>();
@@ -110,7 +110,7 @@ export class TagSweep {
     return { batch, steps };
   }
 
-  /** Returns how many members were removed. */
+  /** Removes the members of `batch` whose keys are gone, and returns their number. */
   async #prune(batch: ReadonlyMap<ShardId, readonly TagMember[]>): Promise<number> {
     const dead = await this.#deadOf([...batch.values()].flat().map(({ key }) => key));
     let removed = 0;
@@ -127,7 +127,7 @@ export class TagSweep {
     return removed;
   }
 
-  /** Those of `keys` that are absent and have no guard. A key whose shard does not answer counts as alive. */
+  /** Returns those of `keys` that are absent and have no guard. A key whose shard does not answer counts as alive. */
   async #deadOf(keys: readonly string[]): Promise<ReadonlySet<string>> {
     const byShard = new Map<ShardId, string[]>();
     for (const key of new Set(keys)) {
@@ -149,7 +149,7 @@ export class TagSweep {
   }
 }
 
-/** The replies to a request, or null if it failed: the next walk then meets the same members. */
+/** Returns the replies to a request, or null if it failed: the next walk then meets the same members. */
 async function attempt(start: (sink: ReplySink) => void): Promise<readonly Reply[] | null> {
   try {
     return (await promisedReply(start)) as readonly Reply[];

@@ -21,7 +21,7 @@ export class CrossShardPrefixes {
     this.#halvedAtMs = clock.nowMs();
   }
 
-  /** `keys`: of one command, script or transaction that involved several shards. */
+  /** Counts the common prefix of the `keys` of one command, script or transaction that involved several shards. */
   note(keys: readonly string[]): void {
     const pattern = patternFor(keys);
     if (pattern === null) return;
@@ -31,7 +31,7 @@ export class CrossShardPrefixes {
     else this.#lower((each) => each - 1);
   }
 
-  /** Each pattern with the number of recent operations that it would have kept on one shard. */
+  /** Returns each pattern with the number of recent operations that it would have kept on one shard. */
   counts(): readonly (readonly [pattern: string, operations: number])[] {
     this.#age();
     return [...this.#counts];
@@ -52,7 +52,7 @@ export class CrossShardPrefixes {
   }
 }
 
-/** The common prefix up to a colon. Its last part, and parts with digits, become wildcards, unless they come first. */
+/** Returns the common prefix up to a colon. Its last part, and parts with digits, become wildcards, unless they come first. */
 function patternFor(names: readonly string[]): string | null {
   if (names.length < 2) return null;
   const keys = names.map(keyOf);

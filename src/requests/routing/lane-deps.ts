@@ -11,7 +11,7 @@ import type { Forwarding } from "./forwarding.ts";
 import type { QuorumLoss } from "./group-quorum.ts";
 import type { PendingRequest } from "./pending-request.ts";
 
-/** What a lane needs of its node. */
+/** The parts of a node or client that a lane uses. */
 export interface LaneDeps {
   readonly self: NodeId;
   readonly boot: BootNonce;
@@ -20,21 +20,21 @@ export interface LaneDeps {
   readonly shards: Replicas;
   readonly leaders: LeaderTable;
   readonly forwarding: Forwarding;
-  /** The replicas the map wants for `shard`: whom to ask when no leader is known. */
+  /** Returns the replicas that the map plans for `shard`. They are asked when no leader is known. */
   replicas(shard: ShardId): readonly NodeId[];
-  /** Those of {@link replicas} that are in the zone of this node or client. */
+  /** Returns those of {@link replicas} that are in the zone of this node or client. */
   zoneReplicas(shard: ShardId): readonly NodeId[];
-  /** Whether linearizable reads go to those replicas, too. Only clients do that, because the reads may overtake each other. */
+  /** Whether linearizable reads go to {@link zoneReplicas}, too. Only clients do that, because the reads may overtake each other. */
   readonly readsLeasedInZone?: (() => boolean) | undefined;
-  /** The link to `node` when it is up; asking for it makes the node dial. */
+  /** Returns the link to `node` if it is up. Otherwise starts to connect, and returns null. */
   channel(node: NodeId): Channel | null;
-  /** `node` took requests of `shard` and answers none: somebody should find out whether it still leads. */
+  /** Reports that `node` responds to no requests for `shard`, so that its leadership is checked. */
   leaderSilent(shard: ShardId, node: NodeId): void;
-  /** What is missing for `shard` to decide anything, as gossip sees its voters; null while a majority may answer. */
+  /** Describes the quorum loss of `shard` as gossip sees its voters. Returns null while a majority may respond. */
   quorumLoss(shard: ShardId): QuorumLoss | null;
-  /** `request` leaves the lane: with a reply, or with an error. */
+  /** Completes `request`, which leaves the lane, with a reply or an error. */
   finish(request: PendingRequest, reply: Reply, error: CremaError | null): void;
-  /** As {@link finish}, for a batched request that has succeeded without becoming an object. */
+  /** Completes a batched request that has succeeded without becoming a `PendingRequest`. */
   reply(sink: ReplySink, reply: Reply): void;
   readonly counters: {
     retries: number;

@@ -14,9 +14,9 @@ import { Handover, type HandoverDeps } from "./splits/handover.ts";
 import type { RoutingLayout } from "./splits/routing-layout.ts";
 import { attributeTimeout } from "./stalled-client-error.ts";
 
-/** How often deadlines are checked and stalled lanes tried again. */
+/** The interval at which deadlines are checked and stalled lanes tried again. */
 export const SWEEP_MS = 25;
-/** What a request fails with when its shard has no leader, or loses it meanwhile. */
+/** The error codes of a request whose shard has no leader, or loses it meanwhile. */
 const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
   "CREMA_NO_QUORUM",
   "CREMA_NO_LEADER",
@@ -38,7 +38,7 @@ export class Lanes {
   readonly #lanes = new Map<ShardId, ShardLane>();
   /** The round in which a new lane begins. Peers may still fence the rounds of a lane that ended with a merge, and a split reuses its shard id. */
   #firstRound = 0;
-  /** Requests in all lanes. */
+  /** The number of requests in all lanes. */
   #inLanes = 0;
   #sweepTimer: Timer | null = null;
   /** The lateness of a client's sweep while it runs, and otherwise 0. */
@@ -84,7 +84,7 @@ export class Lanes {
     };
   }
 
-  /** Requests without an answer. */
+  /** The number of requests without a reply. */
   get outstanding(): number {
     return this.#inLanes + this.handover.size;
   }
@@ -107,7 +107,7 @@ export class Lanes {
     return lane;
   }
 
-  /** null: requests to `shard` are sent singly now. Call {@link countBatched} for each that joins a batch. */
+  /** Returns the open batches of `shard`, or null if requests go singly now. Call {@link countBatched} for each added request. */
   batchesOf(shard: ShardId): OpenBatches | null {
     const lane = this.of(shard);
     return this.handover.admits(lane) ? lane.openBatches : null;
@@ -146,7 +146,7 @@ export class Lanes {
     }
   }
 
-  /** Fails everything that waits, with what `errorFor` says. Requests that were never sent are null to it. */
+  /** Fails all waiting requests with the error from `errorFor`, which gets null for requests that were never sent. */
   failAll(errorFor: (request: PendingRequest | null) => CremaError): void {
     for (const lane of this.#lanes.values()) lane.close(errorFor);
     this.handover.close(errorFor(null));

@@ -1,16 +1,16 @@
-/** How a lane finds the leader of its shard: from what this node knows, or by asking the shard's replicas in turn. */
+/** Finds the leader of a lane's shard: from what this node knows, or by asking the shard's replicas in turn. */
 import { groupOfShard, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import { commandBytes } from "../replica/request-limits.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 
-/** Routes tried at once one after the other; then the lane waits for news or the next sweep. */
+/** The number of routes that are tried without a pause. The lane then waits for a leader update or the next sweep. */
 const HOPS_AT_ONCE_MAX = 3;
-/** Sweeps without any answer, while requests are in flight, until the leader is doubted. */
+/** The number of sweeps without a reply, while requests are in flight, after which the leader is reported as silent. */
 const SILENT_SWEEPS_MAX = 12;
-/** After so many, and again and again, another replica is asked who leads: a node without one hears of a new leader late. */
+/** Another replica is asked for the leader every so many silent sweeps, because a node without a replica learns of elections late. */
 const CALM_SWEEPS = 4;
-/** Each so many bytes or steps of a request lengthen both waits by their usual time. */
+/** Each multiple of these bytes or steps in a request extends the waits for a silent leader by their base length. */
 const SLOWDOWN = Object.freeze({ bytes: 1024 * 1024, steps: 2_000 });
 
 export class LeaderSearch {
@@ -26,7 +26,7 @@ export class LeaderSearch {
     this.#node = node;
   }
 
-  /** Whom to send to: this node when it leads, else the leader it has heard of when the link is up. */
+  /** Returns the destination of requests: this node if it leads, or the known leader if its link is up, or null. */
   route(): NodeId | null {
     const { self, shards, leaders } = this.#node;
     if (shards.group(this.#shard)?.isLeader === true) return self;
@@ -35,7 +35,7 @@ export class LeaderSearch {
     return this.#node.channel(leader) === null ? null : leader;
   }
 
-  /** The next replica to ask, other than this node and `except`. */
+  /** Returns the next replica to ask, other than this node and `except`. */
   nextReplica(except: NodeId | null): NodeId | undefined {
     const others = this.#node
       .replicas(this.#shard)
@@ -57,7 +57,7 @@ export class LeaderSearch {
     this.#hopsAtOnce = 0;
   }
 
-  /** `leader` has answered nothing since the last sweep. Now and then this calls `askAnother`, and later reports the leader. */
+  /** Counts a sweep without a reply from `leader`. Calls `askAnother` periodically, and finally reports the leader as silent. */
   onSilence(leader: NodeId, oldest: LogOp | null, askAnother: () => void): void {
     if (++this.#silentSweeps === CALM_SWEEPS) this.#slowdown = slowdownFor(oldest);
     if (this.#silentSweeps % (CALM_SWEEPS * this.#slowdown) === 0) askAnother();
@@ -67,7 +67,7 @@ export class LeaderSearch {
   }
 }
 
-/** A large request takes long to answer, and sending it again would delay the answer further. */
+/** Returns the factor by which waits grow for `command`. A large request takes long, and resending it would delay its reply further. */
 function slowdownFor(command: LogOp | null): number {
   if (command === null) return 1;
   const steps = "steps" in command ? command.steps.length : 0;

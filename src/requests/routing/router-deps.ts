@@ -4,21 +4,21 @@ import type { ShardCommands } from "../../storage/shard/execution/command-table.
 import type { LaneDeps } from "./lane-deps.ts";
 import type { KnownLayout } from "./splits/routing-layout.ts";
 
-/** What the router asks of the rest of the node. */
+/** The parts of a node or client that the router uses. */
 export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish" | "reply"> {
   /** Runs `work` once at the end of this turn, if possible before the turn's messages leave. */
   beforeSending(work: () => void): void;
   /** Marks the router of a `CremaClient`. */
   readonly isClient?: true;
   readonly commands: ShardCommands;
-  /** null until the cluster map is known. */
+  /** Returns the shard layout, or null until the cluster map is known. */
   layout(): KnownLayout | null;
-  /** Why there is no layout, if more can be said than that the node has not joined. */
+  /** Returns why there is no layout, if more can be said than that the node has not joined. */
   whyNoLayout?(): string | undefined;
   readonly hashModulo: HashModulo;
-  /** A request failed because nobody could decide it, or answered in time. */
+  /** Reports that a request failed because `shard` had no leader or quorum, or did not respond in time. */
   undecided(shard: ShardId): void;
-  /** A shard refused a key, has split or has merged, so {@link layout} may be outdated. */
+  /** Reports that a shard refused a key, has split or has merged, so {@link layout} may be outdated. */
   misplaced?(): void;
   /** The budget for replies in transit. A client has none. @see TransitBudget */
   readonly transit?: {

@@ -1,4 +1,4 @@
-/** What a node with a volatile policy can still evict, and from which shards. */
+/** Tracks what a node with a volatile policy can still evict, and from which shards. */
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Holding } from "./capacity-limits.ts";
@@ -18,7 +18,7 @@ export class ExpiringKeys {
     return this.#keys;
   }
 
-  /** Eviction cannot make room, so growth has to be refused. */
+  /** Whether eviction cannot make room, so growth has to be refused. */
   get isExhausted(): boolean {
     return this.#keys === 0 || this.#isStuck;
   }
@@ -30,7 +30,7 @@ export class ExpiringKeys {
     this.#hasEvicted ||= evictions > (before?.evictions ?? evictions);
   }
 
-  /** Called with every sweep. `present`: the shards that the node still holds. */
+  /** Forgets the shards that are not `present` on this node any more, and checks whether eviction is stuck. Runs with every sweep. */
   sweep(present: ReadonlySet<ShardId>, isOver: boolean, nowMs: number): void {
     for (const [shard, { keys }] of this.#byShard) {
       if (present.has(shard)) continue;
@@ -42,7 +42,7 @@ export class ExpiringKeys {
     this.#isStuck = nowMs - this.#progressMs >= STUCK_MS;
   }
 
-  /** What each shard may keep so that `excess` is freed. Shards contribute in proportion to their keys with an expiry. */
+  /** Yields the size that each shard may keep so that `excess` is freed. Shards contribute in proportion to their keys with an expiry. */
   *targets(
     sizes: Iterable<readonly [ShardId, Holding]>,
     excess: Holding,

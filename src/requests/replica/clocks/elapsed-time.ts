@@ -5,9 +5,9 @@
 import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
 import type { ClockMark, ClockMarks } from "../../../storage/store/clock-marks.ts";
 
-/** How much faster one monotonic clock may run than another, as a fraction. */
+/** The maximum drift between two monotonic clocks, as a fraction. */
 const DRIFT_MAX = 0.002;
-/** Wall clocks that differ by less agree. */
+/** Two wall clocks agree if they differ by less than this. */
 const AGREEMENT_MS = 1_000;
 
 /** The clocks of a node, read between `askedMs` and `answeredMs` on the reader's monotonic clock. */
@@ -21,13 +21,13 @@ export interface ClockReading {
 }
 
 export interface ProvenTime {
-  /** Machine time that has been reached; null: the readings prove nothing. */
+  /** The machine time that has provably been reached, or null if the readings prove nothing. */
   readonly machineMs: number | null;
-  /** Further readings cannot improve it by much. */
+  /** True if further readings cannot improve the result by much. */
   readonly isFinal: boolean;
 }
 
-/** The marks for machine time `machineMs`, which is `nowMs` on the leader's monotonic clock. The leader's own reading comes first. */
+/** Returns the marks for machine time `machineMs`, which is `nowMs` on the leader's monotonic clock. The leader's own reading comes first. */
 export function marksFrom(readings: readonly ClockReading[], machineMs: number, nowMs: number): ClockMarks {
   const nodes = readings.map(({ node, boot, monotonicMs, wallMs, askedMs }): ClockMark => {
     const readAtMs = machineMs - (nowMs - askedMs) * (1 + DRIFT_MAX);
@@ -46,7 +46,7 @@ export function marksFrom(readings: readonly ClockReading[], machineMs: number, 
 }
 
 /**
- * The machine time at `nowMs` according to the nodes that appear in both `marks` and `readings`.
+ * Returns the machine time at `nowMs` according to the nodes that appear in both `marks` and `readings`.
  *
  * A process that has run since the marks counts by its monotonic clock, which needs no confirmation. Restarted nodes count by their wall
  * clocks: it takes two of them unless the shard has a single voter, and the lower median is used. A wall clock that is now before its own mark is

@@ -39,7 +39,7 @@ export class PeerClocks {
     calls.handle(CLOCKS, () => ({ boot, monotonicMs: clock.nowMs(), wallMs: clock.wallMs() }));
   }
 
-  /** This node's clocks now, followed by the readings that exist of `nodes`. */
+  /** Returns this node's clocks now, followed by the readings that exist of `nodes`. */
   readings(nodes: readonly NodeId[]): ClockReading[] {
     const nowMs = this.#clock.nowMs();
     const own = { node: this.#self, boot: this.#boot, monotonicMs: nowMs, wallMs: this.#clock.wallMs() };

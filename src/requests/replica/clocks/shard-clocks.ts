@@ -23,11 +23,11 @@ import { PeerClocks, READING_FRESH_MS } from "./peer-clocks.ts";
 
 /** A step stays this far behind the proven time, for the drift between two marks. */
 const STEP_MARGIN_MS = 100;
-/** How long a new leader waits for the clocks of other replicas before it goes on with those it has. */
+/** The time for which a new leader waits for the clocks of other replicas, before it uses the readings that it has. */
 const HOLD_MS_MAX = 2_000;
 /** Marks that rest on an older reading are replaced as soon as a new one arrives. */
 const READING_STALE_MS = 3 * READING_FRESH_MS;
-/** A smaller step is not worth a line in the log. */
+/** Smaller clock steps are not logged. */
 const LOGGED_STEP_MS_MIN = 5_000;
 const UNHEARD = Object.freeze({ answered: () => {}, dropped: () => {} });
 
@@ -43,7 +43,7 @@ interface Lead {
   /** The monotonic time at which the leader stops waiting for the clocks of other replicas. */
   readonly heldUntilMs: number;
   configuration: Configuration | null;
-  /** The replicas of that configuration. */
+  /** The other replicas in `configuration` whose clocks are read for the marks. */
   witnesses: readonly NodeId[];
   /** Entries carry marks until the shard has applied some that were taken after this machine time. */
   outdatedAtMs: number;
@@ -64,7 +64,7 @@ export class ShardClocks {
     node.tasks.add(() => this.#reconcile());
   }
 
-  /** This node has become the leader of `shard`, and has stamped nothing yet. */
+  /** Starts a term in which this node leads `shard`. Must be called before the node stamps an entry. */
   beginLeading(shard: ShardId): void {
     const group = this.#node.shards.group(shard);
     if (group === undefined) return;
@@ -83,7 +83,7 @@ export class ShardClocks {
     this.#settle(lead);
   }
 
-  /** The marks for the entries that this node proposes to `shard` now; null: the logged ones will do. */
+  /** Returns the marks for the entries that this node proposes to `shard` now, or null if the logged marks suffice. */
   marksFor(shard: ShardId): ClockMarks | null {
     const lead = this.#leads.get(shard);
     if (lead === undefined) return null;
@@ -101,8 +101,8 @@ export class ShardClocks {
   }
 
   /**
-   * The machine time by this node's wall clock, if `cache` has no marks of this process; otherwise null. One wall clock proves nothing, but a
-   * key that has expired by it should not be served without asking the leader.
+   * Returns the machine time by this node's wall clock, if `cache` has no marks of this process; otherwise null. One wall clock proves nothing,
+   * but a key that has expired by it should not be served without asking the leader.
    */
   #suspectedMs(cache: CacheMachine): number | null {
     const { nodeId, boot, clock } = this.#node;

@@ -12,11 +12,11 @@ import { decodeBatch } from "../../../storage/shard-codec/log-op-codec.ts";
 import type { SetAsideState } from "../shard-machine.ts";
 
 const COMMANDS_LISTED_MAX = 20;
-/** Keys that are named in a plan, per list. */
+/** The maximum number of keys in each list of a skip plan. */
 export const KEYS_LISTED_MAX = 10;
 const KEY_BYTES_SHOWN_MAX = 100;
 
-/** Empty for an entry that cannot be decoded. */
+/** Returns the commands of an entry, or an empty list for a skip record or an entry that cannot be decoded. */
 export function commandsIn(data: Uint8Array): readonly SessionOp[] {
   try {
     return isSkipRecord(data) ? [] : decodeBatch(data).commands;
@@ -26,7 +26,7 @@ export function commandsIn(data: Uint8Array): readonly SessionOp[] {
   }
 }
 
-/** The first commands of an entry, and the one at which `step` failed. */
+/** Describes the first commands of an entry, and the one at which `step` failed. */
 export function describeCommands(
   commands: readonly SessionOp[],
   step: number,
@@ -41,7 +41,7 @@ export function describeCommands(
   });
 }
 
-/** The keys that a salvage removes: those that the failed step changed or named. */
+/** Returns the keys that a salvage removes: those that the failed step changed or named. */
 export function doubtfulKeys(
   { cache, changedKeys }: SetAsideState,
   commands: readonly SessionOp[],

@@ -1,5 +1,5 @@
 /**
- * Looks after one replica from its halt until it applies entries again. It rebuilds the state for a second attempt, hands leadership to a
+ * Supervises one replica from its halt until it applies entries again. It rebuilds the state for a second attempt, hands leadership to a
  * healthy replica, and replaces the state by a copy from a replica that has passed the entry. If there is none, requests fail at once.
  */
 
@@ -15,9 +15,9 @@ import { membersOf, type ReplicaHealth } from "./replica-health.ts";
 import { salvage } from "./salvage.ts";
 
 const BEAT_MS = 100;
-/** Between two surveys of the other replicas, once the shard is stuck. */
+/** The interval between two surveys of the other replicas, once the shard is stuck. */
 const STUCK_SURVEY_MS = 1_000;
-/** How long replicas that have not reached the entry are waited for before requests fail. */
+/** Requests fail after this wait for replicas that have not reached the entry. */
 const LAGGING_WAIT_MS = 2_000;
 /** A checkpoint file may be replaced while it is read, so a rebuild is tried again. */
 const REBUILDS_MAX = 3;
@@ -27,10 +27,10 @@ export interface HaltedReplicaDeps {
   readonly node: Member;
   readonly store: LogStore;
   readonly background: Background;
-  /** The reports of those of `nodes` that answer and hold the shard. */
+  /** Returns the reports of those of `nodes` that answer and hold the shard. */
   readonly survey: (shard: ShardId, nodes: readonly NodeId[]) => Promise<ReadonlyMap<NodeId, ReplicaHealth>>;
   readonly askForCopy: (shard: ShardId, from: NodeId) => void;
-  /** The replica applies entries again, or is gone. */
+  /** Called when the replica applies entries again, or is gone. */
   readonly onOver: (replica: HaltedReplica) => void;
 }
 
@@ -46,7 +46,7 @@ export class HaltedReplica {
   #isSurveying = false;
   #surveyAtMs = 0;
   #copyAtMs = 0;
-  /** The index that the last `shard-quarantined` event named; 0: none. */
+  /** The index that the last `shard-quarantined` event named, or 0 if there was no event. */
   #reported = 0;
 
   constructor(group: RaftGroup<unknown>, deps: HaltedReplicaDeps) {
@@ -57,7 +57,7 @@ export class HaltedReplica {
     deps.node.clock.defer(() => this.#beat());
   }
 
-  /** The replica does not get past the entry by itself. */
+  /** Whether the replica cannot get past the entry by itself. */
   get isQuarantined(): boolean {
     const { guard } = this.group;
     if (guard.halt === null) return false;
@@ -65,7 +65,7 @@ export class HaltedReplica {
     return guard.halt === this.#halt && (guard.hasGivenUp || this.#rebuilds >= REBUILDS_MAX);
   }
 
-  /** Its state is being rebuilt or salvaged, or is about to be. */
+  /** Whether the replica's state is being rebuilt or salvaged, or is about to be. */
   get isRepairing(): boolean {
     const { guard } = this.group;
     return (

@@ -5,7 +5,7 @@ import type { Change, KeyNote } from "../../../storage/shard/change.ts";
 import type { SetSpans, ShardObserver } from "../../../storage/shard/observers/shard-observer.ts";
 import { detached } from "../../../storage/store/flat-string.ts";
 
-/** What the changes of one entry may hold beyond the entry's own size. Beyond it they are dropped, and watchers catch up from the history. */
+/** If an entry's changes exceed its own size by more than this, they are dropped, and watchers catch up from the history. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const CHANGE_BYTES = 64;
 
@@ -24,7 +24,7 @@ export class HeldChanges implements ShardObserver {
   /** The changed keys, once the changes were too large to hold. */
   #overflow: Set<string> | null = null;
   /**
-   * By key, its last change and where that is held, if it has a paged string. Such a value takes no memory of its own, and is copied only
+   * The last change of each key and its position, if the value is a paged string. Such a value takes no memory of its own, and is copied only
    * for a watcher. Beyond {@link HELD_BYTES_MAX} of them, a later change of the key drops it, which bounds the copying for one entry.
    */
   #paged = new Map<string, readonly [at: number, change: Change]>();
@@ -98,13 +98,13 @@ export class HeldChanges implements ShardObserver {
     this.#held[this.#count++] = note;
   }
 
-  /** Drops this entry's changes. Once it has succeeded, watchers must ask the history where they stand. */
+  /** Drops this entry's changes. Once the entry has succeeded, watchers must catch up from the history. */
   historyLost(): void {
     this.#overflow ??= this.takeKeys(0);
     this.#bytesLeft = -1;
   }
 
-  /** The entry has succeeded. */
+  /** Delivers the held changes to the listeners, after the entry has succeeded. */
   release(to: ChangeListeners): void {
     const held = this.#held;
     for (let at = 0; at < this.#count; at++) {
@@ -117,7 +117,7 @@ export class HeldChanges implements ShardObserver {
     if (hasOverflown) to.onReplaced();
   }
 
-  /** Drops what is held. Returns the keys that were changed after `revision`; all changed keys after an overflow. */
+  /** Drops the held changes. Returns the keys that were changed after `revision`, or all changed keys after an overflow. */
   takeKeys(revision: number): Set<string> {
     const keys = this.#overflow ?? new Set<string>();
     for (const held of this.#held.slice(0, this.#count))
@@ -134,7 +134,7 @@ export class HeldChanges implements ShardObserver {
     this.#paged.delete(key);
   }
 
-  /** A short list keeps its memory for the next entry. */
+  /** Empties the list of changes. A short list keeps its memory for the next entry. */
   #clear(): void {
     if (this.#count > 4_096) this.#held.length = 0;
     else for (let at = 0; at < this.#count; at++) this.#held[at] = null;

@@ -1,5 +1,5 @@
 /**
- * The halted replicas of a node, what members ask each other about them, and the operator's way past an entry that no replica can apply.
+ * Tracks the halted replicas of a node, reports them to other members, and lets an operator skip an entry that no replica can apply.
  * @see docs/decisions/0042-quarantine.md
  */
 
@@ -76,12 +76,12 @@ export class Quarantines {
     node.calls.handle(SKIP, ({ shard, ...skip }) => this.#propose(shard, skip));
   }
 
-  /** Quarantined replicas on this node. */
+  /** The number of quarantined replicas on this node. */
   get count(): number {
     return [...this.#halted.values()].filter(({ isQuarantined }) => isQuarantined).length;
   }
 
-  /** The machine of `id` has halted. `error`: what was thrown, or null. */
+  /** Logs that the state machine of `id` has halted, and starts its repair. `error` is the exception, or null. */
   halted(id: GroupId, error: unknown): void {
     const node = this.#node;
     const group = node.groups.get(id);
@@ -107,7 +107,7 @@ export class Quarantines {
     this.#halted.set(group, replica);
   }
 
-  /** The quarantined replicas of all members that answer, by shard. */
+  /** Returns the quarantined replicas of all members that answer, by shard. */
   async gather(): Promise<ReadonlyMap<ShardId, readonly QuarantinedReplica[]>> {
     const found = new Map<ShardId, QuarantinedReplica[]>();
     for (const [node, { shard, halt }] of await this.#allHalted()) {
@@ -120,7 +120,7 @@ export class Quarantines {
     return found;
   }
 
-  /** What {@link skip} would do to each shard that has a halted replica. */
+  /** Returns what {@link skip} would do to each shard that has a halted replica. */
   async plan(): Promise<readonly SkipPlan[]> {
     const shards = new Set((await this.#allHalted()).map(([, { shard }]) => shard));
     const planned = await Promise.all([...shards].sort((a, b) => a - b).map((shard) => this.#planFor(shard)));
@@ -128,8 +128,8 @@ export class Quarantines {
   }
 
   /**
-   * Skips what `order` names, if the plan still says the same, and resolves once a replica has got past it. CREMA_RECOVERY_REFUSED: nothing
-   * was done. Any other error: it may yet take effect.
+   * Skips what `order` names, if the plan still says the same, and resolves once a replica has got past it. After CREMA_RECOVERY_REFUSED
+   * nothing was done. After any other error the skip may yet take effect.
    */
   async skip({ shard, index, step }: SkipOrder): Promise<SkipPlan> {
     const node = this.#node;

@@ -1,4 +1,4 @@
-/** What one node reports to another about its replica of a shard that may be quarantined. */
+/** A node's report on its replica of a shard that may be quarantined. */
 
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import { type NodeId, type ShardId, shardOfGroup } from "../../../foundation/base/ids.ts";

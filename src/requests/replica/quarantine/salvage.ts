@@ -14,7 +14,7 @@ import { commandsIn, doubtfulKeys } from "./failed-entry.ts";
 
 const SLICE_BYTES = 64 * 1024;
 
-/** Rejects if the state cannot be read. It is dropped then, so that the next plan chooses another replica. */
+/** Runs the salvage that `order` asks for. If the state is unreadable, drops it and rejects, so the next plan picks another replica. */
 export async function salvage(
   group: RaftGroup<unknown>,
   order: SkipRecord,
@@ -41,7 +41,7 @@ export async function salvage(
   group.adopt(salvaged);
 }
 
-/** Through bytes, so that the copy shares no structure with the original. */
+/** Copies `cache` through an encoded snapshot, so that the copy shares no structure with the original. */
 function* copy(cache: CacheMachine, reader: ShardMachine, to: ShardMachine): Generator<void, void> {
   reader.cache = cache;
   const source = reader.beginSnapshot();

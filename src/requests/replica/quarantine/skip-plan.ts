@@ -7,15 +7,15 @@ import type { HaltReport, ReplicaHealth } from "./replica-health.ts";
 
 export interface PlannedSkip {
   readonly plan: SkipPlan;
-  /** Proposes the skip record. */
+  /** The leader that will propose the skip record, or null if no halted replica leads. */
   readonly leader: NodeId | null;
-  /** The replica that salvages its state; null if one holds the exact state. */
+  /** The replica that salvages its state, or null if no salvage is needed or possible. */
   readonly source: NodeId | null;
 }
 
 type Halted = ReplicaHealth & { readonly node: NodeId; readonly halt: HaltReport };
 
-/** null when no replica is halted. */
+/** Returns the plan for a skip, or null if no replica is halted. */
 export function planSkip(
   replicas: ReadonlyMap<NodeId, ReplicaHealth>,
   isAllowed: boolean,

@@ -7,13 +7,13 @@ import { hasReference } from "../../../storage/shard/long-strings/references.ts"
 import { type Reply, replyBytes } from "../../../storage/shard/reply.ts";
 import type { AttemptFailure, AttemptSink, BatchSink } from "../../contracts/attempt.ts";
 
-/** Replies in one frame. A larger reply is subject to the backpressure of single responses. */
+/** The maximum size of the replies in one frame. A larger reply is subject to the backpressure of single responses. */
 const FRAME_BYTES_MAX = 32 * 1024;
 
 export interface BatchResponses {
-  /** Sends the replies to the requests from number `first` on, all of log index `index`. False if the link is full. */
+  /** Sends the replies to the requests from number `first` on, all of log index `index`. Returns false if the link is full. */
   sendReplies(first: number, replies: readonly Reply[], index: number): boolean;
-  /** The sink that responds to request `number` alone. */
+  /** Returns the sink that responds to request `number` alone. */
   single(number: number): AttemptSink;
 }
 
@@ -22,7 +22,7 @@ export class BatchResponder implements BatchSink {
   readonly #end: number;
   /** The number of the request whose outcome comes next. */
   #next: number;
-  /** Unsent replies to the requests before it. */
+  /** Unsent replies to the requests before `#next`. */
   #replies: Reply[] = [];
   #bytes = 0;
   #index = 0;

@@ -41,7 +41,7 @@ export class Batcher implements BatchContext {
     return isPlain && batches.add(true, writeCommand, command, timeoutMs, sink, command);
   }
 
-  /** As {@link write}, for a linearizable read. */
+  /** Adds a linearizable read to an open batch. Returns false, with no effect, if it has to be added singly. */
   read(batches: OpenBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
     const isSmallRead = isKeyRead(query) && queryBytes(query) <= REQUEST_BYTES_MAX;
     return isSmallRead && batches.add(false, writeQuery, query, timeoutMs, sink, query);

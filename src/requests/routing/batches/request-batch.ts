@@ -30,7 +30,7 @@ const IGNORED: AttemptSink = Object.freeze({ answered() {}, dropped() {} });
 
 export interface BatchOwner extends RequestOwner {
   readonly shard: ShardId;
-  /** As `onReply`, for a request that is no object and whose reply is no error. */
+  /** Handles a successful reply like `onReply`, for a request that has no `PendingRequest` object. */
   onPlainReply(batch: RequestBatch, position: number, reply: Reply, index: number): void;
 }
 
@@ -52,7 +52,7 @@ const NO_BUFFER = new BatchBuffer();
 export class RequestBatch implements BatchSink {
   readonly shard: ShardId;
   readonly kind: RequestKind;
-  /** It must not be used after the last request has finished. */
+  /** The storage of the requests. It must not be used after the last request has finished. */
   readonly buffer: BatchBuffer;
   /** The encoded session commands or queries. It is null for a single request that is encoded for each attempt. */
   readonly writer: ByteWriter | null;
@@ -63,13 +63,13 @@ export class RequestBatch implements BatchSink {
   unanswered = 0;
   /** The position at which the frame begins. The local replica has answered the reads before it. */
   firstSent = 0;
-  /** The number of that request on the link, if the batch was forwarded. */
+  /** The number on the link of the request at {@link firstSent}, if the batch was forwarded. */
   firstNumber = 0;
   /** The monotonic time from which the timeouts run. */
   sealedMs = 0;
   /** Whether an attempt has been made for any of the requests. */
   wasSent = false;
-  /** The index of a log entry in which one of its writes has succeeded; 0 if none has. */
+  /** The index of a log entry in which a write of this batch has succeeded, or 0 if none has. */
   appliedIndex = 0;
   /** Whether a request has finished while an attempt was in flight. That attempt may still read the buffer, which must not be reused. */
   isBufferPinned = false;

@@ -16,11 +16,11 @@ import { BATCH_REQUESTS_MAX, type RequestBatch } from "../batches/request-batch.
 
 export interface ConfirmationResponse extends ReadConfirmation {
   readonly shard: ShardId;
-  /** As in the request. */
+  /** The number that matches the response to its request. */
   readonly ticket: number;
 }
 
-/** Returns false if `channel` is full. `reportsUses`: the queries travel along, so that the leader counts their keys as used. */
+/** Sends a request, or returns false if `channel` is full. `reportsUses` adds the queries, so the leader counts their keys as used. */
 export function requestConfirmation(
   channel: Channel,
   batch: RequestBatch,
@@ -58,7 +58,7 @@ export function serveConfirmation(shards: Replicas, channel: Channel, body: Uint
   channel.endFrame();
 }
 
-/** Throws `WireError` on damage. */
+/** Decodes a response frame. Throws `WireError` if it is malformed. */
 export function readConfirmationResponse(body: Uint8Array): ConfirmationResponse {
   const reader = new ByteReader(body);
   const response = {

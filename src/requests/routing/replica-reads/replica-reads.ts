@@ -28,7 +28,7 @@ import type { RequestBatch } from "../batches/request-batch.ts";
 import type { LaneDeps } from "../lane-deps.ts";
 import { type ConfirmationResponse, requestConfirmation } from "./confirmation-frames.ts";
 
-/** Sweeps of the lane for which the oldest batch may wait in all, and for a replica that is behind. */
+/** The number of lane sweeps for which the oldest batch may wait: in general, and for a replica that is behind. */
 const SWEEPS_MAX = 8;
 const SWEEPS_BEHIND_MAX = 2;
 /** After a batch has waited too long, reads go to the leader for this long. */
@@ -53,7 +53,7 @@ interface WaitingBatch {
   /** The leader's term and machine time. */
   term: number;
   nowMs: number;
-  /** It is the oldest request of the lane, and `index` is final. */
+  /** Whether the batch is the oldest of the lane, and `index` is final. */
   isDue: boolean;
   sweepsLeft: number;
 }
@@ -68,7 +68,7 @@ export class ReplicaReads implements ReadSink {
   readonly #node: LaneDeps;
   readonly #pending: BatchQueue;
   readonly #lane: ReplicaReadOwner;
-  /** Oldest first. */
+  /** The waiting batches, oldest first. */
   #waiting: WaitingBatch[] = [];
   #lastTicket = 0;
   /** The highest index of a reply in the lane while batches have been waiting. */
@@ -159,7 +159,7 @@ export class ReplicaReads implements ReadSink {
     this.advance();
   }
 
-  /** A confirmation also holds for older batches, whose own may have been lost. */
+  /** Handles a voter's response. A confirmation also holds for older batches, whose own may have been lost. */
   onResponse(from: NodeId, response: ConfirmationResponse): void {
     const { ticket } = response;
     if (!this.#waiting.some((each) => each.ticket <= ticket && each.index === UNCONFIRMED)) return;
@@ -181,12 +181,12 @@ export class ReplicaReads implements ReadSink {
     this.advance();
   }
 
-  /** A request of the lane has been answered at `index`. */
+  /** Records that a request of the lane has been answered at `index`. */
   noteReply(index: number): void {
     if (index > this.#repliedIndex) this.#repliedIndex = index;
   }
 
-  /** To be called when a batch has left the lane. Answers nothing before it returns. */
+  /** Moves on to the oldest waiting batch. Must be called when a batch has left the lane, and never replies synchronously. */
   advance(): void {
     while (this.#waiting[0]?.batch.unanswered === 0) this.#waiting.shift();
     if (this.#waiting.length === 0) return;
@@ -200,7 +200,7 @@ export class ReplicaReads implements ReadSink {
     this.#awaitReplica(oldest);
   }
 
-  /** The replica has applied an index that some batch has waited for. */
+  /** Called when the replica has applied an index that some batch has waited for. */
   granted(): void {
     const oldest = this.#waiting[0];
     if (oldest?.isDue !== true) return;
@@ -213,7 +213,7 @@ export class ReplicaReads implements ReadSink {
     else this.#answer(oldest, cache);
   }
 
-  /** The leadership has changed. */
+  /** Forwards the waiting batches, because the leadership has changed. */
   dropped(): void {
     this.forward();
   }
@@ -248,7 +248,7 @@ export class ReplicaReads implements ReadSink {
     group?.readAfter(logIndex(index), this);
   }
 
-  /** A reply may make its caller add requests to the lane, and so forward the batch. */
+  /** Answers the reads of `oldest` from `cache`. A reply may make its caller add requests to the lane, and so forward the batch. */
   #answer(oldest: WaitingBatch, cache: CacheMachine): void {
     const { shards, batching, counters } = this.#node;
     const { batch, nowMs, ticket } = oldest;

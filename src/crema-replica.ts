@@ -11,7 +11,7 @@ import { BY_PROGRAM } from "./requests/contracts/settings-api.ts";
 import type { RunningReplica } from "./runtime/run/running-replica.ts";
 import type { NodeMetrics } from "./servers/admin/status.ts";
 
-/** Callbacks for {@link CremaReplica.open}. Those of a node also serve the node that a promotion makes. */
+/** Callbacks for {@link CremaReplica.open}. The inherited hooks also apply to the node that a promotion creates. */
 export interface ReplicaHooks extends OpenHooks {
   /** Receives the node after a promotion, including one by `crema promote`. The program must close that node. */
   readonly onPromoted?: (node: CremaNode) => void;
@@ -97,7 +97,7 @@ export class CremaReplica extends CremaCache {
     return super.consistentGet(key, options);
   }
 
-  /** Like `consistentGet`, but returns bytes. */
+  /** Calls {@link catchUp}, and then reads the value from the copy as bytes. */
   override async consistentGetBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
     await this.catchUp(options);
     return super.consistentGetBytes(key, options);
@@ -114,7 +114,7 @@ export class CremaReplica extends CremaCache {
     return this.#node as CremaNode;
   }
 
-  /** Stores what is pending, and closes. Idempotent. */
+  /** Stores pending changes and closes the replica. Idempotent. */
   close(): Promise<void> {
     return this.#running.close();
   }

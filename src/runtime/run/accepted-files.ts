@@ -11,7 +11,7 @@ export type AcceptedFiles = Readonly<Record<string, readonly string[]>>;
 let worker: { readonly inherited: AcceptedFiles; readonly report: (files: AcceptedFiles) => void } | null =
   null;
 
-/** Called once by a worker, before it reads any such file. */
+/** Sets the inherited contents. A worker calls this once, before it reads a configuration file. */
 export function inheritFiles(inherited: AcceptedFiles, report: (files: AcceptedFiles) => void): void {
   worker = { inherited, report };
 }

@@ -1,4 +1,4 @@
-/** What `BGSAVE` does: a checkpoint of every replica on this node, which holds all that the replica had applied when the save began. */
+/** Implements `BGSAVE`: a checkpoint of every replica on this node, which holds all that the replica had applied when the save began. */
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import type { Saves } from "../../servers/admin/admin-api.ts";
@@ -25,7 +25,7 @@ export class BackgroundSaves implements Saves {
     const changes = node.metrics().counters.cache_commands_changing_total ?? 0;
     const wanted = Array.from(groups.groups(), (group) => ({ group, isTaken: group.takeCheckpoint() }));
     const look = (): void => {
-      // A replica that has left this node needs none.
+      // A replica that has left this node needs no checkpoint.
       const missing = wanted.filter(({ group, isTaken }) => groups.get(group.id) === group && !isTaken());
       const hasFailed =
         lifecycle.isClosed ||

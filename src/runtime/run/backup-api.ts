@@ -12,12 +12,12 @@ import { FEEDS_MAX } from "../../streams/changes/redis-feed/feed.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { CutFeed } from "./cut-feed.ts";
 
-/** Each cut holds snapshots open on other nodes. */
+/** The maximum number of backups that a node serves at once. Each holds snapshots open on other nodes. */
 const CUTS_MAX = 2;
 
 const cutFeeds = new WeakMap<ClusterNode, readonly Feed[]>();
 
-/** A feed for Redis. Throws `CREMA_BUSY`. */
+/** Opens a feed for a Redis client or replica. Throws CREMA_BUSY if too many are open. */
 export function openFeed(node: ClusterNode, options: FeedOptions): Feed {
   if (options.content !== "keys" || !node.changes.isAvailable) return node.feeds.open(options);
   const open = cutFeeds.get(node)?.filter(({ isOpen }) => isOpen) ?? [];

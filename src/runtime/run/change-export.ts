@@ -30,7 +30,7 @@ export interface ChangeExportDeps {
   readonly resources: CloseStack;
 }
 
-/** Resolves with the address for subscribers; null if there is none. */
+/** Starts the export. Resolves with the address for subscribers, or null if no port is configured. */
 export async function openChangeExport(deps: ChangeExportDeps): Promise<Address | null> {
   const { options, admin, users, usersKnown, requests, lock, isClusterStopping, log, resources } = deps;
   const {

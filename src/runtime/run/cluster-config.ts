@@ -20,7 +20,7 @@ import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.t
 import type { NodeLog } from "./node-log.ts";
 import { type NodePreset, presetValues } from "./node-preset.ts";
 
-/** Exists only in the cluster. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
+/** A parameter that only the cluster has. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
 export const SHARED_COMMANDS = "cluster-wide-commands";
 
 /**
@@ -35,7 +35,7 @@ export const ALWAYS_SHARED: ReadonlyMap<string, number> = new Map([
 
 interface ClusterParameter {
   readonly defaultValue: string;
-  /** The value as it is stored; null if `text` is invalid. */
+  /** Returns the value as it is stored, or null if `text` is invalid. */
   parse(text: string): string | null;
   readonly expected: string;
 }
@@ -139,7 +139,7 @@ export class ClusterConfig {
     return `preset ${this.#preset.name}${this.#preset.changes.has(name) ? ", as its founder changed it" : ""}`;
   }
 
-  /** One sentence for each flag of this node that is not in force. */
+  /** Returns one sentence for each flag of this node that is not in force. */
   overrides(): readonly string[] {
     return overrideTexts(this.list(), this.#flags);
   }
@@ -175,7 +175,7 @@ export class ClusterConfig {
     if ([READ_LEASES, PRESET].some((name) => before.get(name) !== values.get(name))) this.#logOverrides();
   }
 
-  /** The name and value as they are stored. Throws `RangeError`. */
+  /** Returns the name and value as they are stored. Throws `RangeError` if either is invalid. */
   normalize(given: string, value: string | null): readonly [name: string, value: string | null] {
     const name = currentName(given);
     const parameter = CLUSTER_PARAMETERS.get(name);

@@ -54,7 +54,7 @@ const NODE_PARAMETERS: readonly string[] = [
   "slowlog-max-len",
 ];
 
-/** These depend on the size of a machine, so they stay a node's own although Redis clients see one server. */
+/** These parameters depend on the size of a machine, so they stay a node's own although Redis clients see one server. */
 const MACHINE_LIMITS: readonly string[] = ["max-entries", "maxclients", "maxmemory"];
 
 /** The cluster version from which all members obey a parameter. */
@@ -65,7 +65,7 @@ const PARAMETER_VERSIONS: ReadonlyMap<string, number> = new Map([
   [PRESET, SINCE.presets],
 ]);
 
-/** Joining usually takes milliseconds. A node that finds no cluster must still answer its operator. */
+/** The maximum wait for the cluster's settings. Joining takes milliseconds, but a node without a cluster must answer its operator. */
 const HOLD_MS = 2_000;
 
 export interface ClusterSettingsDeps {
@@ -73,9 +73,9 @@ export interface ClusterSettingsDeps {
   readonly tuning: RuntimeConfig;
   readonly keyspaceEvents: SettingOwners["keyspaceEvents"];
   readonly slowLog: SettingOwners["slowLog"];
-  /** By parameter, the flags that the node was started with. Default: none. */
+  /** The flags that the node was started with, by parameter. Default: none. */
   readonly flags?: ReadonlyMap<string, GivenFlag>;
-  /** Default: no preset of its own, and no memory limit by the cluster's. */
+  /** The node's own preset. By default it has none, and the cluster's preset sets no memory limit. */
   readonly preset?: NodePreset;
   readonly orders: OrderLog;
   readonly log: NodeLog;
@@ -96,7 +96,7 @@ export class ClusterSettings implements SettingsApi {
   #users: Users | null = null;
   /** The settings in effect, or null before the node has joined. */
   #applied: SharedSettings | null = null;
-  /** The cluster that those settings belong to. */
+  /** The cluster that the applied settings belong to. */
   #clusterId: ClusterId | null = null;
   /** The rules that this node has proposed for the default user, until the next change of users arrives. */
   #proposedDefault: string | null = null;
@@ -116,7 +116,7 @@ export class ClusterSettings implements SettingsApi {
     );
   }
 
-  /** Call before the node starts. */
+  /** Connects the users and Redis settings of this process. Must be called before the node starts. */
   attach(users: Users | null, redisSettings: ServerSettings | null): void {
     this.#users = users;
     this.#hasRedisServer = redisSettings !== null;
@@ -137,7 +137,7 @@ export class ClusterSettings implements SettingsApi {
     };
   }
 
-  /** A map that does not list this node comes without settings, so a removed node keeps the ones it has. */
+  /** Applies the map's settings. A map that does not list this node has none, so a removed node keeps its current ones. */
   mapChanged(): void {
     const { map, isListed } = this.#deps.current().control;
     if (map === null || !isListed) return;
@@ -249,7 +249,7 @@ export class ClusterSettings implements SettingsApi {
     return this.#config.list();
   }
 
-  /** One sentence for each flag of this node that is not in force. */
+  /** Returns one sentence for each flag of this node that is not in force. */
   overrides(): readonly string[] {
     return this.#config.overrides();
   }
@@ -365,7 +365,7 @@ export class ClusterSettings implements SettingsApi {
   }
 }
 
-/** An older member would disable a user with such a rule. */
+/** Throws `RangeError` if an ACL rule needs a later cluster version, because an older member would disable its user. */
 function refuseNewerRules(ofUsers: Iterable<string | null>, gate: VersionGate): void {
   const check = (what: string, since: number): void => {
     if (gate.allows(since)) return;

@@ -21,7 +21,7 @@ export class CutFeed implements Feed {
   async *file(): AsyncGenerator<string, void> {
     try {
       for await (const text of this.#pieces()) {
-        // A file that lacks something must not get its end.
+        // An incomplete file must not get its end marker.
         if (!this.isOpen) return;
         if (text !== "") yield await nextTurn(text);
       }

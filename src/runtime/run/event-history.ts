@@ -1,6 +1,6 @@
 /**
  * The recent events of the whole cluster, on every node. A node records its own events, and copies the history of a few members when it joins,
- * so the history outlives the machines that saw it. Beyond that, members exchange events only when somebody asks for them.
+ * so the history outlives the machines that saw it. Beyond that, members exchange events only on request.
  */
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
@@ -22,7 +22,7 @@ const EVENTS = defineQuery("node.events", {
   timeoutMs: 1_000,
 });
 const CALLS_AT_ONCE = 16;
-/** Members whose whole history a node copies. */
+/** The number of members whose whole history a node copies. */
 const SOURCES_MAX = 3;
 /** For this long after a node has joined, gossip reports existing members to it as new. */
 const INTRODUCTIONS_MS = 2_000;
@@ -40,7 +40,7 @@ type HistoryNode = Pick<
 export class EventHistory {
   readonly #node: HistoryNode;
   readonly #log = new EventLog();
-  /** By member: the time of the newest of its own events that it has sent. */
+  /** The time of the newest event that each member has sent about itself. */
   readonly #fetchedUntilMs = new Map<NodeId, number>();
   #copying: Promise<void> | null = null;
   #isCopied = false;
@@ -85,7 +85,7 @@ export class EventHistory {
     });
   }
 
-  /** Concurrent calls share one round of requests. */
+  /** Returns the recent events of all members. Concurrent calls share one round of requests. */
   recent(): Promise<RecentEvents> {
     this.#gathering ??= this.#gather().finally(() => {
       this.#gathering = null;
@@ -109,7 +109,7 @@ export class EventHistory {
     return { events: this.#log.all, silent };
   }
 
-  /** Does nothing once a member has sent its history. */
+  /** Copies the history of a few members. Does nothing once a member has sent its history. */
   #copy(): Promise<void> {
     if (this.#isCopied) return Promise.resolve();
     this.#copying ??= this.#copyFrom(this.#others()).finally(() => {
@@ -127,7 +127,7 @@ export class EventHistory {
     }
   }
 
-  /** Adds the events of `member` to the log, and returns them, the newest first; null if it does not send any. */
+  /** Adds the events of `member` to the log, and returns them, the newest first. Returns null if the call fails. */
   async #fetch(member: NodeId, sinceMs: number | null): Promise<readonly RecordedEvent[] | null> {
     try {
       const sent: unknown = JSON.parse(await this.#node.calls.call(member, EVENTS, sinceMs));
@@ -159,7 +159,7 @@ export class EventHistory {
   }
 }
 
-/** The type of the event is not checked: a newer release may have more. */
+/** Whether `value` has the shape of a record. Any event type is accepted, because a newer release may have more. */
 function isRecord(value: Partial<Record<keyof RecordedEvent, unknown>> | null): value is RecordedEvent {
   const { wallMs, nodeId: id, event, names } = value ?? {};
   const hasType = typeof (event as { type?: unknown } | null | undefined)?.type === "string";

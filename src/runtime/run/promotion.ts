@@ -19,9 +19,9 @@ import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 const COMMIT_TIMEOUT_MS = 60_000;
 
 export interface Promotion {
-  /** Open already, and still a replica's. */
+  /** The open data directory, which still has the role of a replica. */
   readonly directory: DataDirectory | null;
-  /** The states that the shards are founded with. */
+  /** Returns the states that the shards are founded with. */
   prepare(store: LogStore): Promise<Map<ShardId, InitialShard>>;
   /** Resolves when the node may open its servers. */
   commit(node: ClusterNode): Promise<void>;

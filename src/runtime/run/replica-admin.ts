@@ -29,7 +29,7 @@ const NO_GROUP = Object.freeze({
   wanted: [],
 });
 
-/** What the typed API runs on. */
+/** Creates the backend of a read replica's typed API. */
 export function replicaSource(
   replica: ReadReplica,
   { clock, meter }: Pick<World, "clock" | "meter">,

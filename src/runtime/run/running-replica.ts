@@ -1,4 +1,4 @@
-/** A read replica that runs on this machine, with its sockets, files and servers: what `CremaReplica` asks. */
+/** A read replica that runs on this machine, with its sockets, files and servers. `CremaReplica` delegates to it. */
 
 import type { DataDirectory } from "../../consensus/disk/data-directory.ts";
 import type { Users } from "../../execution/access/users.ts";
@@ -134,7 +134,7 @@ export class RunningReplica {
     }
   }
 
-  /** Idempotent. A promotion that is under way ends first. */
+  /** Closes the replica, after any promotion in progress has ended. Idempotent. */
   async close(): Promise<void> {
     this.#isClosing = true;
     await Promise.allSettled([this.#promotion]);
@@ -200,7 +200,7 @@ export class RunningReplica {
   }
 }
 
-/** A replica cannot tell whether its source requires passwords: each node has its own users besides the cluster's. */
+/** Warns if the replica needs no password. It cannot tell whether its source does, because each node also has its own users. */
 function warnIfOpen(users: Users | null, { log }: World): void {
   if (users?.defaultUser.isOpen !== true) return;
   log(
@@ -209,7 +209,7 @@ function warnIfOpen(users: Users | null, { log }: World): void {
   );
 }
 
-/** With a user, the secret is not presented to the source. It then only protects the replica's own ports. */
+/** Returns the client options for the source. With a user, the secret is not presented, and only protects the replica's own ports. */
 function sourceOptions({ replicaOf }: GivenReplicaOptions, options: NodeOptions) {
   const { replicaUser, replicaPassword, replicaServerCa, replicaServerName } = options;
   const { secret, secretFile, tlsCert, tlsKey, tlsCa } = options;
@@ -232,7 +232,7 @@ async function openStorage(
   const { DataDirectory } = await import("../../consensus/disk/data-directory.ts");
   const { openFolderFiles } = await import("./folder-files.ts");
   const directory = await DataDirectory.open(path, "replica");
-  // After a promotion the node closes it.
+  // After a promotion the node closes the directory.
   resources.defer(() => (directory.role === "replica" ? directory.close() : undefined));
   return { directory, files: await openFolderFiles(directory.copyPath) };
 }

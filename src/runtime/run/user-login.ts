@@ -15,7 +15,7 @@ export interface UserLogin {
   close(): void;
 }
 
-/** Rejects with CREMA_CERTIFICATE_INVALID. */
+/** Prepares a client's login. Rejects with CREMA_CERTIFICATE_INVALID if `serverCa` is unreadable or invalid. */
 export async function openUserLogin(
   { user, password, serverCa, serverName }: LoginOptions,
   seedHosts: readonly string[],

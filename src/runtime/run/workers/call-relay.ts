@@ -1,4 +1,4 @@
-/** In the parent: passes a worker's call to other workers, and their answers back. All workers receive calls in one order. */
+/** The parent process passes a worker's call to other workers, and their answers back. All workers receive calls in one order. */
 import type { ToParent, ToWorker } from "./messages.ts";
 
 /** A worker that is busy for longer still gets the call, but the caller no longer waits for it. */

@@ -1,24 +1,24 @@
-/** What a worker and its parent process send each other over their IPC channel. */
+/** The messages that a worker and its parent process send each other over their IPC channel. */
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
 import type { WorkerAnswers } from "../../../servers/admin/other-workers.ts";
 import type { AcceptedFiles } from "../accepted-files.ts";
 
-/** What a worker is started with. */
+/** The startup parameters of a worker. */
 export interface Launch {
   readonly number: number;
   readonly count: number;
   readonly restarts: number;
   readonly runId: string;
-  /** null: the first worker reads it from the data directory, or draws it. */
+  /** The machine id. If it is null, the first worker reads it from the data directory or generates it. */
   readonly machine: NodeId | null;
   readonly options: Partial<NodeOptions>;
-  /** What earlier workers have read. Absent at the first start of this worker. */
+  /** The configuration files that earlier workers have read. Absent at the first start of this worker. */
   readonly files?: AcceptedFiles;
   /** Whether the operator named seeds. Those of `options` may be only other workers. */
   readonly hasSeeds: boolean;
-  /** When it accepts connections on the shared ports. While others do, a worker that is not ready would only delay clients. */
+  /** When the worker starts to accept connections on the shared ports. While others do, an unready worker would only delay clients. */
   readonly listens: "at-once" | "when-ready" | "never";
 }
 
@@ -29,16 +29,16 @@ export interface WorkerState {
   /** The advertised cluster address. */
   readonly address: string;
   readonly boundPort: number;
-  /** `unnamed`: the map lists it without its machine; `needs-upgrade`: and cannot do otherwise yet. */
+  /** The worker's entry in the map. An `unnamed` entry lacks the machine, which with `needs-upgrade` the map cannot hold yet. */
   readonly membership: "none" | "needs-upgrade" | "unnamed" | "named";
   readonly isListening: boolean;
   readonly notReadyReason: string | null;
   readonly notServingReason: string | null;
-  /** Why it refuses clients for the sake of another cluster. @see OtherClusters */
+  /** The reason why the worker refuses clients in favour of another cluster, or null. @see OtherClusters */
   readonly gaveWay: string | null;
 }
 
-/** What every worker says of the machine, so that it does not matter which one is asked. */
+/** The state of the whole machine. Every worker reports it, so that it does not matter which one is asked. */
 export interface MachineState {
   readonly notReadyReason: string | null;
   readonly notServingReason: string | null;
@@ -50,7 +50,7 @@ export interface MachineState {
 }
 
 export type ToParent =
-  /** Sent when it changes, and once a second. */
+  /** The worker's state, which is sent when it changes, and once a second. */
   | { readonly type: "state"; readonly state: WorkerState }
   /** The worker has begun to leave the cluster, or (`left`) has handed over everything. */
   | { readonly type: "leaving" | "left" }
@@ -68,7 +68,7 @@ export type ToParent =
 
 export type ToWorker =
   | { readonly type: "machine"; readonly state: MachineState }
-  /** `retire`: hand over to the other workers, and leave alone. */
+  /** A shutdown command. With `retire`, the worker hands over to the other workers, and leaves alone. */
   | { readonly type: "stop" | "leave" | "retire" }
   | { readonly type: "proceed"; readonly step: ShutdownStep }
   | { readonly type: "question"; readonly id: number; readonly name: string; readonly params: unknown }

@@ -1,4 +1,4 @@
-/** A node that runs as one worker of its machine: it reports to the parent, and follows the parent's orders. */
+/** A node that runs as one worker of its machine: it reports to the parent, and follows the parent's commands. */
 
 import { handOverReplicas } from "../../../control/node/lifecycle/retirement.ts";
 import { findMember } from "../../../fleet/cluster/cluster-map.ts";
@@ -65,7 +65,7 @@ export class RunningWorker {
     this.#report();
   }
 
-  /** Resolves when the worker has closed. */
+  /** Stops the worker, and resolves when it has closed. */
   stop(): Promise<void> {
     this.#isEnding = true;
     return this.#running.shutdown.stop();

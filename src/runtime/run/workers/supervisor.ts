@@ -15,7 +15,7 @@ import type { Launch, MachineState, ToParent, WorkerState } from "./messages.ts"
 import { workerOptions } from "./worker-options.ts";
 import { type Exit, type StartProcess, WorkerSlot } from "./worker-slot.ts";
 
-/** Other workers that a worker is given as seeds. */
+/** The maximum number of other workers that a worker is given as seeds. */
 const SEEDS_MAX = 3;
 const LOST_KEPT_MAX = 256;
 const WATCH_EVERY_MS = 1_000;
@@ -38,14 +38,14 @@ export class Supervisor {
   readonly #dataDir: string | null;
   readonly #relay = new CallRelay();
   readonly #watch = setInterval(() => this.#checkSilence(), WATCH_EVERY_MS);
-  /** By ascending number. */
+  /** The worker slots, by ascending number. */
   #slots: readonly WorkerSlot[];
   #phase: "starting" | "running" | "leaving" | "stopping" = "starting";
   #files: AcceptedFiles = {};
   readonly #runId = randomBytes(20).toString("hex");
   #machine: NodeId | null = null;
   #lost: readonly NodeId[] = [];
-  /** The worker that is told of the lost ones. */
+  /** The one worker that is notified of lost workers, and recovers their shards. */
   #recovering: WorkerSlot | undefined;
   #exitCode = 0;
   #isUpgradeLogged = false;
@@ -64,7 +64,7 @@ export class Supervisor {
     this.#reconcile();
   }
 
-  /** As SIGTERM to a node without workers. */
+  /** Stops all workers gracefully, as SIGTERM stops a node without workers. */
   stop(): void {
     this.#phase = "stopping";
     this.#reconcile();
@@ -80,7 +80,7 @@ export class Supervisor {
     return this.#slots.filter((slot) => slot.isRunning);
   }
 
-  /** Those that are to serve. Before `crema upgrade` that is only the first. */
+  /** The workers that should serve. Before `crema upgrade` that is only the first. */
   get #staying(): readonly WorkerSlot[] {
     return this.#slots.slice(0, this.#needsUpgrade ? 1 : this.#deps.count);
   }
@@ -93,7 +93,7 @@ export class Supervisor {
     return this.#phase === "leaving" || this.#phase === "stopping";
   }
 
-  /** Does whatever follows from the present state. Called after every event. */
+  /** Starts, retires or ends workers as the current state requires, and publishes that state. Runs after every event. */
   #reconcile(): void {
     if (this.#isEnding) this.#endWorkers();
     else for (const slot of this.#slots) if (this.#mayStart(slot)) this.#start(slot);
@@ -182,7 +182,7 @@ export class Supervisor {
     } else if (slot.number > count && slot.hasLeft && exit.code === 0) {
       this.#retired(slot);
     } else if (this.#phase === "starting" && exit.code !== null && exit.code !== 0) {
-      // It has logged why it cannot run, and another attempt would end the same way.
+      // The worker has logged why it cannot run, and another attempt would end the same way.
       log("error", `worker ${slot.number} failed to start (${how}): stopping`);
       this.#exitCode = exit.code;
       this.#phase = "stopping";

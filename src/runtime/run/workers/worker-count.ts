@@ -7,10 +7,10 @@ import { cpuQuota, memoryLimit, readIfPresent } from "../../../network/net/contr
 const MEMORY_BYTES_PER_WORKER = 512 * 1_024 ** 2;
 
 export interface MachineResources {
-  /** In the affinity mask. */
+  /** The number of cores in the process's affinity mask. */
   readonly cores: number;
   readonly memoryBytes: number;
-  /** Returns null for a file that cannot be read. */
+  /** Returns the content of a file, or null if it cannot be read. */
   read(path: string): string | null;
 }
 

@@ -1,4 +1,4 @@
-/** In a worker: its end of the channel to the parent, and what the node and its servers need to know of the other workers. */
+/** A worker's end of the IPC channel to the parent, through which its node and servers reach the other workers. */
 import { randomBytes } from "node:crypto";
 import type { Server, Socket } from "node:net";
 import { storedMachineId } from "../../../consensus/disk/worker-folders.ts";
@@ -10,7 +10,7 @@ import type { OtherWorkers, WorkerAnswers, WorkerCalls } from "../../../servers/
 import { listen } from "../../../servers/redis/listen.ts";
 import type { Launch, MachineState, ToParent, ToWorker } from "./messages.ts";
 
-/** For the other workers to release their clients, beyond the time that their drain may take. */
+/** The timeout for the other workers to release their clients, beyond the time that their drain may take. */
 const CLOSE_MS = 5_000;
 
 export type Order = "stop" | "leave" | "retire";
@@ -28,10 +28,10 @@ export class WorkerLink implements WorkerPlace, OtherWorkers {
   };
   onMachineState: () => void = () => {};
   onOrder: (order: Order) => void = () => {};
-  /** How long {@link together} waits beyond {@link CLOSE_MS}. */
+  /** The time that {@link together} waits beyond {@link CLOSE_MS}. */
   drainTimeoutMs = 0;
   #machine: NodeId | null;
-  /** The ports that wait for {@link openPorts}; null: they are open. */
+  /** The ports that wait for {@link openPorts}, or null once they are open. */
   #deferred: (() => Promise<unknown>)[] | null;
   readonly #handlers = new Map<string, (params: never) => unknown>();
   readonly #calls = new Map<number, (answers: WorkerAnswers<never>) => void>();
@@ -74,7 +74,7 @@ export class WorkerLink implements WorkerPlace, OtherWorkers {
     return this.#deferred === null;
   }
 
-  /** `dataDir`: locked by this process; null in memory mode. */
+  /** Loads or generates the machine id. `dataDir` must be locked by this process, and is null in memory mode. */
   async identifyMachine(dataDir: string | null): Promise<void> {
     const drawn = nodeId(randomBytes(8).toString("hex"));
     this.#machine ??= dataDir === null ? drawn : await storedMachineId(dataDir, drawn);
@@ -144,7 +144,6 @@ export class WorkerLink implements WorkerPlace, OtherWorkers {
   }
 }
 
-// The connection limit of a port that workers share.
 
 /**
  * Closes connections beyond `server.maxConnections`. `node:cluster` would instead return them to the parent, which offers them to

@@ -5,20 +5,20 @@ import { formatAddress, parseAddress } from "../../../foundation/base/address.ts
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../foundation/config/options.ts";
 
 const PORT_MAX = 65_535;
-/** The least that the two divided options accept. */
+/** The minimum of `changeBacklogBytes` and `snapshotBytesPerSecondMax`, which are divided among the workers. */
 const BYTES_MIN = 65_536;
 
 export interface WorkerSituation {
   readonly number: number;
   readonly count: number;
-  /** The cluster port of an earlier process with this number; null: there was none. */
+  /** The cluster port of an earlier process with this number, or null if there was none. */
   readonly boundPort: number | null;
-  /** Addresses of other workers. With any, the worker only joins. */
+  /** The addresses of other workers. If there are any, the worker only joins, and founds no cluster. */
   readonly siblings: readonly string[];
 }
 
 /**
- * Only the first worker has the machine's seeds, and so its one vote in a founding. Memory limits stay those of the machine.
+ * Returns a worker's options. Only the first has the machine's seeds, and so its vote in a founding. Memory limits stay the machine's.
  * @see replica/capacity/worker-share.ts
  */
 export function workerOptions(
@@ -45,7 +45,7 @@ export function workerOptions(
   };
 }
 
-/** Why `count` workers cannot have consecutive cluster ports; null if they can. */
+/** Returns why `count` workers cannot have consecutive cluster ports, or null if they can. */
 export function portConflict(given: Partial<NodeOptions>, count: number): string | null {
   const { port, respPort, httpPort, changesPort, sentinelPort } = { ...DEFAULT_NODE_OPTIONS, ...given };
   for (const first of [port, advertisedPort(given)?.port ?? 0])
@@ -64,7 +64,7 @@ export function portConflict(given: Partial<NodeOptions>, count: number): string
   return null;
 }
 
-/** null unless `--advertise` names a port. */
+/** Returns the address of `--advertise`, or null unless it names a port. */
 function advertisedPort({ advertise = null }: Partial<NodeOptions>) {
   return advertise === null ? null : parseAddress(advertise);
 }

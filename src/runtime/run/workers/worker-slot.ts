@@ -1,4 +1,4 @@
-/** In the parent: one worker number, through the processes that have it one after the other. */
+/** The parent's record of one worker number, across the restarts of its process. */
 
 import { Backoff } from "../../../foundation/base/backoff.ts";
 import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
@@ -8,7 +8,7 @@ const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 30_000;
 /** After a process has run this long, the next pause is the shortest again. */
 const STABLE_MS = 60_000;
-/** Far above any garbage collection. A worker that hangs keeps its connections and its shards' only copies from being served. */
+/** A worker is killed after this silence, which far exceeds any GC pause. A hung one blocks its connections and unreplicated shards. */
 const SILENCE_MS_MAX = 60_000;
 
 export interface Exit {
@@ -17,7 +17,7 @@ export interface Exit {
 }
 
 export interface WorkerProcess {
-  /** Does nothing once the process has ended. */
+  /** Sends a message to the worker, unless its process has ended. */
   send(message: ToWorker): void;
   kill(): void;
 }
@@ -29,33 +29,33 @@ export type StartProcess = (
 
 export interface SlotListener {
   onMessage(message: ToParent): void;
-  /** `state`: the last that this process reported. */
+  /** Called when the process has exited, with the last state that it reported. */
   onExit(exit: Exit, state: WorkerState | null): void;
 }
 
-/** What is known of one process. */
+/** The state of one worker process. */
 interface Run {
   readonly process: WorkerProcess;
   readonly launch: Launch;
   readonly reached: Set<ShutdownStep>;
-  /** Orders and steps that it was sent. */
+  /** The commands and shutdown steps that were sent to the process. */
   readonly sent: Set<string>;
   state: WorkerState | null;
   wasMember: boolean;
   told: string;
-  /** Both are counted by the parent's timer, so that a suspended machine does not look like a hanging worker. */
+  /** Silence and age are counted by the parent's timer, so that a suspended machine does not look like a hanging worker. */
   silentMs: number;
   ageMs: number;
 }
 
 export class WorkerSlot {
   readonly number: number;
-  /** Its folder may hold a member. */
+  /** Whether the worker's folder may hold the data of a member. */
   hasData: boolean;
   starts = 0;
-  /** Of this process or an earlier one. */
+  /** The last state that this process or an earlier one has reported. */
   lastState: WorkerState | null = null;
-  /** The cluster has everything that it held. */
+  /** Whether the worker has handed all its data over to the cluster. */
   hasLeft = false;
   #run: Run | null = null;
   #pause: NodeJS.Timeout | null = null;
@@ -86,7 +86,7 @@ export class WorkerSlot {
     return this.#run?.sent.has("leave") === true;
   }
 
-  /** It was started to join other workers, and founds no cluster. */
+  /** Whether the worker was started to join other workers, and founds no cluster. */
   get joinsSiblings(): boolean {
     return this.#run?.launch.options.bootstrap === "never";
   }
@@ -139,7 +139,7 @@ export class WorkerSlot {
     this.#run?.process.send(message);
   }
 
-  /** Sent once to each process. */
+  /** Sends a shutdown command, at most once to each process. */
   order(type: "stop" | "leave" | "retire"): void {
     this.#sendOnce(type, { type });
   }
@@ -152,7 +152,7 @@ export class WorkerSlot {
     return this.#run?.reached.has(step) === true;
   }
 
-  /** Sent if it is news to this process. */
+  /** Sends the machine's state, unless the process already has it. */
   tell(state: MachineState): void {
     const text = JSON.stringify(state);
     if (this.#run === null || this.#run.told === text) return;

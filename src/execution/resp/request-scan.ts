@@ -11,7 +11,7 @@ import {
 import { writeLatin1 } from "../../foundation/base/latin1.ts";
 import type { RespParserLimits } from "./resp-limits.ts";
 
-/** `cut-off`: well-formed and small so far, but its end has not been received. */
+/** The result of a scan. A request is `cut-off` if it is well-formed and small so far, but its end has not been received. */
 export type ScanResult = "complete" | "cut-off" | "other";
 
 const CR = 13;
@@ -79,7 +79,7 @@ export function rescanRequest(text: string, offset: number): ArgumentBytes {
   return rescanned;
 }
 
-/** Returns the arguments of such a request. They are copies, which do not keep `text` alive. */
+/** Returns the arguments of the request that was scanned at `offset`. They are copies, which do not keep `text` alive. */
 export function argumentsAt(text: string, offset: number): string[] {
   return rescanRequest(text, offset).strings();
 }

@@ -1,7 +1,7 @@
-/** Compiled scripts that are kept, the oldest first. The others are compiled again, which changes nothing but the time it takes. */
+/** A cache of compiled scripts that evicts the oldest first. An evicted script is compiled again, which costs only time. */
 import { NODE_BYTES } from "../lua/runtime/prices.ts";
 
-/** Constants and error messages keep the source alive. */
+/** The bytes counted per character of source, which constants and error messages keep alive. */
 const CHARACTER_BYTES = 2;
 const BYTES_MAX = 32 * 1024 * 1024;
 
@@ -18,7 +18,7 @@ export class CompiledCache<Compiled> {
     return this.#entries.get(key)?.compiled;
   }
 
-  /** `key` is new. The newest entry stays even if it exceeds the budget alone. */
+  /** Adds a script under `key`, which must be new. The newest entry stays even if it exceeds the budget alone. */
   add(key: string, compiled: Compiled, source: string, nodes: number): void {
     const bytes = nodes * NODE_BYTES + source.length * CHARACTER_BYTES;
     this.#bytes += bytes;

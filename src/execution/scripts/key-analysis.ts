@@ -7,9 +7,9 @@ import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import type { Expression, Statement, Variable } from "../lua/syntax/tree.ts";
 import { scriptCommand } from "./script-commands.ts";
 
-/** Parsing blocks the event loop. */
+/** Longer scripts are not analysed, because parsing blocks the event loop. */
 const SOURCE_BYTES_MAX = 16 * 1024;
-/** None of these leads to `redis`, `KEYS` or the environment. */
+/** The globals that give no access to `redis`, `KEYS` or the environment. */
 const SAFE_GLOBALS: ReadonlySet<string> = new Set(
   "ARGV assert bit cjson cmsgpack error ipairs math next pairs pcall select string struct table tonumber tostring type unpack".split(
     " ",
@@ -18,7 +18,7 @@ const SAFE_GLOBALS: ReadonlySet<string> = new Set(
 
 type Node = Expression | Statement;
 
-/** False if the script may use other keys, or if that cannot be decided. */
+/** Returns false if the script may use undeclared keys, or if that cannot be decided. */
 export function usesOnlyDeclaredKeys(source: string): boolean {
   if (source.length > SOURCE_BYTES_MAX) return false;
   try {
@@ -92,7 +92,7 @@ class KeyAnalysis {
     if (command === undefined || command.spec.findPatterns !== undefined) return false;
     if (command.spec.name === "time") return true;
     if (command.spec.firstKey === 0) return false;
-    // Of a command with several keys, any argument may be one.
+    // If a command takes several keys, any argument may be a key.
     return (command.hasOneKey ? args.slice(0, 1) : args).every((key) => {
       const variable = nameOf(key);
       if (variable !== null) this.#keyNames.add(variable);
@@ -101,7 +101,7 @@ class KeyAnalysis {
   }
 }
 
-/** The nearest nodes within `value`, which is a node, a list, a branch or a field of a table. */
+/** Returns the nearest nodes within `value`, which is a node, a list, a branch or a field of a table. */
 function childrenOf(value: object): Node[] {
   return Object.values(value).flatMap((child: unknown) => {
     if (typeof child !== "object" || child === null) return [];

@@ -1,13 +1,13 @@
-/** The first line of a script (`#!lua flags=no-writes`) or of a function library (`#!lua name=mylib`). */
+/** Parses the first line of a script (`#!lua flags=no-writes`) or of a function library (`#!lua name=mylib`). */
 
-/** The first line of a script, when it says how to run it: `#!lua flags=no-writes`. */
+/** The options that a script declares in its first line, such as `#!lua flags=no-writes`. */
 export interface ScriptHeader {
   readonly isReadOnly: boolean;
-  /** What becomes of it while the node is short of memory. `as-it-goes`: its commands that need some fail. */
+  /** The script's behaviour while the node is short of memory. With `as-it-goes`, only its commands that need memory fail. */
   readonly whenShortOfMemory: "runs" | "refused" | "as-it-goes";
 }
 
-/** What Redis knows. All but the first two change nothing here. */
+/** The script flags that Redis accepts. Only the first two have an effect here. */
 export const SCRIPT_FLAGS: ReadonlySet<string> = new Set([
   "no-writes",
   "allow-oom",
@@ -16,7 +16,7 @@ export const SCRIPT_FLAGS: ReadonlySet<string> = new Set([
   "allow-cross-slot-keys",
 ]);
 
-/** The header of `source`, or why it is wrong. */
+/** Returns the header of `source`, or an error message if it is invalid. */
 export function readHeader(source: string): ScriptHeader | string {
   if (!source.startsWith("#!")) return { isReadOnly: false, whenShortOfMemory: "as-it-goes" };
   const [line = ""] = source.split("\n", 1);
@@ -35,7 +35,7 @@ export function readHeader(source: string): ScriptHeader | string {
   return headerOf(flags);
 }
 
-/** What a script or function says of itself by its flags. */
+/** Returns the header that the flags of a script or function declare. */
 export function headerOf(flags: ReadonlySet<string>): ScriptHeader {
   const isReadOnly = flags.has("no-writes");
   return { isReadOnly, whenShortOfMemory: isReadOnly || flags.has("allow-oom") ? "runs" : "refused" };
@@ -43,16 +43,15 @@ export function headerOf(flags: ReadonlySet<string>): ScriptHeader {
 
 const NAME = /^[A-Za-z0-9_]+$/;
 
-/** Of functions as well. */
+/** The error message for an invalid name of a library or function. */
 export const WRONG_NAME =
   "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long";
 
-/** The first line of a library of functions, which names it: `#!lua name=mylib`. */
 export function isLibraryName(name: string): boolean {
   return NAME.test(name);
 }
 
-/** The name of the library that `source` describes, or why it has none. */
+/** Returns the library name from the first line of `source` (`#!lua name=mylib`), or an error message. */
 export function readLibraryHeader(source: string): { readonly name: string } | { readonly refusal: string } {
   if (!source.startsWith("#!")) return { refusal: "ERR Missing library metadata" };
   const end = source.indexOf("\n");
@@ -72,7 +71,7 @@ export function readLibraryHeader(source: string): { readonly name: string } | {
   return isLibraryName(name) ? { name } : { refusal: `ERR ${WRONG_NAME}` };
 }
 
-/** Quotes keep what belongs together, and go. */
+/** Splits `line` at whitespace outside double quotes, and removes the quotes. */
 function wordsOf(line: string): readonly string[] {
   const words = line.match(/(?:[^\s"]|"[^"]*")+/g) ?? [];
   return words.map((word) => word.replaceAll('"', ""));

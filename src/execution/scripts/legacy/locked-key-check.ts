@@ -12,7 +12,7 @@ export class LockedKeyCheck {
     this.#declared = new Set(declaredKeys);
   }
 
-  /** The error of a command on `key`; null if the script may use the key. */
+  /** Returns the error for a command on `key`, or null if the script may use the key. */
   refusalOf(key: string): string | null {
     return this.#shard.isClaimed(key) && !this.#declared.has(key) ? LOCKED : null;
   }

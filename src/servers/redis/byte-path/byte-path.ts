@@ -66,7 +66,7 @@ export class BytePath implements RingOwner {
   /** The arrival time of the bytes that are being parsed. */
   #arrivedMs = 0;
   #writerBytesMax = 0;
-  /** How often a write has deferred these bytes. */
+  /** The number of times that a write has deferred the current input. */
   #waits = 0;
   /** The arrival time of the oldest request whose reply is in the output and has not been sent; -1 if there is none. */
   #unsentSinceMs = -1;
@@ -82,7 +82,7 @@ export class BytePath implements RingOwner {
     this.#owner = owner;
   }
 
-  /** Received bytes are about to be parsed. `isResumed`: they begin with a deferred request. */
+  /** Prepares to parse received bytes. `isResumed` says that they begin with a deferred request. */
   beginInput(arrivedMs: number, isResumed: boolean): void {
     if (!isResumed) this.#waits = 0;
     this.#arrivedMs = arrivedMs;
@@ -101,12 +101,12 @@ export class BytePath implements RingOwner {
     return this.#ring.first?.startedMs === this.#unsentSinceMs;
   }
 
-  /** The output has been given to the socket. */
+  /** Records that the output has been given to the socket. */
   onSent(): void {
     this.#unsentSinceMs = -1;
   }
 
-  /** Starts the request in `args`; with any other verdict it has not started. A request is deferred only while the ring has others. */
+  /** Starts the request in `args` if the result is `taken`. A request is deferred only while the ring has others. */
   take(args: ArgumentBytes): ByteVerdict {
     const client = this.#client;
     if (this.queue.size !== 0 || !isPlain(client)) return "declined";
@@ -224,12 +224,12 @@ export class BytePath implements RingOwner {
     return true;
   }
 
-  /** An occasional wait is cheaper than the general path, which can also log the reads whose cost this node cannot check. */
+  /** Defers or declines a write. An occasional wait is cheaper than the general path, which can also log reads of unknown cost. */
   #wait({ offset, end }: ArgumentBytes): ByteVerdict {
     return this.#waits++ >= WAITS_MAX && end - offset <= LOGGED_REPLY_BYTES_MAX ? "declined" : "deferred";
   }
 
-  /** Must be called before the queue takes a request, and before the connection ends. */
+  /** Moves the ring's requests to the queue. Must be called before the queue takes a request, and before the connection ends. */
   handOver(): void {
     this.endInput();
     this.#ring.handOver();

@@ -33,7 +33,7 @@ export type SlotKind = "read" | "following-read" | "logged-read" | "write" | "sc
 
 export interface RingOwner {
   readonly queue: Pick<RequestQueue, "noteAnswerSize" | "turnTimeMs">;
-  /** The oldest request without a reply in the output has got its reply. */
+  /** Called when the oldest request without a reply in the output has got its reply. */
   onNextSettled(): void;
   /** Copies the reply of `slot` to the output, if all earlier ones can be written. Returns its size, or 0 if it was not copied. */
   copyReply(slot: RingSlot, source: StringSource, shard: ShardId): number;
@@ -56,16 +56,16 @@ export class RingSlot implements ReplySink {
   /** The request as it was received lies at `offset` of `source`. */
   source = "";
   offset = 0;
-  /** Monotonic time of arrival, and of the reply if it had to wait for earlier ones; else 0. */
+  /** The monotonic times of arrival and reply. `answeredMs` is 0 unless the reply had to wait for earlier ones. */
   startedMs = 0;
   answeredMs = 0;
-  /** A write leaves its keys out if no read precedes it, unless its connection reads locally. */
+  /** The hashes of the keys. A write omits them if no read precedes it, unless its connection reads locally. */
   readonly keys = new KeyHashes();
   isSettled = false;
   value: Reply = null;
   /** The size of the reply if it was copied to the output instead of being kept in `value`; otherwise 0. */
   copiedBytes = 0;
-  /** Set by a hand-over, after which the slot only passes its outcome on. */
+  /** The sink in the queue after a hand-over. The slot then only passes its outcome on. */
   successor: ReplySink | null = null;
 
   constructor(ring: RequestRing) {
@@ -121,11 +121,11 @@ export class RingSlot implements ReplySink {
 
 export class RequestRing {
   size = 0;
-  /** How many of its requests have no reply yet. */
+  /** The number of requests that have no reply yet. */
   unsettled = 0;
-  /** How many of its oldest requests have their replies in the output. */
+  /** The number of oldest requests whose replies are in the output. */
   written = 0;
-  /** How many of its unanswered requests are reads without a place in the log. */
+  /** The number of unanswered reads without a place in the log. */
   reads = 0;
   readonly owner: RingOwner;
   /** The number of slots is 0 or a power of two. */

@@ -7,7 +7,7 @@ import type { Reply } from "../../../storage/shard/reply.ts";
 import type { Request } from "../request.ts";
 import type { RespServices } from "../resp-services.ts";
 
-/** A shard without a leader must not hold up scripts for the others. */
+/** The timeout per shard. A shard without a leader must not hold up scripts for the others. */
 const TIMEOUT_MS = 500;
 
 /** Calls `proceed` when the scripts called `names` are on all shards, as far as any has them; at once if none needs a lookup. */

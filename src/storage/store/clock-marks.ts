@@ -1,6 +1,6 @@
 /**
- * How a shard's machine time related to the clocks of its replicas' nodes at one moment. A later leader reads the same clocks again to learn how
- * much time has passed while nobody counted it. Each clock is compared only with itself, so clocks need not agree.
+ * Clock marks record how a shard's machine time related to the clocks of its replicas' nodes at one moment. A later leader reads the same
+ * clocks again to learn how much time has passed while nobody counted it. Each clock is compared only with itself, so clocks need not agree.
  * @see docs/decisions/0007-machine-time.md
  */
 import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";

@@ -4,7 +4,7 @@
  */
 import type { Category, KeyAccess } from "../../../foundation/base/categories.ts";
 
-/** As COMMAND INFO reports them. */
+/** The flags of a command, as COMMAND INFO reports them. */
 export type CommandFlag =
   | "admin"
   | "blocking"
@@ -58,7 +58,7 @@ export type KeyFlagsSpec =
 export type FindPositions = (args: readonly string[]) => readonly number[];
 
 export interface CommandDescription {
-  /** Lower case. */
+  /** The command's name in lower case. */
   readonly name: string;
   /** The number of arguments including the name; -n means at least n. */
   readonly arity: number;
@@ -68,13 +68,13 @@ export interface CommandDescription {
   readonly categories?: readonly Category[];
   /** The arguments after the name, in the notation of `src/servers/redis/syntax.ts`. */
   readonly syntax: string;
-  /** For COMMAND DOCS and the reference. */
+  /** A short description for COMMAND DOCS and the reference. */
   readonly summary: string;
-  /** How it differs from Redis, in Markdown, for the reference. The reference adds what follows from other fields. */
+  /** The differences from Redis, in Markdown, for the reference. The reference adds what follows from other fields. */
   readonly differences?: string | undefined;
-  /** The cluster version that it needs, from `SINCE`. Absent: every version. */
+  /** The cluster version that the command needs, from `SINCE`. Without it, the command works in every version. */
   readonly since?: number;
-  /** Finds patterns of further keys that it reads, each with an asterisk. These keys must be on the same shard. */
+  /** Finds patterns of further keys that the command reads, each with an asterisk. These keys must be on the same shard. */
   readonly findPatterns?: FindPositions;
 }
 
@@ -87,7 +87,7 @@ export interface KeyLayout {
   readonly keyStep: number;
   /** Finds all keys, if their positions depend on other arguments. */
   readonly findKeys: FindPositions | undefined;
-  /** null for a command without keys. */
+  /** The way in which the command uses its keys, or null if it has none. */
   readonly keyFlags: KeyFlagsSpec | null;
   /** Replaces the permission that follows from `keyFlags`. */
   readonly keyAccess: KeyAccess | undefined;
@@ -100,12 +100,12 @@ export function arityAllows(arity: number, count: number): boolean {
   return arity >= 0 ? count === arity : count >= -arity;
 }
 
-/** The position of the last key, or of the last argument if `args` is too short. */
+/** Returns the position of the last key, or of the last argument if `args` is too short. */
 export function lastKeyOf({ lastKey }: KeyLayout, args: readonly string[]): number {
   return lastKey < 0 ? args.length + lastKey : Math.min(lastKey, args.length - 1);
 }
 
-/** The positions of the keys of a command that has keys, in ascending order. */
+/** Returns the positions of the keys of a command that has keys, in ascending order. */
 export function keyPositions(layout: KeyLayout, args: readonly string[]): readonly number[] {
   if (layout.findKeys !== undefined) return layout.findKeys(args);
   const { firstKey, lastKey, keyStep } = layout;

@@ -8,14 +8,14 @@ import { EFFORT_OF_MEMBER } from "./incremental.ts";
 import type { ShardCommand } from "./shard-command.ts";
 import { type CommandInvocation, ShardContext } from "./shard-context.ts";
 
-/** The steps that a command is charged before it starts. It may charge more while it runs. */
+/** Returns the steps that a command is charged before it starts. It may charge more while it runs. */
 export function priceOf(spec: ShardCommand, call: ShardContext): number {
   if (spec.price !== undefined) return spec.price(call);
   // Commands refuse more members than this by themselves, with an error that names the alternative.
   return Math.min(spec.effort?.(call) ?? 0, MEMBERS_AT_ONCE_MAX * EFFORT_OF_MEMBER) * STEPS_PER_RETURNED;
 }
 
-/** `writes`: as in {@link ShardContext}. Uses the result that was computed in advance if there is one and it still holds. */
+/** Charges and runs a command, or uses its precomputed result if that is still valid. `writes` is passed to {@link ShardContext}. */
 export function runCall(
   shard: ShardState,
   spec: ShardCommand,

@@ -10,7 +10,7 @@ import type { TransactionId } from "../transactions/transaction-id.ts";
 import type { SetSpans, ShardObserver } from "./shard-observer.ts";
 
 export class ObserverList implements Required<ShardObserver> {
-  /** Replaced instead of changed, so that an observer can be removed during a call. */
+  /** The array is replaced instead of changed, so that an observer can be removed during a call. */
   #all: readonly ShardObserver[] = [];
   #acceptsEncodedSets = true;
 
@@ -27,7 +27,7 @@ export class ObserverList implements Required<ShardObserver> {
     this.#replace([...this.#all, observer]);
   }
 
-  /** Does nothing if `observer` is not in the list. */
+  /** Removes `observer` if it is in the list. */
   remove(observer: ShardObserver): void {
     this.#replace(this.#all.filter((each) => each !== observer));
   }

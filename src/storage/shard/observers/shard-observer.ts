@@ -12,7 +12,7 @@ import type { Reply } from "../reply.ts";
 import type { Session } from "../sessions/session.ts";
 import type { TransactionId } from "../transactions/transaction-id.ts";
 
-/** Where the key and the value of a SET lie in its log entry. */
+/** The positions of the key and the value of a SET in its log entry. */
 export interface SetSpans {
   readonly data: Uint8Array;
   readonly keyStart: number;
@@ -36,7 +36,8 @@ export interface ShardObserver {
   changed?(change: Change): void;
   /**
    * Replaces all other calls for a SET that was applied from its bytes. The shard takes that fast path only while every observer has this
-   * method. `view` is on the bytes of the entry, and `expiresAtMs` is machine time; null: never. `isNew` says that the key was absent.
+   * method. `view` is on the bytes of the entry, and `expiresAtMs` is machine time, or null without an expiry. `isNew` says that the key was
+   * absent.
    */
   appliedEncodedSet?(
     set: SetSpans,
@@ -48,7 +49,7 @@ export interface ShardObserver {
   expiryChanged?(key: string): void;
   /** Follows the change by which a hash has lost some of its fields to expiry. */
   fieldsExpired?(key: string, fields: readonly string[]): void;
-  /** A keyspace event that has no revision. */
+  /** Reports a keyspace event that has no revision. */
   noted?(key: string, note: KeyNote): void;
   /** A script or transaction has published `message`. */
   published?(message: Message): void;
@@ -57,7 +58,7 @@ export interface ShardObserver {
   /** A forced recovery has made earlier revisions meaningless. */
   historyLost?(): void;
 
-  /** The changes since the last call were made by `op`; null: by nothing that a client can request. */
+  /** The changes since the last call were made by `op`, which is null for work that no client can request. */
   applied?(op: { readonly type: string } | null, reply: Reply): void;
   /** The operations since the last call were one atomic command, script or transaction. */
   commandEnded?(): void;

@@ -11,12 +11,12 @@ import type { LogOpSpec } from "../log-op-spec.ts";
 import { callOp } from "./call.ts";
 
 /**
- * A call that waits if it finds nothing. Reply: that of the call, or null: then it waits under its ticket, and `wait-news` tells when it has its
- * answer. Needs `SINCE.blocking`.
+ * Runs a blocking command. The reply is that of the command, or null if it blocks. It then waits under its ticket, and a `wait-news` query
+ * reports when it has its answer. Needs `SINCE.blocking`.
  */
 export interface WaitOp extends CommandInvocation {
   readonly type: "wait";
-  /** The life of the node that asks. */
+  /** The boot nonce of the requesting node's instance. */
   readonly owner: BootNonce;
   /** A number that the owner has never used on this shard, above 0. */
   readonly ticket: number;
@@ -65,15 +65,16 @@ export const waitOp: LogOpSpec<WaitOp> = {
 };
 
 /**
- * Ends calls that wait, and forgets their answers. Reply for each: null if it had none, 0 if the shard does not know it, else its answer as the only
- * member of an array. With `SINCE.resumedStreamReads` also `[null, args]`: as 0, and the call continues with these arguments. Needs `SINCE.blocking`.
+ * Ends blocked calls and forgets their answers. The reply for each is null if it had no answer, 0 if the shard does not know it, or an array of
+ * just its answer. With `SINCE.resumedStreamReads`, `[null, args]` means an unknown call that continues with these arguments. Needs
+ * `SINCE.blocking`.
  */
 export interface EndWaitsOp {
   readonly type: "end-waits";
   readonly owner: BootNonce;
-  /** Empty: all of the owner. */
+  /** The tickets of the calls to end. An empty list ends all calls of the owner. */
   readonly tickets: readonly number[];
-  /** Nobody will get the answers: what was taken for them is put back. */
+  /** Whether the elements that were popped for the calls are put back, because no client will get the answers. */
   readonly givesBack: boolean;
 }
 
@@ -104,13 +105,13 @@ export const endWaitsOp: LogOpSpec<EndWaitsOp> = {
 };
 
 /**
- * Proposed only by the leader: ends what waits for a node that asks for no news any more, and puts back what was taken for it. Reply: how many calls
- * it were, or null: nothing was done, because a transaction locks their keys. Needs `SINCE.blocking`.
+ * Ends the blocked calls of a node that no longer polls, and puts back what was popped for them. Only the leader proposes it. The reply is the
+ * number of calls, or null if nothing was done because a transaction locks their keys. Needs `SINCE.blocking`.
  */
 export interface DropWaitsOp {
   readonly type: "drop-waits";
   readonly owner: BootNonce;
-  /** It is not certain that the node is dead: only those are ended that it can begin anew, as if nothing had happened. */
+  /** Whether the node may still be alive. If so, only the calls that it can transparently restart are ended. */
   readonly mayLive: boolean;
 }
 

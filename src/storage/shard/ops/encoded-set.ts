@@ -17,7 +17,7 @@ const VALUE_BYTES_MAX = 2 ** 14 - 1;
 const TTL_BYTES_MAX = 7;
 /** Hashing reads this far beyond a key. */
 const OVERREAD_BYTES = 4;
-/** Lookups whose cache misses overlap. */
+/** The number of lookups that are prefetched together, so that their cache misses overlap. */
 const PREFETCHED_MAX = 32;
 
 export class EncodedSet implements SessionOp {
@@ -33,7 +33,7 @@ export class EncodedSet implements SessionOp {
   ttlMs = NO_TTL;
   /** The offset behind the command. */
   end = 0;
-  /** Of the key; set by {@link EncodedSets}. */
+  /** The hash of the key, which {@link EncodedSets} sets. */
   hash = 0;
 
   private constructor(session: number, sequence: number, lowWater: number, data: Uint8Array) {
@@ -43,7 +43,7 @@ export class EncodedSet implements SessionOp {
     this.data = data;
   }
 
-  /** The operation whose tag is at `at` of `data`; null if it is any other than a valid, unconditional SET with a short key and value. */
+  /** Reads the operation at offset `at`. Returns null unless it is a valid, unconditional SET with a short key and value. */
   static read(
     session: number,
     sequence: number,
@@ -103,7 +103,7 @@ export class EncodedSets {
   readonly #shard: ShardState;
   /** The commands of the current entry. */
   #commands = NO_COMMANDS;
-  /** Of the entry's bytes; null before its first SET. */
+  /** A view of the entry's bytes, or null before its first SET. */
   #view: DataView | null = null;
   /** SETs before this position have their hash. */
   #hashedTo = 0;
@@ -148,7 +148,7 @@ export class EncodedSets {
     return version;
   }
 
-  /** For a new key, or a value that does not fit into the record of its key. */
+  /** Stores a new key, or a value that does not fit into its key's record. Returns false if the SET has to be decoded. */
   #store(set: EncodedSet, exists: boolean, version: number, expiresAtMs: number): boolean {
     const shard = this.#shard;
     const { keyspace } = shard;

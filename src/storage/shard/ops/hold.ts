@@ -10,9 +10,9 @@ import type { LogOpSpec } from "../log-op-spec.ts";
  */
 export interface HoldOp {
   readonly type: "hold";
-  /** Empty: the whole shard. */
+  /** The keys to lock. An empty list locks the whole shard. */
   readonly keys: readonly string[];
-  /** This shard decides the transaction, so its `commit` takes the locks over. */
+  /** Whether this shard decides the transaction, so its `commit` takes the locks over. */
   readonly isDeciding: boolean;
 }
 

@@ -13,11 +13,11 @@ import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 export interface PutValueOp extends WithMoment {
   readonly type: "put-value";
   readonly key: string;
-  /** null removes the key. */
+  /** The new value, or null to remove the key. */
   readonly value: StoredValue | null;
-  /** As in `set`. */
+  /** The time to live, or `NO_TTL` to remove the expiry, or `KEEP_TTL` to keep it. */
   readonly ttlMs: number;
-  /** The keyspace event of that command; absent: `set` or `del`. */
+  /** The keyspace event of the cross-shard command. The default is `set` or `del`. */
   readonly event?: string | undefined;
 }
 

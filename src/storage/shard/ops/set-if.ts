@@ -5,11 +5,11 @@ import { wholeString } from "../string-values.ts";
 import { COMPARISONS, comparisonSteps, passes, type ValueTest } from "../value-test.ts";
 import { type SetOp, setOp } from "./set.ts";
 
-/** Applies `set` if the key's string passes the test. Reply: as that of `set`. Needs `SINCE.commandsOfVersion3`. */
+/** Applies `set` if the key's string passes the test. The reply is that of `set`. Needs `SINCE.commandsOfVersion3`. */
 export interface SetIfOp extends ValueTest {
   readonly type: "set-if";
   readonly set: SetOp;
-  /** The expiry of `set` has passed, so the key is removed instead. */
+  /** Whether the expiry of `set` has passed, so the key is removed instead. */
   readonly isOver: boolean;
 }
 

@@ -23,9 +23,9 @@ export interface SetManyExpiringOp extends WithMoment {
   readonly type: "set-many-expiring";
   readonly pairs: SetManyOp["pairs"];
   readonly condition: (typeof CONDITIONS)[number];
-  /** As in `set`. */
+  /** The time to live, or `NO_TTL` to remove the expiry, or `KEEP_TTL` to keep it. */
   readonly ttlMs: number;
-  /** The expiry has passed, so the keys are removed instead. */
+  /** Whether the expiry has passed, so the keys are removed instead. */
   readonly isOver: boolean;
 }
 

@@ -14,7 +14,7 @@ import type { ShardState } from "../shard-state.ts";
 const STEPS_PER_REMOVED_KEY = 2;
 
 interface PreImage {
-  /** null: the detached record still holds it. */
+  /** The former value, or null if the detached record still holds it. */
   value: StoredValue | null;
   readonly version: number;
   readonly expiresAtMs: number;
@@ -25,19 +25,19 @@ interface PreImage {
 
 export class UndoJournal implements ShardObserver {
   readonly #shard: ShardState;
-  /** A flush replaces the keyspace. Later changes need no record, because a rollback discards the new one. */
+  /** The original keyspace. Changes after a flush has replaced it need no record, because a rollback discards the new one. */
   readonly #keyspace: Keyspace;
   readonly #libraries: ShardState["libraries"];
   readonly #scripts: ShardState["scripts"];
   readonly #revision: number;
   readonly #rollBackObservers: () => void;
-  /** null: the key was absent. */
+  /** The former state of each changed key, or null if the key was absent. */
   readonly #before = new Map<string, PreImage | null>();
   #removals = 0;
   /** The creation revision at which the last walk over the keys ended. */
   #walkedTo = 0;
 
-  /** Starts to record. `restoresScripts`: changes of the script cache are undone too, at the price of a copy. */
+  /** Starts to record. With `restoresScripts`, changes of the script cache are undone too, at the price of a copy. */
   constructor(shard: ShardState, restoresScripts = false) {
     this.#shard = shard;
     this.#keyspace = shard.keyspace;
@@ -108,8 +108,8 @@ export function hasOpenJournal({ observers }: ShardState): boolean {
 }
 
 /**
- * The price of passing the keys that an open journal retains, for a walk between two creation revisions. Walks that continue each other pass
- * each key once, which its removal has paid for.
+ * Returns the price of passing the keys that an open journal retains, for a walk between two creation revisions. Walks that continue each other
+ * pass each key once, which its removal has paid for.
  */
 export function removedKeySteps(shard: ShardState, from = 0, to = Number.POSITIVE_INFINITY): number {
   if (!shard.entry.allows(SINCE.atomicLimits)) return 0;

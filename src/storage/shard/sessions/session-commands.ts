@@ -30,7 +30,7 @@ export class SessionCommands {
     this.#sets = new EncodedSets(shard);
   }
 
-  /** An entry with `commands` begins. */
+  /** Prepares to apply the `commands` of an entry. */
   begin(commands: readonly SessionOp[]): void {
     this.#sets.begin(commands);
   }
@@ -80,7 +80,7 @@ export class SessionCommands {
     return reply;
   }
 
-  /** As `#applyOne`, which decodes the SET if it cannot be applied from its bytes. */
+  /** Applies a SET from its bytes, or falls back to `#applyOne`, which decodes it. */
   #applyEncoded(index: LogIndex, sent: EncodedSet): Reply | LateReply {
     const session = this.#shard.sessions.find(sent.session);
     if (session === undefined) return this.#refuse("session-expired");
@@ -120,7 +120,7 @@ export class SessionCommands {
     return reply;
   }
 
-  /** The refusal of a command that belongs to another shard, or may. The session remembers it. */
+  /** Returns the refusal of a command that may belong to another shard, and stores it in the session. Otherwise returns null. */
   #refusalOf(session: Session | undefined, sequence: number, spec: AnyLogOpSpec, command: LogOp): Reply {
     const shard = this.#shard;
     let reply: Reply;
@@ -134,7 +134,7 @@ export class SessionCommands {
     return reply;
   }
 
-  /** What a command is answered that must not be applied, or not again; undefined: it is to be applied. */
+  /** Returns the stored reply of a repeated command, or the session's refusal. Returns undefined if the command is to be applied. */
   #knownReply(
     index: LogIndex,
     session: Session,

@@ -1,5 +1,5 @@
 /**
- * When the fields of one hash expire. As with keys, a field has a deadline in machine time, which decides, and a time since 1970, which is
+ * The expiry times of the fields of one hash. As with keys, a field has a deadline in machine time, which decides, and a time since 1970, which is
  * reported. Deadlines are stored with the shard's epoch added, so that both are usually one number.
  * @see docs/decisions/0007-machine-time.md
  */
@@ -16,7 +16,7 @@ const SKEW_BYTES = 10;
 export class FieldExpiries {
   /** Milliseconds since 1970 at machine time 0. It stays when the shard's wall clock changes. */
   epochMs: number;
-  /** Further parts of the hash are to come. Until then no field expires, so that each part finds the fields of those before it. */
+  /** Whether more parts of the hash are to come. Until then no field expires, so that each part finds the fields of earlier ones. */
   isPartial = false;
   readonly #seed: number;
   /** Deadlines plus {@link FieldExpiries.epochMs}. */
@@ -24,7 +24,7 @@ export class FieldExpiries {
   /** Reported time minus end, for fields that got their expiry under another epoch. */
   #skews: TextTable | null = null;
   #bytes = BASE_BYTES;
-  /** null: not looked up since the last change. */
+  /** The cached minimum of `#ends`, or null if it was not looked up since the last change. */
   #firstEndMs: number | null = null;
 
   constructor(seed: number, epochMs: number) {
@@ -73,7 +73,7 @@ export class FieldExpiries {
     if (this.#skews.set(field, String(momentMs - endMs))) this.#bytes += field.length + SKEW_BYTES;
   }
 
-  /** Returns whether the field had an expiry. */
+  /** Removes the expiry of `field`, and returns whether it had one. */
   delete(field: string): boolean {
     if (!this.#ends.delete(field)) return false;
     this.#bytes -= 2 * field.length + FIELD_BYTES;
@@ -82,7 +82,7 @@ export class FieldExpiries {
     return true;
   }
 
-  /** How many fields have expired at machine time `nowMs`. */
+  /** Returns how many fields have expired at machine time `nowMs`. */
   countDue(nowMs: number): number {
     return this.nextMs > nowMs ? 0 : this.#ends.countBelow(nowMs + this.epochMs, true);
   }

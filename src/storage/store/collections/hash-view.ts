@@ -7,17 +7,17 @@ import type { MemberPart } from "./member-page.ts";
 
 const DELETION_LOOKUPS = 4;
 
-/** What a read sees of `value` at machine time `nowMs`. It must not be changed, and is valid until `value` is. */
+/** Returns `value` as a read sees it at machine time `nowMs`. The result is read-only, and is valid until `value` changes. */
 export function visibleAt<Value>(value: Value, nowMs: number): Value | Hash {
   return value instanceof Hash && value.nextExpiryMs <= nowMs ? new HashView(value, nowMs) : value;
 }
 
-/** `hash`, or a copy of it from which {@link Hash.draw} needs few attempts. */
+/** Returns `hash`, or a copy of it from which {@link Hash.draw} needs few attempts. */
 export function* drawable(hash: Hash): Work<Hash> {
   return hash instanceof HashView && hash.hiddenCount > hash.size ? yield* hash.copying() : hash;
 }
 
-/** Bytes of the field names that reads of `value` have looked up since the last call. Only a view does that. */
+/** Returns the bytes of the field names that reads of `value` have looked up since the last call. Only a view does that. */
 export function takeCheckedBytes(value: unknown): number {
   if (!(value instanceof HashView)) return 0;
   const bytes = value.checkedBytes;
@@ -105,7 +105,7 @@ class HashView extends Hash {
     return next;
   }
 
-  /** A hash of its own, without the hidden fields. */
+  /** Returns an independent copy of the hash, without the expired fields. */
   *copying(): Work<Hash> {
     const copy = this.#stored.copy();
     while (copy.nextExpiryMs <= this.#nowMs) {

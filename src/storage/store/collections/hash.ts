@@ -9,7 +9,7 @@ import { FieldExpiries } from "./field-expiries.ts";
 import { type TableShape, TextTable } from "./text-table.ts";
 
 const HASH: TableShape = { width: 2, smallMembersMax: 128, smallBytesMax: 64 };
-/** Stored in front of a hash with expiries, where any other has its seed. */
+/** The marker that is stored in front of a hash with expiries, where any other has its seed. */
 const WITH_EXPIRIES = 2 ** 32;
 
 /** The latest time at which a field can expire, in milliseconds since 1970, as in Redis. */
@@ -33,7 +33,7 @@ export class Hash extends TextTable {
     return this.#expiries !== null;
   }
 
-  /** Expired fields that a view leaves out. */
+  /** The number of expired fields that a view leaves out. */
   get hiddenCount(): number {
     return 0;
   }
@@ -43,7 +43,7 @@ export class Hash extends TextTable {
     return this.#expiries === null ? Number.POSITIVE_INFINITY : this.#expiries.nextMs;
   }
 
-  /** Also removes the field's expiry. */
+  /** Sets a field and removes its expiry. */
   override set(field: string, value = ""): boolean {
     if (this.#expiries !== null) this.persist(field);
     return super.set(field, value);
@@ -54,7 +54,7 @@ export class Hash extends TextTable {
     return super.setPairs(texts, from, end);
   }
 
-  /** As {@link Hash.set}, but the field keeps its expiry. */
+  /** Sets a field and keeps its expiry. */
   update(field: string, value: string): boolean {
     return super.set(field, value);
   }
@@ -65,8 +65,8 @@ export class Hash extends TextTable {
   }
 
   /**
-   * Lets an existing field expire at `momentMs` since 1970, which may have passed. `shardEpochMs`: of the shard which holds the hash. Leave it
-   * out for a hash that is not stored yet.
+   * Lets an existing field expire at `momentMs` since 1970, which may have passed. `shardEpochMs` is the epoch of the shard which holds the
+   * hash. Leave it out for a hash that is not stored yet.
    */
   expireAt(field: string, momentMs: number, shardEpochMs?: number): void {
     const epochMs = shardEpochMs ?? this.#expiries?.epochMs ?? 0;
@@ -84,12 +84,12 @@ export class Hash extends TextTable {
     return true;
   }
 
-  /** When the field expires, in milliseconds since 1970; undefined: never, or there is no such field. */
+  /** Returns the field's expiry in milliseconds since 1970, or undefined if it has none or does not exist. */
   momentOf(field: string): number | undefined {
     return this.#expiries?.momentOf(field);
   }
 
-  /** The same in machine time. */
+  /** Returns the field's expiry in machine time, or undefined if it has none or does not exist. */
   deadlineOf(field: string): number | undefined {
     return this.#expiries?.deadlineOf(field);
   }
@@ -103,14 +103,14 @@ export class Hash extends TextTable {
     return this.#expiries?.countDue(nowMs) ?? 0;
   }
 
-  /** Up to `max` fields that have expired at `nowMs`, in the same order on every replica. */
+  /** Returns up to `max` fields that have expired at `nowMs`, in the same order on every replica. */
   dueFields(nowMs: number, max: number): string[] {
     const fields: string[] = [];
     this.#expiries?.visitFirst(Math.min(max, this.countDue(nowMs)), (field) => void fields.push(field));
     return fields;
   }
 
-  /** The hash comes from elsewhere, and is now stored in a shard whose epoch is `epochMs`. */
+  /** Recomputes the deadlines of a hash that comes from elsewhere, for a shard whose epoch is `epochMs`. */
   rebase(epochMs: number): void {
     this.#expiries?.rebase(epochMs);
   }
@@ -126,7 +126,7 @@ export class Hash extends TextTable {
     return copy;
   }
 
-  /** Each part has the expiries of its own fields. A hash that is put together from parts lets no field expire before the last one. */
+  /** Splits the hash into parts with their own fields' expiries. When they are joined, no field expires before the last part. */
   override *split(bytesMax: number): Generator<Hash, void> {
     const expiries = this.#expiries;
     const parts = super.split(Math.floor((bytesMax * super.bytes) / this.bytes)) as Generator<Hash, void>;
@@ -154,7 +154,7 @@ export class Hash extends TextTable {
     this.#dropUnusedExpiries();
   }
 
-  /** The fields of `other` keep their times since 1970. */
+  /** Adds the fields of `other`, which keep their expiry times since 1970. */
   override *merge(other: Hash): Work<void> {
     yield* super.merge(other);
     if (!other.hasExpiries) return;
@@ -173,7 +173,7 @@ export class Hash extends TextTable {
     this.#expiries?.digest(hash);
   }
 
-  /** With expiries: the marker, the table, the epoch, and for each field in order its time since 1970 and its skew, or 0. */
+  /** Encodes the hash. With expiries it writes the marker, the table, the epoch, and each field's time since 1970 and skew, or 0. */
   override write(writer: ValueWriter): void {
     const expiries = this.#expiries;
     if (expiries !== null) writer.varint(WITH_EXPIRIES);
@@ -227,7 +227,7 @@ export function isExpiringHash(value: unknown): value is Hash & { readonly hasEx
   return value instanceof Hash && value.hasExpiries;
 }
 
-/** Keeps the ends and skews, also if the epochs differ. */
+/** Copies the expiries of `fields`. Their ends and skews stay the same, even if the epochs differ. */
 function copyExpiries(fields: readonly string[], from: FieldExpiries, to: FieldExpiries): void {
   for (const field of fields) {
     const deadlineMs = from.deadlineOf(field);

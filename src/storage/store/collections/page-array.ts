@@ -13,7 +13,7 @@ const LENGTH_BYTES = 2;
 const PAGE_BYTES_MAX = 0xffff;
 const NOTHING_SEALED = new Uint8Array(0);
 
-/** Shared by the arrays of one collection. */
+/** The totals that are shared by the arrays of one collection. */
 export interface SealedTotal {
   /** Bytes of the pages that are sealed. */
   bytes: number;
@@ -21,10 +21,10 @@ export interface SealedTotal {
   readonly bytesMin: number;
 }
 
-/** Only strings are sealed. `Other` stands for the objects that lie between them. */
+/** An array of pages. Only strings are sealed. `Other` stands for the objects that lie between them. */
 export class PageArray<Other extends object> {
   readonly #total: SealedTotal;
-  /** A number is the offset of a sealed page. */
+  /** The elements. A number is the offset of a sealed page. */
   #shared = new SharedItems<string | Other | number>();
   #sealed = NOTHING_SEALED;
   /** The part of the buffer that is still referred to. */
@@ -48,14 +48,14 @@ export class PageArray<Other extends object> {
     return typeof this.#shared.items[at] === "object";
   }
 
-  /** The elements from `from` on. */
+  /** Returns the elements from `from` on. */
   slice(from: number): (string | Other)[] {
     const pages: (string | Other)[] = [];
     for (let at = from; at < this.length; at++) pages.push(this.get(at));
     return pages;
   }
 
-  /** `at`: 0 .. length-1. */
+  /** Returns the element at index `at`, which must be within the array. */
   get(at: number): string | Other {
     const item = this.#shared.items[at] as string | Other | number;
     return typeof item === "number"
@@ -85,7 +85,7 @@ export class PageArray<Other extends object> {
     this.#sealIfDue();
   }
 
-  /** The array as it is now, for the collection that `total` belongs to, which has counted its sealed pages already. */
+  /** Returns a copy for the collection that owns `total`. That total must already include the sealed pages. */
   copy(total: SealedTotal): PageArray<Other> {
     const copy = new PageArray<Other>(total);
     copy.#shared = this.#shared.copy();
@@ -95,7 +95,7 @@ export class PageArray<Other extends object> {
     return copy;
   }
 
-  /** As {@link copy}, if the copy is about to be changed and this array may never be used again. */
+  /** Returns a {@link copy} that is optimised for being changed next, when this array may never be used again. */
   successor(total: SealedTotal): PageArray<Other> {
     const next = this.copy(total);
     [next.#shared, this.#shared] = [this.#shared, next.#shared];

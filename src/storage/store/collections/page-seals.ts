@@ -14,7 +14,7 @@ const BUFFER_BYTES = 128 * 1024;
 const LOOSE_BYTES_FREE = 2 * BUFFER_BYTES;
 const LOOSE_SHARE_MAX = 1 / 16;
 const GARBAGE_SHARE_MAX = 1 / 8;
-/** A buffer is sparse if less of it is in use. */
+/** A buffer is sparse if less than this share of it is in use. */
 const USED_SHARE_MIN = 3 / 4;
 const PAGES_PER_STEP = 2_048;
 const STEPS_MAX = 16;
@@ -36,13 +36,13 @@ export class SealedText {
 }
 
 export interface PageForm<Page> {
-  /** null: the page cannot be sealed. */
+  /** Returns the text of `page`, or null if the page cannot be sealed. */
   textOf(page: Page): string | SealedText | null;
-  /** The same page, with its text sealed. */
+  /** Returns the same page, with its text sealed. */
   sealed(page: Page, text: SealedText): Page;
 }
 
-/** Belongs to one array of pages, and must be told of each page that enters or leaves it. */
+/** Seals the pages of one array. {@link count} must be called for each page that enters or leaves the array. */
 export class PageSeals<Page> {
   readonly #form: PageForm<Page>;
   /** Bytes of each buffer that the pages use. */
@@ -90,7 +90,7 @@ export class PageSeals<Page> {
     this.#changedBytes = 0;
   }
 
-  /** For a copy of the array. */
+  /** Returns the bookkeeping for a copy of the array. */
   copy(): PageSeals<Page> {
     const copy = new PageSeals(this.#form, []);
     copy.#used = new Map(this.#used);

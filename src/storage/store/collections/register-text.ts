@@ -33,7 +33,7 @@ const SPARSE_HEADER = headerOf(SPARSE);
 /** The lowest bit, and the five lowest bits, of each of four registers. */
 const FIRST_BITS = 0b000001_000001_000001_000001;
 const LOW_BITS = 31 * FIRST_BITS;
-/** Shared by all calls. The last register is written as two bytes too. */
+/** A scratch buffer for all calls. It has an extra byte, because the last register is written as two bytes too. */
 const denseBytes = new Uint8Array(DENSE_BYTES + 1);
 const denseView = new DataView(denseBytes.buffer);
 
@@ -47,7 +47,7 @@ export function isSparse(text: string): boolean {
   return text.charCodeAt(MAGIC.length) === SPARSE;
 }
 
-/** Raises each of `ranks` to that of `text`. False: `text` is damaged. */
+/** Raises each of `ranks` to that of `text`. Returns false if `text` is damaged. */
 export function mergeInto(ranks: Uint8Array, text: string): boolean {
   if (!isSparse(text)) {
     for (let at = HEADER_BYTES, register = 0; at < DENSE_BYTES; at += 3, register += 4) {
@@ -80,7 +80,7 @@ export function encodeRanks(ranks: Uint8Array): string {
   return sparse.finish() ?? encodeDense(ranks);
 }
 
-/** `text` with the register `index` raised to `rank`. undefined: it is that high already; null: `text` is damaged. */
+/** Returns `text` with register `index` raised to `rank`. Returns undefined if it is that high already, or null if `text` is damaged. */
 export function withRank(text: string, index: number, rank: number): string | undefined | null {
   if (!isSparse(text)) return denseRank(text, index) >= rank ? undefined : withDenseRank(text, index, rank);
   let present = 0;
@@ -142,7 +142,7 @@ function denseRank(text: string, register: number): number {
   return (pairAt(text, HEADER_BYTES + (bit >>> 3)) >>> (bit & 7)) & 63;
 }
 
-/** Two bytes, the lower first. The last register has no second one. */
+/** Reads two bytes in little-endian order. The last register has no second byte. */
 function pairAt(text: string, at: number): number {
   return text.charCodeAt(at) | (at + 1 < DENSE_BYTES ? text.charCodeAt(at + 1) << 8 : 0);
 }
@@ -172,7 +172,7 @@ class RunReader {
     this.#text = text;
   }
 
-  /** After the last run: whether the runs were exactly those of all registers. */
+  /** Whether the runs have covered exactly all registers. It is meaningful after the last run. */
   get isComplete(): boolean {
     return this.end === REGISTERS && this.#at === this.#text.length;
   }
@@ -213,7 +213,7 @@ class SparseWriter {
     this.#length += length;
   }
 
-  /** null: it does not fit. */
+  /** Returns the sparse form, or null if the registers do not fit into one. */
   finish(): string | null {
     this.#flush();
     return this.fits ? flatConcat(SPARSE_HEADER, textOfBytes(this.#bytes.subarray(0, this.#count))) : null;
@@ -243,5 +243,5 @@ class SparseWriter {
   }
 }
 
-/** Shared by all calls: each is finished before the next begins. */
+/** The writer that all calls share. Each finishes before the next begins. */
 const sparse = new SparseWriter();

@@ -8,7 +8,7 @@ const LAZY_LENGTH_MIN = 64;
 /** After so many copies and overwrites the original moves to a new array, which bounds the notes that an old copy keeps alive. */
 const NOTES_MAX = 512;
 
-/** The way back from one copy of an array to the one before. */
+/** The undo log that leads from one copy of an array back to the one before. */
 interface Version<Item> {
   readonly items: readonly Item[];
   readonly length: number;
@@ -19,13 +19,13 @@ interface Version<Item> {
 
 export class SharedItems<Item> {
   #items: Item[] = [];
-  /** Set while this is a copy that has not been used. */
+  /** The version from which an unused copy will be assembled, and otherwise null. */
   #pending: Version<Item> | null = null;
   /** The version of the newest copy, while copies depend on {@link #items}. */
   #noting: Version<Item> | null = null;
   #notes = 0;
 
-  /** For reading only. */
+  /** The current items, which the caller must not change. */
   get items(): readonly Item[] {
     return this.#pending === null ? this.#items : this.#assemble(this.#pending);
   }
@@ -41,7 +41,7 @@ export class SharedItems<Item> {
     (this.items as Item[]).push(item);
   }
 
-  /** The array itself, for any change until the next copy. */
+  /** Returns the underlying array, which the caller may change freely until the next copy. */
   own(): Item[] {
     if (this.#noting !== null) this.#items = this.#items.slice();
     this.#noting = null;

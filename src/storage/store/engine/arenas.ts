@@ -27,7 +27,7 @@ class Arena {
 export interface Slot {
   readonly arena: Arena;
   readonly offset: number;
-  /** Set if this is only a part of a slot. */
+  /** The divided slot, if this range is only a part of one. */
   readonly partOf?: DividedSlot;
 }
 

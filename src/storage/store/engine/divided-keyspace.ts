@@ -123,7 +123,7 @@ export class DividedKeyspace implements Keyspace, Halves {
     return this.staying.owns(entry) || this.leaving.owns(entry);
   }
 
-  /** A half takes keys in order of creation only, so a new key waits behind the frontier like all others. */
+  /** Inserts a key. A half takes keys only in order of creation, so a new key waits behind the frontier like all others. */
   insert(
     key: string,
     value: StoredValue | Text,
@@ -169,7 +169,7 @@ export class DividedKeyspace implements Keyspace, Halves {
     this.#halfOf(entry).setExpiry(key, entry, expiresAtMs, momentMs);
   }
 
-  /** The halves alternate for as long as both have keys, and the one with the earliest expiry begins. */
+  /** Returns an expiring key. The halves alternate while both have keys, and the one with the earliest expiry begins. */
   expiringAt(position: number): ExpiryItem {
     const { staying, leaving } = this;
     const paired = Math.min(staying.expiring, leaving.expiring);

@@ -1,5 +1,5 @@
 /**
- * Which records expire when: a 4-ary min-heap in typed arrays, 20 bytes for each expiring key. Each record stores its position, so changing or
+ * The expiry times of records: a 4-ary min-heap in typed arrays, 20 bytes for each expiring key. Each record stores its position, so changing or
  * removing an expiry leaves no garbage. The arrays are paged, so the heap grows and shrinks without copying.
  */
 import { DATABASES } from "../../../foundation/base/databases.ts";

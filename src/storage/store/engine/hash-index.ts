@@ -106,7 +106,7 @@ export class HashIndex {
     prefetched[0] = loaded;
   }
 
-  /** Like {@link prefetchSlots}, and then reads the records too. Overwrites the hashes. */
+  /** Prefetches the slots of the first `count` hashes, and then their records. Overwrites the hashes. */
   prefetchRecords(hashes: Int32Array, count: number): void {
     this.prefetchSlots(hashes, count);
     for (let index = 0; index < count; index++) {
@@ -156,7 +156,7 @@ export class HashIndex {
     page.slots[page.slotOf(hash, from) + 1] = to;
   }
 
-  /** Closes the gap by shifting later slots back, so there are no tombstones. @see Knuth, TAOCP vol. 3, algorithm 6.4R */
+  /** Removes a key and shifts later slots back, so there are no tombstones. @see Knuth, TAOCP vol. 3, algorithm 6.4R */
   remove(hash: number, address: number): void {
     const page = this.#pageOf(hash);
     const { slots, mask } = page;

@@ -23,7 +23,7 @@ import {
 import type { RecordValues } from "./record-values.ts";
 import type { Segment } from "./segment.ts";
 
-/** What handles need of their keyspace. */
+/** The parts of a keyspace that handles use. */
 export interface Records {
   readonly values: RecordValues;
   get(key: string): RecordEntry | undefined;

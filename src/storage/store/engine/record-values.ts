@@ -47,9 +47,9 @@ export const ROUND_LENGTH = 64;
 
 class HeapCollection {
   readonly value: Collection;
-  /** Address of its record; {@link NO_ADDRESS} once the record has another value. */
+  /** The address of the collection's record, or {@link NO_ADDRESS} once the record has another value. */
   owner: number;
-  /** The round of maintenance before which it was last changed. */
+  /** The round of maintenance before which the collection was last changed. */
   changedInRound = -1;
   /** The bytes that this collection contributes to the totals. */
   bytes = 0;

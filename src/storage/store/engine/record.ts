@@ -20,7 +20,7 @@ export const LOCATOR_BYTES = 8;
 export const INLINE_BYTES_MAX = 512;
 export const NOT_EXPIRING = -1;
 
-/** Where the value lies. */
+/** The codes for the place of a record's value. `DEAD` marks a removed record. */
 export const DEAD = 0;
 export const INLINE = 1;
 /** The value lies in the value log. */

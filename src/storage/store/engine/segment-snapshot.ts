@@ -75,7 +75,7 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
     return this.#preImages.allocatedBytes;
   }
 
-  /** The keyspace calls this before it changes or removes a key. */
+  /** Keeps a key's pre-image if the snapshot still needs it. The keyspace calls this before it changes or removes a key. */
   keep(key: string, entry: Entry): void {
     const created = entry.createdRevision;
     if (created <= this.#lastCreated && created > this.#passed) this.#preImages.add(key, entry, created);

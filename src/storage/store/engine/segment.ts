@@ -15,7 +15,7 @@ const SEGMENT_BYTES_MIN = 512;
 const SEGMENTS_MIN = 16;
 const OFFSET_BITS = 15;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
-/** With full-sized segments, 32 GiB per keyspace. */
+/** The number of segment ids, which allows 32 GiB per keyspace with full-sized segments. */
 const IDS_MAX = 2 ** (32 - OFFSET_BITS);
 
 /**
@@ -38,9 +38,9 @@ export class Segment {
   liveBytes = 0;
   /** Whether the segment was released. Its memory and id may then belong to another one. */
   isReleased = false;
-  /** In the key log: creation revisions are stored relative to this one, and are lower than that of the next segment. */
+  /** In the key log, creation revisions are stored relative to this one, and are lower than that of the next segment. */
   baseRevision = 0;
-  /** In the key log: how many keys each database above 0 has here; null if none had any. */
+  /** The number of keys of each database above 0 in this segment of the key log, or null if it never had any. */
   databaseKeys: Uint16Array | null = null;
 
   constructor(id: number, bytes: number, slot: Slot | null) {

@@ -38,7 +38,7 @@ export class AutomaticBackups {
   /** The writer's last report, on this node's monotonic clock. */
   #known: Pick<BackupHealth, "asOfMs" | "failure"> = { asOfMs: null, failure: null };
   readonly #startedAtMs: number;
-  /** When the cluster was first able to write backups, as far as this node has seen. */
+  /** The time when the cluster was first able to write backups, as far as this node has seen. */
   #servesSinceMs: number | null = null;
   #isReleased = false;
   #dueAtMs = 0;
@@ -53,13 +53,13 @@ export class AutomaticBackups {
     this.#startedAtMs = node.clock.nowMs();
   }
 
-  /** How much would be lost with the whole fleet. While no backup is known, the time since this node started; 0 without `--backup-to`. */
+  /** The age of the latest backup. While none is known it is the time since this node started, and without `--backup-to` it is 0. */
   get ageMs(): number {
     if (this.#stores.backupTo === null) return 0;
     return this.#node.clock.nowMs() - (this.#known.asOfMs ?? this.#startedAtMs);
   }
 
-  /** As of the writer's last report; null without `--backup-to`, and before the cluster serves. */
+  /** The backup's status as of the writer's last report. It is null without `--backup-to`, and before the cluster serves. */
   get lastStatus(): BackupStatus | null {
     if (this.#stores.backupTo === null || this.#servesSinceMs === null) return null;
     const { clock, options } = this.#node;
@@ -75,13 +75,13 @@ export class AutomaticBackups {
     return { ageMs, problem: lateMs > STALE_MS ? state : null };
   }
 
-  /** {@link lastStatus} after asking the writer. If that does not respond, the age goes on rising. */
+  /** Returns {@link lastStatus} after asking the writer. If that does not respond, the age goes on rising. */
   async status(): Promise<BackupStatus | null> {
     if (this.lastStatus !== null && this.#isAllowed) await this.#ask("status", STATUS_CALL_MS);
     return this.lastStatus;
   }
 
-  /** Resolves when a new full backup is complete. `takesOver`: also in a location of another history, if its owner has stopped. */
+  /** Writes a full backup. With `takesOver`, it does so even in a location of another history, if that owner has stopped. */
   async writeFull(takesOver: boolean): Promise<void> {
     if (this.#stores.backupTo === null)
       throw new CremaError(
@@ -92,7 +92,7 @@ export class AutomaticBackups {
     if (response instanceof Error) throw response;
   }
 
-  /** Call for every new cluster map. */
+  /** Refuses requests during a restore, and starts the periodic work. Must be called for every new cluster map. */
   mapChanged(): void {
     const { control, router } = this.#node;
     const restores = isRestoring(control.map);
@@ -123,7 +123,7 @@ export class AutomaticBackups {
     }
   }
 
-  /** The cluster ends for good and is backed up. This node writes no more, and a successor need not wait for the lease. */
+  /** Releases the location after the cluster's final backup. This node writes no more, and a successor need not wait for the lease. */
   async release(): Promise<void> {
     const { router, log } = this.#node;
     this.#isReleased = true;
@@ -229,7 +229,7 @@ export class AutomaticBackups {
     return this.#task?.work instanceof Archiver ? this.#task.work : null;
   }
 
-  /** The leader's response, or why there is none. The wait ends when another node leads. */
+  /** Sends `request` to the system leader, and returns its response or the error. The wait ends when another node leads. */
   async #ask(request: WriterRequest, timeoutMs: number): Promise<WriterResponse | Error> {
     const node = this.#node;
     const unavailable = (message: string) => new CremaError("CREMA_NOT_READY", message, { retryable: true });

@@ -43,7 +43,7 @@ export class MemberRecords {
     calls.handle(RECORDS, ([id, ...cursor]) => this.#page(id, cursor));
   }
 
-  /** The records of `member` that are newer than this node's. */
+  /** Yields the records of `member` that are newer than this node's. */
   async *of(member: NodeId): AsyncGenerator<KeyedRecord> {
     const roots = await this.#calls.call(member, COLLECTIONS, null);
     for (const [id, root] of roots) {

@@ -55,7 +55,7 @@ export class WriterCalls {
     });
   }
 
-  /** Rejects with a `CremaError` if `leader` does not respond or writes no backups, or a full backup fails. */
+  /** Sends a request to the writer. Rejects with a `CremaError` if `leader` does not respond or writes no backups, or a full backup fails. */
   async send(leader: NodeId, request: WriterRequest, timeoutMs: number): Promise<WriterResponse> {
     if (leader === this.#node.nodeId) return this.#respond(request, leader);
     const isOld =

@@ -39,7 +39,7 @@ export class LeaderFeeds {
     calls.handle(FEED, (question) => this.#server.answer(question));
   }
 
-  /** A feed that does not use the change stream. Its effects end when a shard starts to record that. */
+  /** Opens a feed that does not use the change stream. Its effects end when a shard starts to record that stream. */
   open(wishes: FeedOptions): Feed {
     const name = `${this.#node.boot}:${++this.#opened}`;
     return new ClusterFeed(this.#node, (feeder, question) => this.#ask(feeder, question), name, wishes);

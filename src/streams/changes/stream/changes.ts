@@ -40,7 +40,7 @@ export class Changes {
     return this.#source.version.allows(SINCE.changeStream);
   }
 
-  /** Throws `CREMA_NOT_READY`, `CREMA_PROTOCOL` before the upgrade, and `CREMA_CLUSTER_MISMATCH` for an unrelated cluster's position. */
+  /** Opens a stream. Throws CREMA_NOT_READY, CREMA_PROTOCOL before the upgrade, or CREMA_CLUSTER_MISMATCH for a foreign position. */
   open(options: Partial<StreamOptions> = {}, consumer: Consumer = "internal"): ChangeStream {
     if (this.#closedBy !== null) throw this.#closedBy;
     if (this.#source.cluster() !== null && !this.isAvailable) {
@@ -60,7 +60,7 @@ export class Changes {
   }
 
   /**
-   * A consumer whose batches are plain data. Throws for invalid options, and as {@link open} does. It continues through `current` when
+   * Opens a consumer whose batches are plain data. Throws for invalid options, and as {@link open} does. It continues through `current` when
    * a restored cluster has replaced this one.
    */
   feed(options?: ChangeOptions, current: () => Changes = () => this): ChangeFeed {
@@ -70,7 +70,7 @@ export class Changes {
     );
   }
 
-  /** As {@link feed}, for a receiver on the network. `rights`: null if it may read everything. */
+  /** Opens a {@link feed} for a receiver on the network. `rights` is null if the receiver may read everything. */
   export(options: ChangeOptions, rights: ReadRights | null): ChangeFeed {
     return new ChangeReader(
       { hashModulo: this.hashModulo, open: (resolved) => this.open(resolved, "export") },
@@ -86,7 +86,7 @@ export class Changes {
     ).length;
   }
 
-  /** Before a stop. The returned function says whether every feed has delivered all writes acknowledged so far, or has stalled. */
+  /** Flushes the feeds before a stop. The returned function says whether each has delivered all acknowledged writes, or has stalled. */
   finish(): () => boolean {
     const conditions = [...this.#open].flatMap(([stream, consumer]) => {
       if (consumer === "internal") return [];
@@ -96,7 +96,7 @@ export class Changes {
     return () => conditions.every((holds) => holds());
   }
 
-  /** A position that includes every write acknowledged before this call. Rejects with CREMA_TIMEOUT, or as {@link open} throws. */
+  /** Returns a position that includes every write acknowledged before this call. Rejects with CREMA_TIMEOUT, or as {@link open} throws. */
   async position({ timeoutMs, signal }: CallOptions & { readonly timeoutMs: number }): Promise<string> {
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
     // A stream without prefixes carries no records.

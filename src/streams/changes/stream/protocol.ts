@@ -27,9 +27,9 @@ export interface ReadRequest {
   readonly bytesMax: number;
   /** The prefixes of the wanted keys as binary strings, or null for all keys. */
   readonly prefixes: readonly string[] | null;
-  /** Writes to these shards wait while the consumer is far behind. */
+  /** Whether writes to these shards wait while the consumer is far behind. */
   readonly slowsWriters: boolean;
-  /** Releases before 0.6.0 ignore it. @see StreamOptions.takesLargeEntries */
+  /** Whether the consumer accepts large entries. Releases before 0.6.0 ignore it. @see StreamOptions.takesLargeEntries */
   readonly takesLargeEntries?: true;
 }
 
@@ -60,14 +60,14 @@ export type ChangeRequest = RequestBody & { readonly consumer: string };
 /** The state of a shard when it passed a barrier. */
 export interface Barrier extends Mark {
   readonly timeMs: number;
-  /** The number of shards that it is one of; 0 in a shard of the founding that has never split. */
+  /** The shard count of this shard's layout, or 0 in a founding shard that has never split. */
   readonly splitCount: number;
 }
 
-/** The hold of a consumer on a shard whose birth it has not received yet: on all frames that are left. */
+/** The hold that retains all remaining frames, for a shard whose creation the consumer has not received yet. */
 export const HOLD_ALL = 0;
 
-/** What a node responds about one shard. A read leaves out the shards that have nothing new. */
+/** A node's response for one shard. A read leaves out the shards that have nothing new. */
 export type ShardResponse = { readonly shard: ShardId } & (
   | { readonly status: "frames"; readonly bytes: Uint8Array }
   | ({ readonly status: "mark" } & Barrier)
@@ -128,7 +128,7 @@ const RESPONSE: wire.Codec<ShardResponse> = wire.union(
 /** Decodes the response to a read, a barrier or the beginning of a snapshot. Throws `WireError`. */
 export const readResponses = wire.list(RESPONSE, SHARDS_MAX).decode;
 
-/** The form of the response depends on the request, so the consumer decodes it. */
+/** The RPC of the change stream. The form of the response depends on the request, so the consumer decodes it. */
 export const CHANGES = defineCall("changes.stream", {
   since: SINCE.changeStream,
   request: REQUEST,

@@ -46,9 +46,9 @@ import { isFile } from "./named-checkpoints.ts";
 import { finishReplay, readLog } from "./read-log.ts";
 import { RecordQueue } from "./record-queue.ts";
 import { SlotFile } from "./slot-file.ts";
-import { RESTATED_BYTES_MAX } from "./space-plan.ts";
+import { LOG_REWRITE_BYTES_MAX } from "./space-plan.ts";
 import { logError } from "./store-error.ts";
-import { DEFAULT_TIDY_LIMITS, StoreSize, type TidyLimits } from "./store-size.ts";
+import { DEFAULT_CLEANUP_THRESHOLDS, type LogCleanupThresholds, StoreSize } from "./store-size.ts";
 import { SyncMark } from "./sync-mark.ts";
 import { UNREF_CLOCK } from "./unref-clock.ts";
 
@@ -58,8 +58,8 @@ export interface LevelLogStoreParts {
   readonly logPath: string;
   readonly checkpointsPath: string;
   readonly options: DiskOptions;
-  /** Default: as suits a disk. Tests tidy more often. */
-  readonly tidy?: Partial<TidyLimits>;
+  /** Overrides the default thresholds, so that tests can clean up the log more often. */
+  readonly cleanup?: Partial<LogCleanupThresholds>;
   /** Whether so many bytes more would fit. Default: the file system is asked. */
   readonly hasSpace?: (bytes: number) => Promise<boolean>;
   /** For people. */
@@ -110,7 +110,7 @@ export class LevelLogStore implements LogStore {
       this.#low = low;
       this.#tellStall();
     };
-    this.#space = new FreeSpace(parts.logPath, options.minFreeDiskBytes, onLow, () => this.#size.tidy());
+    this.#space = new FreeSpace(parts.logPath, options.minFreeDiskBytes, onLow, () => this.#size.cleanUp());
     this.#slots = new SlotFile(join(parts.logPath, "synced"));
     this.#mark = new SyncMark(parts.logPath, this.#slots);
     this.#markFile = new NodeMarkFile(join(dirname(parts.logPath), LOG_END_FILE));
@@ -134,10 +134,10 @@ export class LevelLogStore implements LogStore {
       files: this.#files,
       space: this.#space,
       checkpointsKept: options.checkpointsKept,
-      limits: { ...DEFAULT_TIDY_LIMITS, ...parts.tidy },
+      limits: { ...DEFAULT_CLEANUP_THRESHOLDS, ...parts.cleanup },
       isFull: () => this.#full !== null,
       reopen: () => this.#queue.betweenWrites(() => this.#reopen().then(() => true)),
-      restate: (holder) => this.#restate(holder),
+      rewrite: (holder) => this.#rewrite(holder),
       log,
     });
   }
@@ -319,8 +319,8 @@ export class LevelLogStore implements LogStore {
   }
 
   /** Writes what `holder` needs again at the end of the log. Returns the bytes written, or 0 if that is not possible now. */
-  async #restate(holder: Holder): Promise<number> {
-    const changes = await this.#restated(holder);
+  async #rewrite(holder: Holder): Promise<number> {
+    const changes = await this.#changesForRewrite(holder);
     if (changes.length === 0) return 0;
     this.#counters.groupsRestated++;
     const sequence = this.#sequence + 1;
@@ -331,7 +331,7 @@ export class LevelLogStore implements LogStore {
    * The same once more, as changes that may follow everything; none when it is changing, for what is on its way would be
    * undone by an older state behind it, or when it is too much.
    */
-  async #restated(holder: Holder): Promise<readonly StoreChange[]> {
+  async #changesForRewrite(holder: Holder): Promise<readonly StoreChange[]> {
     if (holder.type === "node") return this.#node === null ? [] : [this.#node];
     const { group } = holder;
     const before = this.#newestOf(group);
@@ -340,7 +340,7 @@ export class LevelLogStore implements LogStore {
     const changes: StoreChange[] = tombstone === null ? [] : [{ type: "remove", group, tombstone }];
     const indexed = this.#index.groups.get(group);
     if (indexed !== undefined) {
-      if (bytesOfSegments(indexed.segments, 0) > RESTATED_BYTES_MAX) return [];
+      if (bytesOfSegments(indexed.segments, 0) > LOG_REWRITE_BYTES_MAX) return [];
       const [oldest, ...newer] = await this.#checkpointsOf(group);
       if (oldest === undefined || oldest.base === null) return [];
       const { base, machine } = oldest;

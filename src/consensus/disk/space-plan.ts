@@ -53,9 +53,9 @@ export interface SpacePlan {
 /** LevelDB needs this much beside the records, for a full buffer and the table that is made of it. */
 export const DATABASE_BYTES = 32 * 1024 * 1024;
 /** A group with more than this in its log is never rewritten. */
-export const RESTATED_BYTES_MAX = 32 * 1024 * 1024;
+export const LOG_REWRITE_BYTES_MAX = 32 * 1024 * 1024;
 /** A log is rewritten instead of checkpointed if the checkpoint is this many times larger. */
-const RESTATED_SHARE = 16;
+const CHECKPOINT_TO_LOG_RATIO_MIN = 16;
 /** On a small disk, the log may still reach this share of the checkpoints, which bounds the work per written byte. */
 const LOG_SHARE_MIN = 1 / 8;
 /** The log may grow by this share of a checkpoint while that is written. @see host/checkpoint-queue.ts */
@@ -86,14 +86,14 @@ export function planSpace(space: StoreSpace): SpacePlan {
     }
     // A fallback that is too old or already gone would be replaced by a copy. A checkpoint that is due soon replaces it with less work.
     const dueAgeBytes = each.isCopyOwed || each.ageBytes > logBytesMax ? periodBytes / 2 : periodBytes;
-    if (each.newAgeBytes > dueAgeBytes && !isWorthRestating(each)) return true;
+    if (each.newAgeBytes > dueAgeBytes && !isWorthRewriting(each)) return true;
     return isOverBudget && hasShrunk(each.newestFileBytes, each);
   };
   const needsRelease = (each: GroupSpace): boolean => {
     if (each.fallbackFileBytes === null) return false;
     const oldLogBytes = each.logBytes - each.newLogBytes;
     if (lastFreeBytes !== null) return each.fallbackFileBytes + oldLogBytes > GAIN_BYTES_MIN;
-    if (each.ageBytes > logBytesMax && oldLogBytes > 0 && !isWorthRestating(each)) return true;
+    if (each.ageBytes > logBytesMax && oldLogBytes > 0 && !isWorthRewriting(each)) return true;
     // A fallback is replaced by a copy of the newest checkpoint, so that one must be small first.
     return (
       isOverBudget &&
@@ -114,8 +114,8 @@ export function fitsBesideFallback(space: StoreSpace, group: GroupSpace): boolea
 }
 
 /** Whether rewriting the group's log costs much less than a checkpoint. */
-export function isWorthRestating({ logBytes, newestFileBytes }: GroupSpace): boolean {
-  return logBytes <= Math.min(RESTATED_BYTES_MAX, newestFileBytes / RESTATED_SHARE);
+export function isWorthRewriting({ logBytes, newestFileBytes }: GroupSpace): boolean {
+  return logBytes <= Math.min(LOG_REWRITE_BYTES_MAX, newestFileBytes / CHECKPOINT_TO_LOG_RATIO_MIN);
 }
 
 function hasShrunk(fileBytes: number, { dataBytes }: GroupSpace): boolean {

@@ -27,7 +27,7 @@ import {
   DATABASE_BYTES,
   fitsBesideFallback,
   type GroupSpace,
-  isWorthRestating,
+  isWorthRewriting,
   planSpace,
   type StoreSpace,
 } from "./space-plan.ts";
@@ -35,7 +35,7 @@ import {
 const MIB = 1024 * 1024;
 
 /** The thresholds at which unneeded records are removed from the log. */
-export interface TidyLimits {
+export interface LogCleanupThresholds {
   /** Unneeded records are dropped once they reach this size, or the number in `dropRecordsMin`. */
   readonly dropBytesMin: number;
   readonly dropRecordsMin: number;
@@ -47,7 +47,7 @@ export interface TidyLimits {
   readonly baseBytesMin: number;
 }
 
-export const DEFAULT_TIDY_LIMITS: TidyLimits = Object.freeze({
+export const DEFAULT_CLEANUP_THRESHOLDS: LogCleanupThresholds = Object.freeze({
   dropBytesMin: 16 * MIB,
   dropRecordsMin: 4_096,
   compactBytesMin: 16 * MIB,
@@ -71,11 +71,11 @@ export interface StoreSizeDeps {
   readonly files: CheckpointFiles;
   readonly space: FreeSpace;
   readonly checkpointsKept: number;
-  readonly limits: TidyLimits;
+  readonly limits: LogCleanupThresholds;
   /** Whether writes are waiting for space. The database is closed then. */
   readonly isFull: () => boolean;
   /** Rewrites the records of `holder` at the end of the log. Resolves with the bytes written, or 0 if that is not possible now. */
-  readonly restate: (holder: Holder) => Promise<number>;
+  readonly rewrite: (holder: Holder) => Promise<number>;
   /** Closes and opens the database between two writes. */
   readonly reopen: () => Promise<void>;
   readonly log: (level: "warn", message: string) => void;
@@ -111,7 +111,7 @@ export class StoreSize {
    * The bytes that the last round of rewriting wrote, minus the growth of the log since. The next round waits until this reaches
    * 0, so that an idle store does not rewrite its log for ever.
    */
-  #restatedBytes = 0;
+  #rewrittenBytes = 0;
   #isClosed = false;
 
   constructor(deps: StoreSizeDeps) {
@@ -169,8 +169,8 @@ export class StoreSize {
       }
     }
     if (hasReplaced && !this.#jobs.has("restating")) this.#hasReplaced = true;
-    if (hasReplaced) this.tidy();
-    this.#restatedBytes -= bytes;
+    if (hasReplaced) this.cleanUp();
+    this.#rewrittenBytes -= bytes;
     this.#unmeasuredBytes += bytes;
     if (this.#unmeasuredBytes < MEASURE_SHARE * this.#baseBytes) return;
     this.#unmeasuredBytes = 0;
@@ -194,11 +194,11 @@ export class StoreSize {
   }
 
   /** Starts whatever the store needs now. Called after each checkpoint and each measurement of the free space. */
-  tidy(): void {
+  cleanUp(): void {
     if (this.#isClosed || this.#deps.queue.failure !== null) return;
     void this.#run("files", () => this.#removeFiles());
     if (!this.#deps.isFull()) void this.#run("records", () => this.#dropRecords());
-    void this.#run("restating", () => this.#restateOld());
+    void this.#run("restating", () => this.#rewriteOldRecords());
     void this.#run("fallbacks", () => this.#releaseFallbacks());
     void this.#run("copies", () => this.#makeCopies());
     const replicas = this.#replicas;
@@ -258,7 +258,7 @@ export class StoreSize {
   }
 
   #failed(kind: JobKind, error: unknown): void {
-    // The next start tidies what a closed store has left, and a full disk is reported as such.
+    // The next start cleans up what a closed store has left, and a full disk is reported as such.
     if (this.#isClosed || this.#deps.isFull()) return;
     this.#failedAtMs.set(kind, performance.now());
     this.#deps.log("warn", `log compaction failed: ${String(error)}`);
@@ -355,8 +355,8 @@ export class StoreSize {
   }
 
   /** Rewrites the records that keep the front of the log from being dropped. */
-  async #restateOld(): Promise<void> {
-    const { restate, limits, isFull } = this.#deps;
+  async #rewriteOldRecords(): Promise<void> {
+    const { rewrite, limits, isFull } = this.#deps;
     const index = this.#deps.index();
     const space = this.#measure();
     const { logBytes } = space;
@@ -365,36 +365,36 @@ export class StoreSize {
       (this.#isShortOfSpace
         ? logBytes > LAST_GARBAGE_BYTES
         : this.#hasReplaced && logBytes > limits.cleanBytesMin);
-    if (this.#hasReplaced) this.#restatedBytes = 0;
+    if (this.#hasReplaced) this.#rewrittenBytes = 0;
     this.#hasReplaced = false;
     const ageBytesMax = this.#replicas === null ? Infinity : planSpace(space).ageBytesMax;
     const isTooLong = logBytes > ageBytesMax;
-    if (!(isMostlyGarbage || isTooLong) || this.#restatedBytes > 0) return;
+    if (!(isMostlyGarbage || isTooLong) || this.#rewrittenBytes > 0) return;
     const groups = new Map(space.groups.map((each) => [each.group, each]));
-    let restatedBytes = 0;
+    let rewrittenBytes = 0;
     for (const holder of index.holdersBefore(index.sequenceBehind(Math.min(ageBytesMax, logBytes) / 2))) {
       if (this.#isClosed || isFull()) return;
       if (holder.type === "node") {
-        restatedBytes += await restate(holder);
+        rewrittenBytes += await rewrite(holder);
         continue;
       }
       const own = groups.get(holder.group);
-      if (!isMostlyGarbage && own !== undefined && !isWorthRestating(own)) continue;
-      const bytes = await this.#inTurn(holder.group, () => this.#restateGroup(holder));
-      restatedBytes += bytes;
+      if (!isMostlyGarbage && own !== undefined && !isWorthRewriting(own)) continue;
+      const bytes = await this.#inTurn(holder.group, () => this.#rewriteGroup(holder));
+      rewrittenBytes += bytes;
       // The records of a group cannot be rewritten while it has a write in flight, so a busy group needs a checkpoint instead.
       if (bytes === 0 && (own?.ageBytes ?? 0) > ageBytesMax) this.#replicas?.requestCheckpoint(holder.group);
     }
-    this.#restatedBytes = restatedBytes;
+    this.#rewrittenBytes = rewrittenBytes;
   }
 
   /**
    * Rewrites the records of one group at the end of the log. If one is damaged, it requests a checkpoint and deletes the fallback
    * instead, which makes the record obsolete.
    */
-  async #restateGroup(holder: Exclude<Holder, { type: "node" }>): Promise<number> {
+  async #rewriteGroup(holder: Exclude<Holder, { type: "node" }>): Promise<number> {
     try {
-      return await this.#deps.restate(holder);
+      return await this.#deps.rewrite(holder);
     } catch (error) {
       if (this.#isClosed || this.#deps.isFull()) return 0;
       this.#failed("restating", error);
@@ -449,8 +449,8 @@ export class StoreSize {
     else await files.remove(copyOf(newest.file));
     if (count <= 2) newest.copy = "owed";
     await this.#run("files", () => this.#removeFiles());
-    this.#restatedBytes = 0;
-    this.tidy();
+    this.#rewrittenBytes = 0;
+    this.cleanUp();
   }
 
   /** Returns whether a checkpoint is undamaged and still the newest of its group. */

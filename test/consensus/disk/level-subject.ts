@@ -22,7 +22,7 @@ import {
   type StoredRecord,
 } from "../../../src/consensus/disk/level-database.ts";
 import { LevelLogStore } from "../../../src/consensus/disk/level-log-store.ts";
-import type { TidyLimits } from "../../../src/consensus/disk/store-size.ts";
+import type { LogCleanupThresholds } from "../../../src/consensus/disk/store-size.ts";
 import type { LogStore } from "../../../src/consensus/log-store/log-store.ts";
 import type { Random } from "../../../src/foundation/base/random.ts";
 import type { LogStoreSubject } from "../../conformance/log-store.ts";
@@ -49,10 +49,10 @@ export class LevelSubject implements LogStoreSubject {
   /** Bytes of each log file that are known to be on the disk. */
   readonly #syncedBytes = new Map<string, number>();
 
-  readonly #tidy: Partial<TidyLimits> | undefined;
+  readonly #cleanup: Partial<LogCleanupThresholds> | undefined;
 
-  constructor(options: Partial<DiskOptions> = {}, tidy?: Partial<TidyLimits>) {
-    this.#tidy = tidy;
+  constructor(options: Partial<DiskOptions> = {}, cleanup?: Partial<LogCleanupThresholds>) {
+    this.#cleanup = cleanup;
     this.options = { ...DEFAULT_DISK_OPTIONS, minFreeDiskBytes: 0, ...options };
   }
 
@@ -65,7 +65,7 @@ export class LevelSubject implements LogStoreSubject {
       logPath,
       checkpointsPath,
       options,
-      ...(this.#tidy === undefined ? {} : { tidy: this.#tidy }),
+      ...(this.#cleanup === undefined ? {} : { cleanup: this.#cleanup }),
       log: (level, message) => this.messages.push(`${level}: ${message}`),
       hasSpace: async () => this.state !== "full",
     });

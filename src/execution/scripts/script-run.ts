@@ -103,9 +103,9 @@ export class ScriptRun {
   readonly #shardApi: ScriptShardApi;
   readonly #rights: ScriptRights;
   /** Memory is short, and commands are refused by what they add. Otherwise a shortage refuses every command that needs memory. */
-  readonly #isRationed: boolean;
-  /** null unless the script is rationed and runs on one shard. The trial of a cross-shard script has a ration of its own. */
-  readonly #ration: ScriptRation | null;
+  readonly #isGrowthLimited: boolean;
+  /** The growth limit of a script on one full shard, and otherwise null. The trial of a cross-shard script has its own limit. */
+  readonly #growthLimit: ScriptGrowthLimit | null;
 
   constructor(
     command: ScriptOrder,
@@ -122,9 +122,9 @@ export class ScriptRun {
     this.#shardApi = shardApi;
     this.#shardBytes = shardApi.shard.copiedBytes;
     this.#rights = rights;
-    this.#isRationed = !limits.mayGrow && shardApi.allows(SINCE.removalsAtLimit);
-    this.#ration =
-      this.#isRationed && command.execute === undefined ? new ScriptRation(shardApi.shard) : null;
+    this.#isGrowthLimited = !limits.mayGrow && shardApi.allows(SINCE.removalsAtLimit);
+    this.#growthLimit =
+      this.#isGrowthLimited && command.execute === undefined ? new ScriptGrowthLimit(shardApi.shard) : null;
   }
 
   /** Runs `named`, the data command that `args` name, if any. Returns a value or an error. `ignoresReply`: the script cannot see the value. */
@@ -194,7 +194,7 @@ export class ScriptRun {
     const tooLarge = sizeRefusalOf(command, args, bytes, database, this.#shardApi);
     const refusal = tooLarge === null ? this.#refusalOf(command, args, named) : this.#limit(tooLarge);
     if (refusal !== null) return new ScriptFailure(refusal);
-    this.#ration?.limit(command);
+    this.#growthLimit?.limit(command);
     interpreter.spend(COMMAND_STEPS);
     for (let at = 0; at < args.length; at++) interpreter.allocate((args[at] as string).length);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
@@ -244,7 +244,7 @@ export class ScriptRun {
   }
 
   #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
-    if (this.#isRationed && !this.#hasWritten && call.errorText === SHORT_OF_MEMORY)
+    if (this.#isGrowthLimited && !this.#hasWritten && call.errorText === SHORT_OF_MEMORY)
       return new ScriptFailure(SHORT_OF_MEMORY);
     if (call.errorText !== null)
       return new ScriptFailure(call.exceedsLimit ? this.#limit(call.errorText) : call.errorText, "failed");
@@ -403,7 +403,7 @@ export class ScriptRun {
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
     // Redis refuses a command for lack of memory only before the first write.
-    if (!this.#limits.mayGrow && command.needsMemory && !this.#isRationed)
+    if (!this.#limits.mayGrow && command.needsMemory && !this.#isGrowthLimited)
       return this.#hasWritten ? this.#limit(SHORT_OF_MEMORY) : SHORT_OF_MEMORY;
     if (this.#command.execute !== undefined) return this.#denialOf(spec, args);
     if (command.concernsAllShards && this.#shardApi.shardMap.count > 1) {
@@ -497,7 +497,7 @@ function sizeRefusalOf(
  * moved data it may also use the reserve, so that a worker of a job queue can complete its job.
  * Needs `SINCE.removalsAtLimit`.
  */
-class ScriptRation {
+class ScriptGrowthLimit {
   readonly #shard: ShardState;
   /** The size of the shard when the script began. */
   readonly #bytes: number;

@@ -36,7 +36,7 @@ export class Trial {
 
   /** Whether the writes so far may use the reserve of a full node. */
   get usesReserve(): boolean {
-    return this.#workspace.ration.usesReserve;
+    return this.#workspace.growthLimit.usesReserve;
   }
 
   get publishes(): boolean {
@@ -71,14 +71,14 @@ export class Trial {
     }
     const mayWrite = workspace.deps.growthBytesMax > 0 && steps.some(({ command }) => command !== null);
     const replies: Reply[] = [];
-    workspace.ration.beginJob();
+    workspace.growthLimit.beginJob();
     for (const step of steps) {
       const { shard, command } = step;
       if (command?.type === "run-script" || command?.type === "call-function") {
         this.#scripts ??= new ScriptTrials(workspace);
-        workspace.ration.isShortOfMemory = command.order.isShortOfMemory === true;
+        workspace.growthLimit.isShortOfMemory = command.order.isShortOfMemory === true;
         replies.push(yield* this.#logMessages(yield* this.#scripts.run(command), steps));
-        workspace.ration.isShortOfMemory = false;
+        workspace.growthLimit.isShortOfMemory = false;
       } else replies.push(yield* workspace.run(shard, step, false));
       const reply = replies.at(-1) ?? null;
       if (mayWrite && isLimitReply(reply)) throw new LimitExceeded(reply as ErrorReply);

@@ -41,7 +41,7 @@ import type { Condition } from "../transactions/transaction.ts";
 import { asListing, enlargeScan, list } from "./listings.ts";
 import { createScratchWith, type Interpreters } from "./scratch.ts";
 import { type Assumption, type KeySource, Restart, type Task } from "./task.ts";
-import { TrialRation } from "./trial-ration.ts";
+import { TrialGrowthLimit } from "./trial-growth-limit.ts";
 import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
 
 const IGNORING_VALUES: ReadonlySet<string> = new Set([
@@ -117,7 +117,7 @@ export class Workspace {
   readonly copies: WorkingSet;
   readonly deps: WorkspaceDeps;
   readonly assumptions: Assumption[] = [];
-  readonly ration: TrialRation;
+  readonly growthLimit: TrialGrowthLimit;
   /** Bytes of all planned steps. */
   writtenBytes = 0;
   /** Calls of {@link run}. */
@@ -139,7 +139,7 @@ export class Workspace {
       precomputed: new Precomputations(shard),
     }));
     this.#scratch = scratch;
-    this.ration = new TrialRation(scratch, deps.version);
+    this.growthLimit = new TrialGrowthLimit(scratch, deps.version);
     this.#queryContext = { shard: scratch, cursors: new ScanCursors() };
     this.copies = new WorkingSet(scratch, deps.source, deps.random, this.#bytesMax);
     scratch.observers.add({
@@ -188,8 +188,9 @@ export class Workspace {
       return null;
     }
     const op = command ?? query;
-    if (command !== null && this.ration.isShortOfMemory) yield* this.copies.use(namedKeys(step, this.deps));
-    if (command !== null && !this.ration.admits(command)) return OUT_OF_MEMORY;
+    if (command !== null && this.growthLimit.isShortOfMemory)
+      yield* this.copies.use(namedKeys(step, this.deps));
+    if (command !== null && !this.growthLimit.admits(command)) return OUT_OF_MEMORY;
     if (op?.type === "call") return yield* this.#call(op, command !== null, isScripted);
     const keys = namedKeys(step, this.deps);
     if (keys.length === 0) return yield* this.#runOnShard(shard, step);
@@ -396,7 +397,7 @@ export class Workspace {
     const bytes = plannedBytesOf(command);
     writes.steps.push({ command, query: null, seed });
     writes.bytes += bytes;
-    this.ration.planned(command, changesValue);
+    this.growthLimit.planned(command, changesValue);
     this.writtenBytes += bytes;
     if (this.#canStage && this.writtenBytes > this.#bytesMax) throw new LimitExceeded(OUT_OF_MEMORY);
     if (writes.bytes > COMMAND_BYTES_MAX && !this.#canStage)

@@ -11,7 +11,7 @@ import { mayStepGrow, type Step } from "../transactions/step.ts";
 
 type Write = NonNullable<Step["command"]>;
 
-export class TrialRation {
+export class TrialGrowthLimit {
   /** Whether the running script began on a full node. */
   isShortOfMemory = false;
   readonly #copies: ShardState;

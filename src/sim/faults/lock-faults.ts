@@ -103,7 +103,7 @@ export class LockWorkload implements ProgramWorkload {
     const isByKey = plan.manner === "by-key" && kind !== "read";
     const { router } = program.source;
     const call = this.books.begin(program, tableName, permits);
-    const { owner } = router.locks.newsOf(router.shardOf(tableName));
+    const { owner } = router.locks.pollerOf(router.shardOf(tableName));
     const ticket = { owner, id: router.locks.nextTicketId() + 1 };
     let lock: Lock | null = null;
     let isAmbiguous = false;

@@ -80,7 +80,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 const sessionOf = (client, shard: number): number => new Map(client.router.sessions()).get(shard);
-const ownerOf = (client): string => client.router.locks.newsOf(0).owner;
+const ownerOf = (client): string => client.router.locks.pollerOf(0).owner;
 const write = (client, shard: number, op) =>
   new Promise((resolve) =>
     client.router.write(shard, op, 30_000, { reply: resolve, fail: ({ code }) => resolve(code) }),

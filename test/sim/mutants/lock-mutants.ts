@@ -62,7 +62,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A waiter that the shard has dropped does not queue again.",
     edits: [
       {
-        file: "src/requests/routing/locks/lock-news.ts",
+        file: "src/requests/routing/locks/lock-grant-poller.ts",
         find: "this.#listeners.get(id)?.dropped();",
         replace: "this.#listeners.get(id);",
       },

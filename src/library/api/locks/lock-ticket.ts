@@ -7,7 +7,7 @@
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { faultError } from "../../../requests/contracts/promised-reply.ts";
-import type { LockNews, TicketListener } from "../../../requests/routing/locks/lock-news.ts";
+import type { LockGrantPoller, TicketListener } from "../../../requests/routing/locks/lock-grant-poller.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
@@ -37,7 +37,7 @@ export class LockTicket implements Grant, TicketListener {
   readonly #name: string;
   /** The lock's shard. A split changes it and `#channel`. */
   #shard: ShardId;
-  #channel: LockNews;
+  #channel: LockGrantPoller;
   readonly #id: number;
   #place = 0;
   /** The latest `acquire-lock`. */
@@ -54,7 +54,7 @@ export class LockTicket implements Grant, TicketListener {
     this.#ttlMs = ttlMs;
     this.#name = binaryFromText(terms.tableName);
     this.#shard = router.shardOf(this.#name);
-    this.#channel = router.locks.newsOf(this.#shard);
+    this.#channel = router.locks.pollerOf(this.#shard);
     this.#id = router.locks.nextTicketId();
     this.untilMs = clock.nowMs() + ttlMs * CERTAIN_SHARE;
   }
@@ -206,7 +206,7 @@ export class LockTicket implements Grant, TicketListener {
     if (shard === this.#shard) return false;
     const wasListening = this.#channel.delete(this.#id);
     this.#shard = shard;
-    this.#channel = router.locks.newsOf(shard);
+    this.#channel = router.locks.pollerOf(shard);
     if (wasListening) this.#channel.add(this.#id, this);
     return true;
   }

@@ -8,7 +8,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
-import { LockNews, type LockNewsDeps } from "./lock-news.ts";
+import { LockGrantPoller, type LockGrantPollerDeps } from "./lock-grant-poller.ts";
 
 /** How long closing waits for releases. Locks that remain expire. */
 const RELEASE_ALL_MS = 1_000;
@@ -28,18 +28,18 @@ export interface LockUse {
 export class ProcessLocks {
   /** Set when a node closes to continue under a new id. Resolves when the new node runs, or will not. */
   succession: Promise<void> | null = null;
-  readonly #node: LockNewsDeps;
+  readonly #node: LockGrantPollerDeps;
   readonly #writes: ShardWrites;
   readonly #clock: Clock;
   readonly #uses = new Set<LockUse>();
-  readonly #news = new Map<ShardId, LockNews>();
+  readonly #pollers = new Map<ShardId, LockGrantPoller>();
   /** Callbacks that end the current pauses before retries. */
   readonly #pauses = new Set<() => void>();
   #lastId = 0;
   #ballot = 0;
   #isClosed = false;
 
-  constructor(node: LockNewsDeps, writes: ShardWrites, clock: Clock) {
+  constructor(node: LockGrantPollerDeps, writes: ShardWrites, clock: Clock) {
     this.#node = node;
     this.#writes = writes;
     this.#clock = clock;
@@ -63,20 +63,20 @@ export class ProcessLocks {
     return ++this.#lastId;
   }
 
-  newsOf(shard: ShardId): LockNews {
-    const news =
-      this.#news.get(shard) ??
-      new LockNews(shard, this.#node, this.#clock, {
+  pollerOf(shard: ShardId): LockGrantPoller {
+    const poller =
+      this.#pollers.get(shard) ??
+      new LockGrantPoller(shard, this.#node, this.#clock, {
         onOrphan: (id) => this.#releaseOrphan(shard, id),
         isMerged: () => shard >= this.#writes.shardMap.count,
       });
-    this.#news.set(shard, news);
-    return news;
+    this.#pollers.set(shard, poller);
+    return poller;
   }
 
   /** Resends the waiting tickets after a split or a merge, each to the shard that now owns its lock. */
   followLayout(): void {
-    for (const news of this.#news.values()) news.dropAll();
+    for (const poller of this.#pollers.values()) poller.dropAll();
   }
 
   /** Verifies all held locks if `mapVersion` shows a forced recovery, which may have lost locks. */
@@ -87,7 +87,7 @@ export class ProcessLocks {
   }
 
   routeChanged(shard: ShardId): void {
-    this.#news.get(shard)?.routeChanged();
+    this.#pollers.get(shard)?.routeChanged();
   }
 
   /** Resolves after `delayMs`, or when closing begins, so that no retry keeps the process alive. */
@@ -137,8 +137,8 @@ export class ProcessLocks {
   }
 
   #endAll(reason: CremaError, releases: boolean): Promise<unknown> {
-    for (const news of this.#news.values()) news.close();
-    this.#news.clear();
+    for (const poller of this.#pollers.values()) poller.close();
+    this.#pollers.clear();
     return Promise.all([...this.#uses].map((use) => use.end(reason, releases)));
   }
 

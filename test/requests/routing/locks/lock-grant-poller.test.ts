@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LockNews } from "../../../../src/requests/routing/locks/lock-news.ts";
+import { LockGrantPoller } from "../../../../src/requests/routing/locks/lock-grant-poller.ts";
 import { VirtualClock } from "../../../../src/sim/virtual-clock.ts";
 
 test("a ticket that waits after all were dropped asks at once", () => {
@@ -8,7 +8,7 @@ test("a ticket that waits after all were dropped asks at once", () => {
     group: () => ({ isLeader: true }),
     read: (_shard, _query, request) => queries.push(request),
   };
-  const news = new LockNews(
+  const news = new LockGrantPoller(
     0,
     { self: "self", boot: "boot", shards },
     new VirtualClock().process(),

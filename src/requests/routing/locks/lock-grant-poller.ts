@@ -18,7 +18,7 @@ const RETRY_MS = 50;
 const QUERY_TIMEOUT_MS = 1_500;
 const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
 
-export type LockNewsDeps = Omit<LaneDeps, "batching" | "counters" | "finish" | "reply">;
+export type LockGrantPollerDeps = Omit<LaneDeps, "batching" | "counters" | "finish" | "reply">;
 
 export interface TicketListener {
   granted(token: number, isOffer: boolean): void;
@@ -26,18 +26,18 @@ export interface TicketListener {
   dropped(): void;
 }
 
-export interface NewsOwner {
+export interface PollerOwner {
   /** Called when the shard has granted a ticket that this process has given up. */
   onOrphan(id: number): void;
   /** Whether a merge has given the locks of the shard to its parent. */
   isMerged(): boolean;
 }
 
-export class LockNews implements RequestOwner, RequestEncoder {
+export class LockGrantPoller implements RequestOwner, RequestEncoder {
   readonly #shard: ShardId;
-  readonly #node: LockNewsDeps;
+  readonly #node: LockGrantPollerDeps;
   readonly #clock: Clock;
-  readonly #locks: NewsOwner;
+  readonly #locks: PollerOwner;
   readonly #listeners = new Map<number, TicketListener>();
   /** Tickets that the shard has queued. The first is the next probe. */
   readonly #queued = new Set<number>();
@@ -46,7 +46,7 @@ export class LockNews implements RequestOwner, RequestEncoder {
   #timer: Timer | null = null;
   #failures = 0;
 
-  constructor(shard: ShardId, node: LockNewsDeps, clock: Clock, locks: NewsOwner) {
+  constructor(shard: ShardId, node: LockGrantPollerDeps, clock: Clock, locks: PollerOwner) {
     this.#shard = shard;
     this.#node = node;
     this.#clock = clock;

@@ -5,7 +5,7 @@ import { type IncomingMessage, request } from "node:http";
 import { request as requestSecurely } from "node:https";
 import { TLSSocket } from "node:tls";
 import { urlToHttpOptions } from "node:url";
-import { type ServerTrust, verifying } from "../../src/network/net/server-trust.ts";
+import { type ServerTrust, tlsOptionsFor } from "../../src/network/net/server-trust.ts";
 
 /** The timeout starts again after this much of a response, so that a long value may take longer. */
 const RENEWAL_BYTES = 16 * 1024 * 1024;
@@ -111,7 +111,7 @@ function openExchange(
     const target = urlToHttpOptions(new URL(`${trust === null ? "http" : "https"}://${given.address}`));
     const outgoing = (trust === null ? request : requestSecurely)({
       ...target,
-      ...(trust === null ? {} : verifying(trust, target.hostname ?? "")),
+      ...(trust === null ? {} : tlsOptionsFor(trust, target.hostname ?? "")),
       // Beside the URL, which would take the key `..` for a way up.
       path: given.path,
       method: given.method,

@@ -5,7 +5,7 @@ import type { BACKUP_OPTIONS } from "../foundation/config/backup-options.ts";
 import type { NodeOptions } from "../foundation/config/options.ts";
 import type { SeedProvider } from "../foundation/config/seed-provider.ts";
 import type { DataBounds } from "../foundation/ports/machine.ts";
-import type { WorkerPlace } from "../foundation/ports/worker.ts";
+import type { WorkerContext } from "../foundation/ports/worker.ts";
 import type { KeyHash } from "../foundation/sharding/key-hash.ts";
 import type { Resolver } from "../network/transport/network.ts";
 import type { Life } from "./life.ts";
@@ -53,7 +53,7 @@ export interface BootOptions
   /** The cluster versions that the node supports. The caller must ensure that this release can read the disk. */
   readonly speaks?: VersionRange;
   readonly provider?: SeedProvider;
-  readonly worker?: WorkerPlace;
+  readonly worker?: WorkerContext;
 }
 
 export interface FleetOptions {
@@ -65,7 +65,7 @@ export interface FleetOptions {
   /** @see NodePorts.partBytesMax */
   readonly partBytesMax?: number;
   /** The worker that runs at a place, unless its command line names one. Default: none. */
-  readonly workerAt?: (place: Machine) => WorkerPlace | undefined;
+  readonly workerAt?: (place: Machine) => WorkerContext | undefined;
   /** How much data each process can hold. Default: any amount. */
   readonly memory?: DataBounds;
   /** Whether machines have disks, so that nodes keep their state across restarts. Default false. */

@@ -9,7 +9,7 @@ import type { VersionRange } from "../foundation/base/cluster-version.ts";
 import type { SeedProvider } from "../foundation/config/seed-provider.ts";
 import type { Whereabouts } from "../foundation/ports/machine.ts";
 import type { NoteFile } from "../foundation/ports/note-file.ts";
-import type { WorkerPlace } from "../foundation/ports/worker.ts";
+import type { WorkerContext } from "../foundation/ports/worker.ts";
 import type { Life } from "./life.ts";
 import type { VirtualDisk } from "./virtual-disk.ts";
 import type { ProcessClockOptions } from "./virtual-process.ts";
@@ -47,7 +47,7 @@ export interface Machine {
   /** The seed providers on its command line. */
   seedProviders?: readonly SeedProvider[];
   /** Set if this is the place of one worker of a larger machine. */
-  worker?: WorkerPlace | undefined;
+  worker?: WorkerContext | undefined;
   /** Its processes are started with weight 0. */
   isWithoutData?: boolean;
   /** How its clocks go; obeyed by lives that begin afterwards. */

@@ -32,7 +32,7 @@ export class EntryWaiters<Result> {
 
   /** Answers the commands of `entry` if it is the very entry that was proposed: same index and same term. */
   applied(entry: Entry, results: readonly (Result | LateResult<Result>)[] | null): void {
-    if (this.#abandoned.length > 0) this.#tellAbandoned(entry, results ?? []);
+    if (this.#abandoned.length > 0) this.#notifyAbandoned(entry, results ?? []);
     const waiter = this.#waiters[0];
     if (waiter !== undefined && waiter.index <= entry.index) {
       this.#waiters.shift();
@@ -52,7 +52,7 @@ export class EntryWaiters<Result> {
     return [...(keptTerm === null ? this.#late.takeAll() : []), ...lost.flatMap(({ sinks }) => sinks)];
   }
 
-  #tellAbandoned({ index, term }: Entry, results: readonly (Result | LateResult<Result>)[]): void {
+  #notifyAbandoned({ index, term }: Entry, results: readonly (Result | LateResult<Result>)[]): void {
     const waiter = this.#abandoned.find((each) => each.index === index && each.term === term);
     this.#abandoned = this.#abandoned.filter((each) => each.index > index);
     if (waiter === undefined) return;

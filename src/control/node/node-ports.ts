@@ -19,7 +19,7 @@ import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { DataBounds, Machine, Whereabouts } from "../../foundation/ports/machine.ts";
 import type { NoteFile } from "../../foundation/ports/note-file.ts";
-import type { WorkerPlace } from "../../foundation/ports/worker.ts";
+import type { WorkerContext } from "../../foundation/ports/worker.ts";
 import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import type { KeyHash } from "../../foundation/sharding/key-hash.ts";
@@ -51,7 +51,7 @@ export interface NodePorts {
   /** Default: one that knows neither its name nor its addresses. */
   readonly machine?: Machine;
   /** Absent: this node is alone on its machine. */
-  readonly worker?: WorkerPlace;
+  readonly worker?: WorkerContext;
   /** Absent: the address that this node was told to advertise, or to listen on, stays what it is. */
   readonly whereabouts?: Whereabouts;
   /** How much data the process can hold: more is refused. Absent: it is filled until it ends. */

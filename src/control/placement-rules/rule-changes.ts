@@ -30,7 +30,7 @@ export interface PlacingNode extends Member {
   readonly router: Router;
 }
 
-export function installing(router: Router, shard: ShardId, state: RuleState): SetPlacementOp {
+export function placementOpFor(router: Router, shard: ShardId, state: RuleState): SetPlacementOp {
   const { shardCount, foundingShards, keyHash } = router.shardMap.layout;
   const { epoch, rules, next, movedRevision } = state;
   return {
@@ -129,7 +129,7 @@ export class RuleChanges {
     // This transaction changes nothing. In the change stream it orders a key's removal on its old shard before its creation on the new one.
     const steps = router.shardMap.ids.map((shard) => ({
       shard,
-      command: installing(router, shard, pending),
+      command: placementOpFor(router, shard, pending),
       query: null,
     }));
     await promisedReply((sink) => router.transact(steps, [], STEP_TIMEOUT_MS, sink));
@@ -141,7 +141,9 @@ export class RuleChanges {
     const { router } = this.#node;
     await Promise.all(
       router.shardMap.ids.map((shard) =>
-        promisedReply((sink) => router.write(shard, installing(router, shard, state), STEP_TIMEOUT_MS, sink)),
+        promisedReply((sink) =>
+          router.write(shard, placementOpFor(router, shard, state), STEP_TIMEOUT_MS, sink),
+        ),
       ),
     );
   }
@@ -155,7 +157,7 @@ export class RuleChanges {
     const { router } = this.#node;
     let hasFailed = false;
     const check = async (shard: ShardId): Promise<readonly [ShardId, number]> => {
-      const { placement } = installing(router, shard, pending);
+      const { placement } = placementOpFor(router, shard, pending);
       let after = from.get(shard) ?? 0;
       while (!hasFailed) {
         const query = { type: "foreign-key", placement, after } as const;

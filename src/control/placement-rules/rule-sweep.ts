@@ -6,7 +6,7 @@ import { IDLE, SOON } from "../../foundation/scheduler/tasks.ts";
 import type { RuleState } from "../../foundation/sharding/key-rules.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import { ShardMachine } from "../../requests/replica/shard-machine.ts";
-import { cancelChange, installing, type PlacingNode, STEP_TIMEOUT_MS } from "./rule-changes.ts";
+import { cancelChange, type PlacingNode, placementOpFor, STEP_TIMEOUT_MS } from "./rule-changes.ts";
 
 /** A change that stays announced for this long has lost the node that made it. */
 const ABANDONED_MS = 10_000;
@@ -44,7 +44,9 @@ export class RuleSweep {
     const { router, clock } = this.#node;
     const deadlineMs = clock.nowMs() + STEP_TIMEOUT_MS;
     this.#start(shard, () =>
-      promisedReply((sink) => router.writes.send(shard, installing(router, shard, state), deadlineMs, sink)),
+      promisedReply((sink) =>
+        router.writes.send(shard, placementOpFor(router, shard, state), deadlineMs, sink),
+      ),
     );
   }
 

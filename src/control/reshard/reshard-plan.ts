@@ -70,10 +70,10 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
     exceeded.length + fleet.unreported.length === 0;
   const risks = [
     ...(lacksCopies ? [`the copies of ${limited.unmet.copies} shards would leave no memory for writes`] : []),
-    ...abridged(unhealthyMembers(situation), "members are not healthy"),
-    ...abridged(unhealthyShards(situation), "shards are not healthy"),
-    ...abridged(exceeded, "members would exceed their limits"),
-    ...abridged(startsMerge ? memoryShortages(fleet) : [], "members lack memory for the copies"),
+    ...truncated(unhealthyMembers(situation), "members are not healthy"),
+    ...truncated(unhealthyShards(situation), "shards are not healthy"),
+    ...truncated(exceeded, "members would exceed their limits"),
+    ...truncated(startsMerge ? memoryShortages(fleet) : [], "members lack memory for the copies"),
   ];
   // A split or a merge can be waited for or cancelled in any state of the cluster.
   const ends = [map.shardCount, splitOf(map).target];
@@ -189,7 +189,7 @@ function label({ name, address }: MemberStatus): string {
   return `member ${name === "" ? address : name}`;
 }
 
-function abridged(reasons: readonly string[], rest: string): readonly string[] {
+function truncated(reasons: readonly string[], rest: string): readonly string[] {
   if (reasons.length <= LISTED_MAX + 1) return reasons;
   return [...reasons.slice(0, LISTED_MAX), `${reasons.length - LISTED_MAX} more ${rest}`];
 }

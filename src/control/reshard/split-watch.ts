@@ -42,7 +42,7 @@ export class SplitWatch {
    * Whether the shard of `group` may lack a leader without that being a problem. After a doubling the new shards elect their first
    * leaders and the old ones transfer theirs for balance, while requests wait. A shard without a majority is always a problem.
    */
-  excuses(group: GroupId): boolean {
+  mayLackLeader(group: GroupId): boolean {
     return (
       this.#node.clock.nowMs() - this.#doubledAtMs < ELECTIONS_MS && quorumLoss(this.#node, group) === null
     );

@@ -221,7 +221,8 @@ export class ClusterView {
     const reports = assessedReports(survey);
     const members = this.members().map((member) => assessedMember(survey, member));
     const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
-    const isSplitting = (group: GroupId) => reports.get(group)?.leader == null && splitWatch.excuses(group);
+    const isSplitting = (group: GroupId) =>
+      reports.get(group)?.leader == null && splitWatch.mayLackLeader(group);
     const shards = (map?.shards ?? []).map(({ wanted }, shard) => ({
       shard: shardId(shard),
       ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),

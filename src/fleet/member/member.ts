@@ -11,7 +11,7 @@ import type { LeaderTable } from "../../fleet/cluster/leader-table.ts";
 import type { BootNonce, GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { WorkerPlace } from "../../foundation/ports/worker.ts";
+import type { WorkerContext } from "../../foundation/ports/worker.ts";
 import type { Tasks } from "../../foundation/scheduler/tasks.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
@@ -61,7 +61,7 @@ export interface Member {
   /** What it is told outlives the process. */
   readonly durable: boolean;
   /** Absent: it is alone on its machine. */
-  readonly worker?: WorkerPlace | undefined;
+  readonly worker?: WorkerContext | undefined;
   readonly lifecycle: LifecycleView;
   /** For people. */
   readonly log: (level: LogLevel, message: string) => void;

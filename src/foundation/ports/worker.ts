@@ -4,7 +4,7 @@ import type { NodeId } from "../base/ids.ts";
 export type ShutdownStep = "clients-released" | "backup-flushed";
 
 /** A node's place among the workers of its machine. @see docs/guides/workers.md */
-export interface WorkerPlace {
+export interface WorkerContext {
   /** The machine's id. It is random like a node id, and the same for all workers of the machine. */
   readonly machine: NodeId;
   /** The worker's number, counted from 1. */

@@ -6,7 +6,7 @@ import { versionFloor } from "../../foundation/base/version-floor.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import type { SnapshotRecord } from "../../storage/shard/snapshot/snapshot-record.ts";
-import { heirOf } from "../../storage/shard/split/split-routing.ts";
+import { ownerAfterSplit } from "../../storage/shard/split/split-routing.ts";
 import { encodeSnapshotChunk } from "../../storage/shard-codec/snapshot-codec.ts";
 import { PartialShardMap } from "./partial-shard-map.ts";
 import type { ReadReplica } from "./read-replica.ts";
@@ -95,8 +95,8 @@ function originOf(copy: ReplicaCopy, shard: ShardId) {
   if (!(map instanceof PartialShardMap)) return { machine: copy.shard(original), holds: () => true };
   const holder = map.holderOf(original);
   const holds = (key: string): boolean => {
-    const heir = heirOf(map.whole, holder, key);
-    return (map.holderOf(heir) === holder ? heir : holder) === original;
+    const owner = ownerAfterSplit(map.whole, holder, key);
+    return (map.holderOf(owner) === holder ? owner : holder) === original;
   };
   return { machine: copy.shard(holder), holds };
 }

@@ -12,7 +12,7 @@ export interface ServerTrust {
 }
 
 /** Returns the TLS options for a connection to `host`. */
-export function verifying({ ca, serverName, seedHosts }: ServerTrust, host: string): ConnectionOptions {
+export function tlsOptionsFor({ ca, serverName, seedHosts }: ServerTrust, host: string): ConnectionOptions {
   const isName = (name: string): boolean => isIP(name) === 0;
   const names = serverName === null ? [host, ...seedHosts.filter(isName)] : [serverName];
   return {

@@ -8,7 +8,7 @@ import { formatAddress } from "../../foundation/base/address.ts";
 import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { LINK_TLS, type SecureDial } from "./secret/secure-links.ts";
-import { type ServerTrust, verifying } from "./server-trust.ts";
+import { type ServerTrust, tlsOptionsFor } from "./server-trust.ts";
 
 const PROTOCOL = "crema-user/1";
 /** The protocol name as the ALPN list of a ClientHello encodes it. */
@@ -56,7 +56,7 @@ export class UserTlsAcceptor {
 /** Opens a TLS connection to a node, for a client that logs in as a user. */
 export function dialAsUser(to: TcpSocketConnectOpts, trust: ServerTrust): SecureDial {
   const { host = "", port } = to;
-  const socket = connect({ ...to, ...LINK_TLS, ...verifying(trust, host), ALPNProtocols: [PROTOCOL] });
+  const socket = connect({ ...to, ...LINK_TLS, ...tlsOptionsFor(trust, host), ALPNProtocols: [PROTOCOL] });
   socket.setNoDelay(to.noDelay);
   socket.setKeepAlive(to.keepAlive, to.keepAliveInitialDelay);
   const address = formatAddress({ host, port });

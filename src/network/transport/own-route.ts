@@ -7,7 +7,7 @@
  */
 import { type Address, isWildcardHost } from "../../foundation/base/address.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { WorkerPlace } from "../../foundation/ports/worker.ts";
+import type { WorkerContext } from "../../foundation/ports/worker.ts";
 import { FallbackConnection } from "./fallback-connection.ts";
 import type { Datagrams, Resolver, Streams } from "./network.ts";
 
@@ -19,7 +19,7 @@ export interface OwnRouteDeps {
   readonly advertised: Address;
   readonly bound: Address;
   /** The position of this worker on its machine, whose workers have consecutive ports. It is absent if the node has no workers. */
-  readonly worker?: Pick<WorkerPlace, "number" | "count"> | undefined;
+  readonly worker?: Pick<WorkerContext, "number" | "count"> | undefined;
 }
 
 export class OwnRoute {

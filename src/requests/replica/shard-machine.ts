@@ -26,7 +26,7 @@ import type { CacheOptions } from "../../storage/shard/options.ts";
 import type { LateReply, Reply } from "../../storage/shard/reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "../../storage/shard/scripts/script-runner.ts";
 import type { ShardState } from "../../storage/shard/shard-state.ts";
-import type { ShardHalf } from "../../storage/shard/split/shard-splitter.ts";
+import type { ChildShardState } from "../../storage/shard/split/shard-splitter.ts";
 import { encodeClockMarks } from "../../storage/shard-codec/clock-marks-codec.ts";
 import { type Batch, decodeBatch, encodeRules } from "../../storage/shard-codec/log-op-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../storage/shard-codec/snapshot-codec.ts";
@@ -100,7 +100,7 @@ export interface ShardHost {
   /** @see StateMachine.onLeading */
   onLeading(): void;
   /** The entry that is being applied has split off a child. */
-  onSplit(half: ShardHalf): void;
+  onSplit(half: ChildShardState): void;
   /** The shard has `layoutVersion` now, or is about to. Called before any reply that follows from that. */
   onLayout(layoutVersion: number): void;
 }
@@ -315,7 +315,7 @@ export class ShardMachine implements StateMachine<Reply> {
 
   #announceLayout(): void {
     const { splitter, merger } = this.cache;
-    const half = splitter.takeHalf();
+    const half = splitter.takeChildState();
     if (half !== null) this.#host.onSplit(half);
     const order = merger.state.pending ?? splitter.state.pending;
     const { halvings } = merger.state.pending ?? merger.state;

@@ -9,7 +9,7 @@ const HOPS_AT_ONCE_MAX = 3;
 /** The number of sweeps without a reply, while requests are in flight, after which the leader is reported as silent. */
 const SILENT_SWEEPS_MAX = 12;
 /** Another replica is asked for the leader every so many silent sweeps, because a node without a replica learns of elections late. */
-const CALM_SWEEPS = 4;
+const PROBE_EVERY_SWEEPS = 4;
 /** Each multiple of these bytes or steps in a request extends the waits for a silent leader by their base length. */
 const SLOWDOWN = Object.freeze({ bytes: 1024 * 1024, steps: 2_000 });
 
@@ -59,8 +59,8 @@ export class LeaderSearch {
 
   /** Counts a sweep without a reply from `leader`. Calls `askAnother` periodically, and finally reports the leader as silent. */
   onSilence(leader: NodeId, oldest: LogOp | null, askAnother: () => void): void {
-    if (++this.#silentSweeps === CALM_SWEEPS) this.#slowdown = slowdownFor(oldest);
-    if (this.#silentSweeps % (CALM_SWEEPS * this.#slowdown) === 0) askAnother();
+    if (++this.#silentSweeps === PROBE_EVERY_SWEEPS) this.#slowdown = slowdownFor(oldest);
+    if (this.#silentSweeps % (PROBE_EVERY_SWEEPS * this.#slowdown) === 0) askAnother();
     if (this.#silentSweeps < SILENT_SWEEPS_MAX * this.#slowdown) return;
     this.#silentSweeps = 0;
     this.#node.leaderSilent(this.#shard, leader);

@@ -4,7 +4,7 @@
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import { joinNamed } from "../../control/node/joining/join.ts";
-import { goingWith } from "../../control/node/lifecycle/going-together.ts";
+import { membersLeavingWith } from "../../control/node/lifecycle/going-together.ts";
 import { Lifecycle } from "../../control/node/lifecycle/lifecycle.ts";
 import { NodeSupervisor } from "../../control/node/lifecycle/node-supervisor.ts";
 import { drainOther, ShutdownRequests } from "../../control/node/lifecycle/shutdown-requests.ts";
@@ -540,7 +540,7 @@ export class RunningNode {
   }
 
   async #leaveByCommand(named: NodeId, options: LeaveOptions, by: string): Promise<void> {
-    const isSelf = goingWith(this.node, named).includes(this.node.nodeId);
+    const isSelf = membersLeavingWith(this.node, named).includes(this.node.nodeId);
     const target = isSelf ? this.node.nodeId : named;
     await this.#drain(target, REMOTE_LEAVE_TIMEOUT_MS, options, by);
     if (isSelf) this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));

@@ -11,7 +11,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { type GroupId, nodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
-import type { WorkerPlace } from "../../foundation/ports/worker.ts";
+import type { WorkerContext } from "../../foundation/ports/worker.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { CheckedWorkload } from "../faults/checked-workload.ts";
 import { drawMember, type Fault } from "../faults/fault.ts";
@@ -57,7 +57,7 @@ export function nodeOptionsOf(enabled: readonly FaultKind[]): Partial<NodeOption
 }
 
 /** With `workers`, which worker runs at `place`. */
-export function workerAt(place: Machine): WorkerPlace | undefined {
+export function workerAt(place: Machine): WorkerContext | undefined {
   const number = WORKER_PLACES.indexOf(place.number) + 1;
   if (number === 0) return undefined;
   return { machine: WORKER_MACHINE, number, count: WORKER_PLACES.length, together: async () => {} };

@@ -1,6 +1,6 @@
 /** Changes of placement rules that race with requests, in virtual time. */
 import { expect, it } from "vitest";
-import { installing } from "../../../src/control/placement-rules/rule-changes.ts";
+import { placementOpFor } from "../../../src/control/placement-rules/rule-changes.ts";
 import { ruleChange, ruleStateOf } from "../../../src/fleet/cluster/settings/rule-state.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { NO_TTL } from "../../../src/storage/shard/log-op.ts";
@@ -79,7 +79,7 @@ it("lets a prepared transaction finish before the fence, and refuses what waits 
   const id = { shard: next, session: 9_999, sequence: 1 };
   const steps = [{ command: SET, query: null }];
   await write(old, { type: "prepare", id, waits: false, predicts: false, steps, conditions: [] });
-  const fence = installing(router, old, { ...ruleStateOf(undefined), epoch: 1, next: "q:*:" });
+  const fence = placementOpFor(router, old, { ...ruleStateOf(undefined), epoch: 1, next: "q:*:" });
   const [fenced, behind] = [fence, SET].map((op) =>
     promisedReply((sink) => router.write(old, op, 5_000, sink)).catch((error) => error),
   );
@@ -95,7 +95,7 @@ it("cancels a change whose node has died, and refuses other changes until then",
   const { cluster, members, node, router, write, old } = await start();
   const pending = { ...ruleStateOf(undefined), epoch: 1, next: "q:*:" };
   await cluster.settle(node.control.settings.change(() => [ruleChange(pending)], 5_000));
-  await write(old, installing(router, old, pending));
+  await write(old, placementOpFor(router, old, pending));
   cluster.kill(members[0]);
   await cluster.run(4_000);
   const other = members[1].node;

@@ -13,7 +13,7 @@ import type { BootNonce, ClusterId, NodeId } from "../../../foundation/base/ids.
 import type { Random } from "../../../foundation/base/random.ts";
 import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import type { WorkerPlace } from "../../../foundation/ports/worker.ts";
+import type { WorkerContext } from "../../../foundation/ports/worker.ts";
 import { Background } from "../../../foundation/scheduler/background.ts";
 import { Tasks } from "../../../foundation/scheduler/tasks.ts";
 import { TurnWatch } from "../../../foundation/scheduler/turn-watch.ts";
@@ -56,7 +56,7 @@ export interface BaseLayer {
   readonly standing: NodeStanding;
   /** Whether the log store outlives the process. */
   readonly durable: boolean;
-  readonly worker: WorkerPlace | undefined;
+  readonly worker: WorkerContext | undefined;
   /** Whether the node was restarted from its log store. */
   readonly isBack: boolean;
   /** The cluster version, which gates features: `version.allows(SINCE.provenMembers)`. */

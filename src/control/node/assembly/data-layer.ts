@@ -28,7 +28,7 @@ import { LockSweep } from "../../../requests/replica/lock-sweep.ts";
 import { sweepPins } from "../../../requests/replica/pin-sweep.ts";
 import { Quarantines } from "../../../requests/replica/quarantine/quarantines.ts";
 import { limitScaleOf } from "../../../storage/shard/limit-scale.ts";
-import { goingWith } from "../lifecycle/going-together.ts";
+import { membersLeavingWith } from "../lifecycle/going-together.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
@@ -152,7 +152,7 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
       clock: node.clock,
       self: node.nodeId,
       members,
-      going: () => goingWith(node),
+      going: () => membersLeavingWith(node),
       knowsMembers: () => node.control.isListed && node.version.allows(SINCE.eventual),
       whenUp: (peer, waiter) => node.links.whenUp(peer, waiter),
       redial: (peer) => node.links.redial(peer),

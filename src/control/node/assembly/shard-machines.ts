@@ -18,7 +18,7 @@ import { repairPhaseOf } from "../../../requests/replica/repair-gate.ts";
 import { type ShardHost, ShardMachine } from "../../../requests/replica/shard-machine.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import { limitScaleOf } from "../../../storage/shard/limit-scale.ts";
-import type { ShardHalf } from "../../../storage/shard/split/shard-splitter.ts";
+import type { ChildShardState } from "../../../storage/shard/split/shard-splitter.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
@@ -121,7 +121,7 @@ export function followRepairs({ control, groups }: HoldingNode): void {
 }
 
 /** Opens the replica of a child, while the replica of `parent` applies the split. */
-function openChild(node: HoldingNode, parent: ShardId, half: ShardHalf): void {
+function openChild(node: HoldingNode, parent: ShardId, half: ChildShardState): void {
   const child = shardId(half.placement.shard);
   const index = logIndex(half.parent.appliedIndex);
   const { halvings, sequenceOffset } = half.parent.merge;

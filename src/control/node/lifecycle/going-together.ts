@@ -7,7 +7,7 @@ import type { Member } from "../../../fleet/member/member.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 
 /** Returns `target` and the members that stop or leave with it. */
-export function goingWith(
+export function membersLeavingWith(
   { control, gossip, nodeId, worker }: Pick<Member, "control" | "gossip" | "nodeId" | "worker">,
   target: NodeId = nodeId,
 ): readonly NodeId[] {

@@ -24,7 +24,7 @@ import {
 } from "../../../foundation/base/ids.ts";
 import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
 import { quorumLossAdvice } from "../../status/loss-advice.ts";
-import { goingWith } from "./going-together.ts";
+import { membersLeavingWith } from "./going-together.ts";
 import { isWholeStop } from "./whole-stop.ts";
 import { holdsNothing } from "./without-data.ts";
 
@@ -36,7 +36,11 @@ export async function refuseLoss(node: Member, target: NodeId): Promise<void> {
   if (target === node.nodeId && holdsNothing(node)) return;
   const heirs = heirsOf(node, target);
   // What is on its disk stays there.
-  if (target === node.nodeId && node.durable && holdersIn(node.control.map).length === goingWith(node).length)
+  if (
+    target === node.nodeId &&
+    node.durable &&
+    holdersIn(node.control.map).length === membersLeavingWith(node).length
+  )
     return;
   const loss = await lossOf(node, target, (situation) =>
     lossByLeaving(heirs.length > 0 ? situation : withoutLeaving(situation, node), heirs.length),
@@ -76,7 +80,7 @@ function withoutLeaving(situation: LossSituation, { control }: Member): LossSitu
 /** Other members that live and stay: they can take over. */
 function heirsOf(node: Member, target: NodeId): readonly NodeId[] {
   const members = holdersIn(node.control.map);
-  const going = goingWith(node, target);
+  const going = membersLeavingWith(node, target);
   const staying = members.filter(({ nodeId, state }) => {
     if (going.includes(nodeId) || state === "draining") return false;
     return nodeId === node.nodeId || node.gossip.member(nodeId)?.state === "alive";
@@ -94,7 +98,7 @@ async function lossOf(
   const { reports, answered } = await node.control.askMembers();
   // Gossip notices a death after seconds: only who has just answered can be trusted with a last copy.
   const living = new Set([node.nodeId, ...answered]);
-  const going = goingWith(node, target);
+  const going = membersLeavingWith(node, target);
   const others = going.filter((member) => member !== node.nodeId);
   const unheard = [...new Set(others.flatMap((member) => unheardOf(map, reports, member)))];
   return judge({

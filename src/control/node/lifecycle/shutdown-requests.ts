@@ -9,7 +9,7 @@ import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { LeaveOptions } from "../../../servers/admin/admin-api.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import type { DrainPolicy } from "./drain-policy.ts";
-import { goingWith } from "./going-together.ts";
+import { membersLeavingWith } from "./going-together.ts";
 import { refuseLoss, refuseLossAtEnd } from "./leave-check.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { CloseServers } from "./shutdown.ts";
@@ -54,7 +54,7 @@ export class ShutdownRequests {
     const node = this.#deps.current();
     if (!force) await refuseLoss(node, node.nodeId);
     try {
-      await markDraining(node, goingWith(node), force);
+      await markDraining(node, membersLeavingWith(node), force);
     } catch (error) {
       if (!force || !(error instanceof CremaError)) throw error;
     }
@@ -127,7 +127,7 @@ export async function drainOther(
   if (!node.view.members().some(({ nodeId }) => nodeId === target))
     throw new CremaError("CREMA_UNREACHABLE", `no member has the node id ${target}`);
   if (!force) await refuseLoss(node, target);
-  const going = goingWith(node, target);
+  const going = membersLeavingWith(node, target);
   await markDraining(node, going, force);
   const isGone = (): boolean =>
     !(node.control.map?.members ?? []).some(({ nodeId }) => going.includes(nodeId));

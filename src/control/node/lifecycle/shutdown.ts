@@ -20,7 +20,7 @@ import { Drain } from "./drain.ts";
 import type { DrainPolicy } from "./drain-policy.ts";
 import { shorterPolicy } from "./drain-policy.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
-import { goingWith } from "./going-together.ts";
+import { membersLeavingWith } from "./going-together.ts";
 import { LastWrites, type LastWritesDeps } from "./last-writes.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { NodeStanding } from "./standing.ts";
@@ -191,7 +191,7 @@ function isNeeded({ groups, nodeId }: Member): boolean {
  */
 function sharesDecision(node: Member, ending: ReadonlySet<NodeId>): boolean {
   const { control, groups, nodeId: self } = node;
-  const going = goingWith(node);
+  const going = membersLeavingWith(node);
   return [...groups.groups()].some(({ id, raft }) => {
     const { voters } = raft.configuration;
     const wanted =

@@ -23,7 +23,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { EXIT_NOTICE_MS } from "./drain.ts";
-import { goingWith } from "./going-together.ts";
+import { membersLeavingWith } from "./going-together.ts";
 import { STOP_STEP_CALL } from "./last-writes.ts";
 import type { NodeStanding } from "./standing.ts";
 
@@ -67,7 +67,7 @@ export async function keepMajority(node: StoppingMember, isCancelled: () => bool
     standing.storeFailure !== null;
   for (let round = 1; !isOver(); round++) {
     const { running, staying } = await presenceOf(node);
-    const others = holdersIn(control.map).filter(({ nodeId }) => !goingWith(node).includes(nodeId));
+    const others = holdersIn(control.map).filter(({ nodeId }) => !membersLeavingWith(node).includes(nodeId));
     // One missed response must not end the wait, so a silent member counts as running until gossip gives it up.
     const silent = others
       .map(({ nodeId }) => nodeId)
@@ -150,7 +150,7 @@ async function drainVotes(node: StoppingMember, untilMs: number, isCancelled: ()
 
 async function presenceOf(node: StoppingMember, only?: readonly NodeId[]): Promise<Presence> {
   const steps = new Map(await askMembers(node, STOP_STEP_CALL, null, only));
-  const going = goingWith(node);
+  const going = membersLeavingWith(node);
   const running = new Set(steps.keys());
   const staying = new Set<NodeId>();
   for (const { nodeId, state } of holdersIn(node.control.map)) {

@@ -9,7 +9,7 @@ import type { Loss } from "../../../fleet/cluster/loss.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
-import { goingWith } from "./going-together.ts";
+import { membersLeavingWith } from "./going-together.ts";
 
 /** Also when there is no other member. Not when all others have died: one of them, or a new one, may still come. */
 export function isWholeStop(node: Member): boolean {
@@ -46,7 +46,7 @@ export function canPrevent(node: Member, { lastCopies, halted }: Loss): boolean 
 
 /** The members with data that do not go together with `node`. */
 export function otherMembers(node: Member): readonly MapMember[] {
-  const going = goingWith(node);
+  const going = membersLeavingWith(node);
   return holdersIn(node.control.map).filter(({ nodeId }) => !going.includes(nodeId));
 }
 

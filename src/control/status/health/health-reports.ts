@@ -124,7 +124,6 @@ export class HealthReports {
   }
 }
 
-
 /** The timeout of a test write. It leaves time to respond to the caller. */
 const CONFIRM_MS = 500;
 /** A result is reused for this long, which limits the writes that health checks cause. */

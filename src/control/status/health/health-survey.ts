@@ -12,7 +12,7 @@ import type { HealthReport, HealthReports } from "./health-reports.ts";
 import type { MemberTroubles } from "./member-health.ts";
 
 /** The delay before a survey is repeated. A new leader has heard from its followers by then. */
-const SECOND_LOOK_MS = 250;
+const RECHECK_DELAY_MS = 250;
 
 /** The reports of all members at about one moment. */
 export interface HealthSurvey {
@@ -60,7 +60,7 @@ export async function withoutTransients(node: SurveyingMember, survey: HealthSur
   const isClean = unready.length === 0 && ![...survey.reports.values()].some(hasLag);
   // With a silent or troubled member, the cluster is unhealthy anyway.
   if (survey.silent.size > 0 || survey.troubles.size > 0 || isClean) return survey;
-  if (await node.waitFor(() => node.lifecycle.isClosed, SECOND_LOOK_MS)) return survey;
+  if (await node.waitFor(() => node.lifecycle.isClosed, RECHECK_DELAY_MS)) return survey;
   const [later, health] = await Promise.all([node.control.gatherReports(), node.health.gather(unready)]);
   const reports = [...survey.reports].map(([group, report]) => {
     const lasts = (replica: NodeId): boolean =>

@@ -21,7 +21,7 @@ export interface ServingMember extends Member {
   readonly standing: StandingView;
   readonly membership: { readonly waitingFor: string };
   readonly otherClusters: { readonly refusal: string | null };
-  readonly splitWatch: { excuses(group: GroupId): boolean };
+  readonly splitWatch: { mayLackLeader(group: GroupId): boolean };
   readonly knownLeaders: { isOnlyDoubted(group: GroupId): boolean };
   readonly router?: { readonly refusal: string | null };
 }

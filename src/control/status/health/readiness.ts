@@ -124,12 +124,12 @@ function reasonOfNode(node: ReadinessView): string | null {
 function verdictOn(node: ReadinessView, group: GroupId): ShardVerdict {
   const { splitWatch, knownLeaders, groups, health } = node;
   const lacksLeader =
-    node.leaderOf(group) === null && !splitWatch.excuses(group) && !knownLeaders.isOnlyDoubted(group);
+    node.leaderOf(group) === null && !splitWatch.mayLackLeader(group) && !knownLeaders.isOnlyDoubted(group);
   if (lacksLeader && quorumLoss(node, group) !== null) return "unreachable";
   if (health.unwritable.size > 0 && quorumLossWithout(node, group, health.unwritable) !== null)
     return "unwritable";
   if (lacksLeader) return "electing";
-  return groups.get(group)?.isReplayingLeader === true && !splitWatch.excuses(group)
+  return groups.get(group)?.isReplayingLeader === true && !splitWatch.mayLackLeader(group)
     ? "replaying"
     : "serving";
 }

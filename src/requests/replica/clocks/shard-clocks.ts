@@ -29,7 +29,7 @@ const HOLD_MS_MAX = 2_000;
 const READING_STALE_MS = 3 * READING_FRESH_MS;
 /** Smaller clock steps are not logged. */
 const LOGGED_STEP_MS_MIN = 5_000;
-const UNHEARD = Object.freeze({ answered: () => {}, dropped: () => {} });
+const IGNORE_OUTCOME = Object.freeze({ answered: () => {}, dropped: () => {} });
 
 export interface ClockKeeper extends Pick<Member, "nodeId" | "boot" | "clock" | "tasks" | "log"> {
   readonly version: VersionGate;
@@ -205,7 +205,7 @@ export class ShardClocks {
 
   /** Proposes an entry that changes no key, so that the replicas learn the leader's time and marks. If it is lost, so is the leadership. */
   #publish({ group }: Lead): void {
-    this.#node.shards.removeExpired(group, [], UNHEARD);
+    this.#node.shards.removeExpired(group, [], IGNORE_OUTCOME);
   }
 
   #cacheOf({ group }: Lead): CacheMachine | undefined {

@@ -42,7 +42,7 @@ export function describeCommands(
 }
 
 /** Returns the keys that a salvage removes: those that the failed step changed or named. */
-export function doubtfulKeys(
+export function possiblyDamagedKeys(
   { cache, changedKeys }: SetAsideState,
   commands: readonly SessionOp[],
   step: number,

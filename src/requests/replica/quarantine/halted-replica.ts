@@ -14,7 +14,7 @@ import type { Background } from "../../../foundation/scheduler/background.ts";
 import { membersOf, type ReplicaHealth } from "./replica-health.ts";
 import { salvage } from "./salvage.ts";
 
-const BEAT_MS = 100;
+const RECONCILE_EVERY_MS = 100;
 /** The interval between two surveys of the other replicas, once the shard is stuck. */
 const STUCK_SURVEY_MS = 1_000;
 /** Requests fail after this wait for replicas that have not reached the entry. */
@@ -54,7 +54,7 @@ export class HaltedReplica {
     this.#deps = deps;
     this.#shard = shardOfGroup(group.id);
     this.#sinceMs = deps.node.clock.nowMs();
-    deps.node.clock.defer(() => this.#beat());
+    deps.node.clock.defer(() => this.#reconcile());
   }
 
   /** Whether the replica cannot get past the entry by itself. */
@@ -73,7 +73,7 @@ export class HaltedReplica {
     );
   }
 
-  #beat(): void {
+  #reconcile(): void {
     const { node, onOver } = this.#deps;
     const { halt, isDamaged } = this.group.guard;
     const shard = this.#shard;
@@ -83,7 +83,7 @@ export class HaltedReplica {
       onOver(this);
       return;
     }
-    node.clock.setTimer(BEAT_MS, () => this.#beat());
+    node.clock.setTimer(RECONCILE_EVERY_MS, () => this.#reconcile());
     if (halt !== this.#halt) {
       this.#halt = halt;
       this.#rebuilds = halt.kind === "salvaged" ? REBUILDS_MAX : 0;

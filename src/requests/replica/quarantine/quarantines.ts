@@ -53,7 +53,7 @@ const SKIP = defineCall("quarantine.skip", {
 });
 /** The maximum wait for a skip record to take effect. */
 const SKIP_TIMEOUT_MS = 20_000;
-const LOOK_EVERY_MS = 100;
+const POLL_MS = 100;
 
 export interface QuarantineMember extends Member {
   readonly version: VersionGate;
@@ -150,7 +150,7 @@ export class Quarantines {
       // The replica that salvages is the only one that can tell whether the skip has worked.
       if ([...replicas].some(([at, health]) => (source ?? at) === at && isPast(health))) return plan;
       if (node.lifecycle.isClosed || node.clock.nowMs() >= deadlineMs) break;
-      await sleep(node.clock, LOOK_EVERY_MS);
+      await sleep(node.clock, POLL_MS);
     }
     const message = `the skip of entry ${index} of shard ${shard} was proposed and has not taken effect yet; see 'crema status'`;
     throw new CremaError("CREMA_TIMEOUT", message, { ambiguous: true });

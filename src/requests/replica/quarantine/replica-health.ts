@@ -6,7 +6,7 @@ import * as wire from "../../../foundation/encoding/wire.ts";
 import type { EntryCommand } from "../../../requests/contracts/quarantine.ts";
 import { IGNORE_KEYS } from "../../../storage/shard/execution/command-table.ts";
 import { ShardMachine } from "../shard-machine.ts";
-import { commandsIn, describeCommands, doubtfulKeys, shownKeys } from "./failed-entry.ts";
+import { commandsIn, describeCommands, possiblyDamagedKeys, shownKeys } from "./failed-entry.ts";
 
 export interface HaltReport {
   readonly index: number;
@@ -49,7 +49,7 @@ export function healthOf(
   let details: EntryDetails | null = null;
   if (halt !== null && hasDetails) {
     const commands = commandsIn(halt.entry.data);
-    const removed = setAside === null ? [] : [...doubtfulKeys(setAside, commands, halt.step)];
+    const removed = setAside === null ? [] : [...possiblyDamagedKeys(setAside, commands, halt.step)];
     details = {
       commandCount: commands.length,
       commands: describeCommands(

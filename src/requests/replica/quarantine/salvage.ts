@@ -10,7 +10,7 @@ import { assert } from "../../../foundation/base/assert.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import { ShardMachine } from "../shard-machine.ts";
-import { commandsIn, doubtfulKeys } from "./failed-entry.ts";
+import { commandsIn, possiblyDamagedKeys } from "./failed-entry.ts";
 
 const SLICE_BYTES = 64 * 1024;
 
@@ -31,7 +31,7 @@ export async function salvage(
     if (!(await inBackground(copy(state.cache, reader, salvaged), background, isWanted))) return;
     salvaged.cache.discardFailed(
       halt.entry.index,
-      doubtfulKeys(state, commandsIn(halt.entry.data), halt.step),
+      possiblyDamagedKeys(state, commandsIn(halt.entry.data), halt.step),
     );
   } catch (error) {
     machine.setAside = null;

@@ -25,7 +25,7 @@ import {
   SHARD_SPLIT,
 } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
-import { heirOf, isRouted } from "../../../storage/shard/split/split-routing.ts";
+import { isRouted, ownerAfterSplit } from "../../../storage/shard/split/split-routing.ts";
 import { isScript } from "../../../storage/shard/transactions/step.ts";
 import { misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
 import type { ShardLane } from "../shard-lane.ts";
@@ -301,7 +301,7 @@ export class Handover {
     if (command?.type !== "transaction") return true;
     const { layout, commands } = this.#deps;
     return (
-      command.conditions.every(({ key }) => heirOf(layout.map, shard, key, formerCount) === owner) &&
+      command.conditions.every(({ key }) => ownerAfterSplit(layout.map, shard, key, formerCount) === owner) &&
       command.steps.every(
         (step) =>
           !isScript(step) &&

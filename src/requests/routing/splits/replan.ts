@@ -12,7 +12,7 @@ import type { Query } from "../../../storage/shard/query.ts";
 import { querySpec } from "../../../storage/shard/query-table.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { TransactionStep } from "../../../storage/shard/shard-api.ts";
-import { heirOf } from "../../../storage/shard/split/split-routing.ts";
+import { ownerAfterSplit } from "../../../storage/shard/split/split-routing.ts";
 import { isScript } from "../../../storage/shard/transactions/step.ts";
 
 /** A request and its target shard. Exactly one of `command` and `query` is set. */
@@ -112,7 +112,7 @@ function divide<Request extends Addressed>(
     merge: Merge,
     slice: (start: number, end: number) => Partial<Addressed>,
   ): Plan<Request> | null => {
-    const shards = keys.map((key) => heirOf(map, request.shard, key, formerCount));
+    const shards = keys.map((key) => ownerAfterSplit(map, request.shard, key, formerCount));
     const starts = [...shards.keys()].filter((at) => shards[at] !== shards[at - 1]);
     const requests = starts.map((start, run) => ({
       ...request,
@@ -150,7 +150,7 @@ function readdress<Request extends Addressed>(
     const own =
       order.keys[0] === undefined
         ? order.shard % map.count
-        : heirOf(map, order.shard as ShardId, order.keys[0]);
+        : ownerAfterSplit(map, order.shard as ShardId, order.keys[0]);
     const moved = { ...command, order: { ...order, ...map.layout, shard: own } };
     return { ...request, command: moved, shard };
   }
@@ -180,7 +180,7 @@ export function replanJob(
       steps: plans.flatMap(({ requests }) => requests),
       conditions: conditions.map((each) => ({
         ...each,
-        shard: heirOf(map, each.shard, each.key, formerCount),
+        shard: ownerAfterSplit(map, each.shard, each.key, formerCount),
       })),
     },
     merge(replies) {
@@ -226,7 +226,7 @@ export function ownersOf(
 ): ReadonlySet<ShardId> {
   const owners = new Set<ShardId>();
   const payload = {
-    key: (key: string) => void owners.add(heirOf(map, shard, key, formerCount)),
+    key: (key: string) => void owners.add(ownerAfterSplit(map, shard, key, formerCount)),
     value: () => {},
   };
   if (command?.type === "acquire-lock") payload.key(command.name);

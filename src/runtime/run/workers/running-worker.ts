@@ -11,7 +11,7 @@ import { RunningNode, type RunningNodeHooks } from "../running-node.ts";
 import type { WorkerState } from "./messages.ts";
 import type { WorkerLink } from "./worker-link.ts";
 
-const LOOK_EVERY_MS = 100;
+const POLL_MS = 100;
 const REPORT_EVERY_MS = 1_000;
 /** A member that is not ready by then accepts connections anyway: the cluster may be waiting for an operator. */
 const READY_WAIT_MS = 2_000;
@@ -33,7 +33,7 @@ export class RunningWorker {
       if (type === "leaving") link.send({ type });
       if (type === "ready" || type === "not-ready" || type === "map-changed") this.#report();
     });
-    setInterval(() => this.#report(), LOOK_EVERY_MS).unref();
+    setInterval(() => this.#report(), POLL_MS).unref();
     this.#report();
   }
 

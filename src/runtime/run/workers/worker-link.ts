@@ -5,7 +5,7 @@ import { storedMachineId } from "../../../consensus/disk/worker-folders.ts";
 import type { Address } from "../../../foundation/base/address.ts";
 import { assert } from "../../../foundation/base/assert.ts";
 import { type NodeId, nodeId } from "../../../foundation/base/ids.ts";
-import type { ShutdownStep, WorkerPlace } from "../../../foundation/ports/worker.ts";
+import type { ShutdownStep, WorkerContext } from "../../../foundation/ports/worker.ts";
 import type { OtherWorkers, WorkerAnswers, WorkerCalls } from "../../../servers/admin/other-workers.ts";
 import { listen } from "../../../servers/redis/listen.ts";
 import type { Launch, MachineState, ToParent, ToWorker } from "./messages.ts";
@@ -15,7 +15,7 @@ const CLOSE_MS = 5_000;
 
 export type Order = "stop" | "leave" | "retire";
 
-export class WorkerLink implements WorkerPlace, OtherWorkers {
+export class WorkerLink implements WorkerContext, OtherWorkers {
   readonly launch: Launch;
   readonly send: (message: ToParent) => void;
   machineState: MachineState = {
@@ -143,7 +143,6 @@ export class WorkerLink implements WorkerPlace, OtherWorkers {
     this.send({ type: "answer", id, result: await this.#handlers.get(name)?.(params as never) });
   }
 }
-
 
 /**
  * Closes connections beyond `server.maxConnections`. `node:cluster` would instead return them to the parent, which offers them to

@@ -22,14 +22,14 @@ import type { ShardMerger } from "../merge/shard-merger.ts";
 import { EncodedSet } from "../ops/encoded-set.ts";
 import { type ShardPlacement, withNewestRules } from "../placement/shard-placement.ts";
 import type { ShardState } from "../shard-state.ts";
-import { heirOf } from "./split-routing.ts";
+import { ownerAfterSplit } from "./split-routing.ts";
 import { childOf, NO_SPLITS, type SplitOrder, type SplitState } from "./split-state.ts";
 
 /** The bytes that one step of the division handles, which takes well under a millisecond. */
 const STEP_BYTES = 64 * 1024;
 
 /** The initial state of a child shard. */
-export interface ShardHalf {
+export interface ChildShardState {
   readonly placement: ShardPlacement;
   /** The parent's state. It must be read at once, because the parent keeps changing. */
   readonly parent: ShardState;
@@ -52,7 +52,7 @@ export class ShardSplitter {
   /** The keys of the last merge are united before they are divided again. */
   readonly #merger: Pick<ShardMerger, "unite">;
   #division: Division | null = null;
-  #half: ShardHalf | null = null;
+  #half: ChildShardState | null = null;
 
   constructor(
     shard: ShardState,
@@ -136,22 +136,22 @@ export class ShardSplitter {
   }
 
   /** For a copy of a shard, which applies no entries: splits it now, and returns the state of its child. */
-  splitCopy(placement: ShardPlacement): ShardHalf {
+  splitCopy(placement: ShardPlacement): ChildShardState {
     this.#shard.split = { ...NO_SPLITS, pending: { placement, foundsChild: true } };
     this.endEntry();
     this.#shard.split = NO_SPLITS;
-    return this.takeHalf() as ShardHalf;
+    return this.takeChildState() as ChildShardState;
   }
 
   /** Returns and clears the state of the child that the last entry has split off. */
-  takeHalf(): ShardHalf | null {
+  takeChildState(): ChildShardState | null {
     const half = this.#half;
     this.#half = null;
     return half;
   }
 
   /** Makes an empty shard the child of a split. It continues at its parent's log index, revision and machine time. */
-  adopt({ placement, parent, keyspace, locks, waits }: ShardHalf): void {
+  adopt({ placement, parent, keyspace, locks, waits }: ChildShardState): void {
     const shard = this.#shard;
     const { changeHistoryMax, changeHistoryBytesMax } = shard.options;
     shard.keyspace = keyspace;
@@ -198,7 +198,8 @@ export class ShardSplitter {
     while (!this.#merger.unite(false));
     const shard = this.#shard;
     const map = new ShardMap({ ...placement, keyRules: placement.rules }, shard.runner.hashModulo);
-    const leaves = (key: string): boolean => heirOf(map, shardId(placement.shard), key) !== placement.shard;
+    const leaves = (key: string): boolean =>
+      ownerAfterSplit(map, shardId(placement.shard), key) !== placement.shard;
     const keyspace = new DividedKeyspace(shard.keyspace, leaves);
     shard.observers.keyspaceWrapped(shard.keyspace, keyspace);
     shard.keyspace = keyspace;

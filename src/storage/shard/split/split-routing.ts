@@ -39,7 +39,7 @@ export function isRefusedWhenRetired(op: LogOp): boolean {
  * Returns `former` or its descendant that owns `key`, and `former` if none does. A load guard follows its key, although its name does not
  * always hash to the same shard. With a `formerCount` of 1, every shard counts as a descendant. A shard that a merge has ended stands for its parent.
  */
-export function heirOf(map: ShardMap, former: ShardId, key: string, formerCount = 0): ShardId {
+export function ownerAfterSplit(map: ShardMap, former: ShardId, key: string, formerCount = 0): ShardId {
   if (formerCount === 1) return map.shardOf(guardedKeyOf(key) ?? key);
   const shard = shardId(former % map.count);
   const modulus = countAtBirth(shard, map.layout.foundingShards ?? map.count);
@@ -51,10 +51,15 @@ export function heirOf(map: ShardMap, former: ShardId, key: string, formerCount 
 }
 
 /** Returns `shard` or its direct child that owns `key`, after a split from `formerCount` shards to those of `map`. */
-export function heirAfter(map: ShardMap, shard: ShardId, formerCount: number, key: string): ShardId {
-  const heir = heirOf(map, shard, key);
+export function directOwnerAfterSplit(
+  map: ShardMap,
+  shard: ShardId,
+  formerCount: number,
+  key: string,
+): ShardId {
+  const owner = ownerAfterSplit(map, shard, key);
   for (let count = 2 * formerCount; count <= map.count; count *= 2)
-    if (heir % count !== shard) return heir % (count / 2) === shard ? shardId(heir % count) : shard;
+    if (owner % count !== shard) return owner % (count / 2) === shard ? shardId(owner % count) : shard;
   return shard;
 }
 

@@ -8,7 +8,7 @@ import {
   mergedChildOf,
   type SplitRecord,
 } from "../../../storage/shard/changes/change-record.ts";
-import { heirAfter } from "../../../storage/shard/split/split-routing.ts";
+import { directOwnerAfterSplit } from "../../../storage/shard/split/split-routing.ts";
 import { binaryFromBytes, binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { ShardMerge, ShardSplit } from "../change-feed.ts";
 
@@ -29,5 +29,5 @@ export function shardAfter(maps: ShardMapCache, split: ShardSplit, key: string |
   const keyHash = split.keyHash === "crc16" ? "crc16" : undefined;
   const map = maps.of({ shardCount, foundingShards, keyHash, keyRules: rules });
   const name = typeof key === "string" ? binaryFromText(key) : binaryFromBytes(key);
-  return heirAfter(map, shardId(shard), shardCount / 2 ** children.length, name);
+  return directOwnerAfterSplit(map, shardId(shard), shardCount / 2 ** children.length, name);
 }

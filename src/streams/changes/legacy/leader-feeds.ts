@@ -40,9 +40,9 @@ export class LeaderFeeds {
   }
 
   /** Opens a feed that does not use the change stream. Its effects end when a shard starts to record that stream. */
-  open(wishes: FeedOptions): Feed {
+  open(options: FeedOptions): Feed {
     const name = `${this.#node.boot}:${++this.#opened}`;
-    return new ClusterFeed(this.#node, (feeder, question) => this.#ask(feeder, question), name, wishes);
+    return new ClusterFeed(this.#node, (feeder, question) => this.#ask(feeder, question), name, options);
   }
 
   close(): void {

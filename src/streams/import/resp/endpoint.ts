@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { type ServerTrust, verifying } from "../../../network/net/server-trust.ts";
+import { type ServerTrust, tlsOptionsFor } from "../../../network/net/server-trust.ts";
 import { ImportFailed, Refused, Unavailable } from "../failures.ts";
 import { type Reply, ReplyError } from "./reply-parser.ts";
 
@@ -36,7 +36,7 @@ export async function openSocket(endpoint: Endpoint, signal: AbortSignal): Promi
   const socket =
     trust === null
       ? connect({ host, port })
-      : connectTls({ host, port, ...verifying(trust, host), ...certificate });
+      : connectTls({ host, port, ...tlsOptionsFor(trust, host), ...certificate });
   const abort = (): void => void socket.destroy(new Error("interrupted"));
   signal.addEventListener("abort", abort);
   socket.once("close", () => signal.removeEventListener("abort", abort));

@@ -12,7 +12,7 @@ function memberOf(shardCount: number, leaderless: ReadonlySet<number>) {
     options: { weight: 1 },
     lifecycle: { isClosed: false, isEnding: false },
     standing: { diskFull: null, isRemoved: false, storeFailure: null },
-    splitWatch: { excuses: () => false },
+    splitWatch: { mayLackLeader: () => false },
     knownLeaders: { isOnlyDoubted: () => false },
     health: { unwritable: new Set() },
     otherClusters: { refusal: null },

@@ -2,6 +2,7 @@
  * The replicas and disks of a fleet's eventual keyspaces, and the two rules that are checked at every change of a record:
  * `eventual-copies`: a copy is dropped only while another member has it, on disk if the keyspace is. `eventual-once`: a write has one timestamp.
  */
+
 import { randomBootNonce } from "../../foundation/base/ids.ts";
 import { isNewer, type LwwRecord } from "../../keyspaces/crdt/lww-map.ts";
 import { compareStamps, type Stamp } from "../../keyspaces/crdt/stamp.ts";
@@ -11,6 +12,7 @@ import { Replica } from "../../keyspaces/eventual/replica.ts";
 import type { Machine } from "../machine.ts";
 import type { ScenarioWorld } from "../scenarios/scenario-world.ts";
 import { ENTRY } from "../virtual-process.ts";
+import { MEMBER_VALUE_PREFIX } from "./keyspace-workload.ts";
 import { VirtualEventualDisk } from "./virtual-eventual-disk.ts";
 
 /** How the copies of a keyspace are checked. */
@@ -69,6 +71,8 @@ export class FleetReplicas {
     const first = this.#stamps.get(value) ?? stamp;
     this.#stamps.set(value, first);
     if (compareStamps(first, stamp) === 0) return;
+    // Only clients retry. A member stamps its own write again if a replica holds a later value.
+    if (value.startsWith(MEMBER_VALUE_PREFIX) && stamp.writer === first.writer) return;
     const details = `${key} = ${value} has ${JSON.stringify(first)} and ${JSON.stringify(stamp)}`;
     this.#fail("eventual-once", "a retried write keeps its timestamp", details);
   }

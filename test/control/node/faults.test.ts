@@ -149,7 +149,7 @@ describe("what waits for the successor of a leader that says nothing any more", 
     await cluster.settle(Promise.all(writing));
   });
 
-  test.each([100, 101, 114, 116, 124])(
+  test.each([100, 102, 114, 116, 124])(
     "reaches it soon from a node without a replica, which the group itself tells nothing (seed %i)",
     async (seed) => {
       const cluster = await clusterOf(seed, 6);

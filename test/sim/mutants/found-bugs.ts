@@ -99,9 +99,15 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
         find: "    const trailer = ",
         replace: "    const sinks = this.#batchSinks;\n    this.#batchSinks = [];\n    const trailer = ",
       },
+      // This edit only widens the race. The periodic task nearly always notices a new replica before the next entry does.
+      {
+        file: "src/requests/replica/clocks/shard-clocks.ts",
+        find: "      else this.#followConfiguration(lead);",
+        replace: "      else void lead;",
+      },
     ],
     world: "reshard",
-    options: { shards: 2, clients: 30, chaosMs: 6_000, faults: ["reshard", "late-timers"] },
+    options: { shards: 4, clients: 12, chaosMs: 6_000, faults: ["drain", "changes"] },
     caughtBy: ["group-alive"],
   },
 ]);

@@ -72,7 +72,7 @@ export interface WriteReport extends ReplicaTimes {
   readonly conflicts: ReadonlyMap<string, Stamp>;
 }
 
-/** What a write must exceed to replace the records of another replica. */
+/** The stamps that a write must exceed to replace the records of another replica. */
 export interface HeldStamps extends ReplicaTimes {
   /** In the order of the question. `stamp` is null without a record, and for counters and sets. @see Collection.isWhole */
   readonly groups: readonly { readonly stamp: Stamp | null; readonly isWhole: boolean }[];

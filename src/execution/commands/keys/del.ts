@@ -1,10 +1,10 @@
 /** DEL and UNLINK: remove keys and answer how many there were. */
 
 import type { CommandFlag } from "../../../storage/shard/execution/command-metadata.ts";
-import { encodeDelete } from "../../../storage/shard/ops/delete.ts";
 import { keysOf } from "../command-facts.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
+import { keyCommand } from "../key-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { writing } from "../shared/cross-shard.ts";
 import { MULTI_KEY_WRITE } from "../shared/differences.ts";
@@ -26,29 +26,21 @@ function deleteSpec(name: string, flags: readonly CommandFlag[], summary: string
     syntax: "key [key ...]",
     summary,
     differences: MULTI_KEY_WRITE,
-    run(context) {
-      if (context.args.length === 2) {
-        const key = context.arg(1);
-        context.writeKey(key, { type: "delete", keys: [key] }, integerForm);
-        return;
-      }
-      let removed = 0;
-      gatherByKey(
-        context,
-        keysOf(context.spec, context.args),
-        writing(context, (part) => ({ type: "delete", keys: part.keys })),
-        (count) => {
-          removed += Number(count);
-        },
-        () => context.answer(integerForm, removed),
-      );
-    },
-    bytes: {
+    ...keyCommand({
       form: integerForm,
-      encode(args, to) {
-        if (args.count === 2) encodeDelete(to, args);
-        return args.count === 2;
+      parse: (call) => call.args.count === 2 && call.delete(),
+      otherwise(context) {
+        let removed = 0;
+        gatherByKey(
+          context,
+          keysOf(context.spec, context.args),
+          writing(context, (part) => ({ type: "delete", keys: part.keys })),
+          (count) => {
+            removed += Number(count);
+          },
+          () => context.answer(integerForm, removed),
+        );
       },
-    },
+    }),
   });
 }

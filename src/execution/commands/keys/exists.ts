@@ -1,9 +1,9 @@
 /** EXISTS, and TOUCH, which here is the same question: nothing is evicted by idle time on the client's word. */
 
-import { existsQuery } from "../../../storage/shard/queries/key-info.ts";
 import { keysOf } from "../command-facts.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
+import { keyCommand } from "../key-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { reading } from "../shared/cross-shard.ts";
 import { MULTI_KEY_READ } from "../shared/differences.ts";
@@ -28,32 +28,21 @@ function existsSpec(name: string, summary: string): CommandSpec {
     syntax: "key [key ...]",
     summary,
     differences: MULTI_KEY_READ,
-    run(context) {
-      if (context.args.length === 2) {
-        const key = context.arg(1);
-        context.readKey(key, { type: "exists", keys: [key] }, integerForm);
-        return;
-      }
-      let found = 0;
-      gatherByKey(
-        context,
-        keysOf(context.spec, context.args),
-        reading(context, (part) => ({ type: "exists", keys: part.keys })),
-        (count) => {
-          found += Number(count);
-        },
-        () => context.answer(integerForm, found),
-      );
-    },
-    bytes: {
+    ...keyCommand({
       form: integerForm,
-      encode(args, to) {
-        if (args.count !== 2) return false;
-        to.u8(existsQuery.tag);
-        to.varint(1);
-        args.write(1, to);
-        return true;
+      parse: (call) => call.args.count === 2 && call.exists(),
+      otherwise(context) {
+        let found = 0;
+        gatherByKey(
+          context,
+          keysOf(context.spec, context.args),
+          reading(context, (part) => ({ type: "exists", keys: part.keys })),
+          (count) => {
+            found += Number(count);
+          },
+          () => context.answer(integerForm, found),
+        );
       },
-    },
+    }),
   });
 }

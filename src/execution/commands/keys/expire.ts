@@ -1,9 +1,10 @@
 /** EXPIRE, its variants, and PERSIST. */
 
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { encodeExpire } from "../../../storage/shard/ops/expire.ts";
-import type { ByteCommand, CommandSpec } from "../command-spec.ts";
+import type { CommandContext } from "../command-context.ts";
+import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { type KeyCall, keyCommand } from "../key-command.ts";
 import { invalidExpireTime, needsRelease } from "../replies/error-text.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { TTL_LIMIT } from "../shared/differences.ts";
@@ -34,6 +35,31 @@ export const PEXPIREAT = expireSpec(
 type Condition = "always" | "if-none" | "if-some" | "if-later" | "if-earlier" | "if-some-earlier";
 
 function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpec {
+  const parse = (call: KeyCall): boolean => {
+    const time = call.args.count === 3 ? call.args.positiveAt(2) : 0;
+    return time !== 0 && call.expire(unit === "EX" ? time * 1_000 : time);
+  };
+  const run = (context: CommandContext): void => {
+    const condition = parseCondition(context.args);
+    if (!isCondition(condition)) {
+      context.refuse(condition);
+      return;
+    }
+    const { shardApi } = context;
+    if (condition === "if-some-earlier" && !shardApi.allows(SINCE.expireIfSomeEarlier)) {
+      context.refuse(XX_LT_REFUSED);
+      return;
+    }
+    const nowMs = shardApi.wallMs();
+    const ttlMs = parseExpiry(context.arg(2), unit, nowMs, invalidExpireTime(name));
+    if (typeof ttlMs === "string") {
+      context.refuse(ttlMs);
+      return;
+    }
+    const key = context.arg(1);
+    const command = { type: "expire", key, ttlMs, condition } as const;
+    writeUntil(context, key, command, integerForm, unit, context.arg(2));
+  };
   return defineCommand({
     name,
     executes: "node",
@@ -46,41 +72,8 @@ function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpe
     syntax: `key ${WORDS[unit]} [NX|XX|GT|LT]`,
     summary,
     differences: `XX together with LT needs cluster version 2. ${TTL_LIMIT}${name.endsWith("at") ? " The time refers to the clock of the receiving node." : ""}`,
-    run(context) {
-      const condition = parseCondition(context.args);
-      if (!isCondition(condition)) {
-        context.refuse(condition);
-        return;
-      }
-      const { shardApi } = context;
-      if (condition === "if-some-earlier" && !shardApi.allows(SINCE.expireIfSomeEarlier)) {
-        context.refuse(XX_LT_REFUSED);
-        return;
-      }
-      const nowMs = shardApi.wallMs();
-      const ttlMs = parseExpiry(context.arg(2), unit, nowMs, invalidExpireTime(name));
-      if (typeof ttlMs === "string") {
-        context.refuse(ttlMs);
-        return;
-      }
-      const key = context.arg(1);
-      const command = { type: "expire", key, ttlMs, condition } as const;
-      writeUntil(context, key, command, integerForm, unit, context.arg(2));
-    },
-    bytes: unit === "EX" || unit === "PX" ? relativeExpiry(unit === "EX" ? 1_000 : 1) : undefined,
+    ...(unit === "EX" || unit === "PX" ? keyCommand({ form: integerForm, parse, otherwise: run }) : { run }),
   });
-}
-
-/** The byte path for a positive time without a condition. */
-function relativeExpiry(unitMs: number): ByteCommand {
-  return {
-    form: integerForm,
-    encode(args, to) {
-      const time = args.count === 3 ? args.positiveAt(2) : 0;
-      if (time !== 0) encodeExpire(to, args, time * unitMs);
-      return time !== 0;
-    },
-  };
 }
 
 /** The condition that the options after the time add up to, or the error to answer. */

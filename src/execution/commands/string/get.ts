@@ -1,10 +1,10 @@
 /** GET and its variants GETDEL, GETSET and GETEX. */
 
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
-import { getQuery } from "../../../storage/shard/queries/strings.ts";
 import { uncounted } from "../../../storage/shard/query.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { keyCommand } from "../key-command.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
 import { expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
 import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
@@ -23,19 +23,7 @@ export const GET = defineCommand({
   summary: "Returns the string value of a key.",
   differences:
     "Linearizable. After READONLY it is local and may be stale, but includes all writes made through this node.",
-  run(context) {
-    const key = context.arg(1);
-    context.readKey(key, { type: "get", key }, bulkForm);
-  },
-  bytes: {
-    form: bulkForm,
-    readsStrings: true,
-    encode(args, to) {
-      to.u8(getQuery.tag);
-      args.write(1, to);
-      return true;
-    },
-  },
+  ...keyCommand({ form: bulkForm, readsStrings: true, parse: (call) => call.get() }),
 });
 
 export const GETDEL = defineCommand({

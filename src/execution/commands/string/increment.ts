@@ -1,9 +1,10 @@
 /** Counters: INCR, DECR, INCRBY and DECRBY on 64-bit integers, and INCRBYFLOAT. */
-import { encodeIncrement } from "../../../storage/shard/ops/increment.ts";
+
 import { FAULTS } from "../../../storage/shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
-import type { ByteCommand, CommandSpec } from "../command-spec.ts";
+import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { keyCommand } from "../key-command.ts";
 import { faultText, NOT_A_FLOAT, NOT_AN_INTEGER } from "../replies/error-text.ts";
 import { bulkForm, integerForm } from "../replies/reply-forms.ts";
 import { FLOAT_PRECISION } from "../shared/differences.ts";
@@ -35,12 +36,7 @@ export const INCRBY = defineCommand({
   syntax: "key increment",
   summary:
     "Increments the integer value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
-  run(context) {
-    const by = parseInteger(context.arg(2));
-    if (by === null) context.refuse(NOT_AN_INTEGER);
-    else increment(context, by);
-  },
-  bytes: byArgument(1),
+  ...byArgument(1),
 });
 
 export const DECRBY = defineCommand({
@@ -55,13 +51,7 @@ export const DECRBY = defineCommand({
   syntax: "key decrement",
   summary:
     "Decrements a number from the integer value of a key. Uses 0 as initial value if the key doesn't exist.",
-  run(context) {
-    const by = parseInteger(context.arg(2));
-    if (by === null) context.refuse(NOT_AN_INTEGER);
-    else if (by === INT64_MIN) context.refuse("ERR decrement would overflow");
-    else increment(context, typeof by === "number" ? 0 - by : narrowed(-by));
-  },
-  bytes: byArgument(-1),
+  ...byArgument(-1),
 });
 
 function stepSpec(name: string, by: number, summary: string): CommandSpec {
@@ -76,27 +66,26 @@ function stepSpec(name: string, by: number, summary: string): CommandSpec {
     group: "string",
     syntax: "key",
     summary,
-    run: (context) => increment(context, by),
-    bytes: {
-      form: integerForm,
-      encode(args, to) {
-        encodeIncrement(to, args, by);
-        return true;
-      },
-    },
+    ...keyCommand({ form: integerForm, parse: (call) => call.increment(by) }),
   });
 }
 
-/** The byte path for a positive step in argument 2. */
-function byArgument(sign: 1 | -1): ByteCommand {
-  return {
+/** Returns the execution of a command whose step is argument 2. */
+function byArgument(sign: 1 | -1): ReturnType<typeof keyCommand> {
+  return keyCommand({
     form: integerForm,
-    encode(args, to) {
-      const step = args.positiveAt(2);
-      if (step !== 0) encodeIncrement(to, args, sign * step);
-      return step !== 0;
+    parse(call) {
+      const step = call.args.positiveAt(2);
+      return step !== 0 && call.increment(sign * step);
     },
-  };
+    otherwise(context) {
+      const by = parseInteger(context.arg(2));
+      if (by === null) context.refuse(NOT_AN_INTEGER);
+      else if (sign === 1) increment(context, by);
+      else if (by === INT64_MIN) context.refuse("ERR decrement would overflow");
+      else increment(context, typeof by === "number" ? 0 - by : narrowed(-by));
+    },
+  });
 }
 
 function increment(context: CommandContext, by: number | bigint): void {

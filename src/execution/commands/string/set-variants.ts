@@ -1,10 +1,10 @@
 /** SETNX, SETEX and PSETEX: SET with one option, under names of their own. */
 
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
-import { encodeSet } from "../../../storage/shard/ops/set.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { keyCommand } from "../key-command.ts";
 import { type ExpiryUnit, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
 import { invalidExpireTime } from "../replies/error-text.ts";
 import { okForm, presenceForm } from "../replies/reply-forms.ts";
@@ -21,24 +21,7 @@ export const SETNX = defineCommand({
   group: "string",
   syntax: "key value",
   summary: "Set the string value of a key only when the key doesn't exist.",
-  run(context) {
-    const value = context.valueArg(2);
-    if (!context.valueFits(value)) return;
-    const key = context.arg(1);
-    const condition = "if-absent";
-    context.writeKey(
-      key,
-      { type: "set", key, value, ttlMs: NO_TTL, condition, expectedVersion: 0, returnOld: false },
-      presenceForm,
-    );
-  },
-  bytes: {
-    form: presenceForm,
-    encode(args, to) {
-      encodeSet(to, args, 2, NO_TTL, "if-absent");
-      return true;
-    },
-  },
+  ...keyCommand({ form: presenceForm, parse: (call) => call.set(2, NO_TTL, "if-absent") }),
 });
 
 export const SETEX = expiringSet("setex", "EX", "seconds");
@@ -57,15 +40,14 @@ function expiringSet(name: string, unit: ExpiryUnit, unitName: string): CommandS
     group: "string",
     syntax: `key ${unitName} value`,
     summary: `Sets the string value and expiration time in ${unitName} of a key.`,
-    run: (context) => setExpiring(context, unit),
-    bytes: {
+    ...keyCommand({
       form: okForm,
-      encode(args, to) {
-        const time = args.positiveAt(2);
-        if (time !== 0) encodeSet(to, args, 3, unit === "EX" ? time * 1_000 : time, "always");
-        return time !== 0;
+      parse(call) {
+        const time = call.args.positiveAt(2);
+        return time !== 0 && call.set(3, unit === "EX" ? time * 1_000 : time, "always");
       },
-    },
+      otherwise: (context) => setExpiring(context, unit),
+    }),
   });
 }
 

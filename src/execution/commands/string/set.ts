@@ -1,13 +1,12 @@
 /** SET with all its options. The plain form is the hottest path of the door and takes no detour. */
 
-import type { ArgumentBytes, SpanWriter } from "../../../foundation/base/argument-bytes.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { KEEP_TTL, NO_TTL } from "../../../storage/shard/log-op.ts";
-import { encodeSet } from "../../../storage/shard/ops/set.ts";
 import { uncounted } from "../../../storage/shard/query.ts";
 import type { ValueTest } from "../../../storage/shard/value-test.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { type KeyCall, keyCommand } from "../key-command.ts";
 import { chosenMoment, writeUntil } from "../keys/absolute-expiry-write.ts";
 import { needsRelease, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { bulkForm, okForm, okOrNullForm, oldValueForm, type ReplyForm } from "../replies/reply-forms.ts";
@@ -35,30 +34,12 @@ export const SET = defineCommand({
     "key value [NX|XX|IFEQ ifeq-value|IFNE ifne-value|IFDEQ ifdeq-digest|IFDNE ifdne-digest] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
   summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
   differences: `IFEQ, IFNE, IFDEQ and IFDNE need cluster version 3. ${TTL_LIMIT}`,
-  run(context) {
-    if (!context.valueFits(context.arg(2))) return;
-    if (context.args.length === 3) {
-      sendSet(context, NO_TTL, PLAIN);
-      return;
-    }
-    const options = parseSetOptions(context.args);
-    // A script gets the error of a replica that does not know the option.
-    if (options === null || (options.test !== null && !context.shardApi.allows(SINCE.commandsOfVersion3))) {
-      const isUnknown = options === null || context.isScripted === true;
-      context.refuse(isUnknown ? SYNTAX_ERROR : needsRelease("this option needs", SINCE.commandsOfVersion3));
-      return;
-    }
-    const ttlMs = ttlOf(context, options);
-    if (typeof ttlMs === "string") context.refuse(ttlMs);
-    else if (options.test !== null) sendSetIf(context, ttlMs, options, options.test);
-    else if (ttlMs < KEEP_TTL || (ttlMs <= 0 && options.unit !== null)) sendExpiredSet(context, options);
-    else sendSet(context, ttlMs, options);
-  },
-  bytes: { form: okOrNullForm, encode: encodeUsualSet },
+  ...keyCommand({ form: okOrNullForm, parse: parseUsualSet, otherwise: runWithOptions }),
 });
 
 /** SET with at most one of NX and XX, and one of EX and PX. */
-function encodeUsualSet(args: ArgumentBytes, to: SpanWriter): boolean {
+function parseUsualSet(call: KeyCall): boolean {
+  const { args } = call;
   let condition: SetOptions["condition"] = "always";
   let ttlMs = NO_TTL;
   for (let at = 3; at < args.count; at++) {
@@ -71,18 +52,24 @@ function encodeUsualSet(args: ArgumentBytes, to: SpanWriter): boolean {
       if (ttlMs === 0) return false;
     }
   }
-  encodeSet(to, args, 2, ttlMs, condition);
-  return true;
+  return call.set(2, ttlMs, condition);
 }
 
-const PLAIN: SetOptions = Object.freeze({
-  condition: "always",
-  test: null,
-  returnOld: false,
-  keepTtl: false,
-  unit: null,
-  time: "",
-});
+function runWithOptions(context: CommandContext): void {
+  if (!context.valueFits(context.arg(2))) return;
+  const options = parseSetOptions(context.args);
+  // A script gets the error of a replica that does not know the option.
+  if (options === null || (options.test !== null && !context.shardApi.allows(SINCE.commandsOfVersion3))) {
+    const isUnknown = options === null || context.isScripted === true;
+    context.refuse(isUnknown ? SYNTAX_ERROR : needsRelease("this option needs", SINCE.commandsOfVersion3));
+    return;
+  }
+  const ttlMs = ttlOf(context, options);
+  if (typeof ttlMs === "string") context.refuse(ttlMs);
+  else if (options.test !== null) sendSetIf(context, ttlMs, options, options.test);
+  else if (ttlMs < KEEP_TTL || (ttlMs <= 0 && options.unit !== null)) sendExpiredSet(context, options);
+  else sendSet(context, ttlMs, options);
+}
 
 function sendSet(
   context: CommandContext,

@@ -1,4 +1,5 @@
 /** Reads and overwrites short strings by the bytes of their keys. The record of the key stays where it is. */
+
 import { copyBytes } from "../../../foundation/base/argument-bytes.ts";
 import { COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { type ByteKeyspace, NEVER_MS, type StringSink } from "../keyspace.ts";
@@ -25,6 +26,7 @@ import {
 } from "./record.ts";
 import { type RecordValues, SLACK_BYTES } from "./record-values.ts";
 import { NO_ADDRESS, offsetOf, type Segment, type SegmentPool } from "./segment.ts";
+import { valueOffsetOf } from "./value-log.ts";
 
 /** The parts of a keyspace that byte access works on. */
 export interface ByteAccessParts {
@@ -79,7 +81,11 @@ export class ByteAccess implements ByteKeyspace {
     const at = offsetOf(this.#address);
     if (isCollectionAt(view, at) || placeAt(view, at) === OBJECT) return false;
     if (placeAt(view, at) === INLINE) to.bulkBytes(view, valueAt(view, at), inlineBytesAt(view, at));
-    else to.bulk(this.#parts.values.read(segment, at) as string);
+    else if (placeAt(view, at) === OVERFLOW) {
+      const { pool, values } = this.#parts;
+      const block = view.getInt32(valueAt(view, at), true);
+      to.bulkBytes(pool.segmentOf(block).view, valueOffsetOf(block), values.overflowBytes(block));
+    } else to.bulk(this.#parts.values.read(segment, at) as string);
     return true;
   }
 

@@ -52,8 +52,6 @@ const LOOP_BYTES_MAX = 48;
 /** The key that is being looked up, with space for reading beyond its end. All keyspaces share this buffer. */
 const wantedBytes = new Uint8Array(NAME_BYTES_MAX + 9);
 const wanted = new DataView(wantedBytes.buffer);
-/** The key in `wanted`, and its hash by `hasher`. A command looks its key up several times: for its cost, its expiry and its value. */
-const lastLookup = { key: "", hasher: null as KeyHasher | null, hash: 0 };
 
 export class SegmentKeyspace implements Keyspace, Records {
   readonly computed = new ComputedIndex();
@@ -79,6 +77,9 @@ export class SegmentKeyspace implements Keyspace, Records {
   #lastCreated = 0;
   /** The addresses of detached records. */
   readonly #detached = new Set<number>();
+  /** The last lookup, until the index changes. A command looks its key up several times: for its cost, its expiry and its value. */
+  #lastKey: string | null = null;
+  #lastAddress = NO_ADDRESS;
 
   constructor(seed: HashSeed) {
     this.#seed = seed;
@@ -157,6 +158,8 @@ export class SegmentKeyspace implements Keyspace, Records {
     writeKey(segment.bytes, segment.view, at + HEADER_BYTES, key);
     this.values.write(segment, at, value);
     this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
+    this.#lastKey = key;
+    this.#lastAddress = segment.addressOf(at);
     this.#count(key, database, valueBytes, 1);
     const entry = new RecordEntry(this, key, segment, at);
     this.computed.added(key, entry);
@@ -205,6 +208,7 @@ export class SegmentKeyspace implements Keyspace, Records {
       reattach: () => {
         this.#detached.delete(address);
         this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
+        this.#lastKey = null;
         this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), 1);
         this.computed.added(key, new RecordEntry(this, key, segment, at));
       },
@@ -293,6 +297,7 @@ export class SegmentKeyspace implements Keyspace, Records {
 
   loadBlock(block: KeyBlock, revisionMax: number, heat: number): number {
     const loader = new BlockLoader(this.#parts(), this.#lastCreated, heat);
+    this.#lastKey = null;
     loader.load(block, revisionMax);
     this.#lastCreated = loader.lastCreated;
     this.size += block.keys;
@@ -338,13 +343,12 @@ export class SegmentKeyspace implements Keyspace, Records {
   #find(key: string): number {
     const { length } = key;
     if (length > NAME_BYTES_MAX) return NO_ADDRESS;
-    if (key !== lastLookup.key || this.#hasher !== lastLookup.hasher) {
+    if (key !== this.#lastKey) {
       writeKey(wantedBytes, wanted, 0, key);
-      lastLookup.key = key;
-      lastLookup.hasher = this.#hasher;
-      lastLookup.hash = this.#hasher.hash(wanted, 0, length);
+      this.#lastKey = key;
+      this.#lastAddress = this.#index.find(this.#hasher.hash(wanted, 0, length), wanted, 0, length);
     }
-    return this.#index.find(lastLookup.hash, wanted, 0, length);
+    return this.#lastAddress;
   }
 
   #hashAt({ view }: Segment, at: number): number {
@@ -374,6 +378,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
     this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), -1);
     this.#index.remove(this.#hashAt(segment, at), segment.addressOf(at));
+    this.#lastKey = null;
     this.computed.removed(key);
     return segment;
   }
@@ -392,6 +397,7 @@ export class SegmentKeyspace implements Keyspace, Records {
 
   #moved(from: number, segment: Segment, at: number): void {
     const address = segment.addressOf(at);
+    this.#lastKey = null;
     this.#index.move(this.#hashAt(segment, at), from, address);
     const position = expiryPositionAt(segment.view, at);
     if (position !== NOT_EXPIRING) this.#expiries.setAddress(position, address);

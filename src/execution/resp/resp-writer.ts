@@ -22,6 +22,7 @@ const GATHERED_BYTES_MAX = 999;
 const HEADER_BYTES_MAX = "$2147483647\r\n".length;
 const CAPACITY_BYTES = 16 * 1024;
 const DOLLAR = 36;
+const PERCENT = 37;
 const STAR = 42;
 const PLUS = 43;
 const ZERO = 48;
@@ -32,6 +33,9 @@ const CRLF = 0x0d0a;
 const gathered = Buffer.allocUnsafeSlow(CAPACITY_BYTES);
 const view = new DataView(gathered.buffer, gathered.byteOffset, CAPACITY_BYTES);
 let gatherer: RespWriter | null = null;
+/** The page that {@link RespWriter.packedBulks} is copying. */
+let pageBytes = Buffer.allocUnsafeSlow(1024);
+let pageView = new DataView(pageBytes.buffer);
 
 /** The encoded replies for one connection. */
 export class RespWriter {
@@ -88,6 +92,20 @@ export class RespWriter {
     else copyBytes(from, start, view, this.#frameBulk(length), length);
   }
 
+  /** Writes each text of `page` as a bulk string. The texts have up to 254 bytes, and each follows a byte with its length. */
+  packedBulks(page: string): void {
+    if (page.length > pageBytes.length) {
+      pageBytes = Buffer.allocUnsafeSlow(2 * page.length);
+      pageView = new DataView(pageBytes.buffer);
+    }
+    writeLatin1(pageBytes, 0, page);
+    for (let at = 0; at < page.length; ) {
+      const length = pageBytes[at++] as number;
+      copyBytes(pageView, at, view, this.#frameBulk(length), length);
+      at += length;
+    }
+  }
+
   /** No value; in RESP2 a null bulk string. */
   null(): void {
     this.encoded(this.version === 2 ? "$-1\r\n" : "_\r\n");
@@ -105,7 +123,8 @@ export class RespWriter {
 
   /** Begins a map: `count` pairs of replies follow. In RESP2 an array of twice the length. */
   map(count: number): void {
-    this.encoded(this.version === 2 ? `*${count * 2}\r\n` : `%${count}\r\n`);
+    if (this.version === 2) this.array(count * 2);
+    else this.#header(PERCENT, count, 0);
   }
 
   /** Begins a set: `count` replies follow. In RESP2 an array. */

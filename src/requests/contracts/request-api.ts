@@ -83,5 +83,6 @@ export interface ByteRequests extends StringSource {
 
 /** The byte form of {@link ShardApi.readLeased}, for a connection whose earlier requests all have their replies. */
 export interface LeasedByteReads extends StringSource {
+  /** The reply may be a `PackedReply`. */
   readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined;
 }

@@ -35,7 +35,7 @@ export function entrySharesOf(
   let shares: number[] | null = null;
   for (let at = 0, start = 0; at < ends.length; start = ends[at++] as number) {
     if (!mayTakeLong(bytes, start)) continue;
-    const { command } = decodeSessionOp(new ByteReader(bytes, start));
+    const { command } = decodeSessionOp(new ByteReader(bytes, start), bytes);
     if (command.type === "acquire-lock" || cache.amplifiedBytesOf(command) > 0) return null;
     shares ??= ends.map(() => 0);
     shares[at] = cache.entryShareOf(command);

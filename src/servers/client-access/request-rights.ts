@@ -203,7 +203,7 @@ function denialOfPiece(user: UserRights, { steps, target, members, keepMs }: Sta
 
 /** A collection command needs the same rules as on the Redis port. */
 export function denialOfCall(user: UserRights, { args }: CommandInvocation): Denial {
-  const command = checkedCommand(SHARD_COMMANDS, args);
+  const command = checkedCommand(SHARD_COMMANDS, { args });
   if (command instanceof ErrorReply) return notAvailable("this command");
   if ((args[0] === "ZADD" || args[0] === "ZREM") && isTagIndex(args[1] ?? ""))
     return denialOfIndexChange(user, args);

@@ -22,14 +22,17 @@ import { EncodedSet } from "../../storage/shard/ops/encoded-set.ts";
 import { COMMAND, QUERY } from "../../storage/shard/transactions/step.ts";
 import { TRANSACTION } from "../../storage/shard/transactions/transaction.ts";
 import type { ClockMarks } from "../../storage/store/clock-marks.ts";
+import { EncodedCall } from "../shard/execution/encoded-call.ts";
+import { CALL } from "../shard/ops/call.ts";
+import { readStep } from "../shard/transactions/step.ts";
+import { readPart, type TransactionOp } from "../shard/transactions/transaction.ts";
 import { decodeClockMarks } from "./clock-marks-codec.ts";
 
 /** Three varints and a tag. */
 const COMMAND_BYTES_MIN = 4;
 
-/** The change history keeps the entries of encoded SETs alive, so these must not be much larger than the SETs themselves. */
-const PINNED_BYTES_PER_SET_MAX = 1_024;
-const PINNED_BYTES_MAX = 1024 * 1024;
+/** The operations of a larger entry are always decoded, so that none of them keeps its buffer alive. */
+const IN_PLACE_BYTES_MAX = 1024 * 1024;
 
 /** What a log entry of a shard holds. */
 export interface Batch {
@@ -44,9 +47,9 @@ export interface Batch {
 
 /**
  * Decodes a whole entry. Empty bytes (a new leader's first entry) are an empty batch with stamp 0. It keeps no view of `bytes`, unless
- * `keepsSets` allows SETs to stay encoded; then the bytes must never change.
+ * `inPlace` allows SETs and Redis commands to stay encoded; then the bytes must never change.
  */
-export function decodeBatch(bytes: Uint8Array, keepsSets = false): Batch {
+export function decodeBatch(bytes: Uint8Array, inPlace = false): Batch {
   if (bytes.length === 0) return { stampMs: 0, commands: [], rules: UNVERSIONED_RULES };
   const reader = new ByteReader(bytes);
   const stampMs = reader.f64();
@@ -54,30 +57,14 @@ export function decodeBatch(bytes: Uint8Array, keepsSets = false): Batch {
     throw new WireError(`stamp ${stampMs} is not a time`, reader.offset);
   }
   const count = reader.count(COMMAND_BYTES_MIN);
-  const commands = readCommands(reader, count, keepsSets && bytes.length <= PINNED_BYTES_MAX ? bytes : null);
+  const source = inPlace && bytes.length <= IN_PLACE_BYTES_MAX ? bytes : null;
+  const commands = listFor<SessionOp>(count);
+  for (let done = 0; done < count; done++) commands[done] = decodeSessionOp(reader, source);
   const rules = reader.offset === bytes.length ? UNVERSIONED_RULES : decodeRules(reader);
   if (reader.offset === bytes.length) return { stampMs, commands, rules };
   const marks = decodeClockMarks(reader);
   reader.expectEnd();
   return { stampMs, commands, rules, marks };
-}
-
-/** `entry`: the bytes of `reader`, if SETs may stay encoded. */
-function readCommands(reader: ByteReader, count: number, entry: Uint8Array | null): SessionOp[] {
-  const commands = listFor<SessionOp>(count);
-  let pinnedBytesMax = 0;
-  for (let done = 0; done < count; done++) {
-    const command = decodeSessionOp(reader, entry);
-    commands[done] = command;
-    if (command instanceof EncodedSet) pinnedBytesMax += command.valueBytes + PINNED_BYTES_PER_SET_MAX;
-  }
-  if (pinnedBytesMax === 0 || entry === null || entry.length <= pinnedBytesMax) return commands;
-  return commands.map(({ session, sequence, lowWater, command }) => ({
-    session,
-    sequence,
-    lowWater,
-    command,
-  }));
 }
 
 /** Set in the version byte if the rules end with an excess, which only a full node has. */
@@ -164,7 +151,7 @@ export function mayTakeLong(encoded: Uint8Array, start = 0): boolean {
   return spec !== undefined && hasEntryShare(spec);
 }
 
-/** `source`: the bytes of `reader`, if a SET may stay encoded and refer to them. */
+/** `source`: the bytes of `reader`, if the operation may stay encoded and refer to them. */
 export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = null): SessionOp {
   const session = reader.varint();
   const sequence = reader.varint();
@@ -174,8 +161,29 @@ export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = 
     reader.skipTo(set.end);
     return set;
   }
+  const inPlace = source === null ? null : (readCallAt(reader, source, 0) ?? readTransaction(reader, source));
+  if (inPlace !== null) return { session, sequence, lowWater, command: inPlace };
   const tag = reader.u8();
   const spec = logOpSpecOfTag(tag);
   if (spec === undefined) reader.fail(`command with unknown tag ${tag}`);
   return { session, sequence, lowWater, command: spec.read(reader, tag) };
+}
+
+/** Reads the Redis command whose tag lies `skipped` bytes ahead. Returns null, with no effect, if there is none that can stay encoded. */
+function readCallAt(reader: ByteReader, source: Uint8Array, skipped: number): EncodedCall | null {
+  const at = reader.offset + skipped;
+  const call = source[at] === CALL ? EncodedCall.read(source, at + 1) : null;
+  if (call !== null) reader.skipTo(call.end);
+  return call;
+}
+
+/** Reads a transaction, and leaves its Redis commands encoded. Returns null, with no effect, for another operation. */
+function readTransaction(reader: ByteReader, source: Uint8Array): TransactionOp | null {
+  if (source[reader.offset] !== TRANSACTION) return null;
+  reader.u8();
+  const { steps, conditions } = readPart(reader, () => {
+    const command = source[reader.offset] === COMMAND ? readCallAt(reader, source, 1) : null;
+    return command === null ? readStep(reader) : { command, query: null };
+  });
+  return { type: "transaction", steps, conditions };
 }

@@ -2,9 +2,11 @@
  * The encoding of replies: a tag and its fields. Replies cross links and are part of snapshots (sessions
  * remember them), so existing tags never change.
  */
+
 import type { FieldReader, FieldWriter } from "../../foundation/base/field-codec.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
 import { PagedString } from "../store/collections/paged-string.ts";
+import { PackedReply } from "./packed-reply.ts";
 import { ERROR_REPLY_CODES, ErrorReply, FAULTS, type Reply } from "./reply.ts";
 
 const NULL = 0;
@@ -40,6 +42,8 @@ export function encodeReply(writer: FieldWriter, reply: Reply): void {
   } else if (reply instanceof PagedString) {
     // Only a request that a node has relayed for a client of an old release can have such a reply.
     encodeReply(writer, FAULTS["value-too-large"]);
+  } else if (reply instanceof PackedReply) {
+    encodeReply(writer, reply.unpack());
   } else {
     writer.u8(LIST);
     writer.varint(reply.length);

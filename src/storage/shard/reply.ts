@@ -1,8 +1,10 @@
 /**
  * What a command or query answers. Strings are binary strings, as everywhere in the pure rooms.
  */
+
 import type { LateResult } from "../../foundation/base/late-result.ts";
 import type { PagedString } from "../store/collections/paged-string.ts";
+import type { PackedReply } from "./packed-reply.ts";
 
 export type ErrorReplyCode =
   | "not-an-integer"
@@ -103,8 +105,16 @@ export function isOutOfTurn(reply: Reply): boolean {
   return reply instanceof ErrorReply && reply.text === OUT_OF_TURN.text;
 }
 
-/** A `PagedString` is a string of more than 16 MiB. It exists only on the node that has made the request. */
-export type Reply = null | number | bigint | string | PagedString | ErrorReply | readonly Reply[];
+/** A `PagedString` is a string of more than 16 MiB. Like a `PackedReply`, it exists only on the node that has made the request. */
+export type Reply =
+  | null
+  | number
+  | bigint
+  | string
+  | PagedString
+  | PackedReply
+  | ErrorReply
+  | readonly Reply[];
 
 /** Of a command that waits in the state machine: a later entry brings its reply. */
 export type LateReply = LateResult<Reply>;

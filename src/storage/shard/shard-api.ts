@@ -24,6 +24,8 @@ export interface ReplySink {
   readonly isAuxiliary?: boolean;
   /** Whether the parts of a read across shards may use {@link ShardApi.readLeased}. */
   readonly mayOvertake?: boolean;
+  /** Whether the local replica may answer a read with a `PackedReply`. */
+  readonly acceptsPacked?: boolean;
   reply(value: Reply): void;
   fail(error: CremaError): void;
   /**

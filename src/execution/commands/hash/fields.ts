@@ -12,14 +12,19 @@ import { ErrorReply, FAULTS, type Reply, replyBytes } from "../../../storage/sha
 import { hashKind } from "../../../storage/store/values/hash.ts";
 import { PIECE_MEMBERS, type Work } from "../../../storage/store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { byName, forEachMember, lookUpEach } from "../shared/each-member.ts";
+import { byName, forEachMember, lookUpEach, setPacked } from "../shared/each-member.ts";
 import { FIELDS_AT, fieldListError } from "./field-arguments.ts";
 
 const SETTING = forEachMember({
   kind: hashKind,
   creates: true,
   width: 2,
-  change: (hash, args, from, end) => hash.setPairs(args, from, end),
+  change(hash, args, from, end) {
+    let added = 0;
+    for (let at = from; at < end; at += 2) if (hash.set(args[at] as string, args[at + 1] as string)) added++;
+    return added;
+  },
+  changeAll: setPacked,
   changesAlways: true,
 });
 
@@ -185,11 +190,11 @@ export const HSTRLEN = defineCommand({
 
 /** One that will be refused takes none. */
 function fieldEffort(context: ShardContext): number {
-  return context.args.length % 2 === 0 ? SETTING.effort(context) : 0;
+  return context.count % 2 === 0 ? SETTING.effort(context) : 0;
 }
 
 function setFields(context: ShardContext): Reply {
-  if (context.args.length % 2 !== 0) return wrongArguments(context.arg(0).toLowerCase());
+  if (context.count % 2 !== 0) return wrongArguments(context.arg(0).toLowerCase());
   return SETTING.run(context);
 }
 

@@ -15,6 +15,7 @@ import { drawable } from "../../../storage/store/collections/hash-view.ts";
 import { hashKind } from "../../../storage/store/values/hash.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
+import { listingPage } from "../shared/each-member.ts";
 import { chargeExpiryChecks } from "../shared/hidden-fields.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
@@ -46,7 +47,7 @@ export const HGETALL = defineCommand({
   summary: "Returns all fields and values in a hash.",
   since: SINCE.collections,
   form: "map",
-  ...telling("both"),
+  ...listingPage(hashKind, telling("both")),
 });
 
 export const HKEYS = defineCommand({

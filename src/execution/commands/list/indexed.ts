@@ -166,6 +166,8 @@ export const LRANGE = defineCommand({
     if (list === undefined || list instanceof ErrorReply) return list ?? [];
     const [first, last] = within(range, list.size);
     if (last - first >= MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+    const page = first > last ? null : list.packedRange(first, last);
+    if (page !== null) return context.listOf(page, last - first + 1);
     return mayRead(list, first, last) ? list.range(first, last) : FAULTS["value-too-large"];
   },
 });

@@ -108,7 +108,7 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): C
     notifies: events("list", end === "left" ? "lpush" : "rpush"),
     replicates: VERBATIM,
     ...inSteps(
-      (context) => context.args.length - 2,
+      (context) => context.count - 2,
       function* (context) {
         const list = open(context);
         if (list === undefined || list instanceof ErrorReply) return list ?? 0;

@@ -20,7 +20,7 @@ import { setKind } from "../../../storage/store/values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../../../storage/store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
-import { byName, forEachMember, lookUpEach } from "../shared/each-member.ts";
+import { byName, forEachMember, listingPage, lookUpEach, setPacked } from "../shared/each-member.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
 
@@ -41,6 +41,7 @@ export const SADD = defineCommand({
     creates: true,
     width: 1,
     change: byName((set, name) => set.set(name)),
+    changeAll: setPacked,
   }),
 });
 
@@ -155,14 +156,17 @@ export const SMEMBERS = defineCommand({
   summary: "Returns all members of a set.",
   since: SINCE.collections,
   form: "set",
-  ...inSteps(
-    sizeOfFirst,
-    function* (context) {
-      const set = context.find(context.arg(1), setKind);
-      if (set === undefined || set instanceof ErrorReply) return set ?? [];
-      return set.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* set.collecting("names");
-    },
-    EFFORT_OF_TOLD,
+  ...listingPage(
+    setKind,
+    inSteps(
+      sizeOfFirst,
+      function* (context) {
+        const set = context.find(context.arg(1), setKind);
+        if (set === undefined || set instanceof ErrorReply) return set ?? [];
+        return set.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* set.collecting("names");
+      },
+      EFFORT_OF_TOLD,
+    ),
   ),
 });
 

@@ -13,7 +13,7 @@ import { ErrorReply } from "../../../storage/shard/reply.ts";
 export function awaitReady(commands: ShardCommands): ShardCommand {
   const isServed = (context: ShardContext): boolean => {
     const args = context.args.slice(2);
-    const spec = checkedCommand(commands, args);
+    const spec = checkedCommand(commands, { args });
     if (spec instanceof ErrorReply) return true;
     return spec.waits?.isServed(context.withArguments(args), context.arg(1)) ?? true;
   };

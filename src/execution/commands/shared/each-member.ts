@@ -3,6 +3,7 @@
 import { EFFORT_OF_MEMBER, inSteps } from "../../../storage/shard/execution/incremental.ts";
 import type { OpenCollection, ShardContext } from "../../../storage/shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
+import type { TextTable } from "../../../storage/store/collections/text-table.ts";
 import type { CollectionKind } from "../../../storage/store/value-kind.ts";
 import type { Collection } from "../../../storage/store/value-table.ts";
 import { PIECE_MEMBERS } from "../../../storage/store/work.ts";
@@ -15,6 +16,8 @@ interface EachMember<Value extends Collection> {
   readonly width: 1 | 2;
   /** Applies the arguments from `from` up to `end`, and returns how many members have come or gone. */
   readonly change: (value: Value, args: readonly string[], from: number, end: number) => number;
+  /** Applies all arguments in one piece. Returns null, with no effect, if they need {@link change}. */
+  readonly changeAll?: (value: Value, context: ShardContext) => number | null;
   /** Whether the collection has changed if none came and none went. */
   readonly changesAlways?: true;
 }
@@ -30,6 +33,28 @@ export function byName<Value extends Collection>(
   };
 }
 
+/** The `changeAll` of a command that sets members of a hash or set. A small table takes them as the log has packed them. */
+export function setPacked(table: TextTable, context: ShardContext): number | null {
+  const { width, smallMembersMax, smallBytesMax } = table.shape;
+  if (table.plainPage === null || context.count - 2 > width * smallMembersMax) return null;
+  const run = context.packedArguments(smallBytesMax);
+  return run === null ? null : table.setPacked(run);
+}
+
+/** Returns `listing`, a command that lists a whole hash or set, with a small table's page as its reply. */
+export function listingPage<Value extends Collection & TextTable>(
+  kind: CollectionKind<Value>,
+  listing: ReturnType<typeof inSteps>,
+): ReturnType<typeof inSteps> {
+  const run = (context: ShardContext): Reply => {
+    const table = context.find(context.arg(1), kind);
+    if (table === undefined || table instanceof ErrorReply) return table ?? [];
+    const page = table.plainPage;
+    return page === null ? listing.run(context) : context.listOf(page, table.size * table.shape.width);
+  };
+  return { ...listing, run };
+}
+
 /** Reply: how many have come or gone. The members stand behind the key. */
 export function forEachMember<Value extends Collection>(each: EachMember<Value>): ReturnType<typeof inSteps> {
   const { width, change } = each;
@@ -40,7 +65,7 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
     return changed;
   };
   return inSteps(
-    (context) => (context.args.length - 2) / width,
+    (context) => (context.count - 2) / width,
     function* (context) {
       const opened = open(context);
       if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
@@ -60,7 +85,9 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
     (context) => {
       const opened = open(context);
       if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
-      return save(opened, change(opened.value, context.args, 2, context.args.length));
+      const changed =
+        each.changeAll?.(opened.value, context) ?? change(opened.value, context.args, 2, context.count);
+      return save(opened, changed);
     },
   );
 }

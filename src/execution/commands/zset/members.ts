@@ -161,11 +161,13 @@ const NO_OPTIONS: GivenOptions = Object.freeze({
   increments: false,
   at: 2,
 });
+const ONLY_INCREMENT: GivenOptions = Object.freeze({ ...NO_OPTIONS, increments: true });
 /** Digits, signs and the point come before it, the letters of options behind. */
 const FIRST_LETTER = 0x41;
 
 function addOptions(args: readonly string[], increments: boolean): GivenOptions | ErrorReply {
-  if (!increments && args.length % 2 === 0 && (args[2] ?? "").charCodeAt(0) < FIRST_LETTER) return NO_OPTIONS;
+  if (args.length % 2 === 0 && (args[2] ?? "").charCodeAt(0) < FIRST_LETTER)
+    return increments ? ONLY_INCREMENT : NO_OPTIONS;
   const given = new Set<string>(increments ? ["INCR"] : []);
   let at = 2;
   for (; at < args.length; at++) {

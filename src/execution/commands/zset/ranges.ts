@@ -27,7 +27,7 @@ import {
   type RankRange,
   rangeFinder,
 } from "./score-arguments.ts";
-import { type Member, membersOf, toldMany, toldMembers } from "./scored-members.ts";
+import { toldMany } from "./scored-members.ts";
 
 /** What a command says about its range by its name alone; null: its options say it. */
 interface FixedRange {
@@ -137,8 +137,7 @@ function ranging(name: string, fixed: FixedRange, syntax: string, summary: strin
     run(context): Reply {
       const range = rangeOptions(context.args.slice(2), fixed, true);
       if (range instanceof ErrorReply) return range;
-      const found = findMembers(context, context.arg(1), range);
-      return found instanceof ErrorReply ? found : toldMembers(found, range.withScores);
+      return listMembers(context, context.arg(1), range);
     },
   });
 }
@@ -194,13 +193,15 @@ function rangeOptions(
     : { find, isReverse: isReverse ?? false, limit: isByRank ? null : limit, withScores };
 }
 
-function findMembers(context: ShardContext, key: string, range: AskedRange): readonly Member[] | ErrorReply {
+function listMembers(context: ShardContext, key: string, range: AskedRange): Reply {
   const set = context.find(key, sortedSetKind);
   if (set === undefined || set instanceof ErrorReply) return set ?? [];
-  const ranks = ranksIn(set, range);
+  const { from, end } = ranksIn(set, range);
+  const count = Math.max(0, Math.min(end, set.size) - from);
   // The effort, and so the price, leaves out small sets.
-  const unpriced = set.size <= EFFORT_AT_ONCE_MAX ? Math.min(ranks.end, set.size) - ranks.from : 0;
-  return context.spend(Math.max(0, unpriced) * STEPS_PER_RETURNED) ?? membersOf(set, ranks, range.isReverse);
+  const refused = context.spend(set.size <= EFFORT_AT_ONCE_MAX ? count * STEPS_PER_RETURNED : 0);
+  if (refused !== null || count > MEMBERS_AT_ONCE_MAX) return refused ?? TOO_MANY_MEMBERS;
+  return set.list(from, end, range.withScores, range.isReverse);
 }
 
 function countMembers(context: ShardContext, key: string, range: AskedRange): number {

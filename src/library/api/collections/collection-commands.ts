@@ -83,7 +83,7 @@ export class CollectionCommands {
 
   #prepare(words: readonly CacheValue[]) {
     const args = words.map(binaryOf);
-    const spec = checkedCommand(SHARD_COMMANDS, args);
+    const spec = checkedCommand(SHARD_COMMANDS, { args });
     if (spec instanceof ErrorReply) throw faultError(spec);
     const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "", spec);
     const call = spec.isTimed ? { args, atMs: Math.floor(this.#shardApi.wallMs()) } : { args };

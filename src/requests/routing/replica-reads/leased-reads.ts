@@ -3,6 +3,7 @@
  * the writes of other callers. A read that cannot be answered here has no effect, and its caller sends it through the lane.
  * @see docs/decisions/0076-read-leases.md
  */
+
 import type { ArgumentBytes, ArgumentEncoder } from "../../../foundation/base/argument-bytes.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
@@ -14,7 +15,7 @@ import type { LocalStringSink } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { LeasedByteReads } from "../../contracts/request-api.ts";
 import { isKeyRead } from "../../replica/batched-requests.ts";
-import { stringsQuery } from "../../replica/confirmed-reads.ts";
+import { acceptingPacked, stringsQuery } from "../../replica/confirmed-reads.ts";
 import type { LeasedReplica } from "../../replica/leases/leased-replica.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
 import type { Lanes } from "../lanes.ts";
@@ -60,7 +61,7 @@ export class LeasedReads implements LeasedByteReads {
   readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined {
     this.#writer.reset();
     return encode(args, this.#writer)
-      ? this.read(shard, readQuery(this.#writer.reader(0)), false)
+      ? this.read(shard, acceptingPacked(readQuery(this.#writer.reader(0))), false)
       : undefined;
   }
 

@@ -17,6 +17,7 @@ import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { StringSource } from "../../../storage/shard/shard-api.ts";
 import {
+  acceptingPacked,
   answerConfirmed,
   cacheAt,
   confirmRead,
@@ -258,8 +259,8 @@ export class ReplicaReads implements ReadSink {
     while (this.#waiting[0] === oldest) {
       const position = batch.oldestAt;
       let reply: Reply | undefined = null;
-      if (batch.sinkAt(position).copyFrom?.(source, this.#shard) === true)
-        shards.sample?.noteQuery(batch.queryAt(position));
+      const sink = batch.sinkAt(position);
+      if (sink.copyFrom?.(source, this.#shard) === true) shards.sample?.noteQuery(batch.queryAt(position));
       else {
         const query = batch.queryAt(position);
         if (query.type === "call") {
@@ -272,7 +273,7 @@ export class ReplicaReads implements ReadSink {
           }
         }
         shards.answers(query);
-        reply = answerConfirmed(cache, query, nowMs);
+        reply = answerConfirmed(cache, sink.acceptsPacked === true ? acceptingPacked(query) : query, nowMs);
       }
       if (reply === undefined) {
         this.forward();

@@ -11,7 +11,7 @@
 
 import { keyListOf } from "../../../execution/commands/command-facts.ts";
 import type { ByteCommand } from "../../../execution/commands/command-spec.ts";
-import { replyArray } from "../../../execution/commands/replies/reply-forms.ts";
+import { LIST_FORMS, type ListForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { countsTextOf, scriptForm } from "../../../execution/commands/replies/script-reply.ts";
 import { argumentsAt, rescanRequest, scanRequest } from "../../../execution/resp/request-scan.ts";
 import type { ByteVerdict } from "../../../execution/resp/resp-request-parser.ts";
@@ -22,6 +22,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { type ByteRequests, LOGGED_REPLY_BYTES_MAX } from "../../../requests/contracts/request-api.ts";
+import { PackedReply } from "../../../storage/shard/packed-reply.ts";
 import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";
@@ -289,7 +290,10 @@ export class BytePath implements RingOwner {
       if (writer.length > this.#owner.writerBytesMax) return;
       const { transaction, value } = slot;
       if (transaction !== null) writeReplies(writer, transaction, replyArray(value));
-      else slot.form(writer, slot.kind === "logged-read" ? (replyArray(value)[0] ?? null) : value);
+      else if (value instanceof PackedReply) {
+        (LIST_FORMS.get(slot.form) as ListForm).begin(writer, value.count);
+        writer.packedBulks(value.page);
+      } else slot.form(writer, slot.kind === "logged-read" ? (replyArray(value)[0] ?? null) : value);
       ring.written++;
     }
   }

@@ -10,6 +10,7 @@ import { isPlainResult } from "../../../execution/commands/replies/script-reply.
 import { argumentsAt } from "../../../execution/resp/request-scan.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { NO_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
+import { PackedReply } from "../../../storage/shard/packed-reply.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -46,6 +47,7 @@ export interface RingOwner {
 }
 
 export class RingSlot implements ReplySink {
+  readonly acceptsPacked = true;
   readonly #ring: RequestRing;
   entry: CommandEntry = UNKNOWN_COMMAND;
   form: ReplyForm = plainForm;
@@ -105,7 +107,7 @@ export class RingSlot implements ReplySink {
       }
       this.#ring.handOver();
     }
-    this.successor?.reply(value);
+    this.successor?.reply(value instanceof PackedReply ? value.unpack() : value);
   }
 
   fail(error: CremaError): void {
@@ -241,7 +243,7 @@ export class RequestRing {
     this.unsettled = 0;
     this.reads = 0;
     for (const slot of slots) slot.successor = this.owner.adopt(slot);
-    for (const { successor, isSettled, value } of slots) if (isSettled) successor?.reply(value);
+    for (const slot of slots) if (slot.isSettled) slot.reply(slot.value);
   }
 
   #at(position: number): RingSlot {
@@ -266,7 +268,10 @@ function sharesKey({ keys }: RingSlot, others: readonly RingSlot[]): boolean {
 function sizeOf(value: Reply): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null) return 0;
-  if (!Array.isArray(value)) return Number.POSITIVE_INFINITY;
+  if (!Array.isArray(value))
+    return value instanceof PackedReply
+      ? value.page.length + value.count * ELEMENT_BYTES
+      : Number.POSITIVE_INFINITY;
   let bytes = value.length * ELEMENT_BYTES;
   for (let at = 0; at < value.length && bytes <= REPLY_BYTES_MAX; at++) {
     const each: Reply = value[at];

@@ -72,7 +72,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
   }
 
   begin({ owner, ticket, args, atMs }: Parameters<WaitLine["begin"]>[0], count = 1): Reply {
-    const spec = checkedCommand(this.#shard.commands, args);
+    const spec = checkedCommand(this.#shard.commands, { args });
     if (spec instanceof ErrorReply) return spec;
     const { waits } = spec;
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
@@ -134,7 +134,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
   takeLeaving(leaves: (key: string) => boolean): readonly WaitRecord[] {
     const { commands } = this.#shard;
     const sidesOf = ({ args, answer }: WaitRecord): ReadonlySet<boolean> => {
-      const spec = checkedCommand(commands, args);
+      const spec = checkedCommand(commands, { args });
       const positions = spec instanceof ErrorReply || isShardSplit(answer) ? [] : keyPositions(spec, args);
       return new Set(positions.map((at) => leaves(args[at] as string)));
     };
@@ -177,7 +177,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
     return (tickets.length === 0 ? this.#ticketsOf(owner) : tickets).flatMap((ticket) => {
       const name = nameOf(owner, ticket);
       const args = (this.#waiting.get(name)?.record ?? this.#answered.get(name))?.args;
-      const spec = args && checkedCommand(this.#shard.commands, args);
+      const spec = args && checkedCommand(this.#shard.commands, { args });
       if (args === undefined || spec === undefined || spec instanceof ErrorReply) return [];
       return keyPositions(spec, args).map((at) => args[at] as string);
     });
@@ -208,14 +208,14 @@ export class BlockedClients implements WaitLine, ShardObserver {
 
   /** Whether the owner needs the resolved arguments to begin the call again. Only members send such calls. */
   #isResumable({ args }: WaitRecord): boolean {
-    const spec = checkedCommand(this.#shard.commands, args);
+    const spec = checkedCommand(this.#shard.commands, { args });
     if (spec instanceof ErrorReply || spec.waits?.kept === undefined) return false;
     return keyPositions(spec, args).length > 1 && this.#shard.entry.allows(SINCE.resumedStreamReads);
   }
 
   /** Adds `count` waiters whose tickets begin with that of `record`. */
   #add(record: WaitRecord, count = 1): void {
-    const spec = checkedCommand(this.#shard.commands, record.args);
+    const spec = checkedCommand(this.#shard.commands, record);
     if (spec instanceof ErrorReply || spec.waits === undefined) return;
     const positions = spec.waits.keys?.(record.args) ?? keyPositions(spec, record.args);
     const keys = [...new Set(positions.map((at) => record.args[at] as string))];
@@ -326,7 +326,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
         this.#shard.observers.applied(null, null);
       }
       const undo = undoing(this.#shard.commands, args, answer);
-      const spec = undo === null ? null : checkedCommand(this.#shard.commands, undo);
+      const spec = undo === null ? null : checkedCommand(this.#shard.commands, { args: undo });
       if (undo === null || spec === null || spec instanceof ErrorReply) continue;
       this.#recorded(undo, spec.run(new ShardContext(this.#shard, { args: undo }, true)));
     }
@@ -362,7 +362,7 @@ export function readsFromNow(commands: ShardCommands, args: readonly string[]): 
 
 /** Whether the shard can put back everything that the call `args` takes. True for calls that only read. */
 export function isReversible(commands: ShardCommands, args: readonly string[]): boolean {
-  const spec = checkedCommand(commands, args);
+  const spec = checkedCommand(commands, { args });
   if (spec instanceof ErrorReply || !spec.flags.includes("write")) return true;
   return (spec.waits?.undo ?? spec.waits?.moveBack) !== undefined;
 }
@@ -375,7 +375,7 @@ function canBeginAnew(commands: ShardCommands, { args, answer }: WaitRecord): bo
 }
 
 function waitingOf(commands: ShardCommands, args: readonly string[]): Waiting | undefined {
-  const spec = checkedCommand(commands, args);
+  const spec = checkedCommand(commands, { args });
   return spec instanceof ErrorReply ? undefined : spec.waits;
 }
 

@@ -96,7 +96,7 @@ function setKeyState(shard: ShardState, { key, version, expiresAtMs }: KeyState,
 function run(shard: ShardState, key: string, given: readonly string[], atMs: number): Reply {
   const onString = STRING_COMMANDS.get(given[0] ?? "");
   if (onString !== undefined) return onString(shard, key, given);
-  const spec = checkedCommand(shard.commands, given);
+  const spec = checkedCommand(shard.commands, { args: given });
   if (spec instanceof ErrorReply) return spec;
   const args = [...given];
   for (const at of keyPositions(spec, given)) args[at] = key;

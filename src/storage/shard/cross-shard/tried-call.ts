@@ -24,6 +24,6 @@ export function runTriedCall(scratch: ShardState, key: string, call: CommandInvo
         : getRangeQuery.answer(asked, range, null)
     ) as Reply;
   }
-  const spec = checkedCommand(scratch.commands, args);
+  const spec = checkedCommand(scratch.commands, { args });
   return spec instanceof ErrorReply ? spec : runCall(scratch, spec, call, true);
 }

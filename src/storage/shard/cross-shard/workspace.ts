@@ -217,7 +217,7 @@ export class Workspace {
   }
 
   *#call(call: CallOp, writes: boolean, isScripted: boolean): Task<Reply> {
-    const spec = checkedCommand(this.deps.commands, call.args);
+    const spec = checkedCommand(this.deps.commands, call);
     if (spec instanceof ErrorReply) return spec;
     const step = writes ? { command: call, query: null } : { command: null, query: call };
     const named = keyPositions(spec, call.args).map((at) => call.args[at] as string);

@@ -115,3 +115,8 @@ export function keyPositions(layout: KeyLayout, args: readonly string[]): readon
   for (let at = firstKey; at <= last; at += keyStep) positions.push(at);
   return positions;
 }
+
+/** Whether argument 1 is the only key that the command can use. */
+export function hasOnlyFirstKey({ firstKey, lastKey, findKeys, findPatterns }: CommandMetadata): boolean {
+  return firstKey === 1 && lastKey === 1 && findKeys === undefined && findPatterns === undefined;
+}

@@ -2,10 +2,12 @@
  * Finds Redis commands by name. The log has one operation and one query for all commands that execute in the shard: `call`, which carries the
  * arguments of the request. The state machine is given the table that defines their meaning, and imports no command.
  */
+
 import { assert, InvariantError } from "../../../foundation/base/assert.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
 import { wrongArguments } from "./arguments.ts";
 import { arityAllows } from "./command-metadata.ts";
+import { argumentCountOf, nameOfCall, type WithArguments } from "./encoded-call.ts";
 import type { ShardCommand } from "./shard-command.ts";
 
 const NAME_SHOWN_MAX = 128;
@@ -46,10 +48,10 @@ export const NO_COMMANDS: ShardCommands = Object.freeze({
 /** For counting the bytes of a request, where keys need not be distinguished from other arguments. */
 export const IGNORE_KEYS: ShardCommands = Object.freeze({ entries: [], find: () => undefined });
 
-/** The command that `args` invoke, or the error for an unknown name or a wrong number of arguments. */
-export function checkedCommand(commands: ShardCommands, args: readonly string[]): ShardCommand | ErrorReply {
-  const name = args[0] ?? "";
+/** The command that `call` invokes, or the error for an unknown name or a wrong number of arguments. */
+export function checkedCommand(commands: ShardCommands, call: WithArguments): ShardCommand | ErrorReply {
+  const name = nameOfCall(call);
   const spec = commands.find(name);
   if (spec === undefined) return refusal(`ERR unknown command '${name.slice(0, NAME_SHOWN_MAX)}'`);
-  return arityAllows(spec.arity, args.length) ? spec : wrongArguments(spec.name);
+  return arityAllows(spec.arity, argumentCountOf(call)) ? spec : wrongArguments(spec.name);
 }

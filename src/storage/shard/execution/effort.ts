@@ -8,7 +8,7 @@ import { type CommandInvocation, ShardContext } from "./shard-context.ts";
 
 /** As `ShardCommand.effort` has it; 0 for a call that is never long, or refused. */
 export function effortOf(shard: ShardState, call: CommandInvocation): number {
-  const spec = checkedCommand(shard.commands, call.args);
+  const spec = checkedCommand(shard.commands, call);
   if (spec instanceof ErrorReply || spec.effort === undefined) return 0;
   return spec.effort(new ShardContext(shard, call, false));
 }

@@ -144,7 +144,7 @@ export class Precomputations implements PrecomputedResults {
     // A long step of a transaction sees what short ones have done before it.
     const takesAll = calls.length > 1 && calls.some((each) => isLong(this.#shard, each));
     for (const each of calls) {
-      const spec = checkedCommand(this.#shard.commands, each.args);
+      const spec = checkedCommand(this.#shard.commands, each);
       // A call with its own packing threshold is never precomputed.
       if (spec instanceof ErrorReply || each.packedBytesMax !== undefined) continue;
       const { work, run } = spec;

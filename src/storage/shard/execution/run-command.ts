@@ -1,9 +1,11 @@
 /** Runs a Redis command on collections under the meter. */
+
 import { MeteredCharges } from "../metering/call-charges.ts";
 import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { MEMBERS_AT_ONCE_MAX } from "./arguments.ts";
+import { argumentCountOf } from "./encoded-call.ts";
 import { EFFORT_OF_MEMBER } from "./incremental.ts";
 import type { ShardCommand } from "./shard-command.ts";
 import { type CommandInvocation, ShardContext } from "./shard-context.ts";
@@ -22,7 +24,7 @@ export function runCall(
   given: CommandInvocation,
   writes: boolean,
 ): Reply {
-  const charges = new MeteredCharges(shard.entryMeter, given.args.length, spec.work !== undefined);
+  const charges = new MeteredCharges(shard.entryMeter, argumentCountOf(given), spec.work !== undefined);
   if (spec.effort !== undefined || spec.price !== undefined) {
     const refused = charges.spend(priceOf(spec, new ShardContext(shard, given, false)), 0);
     if (refused !== null) return refused;

@@ -5,7 +5,7 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { Random } from "../../../foundation/base/random.ts";
 import { visibleAt } from "../../store/collections/hash-view.ts";
-import { PACKED_BYTES_MAX } from "../../store/collections/packed-texts.ts";
+import { PACKED_BYTES_MAX, pack } from "../../store/collections/packed-texts.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import type { CollectionKind } from "../../store/value-kind.ts";
@@ -22,10 +22,12 @@ import { refusalOfFieldExpiry, removeNamedFields } from "../field-expiry.ts";
 import { isExpired } from "../key-lookup.ts";
 import type { Charges } from "../metering/call-charges.ts";
 import { TOO_MUCH_MEMORY } from "../metering/entry-meter.ts";
-import { ErrorReply, FAULTS } from "../reply.ts";
+import { PackedReply } from "../packed-reply.ts";
+import { ErrorReply, FAULTS, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { refusalOfValue, store } from "../store-value.ts";
 import { chargesEdits, editString, rewrittenBytes, type StringEdit, wholeString } from "../string-values.ts";
+import { argumentCountOf, EncodedCall } from "./encoded-call.ts";
 
 /** A command and its arguments, as the log carries them. */
 export interface CommandInvocation {
@@ -42,6 +44,8 @@ export interface CommandInvocation {
   readonly compressDepth?: number;
   /** Of a call by patterns: a script has made it. It is asked on the shard of the script, so this never travels. */
   readonly isScripted?: true;
+  /** Whether the reply may be a `PackedReply`. Only a read of the local replica sets this, and it is never encoded. */
+  readonly acceptsPacked?: true;
 }
 
 /** Where a call that pauses finds what it reads, as it was when the call began, and what becomes of its changes. */
@@ -67,17 +71,11 @@ export type ShardClock = Readonly<Pick<ShardState, "machineTimeMs" | "epochMs">>
 const UNCOUNTED_BYTES_MAX = 64;
 
 export class ShardContext {
-  /** Name first. */
-  readonly args: readonly string[];
-  /** Milliseconds since 1970, for calls that are timed. */
-  readonly nowMs: number;
-  /** As {@link CommandInvocation.isScripted}. */
-  readonly isScripted: boolean;
-  /** {@link CommandInvocation.packedBytesMax}, or the default. */
-  readonly packedBytesMax: number;
+  /** The number of arguments, including the name. */
+  readonly count: number;
   readonly #shard: ShardState;
+  readonly #call: CommandInvocation;
   readonly #writes: boolean;
-  readonly #compressDepth: number;
   readonly #charges: Charges | null;
   #random: Random | null = null;
   #copies: Map<string, string> | null = null;
@@ -85,20 +83,32 @@ export class ShardContext {
   #stage: ExecutionStage | null = null;
 
   /** `writes`: it is part of an entry that is being applied. Otherwise it changes nothing. `charges`: null if the call is only inspected, or undoes another. */
-  constructor(
-    shard: ShardState,
-    { args, atMs = 0, isScripted, packedBytesMax = PACKED_BYTES_MAX, compressDepth = 0 }: CommandInvocation,
-    writes: boolean,
-    charges: Charges | null = null,
-  ) {
+  constructor(shard: ShardState, call: CommandInvocation, writes: boolean, charges: Charges | null = null) {
     this.#charges = charges;
     this.#shard = shard;
-    this.args = args;
-    this.nowMs = atMs;
-    this.isScripted = isScripted === true;
-    this.packedBytesMax = Math.min(packedBytesMax, PACKED_BYTES_MAX);
+    this.#call = call;
+    this.count = argumentCountOf(call);
     this.#writes = writes;
-    this.#compressDepth = compressDepth;
+  }
+
+  /** The name and all arguments. {@link count} and {@link arg} may avoid decoding them. */
+  get args(): readonly string[] {
+    return this.#call.args;
+  }
+
+  /** Milliseconds since 1970, for calls that are timed. */
+  get nowMs(): number {
+    return this.#call.atMs ?? 0;
+  }
+
+  /** As {@link CommandInvocation.isScripted}. */
+  get isScripted(): boolean {
+    return this.#call.isScripted === true;
+  }
+
+  /** {@link CommandInvocation.packedBytesMax}, or the default. */
+  get packedBytesMax(): number {
+    return Math.min(this.#call.packedBytesMax ?? PACKED_BYTES_MAX, PACKED_BYTES_MAX);
   }
 
   /** The context of another command at the same moment. */
@@ -128,7 +138,23 @@ export class ShardContext {
 
   /** The argument at `index`, which the arity promises to exist. */
   arg(index: number): string {
-    return this.args[index] as string;
+    const call = this.#call;
+    if (index > 1 || !(call instanceof EncodedCall)) return call.args[index] as string;
+    return index === 0 ? call.name : call.key;
+  }
+
+  /** Returns the arguments behind the key as packed texts, or null if one is longer than `bytesMax`, which is at most `PACKED_BYTES_MAX`. */
+  packedArguments(bytesMax: number): string | null {
+    const encoded = this.#call instanceof EncodedCall ? this.#call.packed(bytesMax) : null;
+    if (encoded !== null) return encoded;
+    const packed = pack(this.args.slice(2), bytesMax);
+    return typeof packed === "string" ? packed : null;
+  }
+
+  /** Returns the `count` packed texts of `page` as a reply. They are taken apart only if the caller cannot copy them to its output. */
+  listOf(page: string, count: number): Reply {
+    const reply = new PackedReply(page, count);
+    return this.#call.acceptsPacked === true ? reply : reply.unpack();
   }
 
   /** The collection of `key`, undefined when absent, or the fault `wrong-type`. Not to be changed. */
@@ -237,7 +263,7 @@ export class ShardContext {
 
   /** An empty collection, for {@link ShardContext.store}. */
   create<Value extends Collection>(kind: CollectionKind<Value>): Value {
-    return kind.create(this.#nextSeed(), this.#compressDepth);
+    return kind.create(this.#nextSeed(), this.#call.compressDepth ?? 0);
   }
 
   /** Gives `key` this value instead of whatever it has, and no expiry; an empty one removes the key. Returns why it did not. */

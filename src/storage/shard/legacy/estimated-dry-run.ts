@@ -82,6 +82,6 @@ function storedBytesOf({ keyspace }: ShardState, key: string): number {
 function priceOfCall(shard: ShardState, { command, query }: Step): number {
   const call = command ?? query;
   if (call?.type !== "call") return 0;
-  const spec = checkedCommand(shard.commands, call.args);
+  const spec = checkedCommand(shard.commands, call);
   return spec instanceof ErrorReply ? 0 : priceOf(spec, new ShardContext(shard, call, false));
 }

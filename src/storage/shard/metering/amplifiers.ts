@@ -1,4 +1,5 @@
 import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
+import { nameOfCall } from "../execution/encoded-call.ts";
 import type { MadeValue } from "../execution/shard-command.ts";
 import { type Growth, growthOfValue, NO_GROWTH } from "../growth.ts";
 import { ErrorReply } from "../reply.ts";
@@ -8,7 +9,7 @@ import { type SingleOp, type Step, singleOpSpec } from "../transactions/step.ts"
 /** Whether `command` can store much more than its own size. Scripts are excluded, because their growth cannot be estimated. */
 export function amplifies(command: SingleOp, commands: ShardCommands): boolean {
   if (command.type !== "call") return singleOpSpec(command).makes !== undefined;
-  const spec = commands.find(command.args[0] ?? "");
+  const spec = commands.find(nameOfCall(command));
   return spec?.copies === true || spec?.makes !== undefined;
 }
 
@@ -36,7 +37,7 @@ export function certainGrowthOf(shard: ShardState, steps: readonly Step[]): Grow
 
 function madeBy(shard: ShardState, command: SingleOp): MadeValue | undefined {
   if (command.type === "call") {
-    const spec = checkedCommand(shard.commands, command.args);
+    const spec = checkedCommand(shard.commands, command);
     return spec instanceof ErrorReply ? undefined : spec.makes?.(shard, command.args);
   }
   return singleOpSpec(command).makes?.(shard, command);

@@ -56,7 +56,7 @@ function workOf(shard: ShardState, command: LogOp): number {
   const rewritten = spec.rewrites?.(shard, command) ?? 0;
   if (command.type !== "call")
     return Math.max(rewritten, (spec.price?.(shard, command) ?? 0) * BYTES_PER_STEP);
-  const called = checkedCommand(shard.commands, command.args);
+  const called = checkedCommand(shard.commands, command);
   if (called instanceof ErrorReply || called.price === undefined) return rewritten;
   return Math.max(rewritten, priceOf(called, new ShardContext(shard, command, false)) * BYTES_PER_STEP);
 }

@@ -7,6 +7,7 @@ import { carryInvocation, readCall, writeArguments } from "../execution/command-
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
 import { effortOf } from "../execution/effort.ts";
+import { argumentCountOf, nameOfCall } from "../execution/encoded-call.ts";
 import { runCall } from "../execution/run-command.ts";
 import type { MadeValue, ShardCommand } from "../execution/shard-command.ts";
 import type { CommandInvocation } from "../execution/shard-context.ts";
@@ -79,12 +80,13 @@ export const callOp: LogOpSpec<CallOp> = {
   },
   /** Each member that it names means to write the texts around it anew. A long call has much more, and so an entry of its own. */
   rewrites(shard, call) {
-    const { args } = call;
-    const spec = call.resolved ?? shard.commands.find(args[0] ?? "");
-    const made = spec?.makes === undefined ? undefined : madeBy(shard, args);
+    const spec = call.resolved ?? shard.commands.find(nameOfCall(call));
+    const made = spec?.makes === undefined ? undefined : madeBy(shard, call.args);
     if (made !== undefined) return made.isEdit ? rewrittenBytes(shard, made.key, made.bytes) : made.bytes;
     const bytes = isOrdered(spec) ? REORDERED_BYTES : REWRITTEN_BYTES;
-    return args.length * bytes + (spec?.effort === undefined ? 0 : effortOf(shard, call) * EFFORT_BYTES);
+    return (
+      argumentCountOf(call) * bytes + (spec?.effort === undefined ? 0 : effortOf(shard, call) * EFFORT_BYTES)
+    );
   },
   notifies: NO_EVENTS,
   replicates: ({ args }, reply, after) => {
@@ -92,7 +94,7 @@ export const callOp: LogOpSpec<CallOp> = {
     return spec?.replicates(args, reply, after, spec) ?? null;
   },
   apply(shard, op) {
-    const spec = op.resolved ?? checkedCommand(shard.commands, op.args);
+    const spec = op.resolved ?? checkedCommand(shard.commands, op);
     return spec instanceof ErrorReply ? spec : runCall(shard, spec, op, true);
   },
 };
@@ -109,7 +111,7 @@ function copiedBytes(value: StoredValue, isInOrder: boolean): number {
 }
 
 function madeBy(shard: ShardState, args: readonly string[]): MadeValue | undefined {
-  const spec = checkedCommand(shard.commands, args);
+  const spec = checkedCommand(shard.commands, { args });
   return spec instanceof ErrorReply ? undefined : spec.makes?.(shard, args);
 }
 

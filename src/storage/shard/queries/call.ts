@@ -1,11 +1,11 @@
 import { carryInvocation, readCall, writeArguments } from "../execution/command-codec.ts";
-import { keyPositions } from "../execution/command-metadata.ts";
+import { hasOnlyFirstKey, keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
 import type { ShardCommand } from "../execution/shard-command.ts";
 import type { CommandInvocation } from "../execution/shard-context.ts";
 import { ExpiredFirst } from "../expired-first.ts";
-import { lookUpMany } from "../key-lookup.ts";
+import { lookUp, lookUpMany } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import { ErrorReply, refusal } from "../reply.ts";
 import { dueFirst } from "./key-listing.ts";
@@ -29,12 +29,17 @@ export const callQuery: QuerySpec<CallQuery> = {
   carry: ({ args }, payload, commands) => carryInvocation(args, payload, commands),
   answer({ shard }, query, nowMs) {
     const { args } = query;
-    const spec = query.resolved ?? checkedCommand(shard.commands, args);
+    const spec = query.resolved ?? checkedCommand(shard.commands, query);
     if (spec instanceof ErrorReply) return spec;
     if (!spec.flags.includes("readonly"))
       return refusal(`ERR '${spec.name}' changes data and cannot be asked`);
-    const keys = keyPositions(spec, args).map((at) => args[at] as string);
-    const found = lookUpMany(shard, keys, nowMs);
+    const found = hasOnlyFirstKey(spec)
+      ? lookUp(shard, args[1] as string, nowMs)
+      : lookUpMany(
+          shard,
+          keyPositions(spec, args).map((at) => args[at] as string),
+          nowMs,
+        );
     if (found instanceof ExpiredFirst) return found;
     // Patterns can name any key of the shard.
     const due = (spec.findPatterns?.(args).length ?? 0) > 0 ? dueFirst(shard, nowMs) : null;

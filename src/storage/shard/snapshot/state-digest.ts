@@ -124,7 +124,7 @@ function hashReply(hash: TextHash, reply: Reply): void {
   else if (typeof reply === "string") hash.text(`s${reply}`);
   else if (reply instanceof ErrorReply) hash.text(`f${reply.code}${reply.text}`);
   else {
-    hash.number(reply.length);
+    hash.number((reply as readonly Reply[]).length);
     for (const part of reply as readonly Reply[]) hashReply(hash, part);
   }
 }

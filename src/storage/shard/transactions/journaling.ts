@@ -1,6 +1,8 @@
 /** Decides whether the steps of a transaction on one shard need an undo journal, which copies the page list of each collection that it changes. */
+
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { databaseOf } from "../../../foundation/base/databases.ts";
+import { nameOfCall } from "../execution/encoded-call.ts";
 import type { ShardState } from "../shard-state.ts";
 import { isScript, keysOfSteps, type Step } from "./step.ts";
 
@@ -85,6 +87,6 @@ export function changesScriptCache({ command }: Step): boolean {
 /** Whether the work and growth of the step follow from its arguments. */
 export function isBounded({ command }: Step): boolean {
   return command?.type === "call"
-    ? BOUNDED_CALLS.test(command.args[0] ?? "")
+    ? BOUNDED_CALLS.test(nameOfCall(command))
     : BOUNDED_OPS.has(command?.type ?? "");
 }

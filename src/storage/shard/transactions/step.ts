@@ -7,7 +7,9 @@ import type { FieldReader, FieldWriter } from "../../../foundation/base/field-co
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { listFor } from "../../../foundation/base/short-list.ts";
 import { applyLogOp } from "../apply-log-op.ts";
+import { hasOnlyFirstKey } from "../execution/command-metadata.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
+import { EncodedCall } from "../execution/encoded-call.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { type Growth, NO_GROWTH, neverGrows } from "../growth.ts";
 import { LogOpIndex } from "../log-op-index.ts";
@@ -201,6 +203,12 @@ export function keysOfSteps(steps: readonly Step[], commands: ShardCommands): st
   const keys: string[] = [];
   const payload = { key: (key: string) => keys.push(key), value: () => {} };
   for (const step of steps) {
+    const { command } = step;
+    const spec = command instanceof EncodedCall ? commands.find(command.name) : undefined;
+    if (spec !== undefined && hasOnlyFirstKey(spec)) {
+      keys.push((command as EncodedCall).key);
+      continue;
+    }
     const before = keys.length;
     carryStep(step, payload, commands);
     if (keys.length === before || mayTouchOthers(step, commands)) return null;

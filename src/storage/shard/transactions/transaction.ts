@@ -140,9 +140,9 @@ export function writePart(writer: FieldWriter, { steps, conditions }: Part): voi
   for (const step of steps) writeStep(writer, step);
 }
 
-export function readPart(reader: FieldReader): Part {
+export function readPart(reader: FieldReader, readOne: (reader: FieldReader) => Step = readStep): Part {
   const conditions = readList(reader, 2, readCondition);
-  return { steps: readList(reader, 2, readStep), conditions };
+  return { steps: readList(reader, 2, readOne), conditions };
 }
 
 function readCondition(reader: FieldReader): Condition {

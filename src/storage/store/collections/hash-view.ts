@@ -50,6 +50,10 @@ class HashView extends Hash {
     return this.#stored.isSmall;
   }
 
+  override get plainPage(): null {
+    return null;
+  }
+
   override get bytes(): number {
     return this.#stored.bytes;
   }

@@ -49,9 +49,8 @@ export class Hash extends TextTable {
     return super.set(field, value);
   }
 
-  override setPairs(texts: readonly string[], from: number, end: number): number {
-    for (let at = from; at < end && this.#expiries !== null; at += 2) this.persist(texts[at] as string);
-    return super.setPairs(texts, from, end);
+  override get plainPage(): string | null {
+    return this.hasExpiries ? null : super.plainPage;
   }
 
   /** Sets a field and keeps its expiry. */

@@ -73,6 +73,34 @@ export function memberAt(page: PackedTexts, place: number, width: MemberWidth): 
   return width === 1 ? [reader.next()] : [reader.next(), reader.next()];
 }
 
+/** Returns the offset behind the member at `at`, in a page without long texts. */
+export function endOfMember(page: string, at: number, width: MemberWidth): number {
+  const end = at + 1 + page.charCodeAt(at);
+  return width === 1 ? end : end + 1 + page.charCodeAt(end);
+}
+
+/** Whether the packed texts at two offsets are equal. They are compared from the end, because names often begin alike. */
+export function isSameText(page: string, at: number, other: string, otherAt: number): boolean {
+  let left = page.charCodeAt(at);
+  if (left !== other.charCodeAt(otherAt)) return false;
+  while (left > 0 && page.charCodeAt(at + left) === other.charCodeAt(otherAt + left)) left--;
+  return left === 0;
+}
+
+/** Returns the offset of the member between `from` and `end` whose name is the packed text at `nameAt` of `names`, or `end`. */
+export function offsetOfName(
+  page: string,
+  from: number,
+  end: number,
+  names: string,
+  nameAt: number,
+  width: MemberWidth,
+): number {
+  let at = from;
+  while (at < end && !isSameText(page, at, names, nameAt)) at = endOfMember(page, at, width);
+  return at;
+}
+
 function skipMember(reader: TextReader, width: MemberWidth): void {
   reader.skip();
   if (width === 2) reader.skip();

@@ -222,6 +222,17 @@ export class SortedSet {
     this.#ordered().visit(from, end, (name, score) => visitor(name, scoreOf(score)));
   }
 
+  /** Returns the names from rank `from` up to and without `end` as a flat list, in which each may be followed by its score. */
+  list(from: number, end: number, withScores: boolean, isReverse: boolean): (string | number)[] {
+    const items: (string | number)[] = [];
+    this.#ordered().visit(from, end, (name, score) => {
+      if (!withScores) items.push(name);
+      else if (isReverse) items.push(scoreOf(score), name);
+      else items.push(name, scoreOf(score));
+    });
+    return isReverse ? items.reverse() : items;
+  }
+
   /** As {@link TextTable.scan}: names and the digits of their scores. */
   scan(cursor: number, count: number, into: string[]): number {
     const table = this.#table;

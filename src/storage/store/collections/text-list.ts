@@ -10,6 +10,7 @@ import type { ValueReader, ValueWriter } from "../../../foundation/base/field-co
 import { LIST_DEPTH_MAX } from "../../../foundation/base/limits.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
+import { TextReader } from "./packed-texts.ts";
 import { type ListEnd, type ListSearch, TextPages } from "./text-pages.ts";
 
 export type { ListEnd } from "./text-pages.ts";
@@ -118,6 +119,16 @@ export class TextList {
   /** The texts from `first` to `last`, both included: 0 .. size-1. */
   range(first: number, last: number): string[] {
     return this.#open().range(first, last);
+  }
+
+  /** Returns the same texts as {@link range} in packed form, or null if the list has more than one page. */
+  packedRange(first: number, last: number): string | null {
+    if (typeof this.#texts !== "string") return null;
+    const reader = new TextReader(this.#texts);
+    for (let place = 0; place < first; place++) reader.skip();
+    const start = reader.at;
+    for (let place = first; place <= last; place++) reader.skip();
+    return this.#texts.slice(start, reader.at);
   }
 
   /** All texts, some hundreds at a time. */

@@ -5,19 +5,23 @@
 
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import { flatConcat } from "../flat-string.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import {
   collectMembers,
+  endOfMember,
   findMember,
+  isSameText,
   type MemberPart,
   type MemberShape,
   memberAt,
+  offsetOfName,
   withMember,
   withoutMember,
   withValue,
 } from "./member-page.ts";
-import { countTexts, type PackedTexts, readPacked, splice, TextReader, writePacked } from "./packed-texts.ts";
+import { countTexts, type PackedTexts, readPacked, TextReader, writePacked } from "./packed-texts.ts";
 import { type StoredNames, TablePages } from "./table-pages.ts";
 
 const PAGES_PER_PIECE = PIECE_MEMBERS / 8;
@@ -92,32 +96,46 @@ export class TextTable {
   }
 
   /**
-   * As {@link TextTable.set} for the names and values in `texts` from `from` up to `end`. Returns how many members are new. Programs usually
-   * write the fields of an object in the same order each time, and a small table replaces such a run in one pass.
+   * As {@link TextTable.set} for each member of `run`, whose packed texts are short enough for a small table. Returns how many are new.
+   * The table must have a {@link plainPage}.
+   *
+   * Programs usually write the fields of an object in the same order each time, so members that follow each other in the page too are replaced
+   * in one piece. Consecutive new members are appended in one piece.
    */
-  setPairs(texts: readonly string[], from: number, end: number): number {
-    let added = 0;
-    for (let at = from + this.#replaceRun(texts, from, end); at < end; at += 2)
-      if (this.set(texts[at] as string, texts[at + 1] as string)) added++;
-    return added;
+  setPacked(run: string): number {
+    const { width, smallMembersMax } = this.shape;
+    const sizeBefore = this.size;
+    let at = 0;
+    while (at < run.length) {
+      const page = this.#members as string;
+      const first = at;
+      const start = offsetOfName(page, 0, page.length, run, at, width);
+      let end = start;
+      if (start < page.length) {
+        do {
+          end = endOfMember(page, end, width);
+          at = endOfMember(run, at, width);
+        } while (at < run.length && end < page.length && isSameText(page, end, run, at));
+      } else {
+        if (this.#smallSize >= smallMembersMax) break;
+        do at = endOfMember(run, at, width);
+        while (
+          ++this.#smallSize < smallMembersMax &&
+          at < run.length &&
+          offsetOfName(page, 0, page.length, run, at, width) === page.length &&
+          offsetOfName(run, first, at, run, at, width) === at
+        );
+      }
+      this.#members = flatConcat(page.slice(0, start) + run.slice(first, at), page.slice(end));
+    }
+    for (const rest = new TextReader(run.slice(at)); !rest.isAtEnd; )
+      this.set(rest.next(), width === 1 ? "" : rest.next());
+    return this.size - sizeBefore;
   }
 
-  /** Replaces the values of the leading pairs that follow each other in a small table too. Returns the number of texts used. */
-  #replaceRun(texts: readonly string[], from: number, end: number): number {
-    const page = this.#members;
-    if (typeof page !== "string" || end - from <= 2) return 0;
-    const reader = new TextReader(page);
-    if (!reader.seek(texts[from] as string, 2)) return 0;
-    const start = { at: reader.at, apart: reader.apart };
-    let at = from;
-    for (; at < end && !reader.isAtEnd && reader.isNext(texts[at] as string); at += 2) {
-      if (Math.max((texts[at] as string).length, (texts[at + 1] as string).length) > this.shape.smallBytesMax)
-        break;
-      reader.skip();
-      reader.skip();
-    }
-    this.#members = splice(page, start, reader, texts.slice(from, at)) as string;
-    return at - from;
+  /** The only page of a small table, if it is all that a read or a write has to consider. Otherwise null. */
+  get plainPage(): string | null {
+    return typeof this.#members === "string" ? this.#members : null;
   }
 
   /** Removes a member. Returns whether there was one. */

@@ -1,12 +1,13 @@
-/** A replica that applies SETs from their bytes against one that decodes them. */
-import { expect, test } from "vitest";
+/** A replica that applies SETs and Redis commands from their bytes against one that decodes them. */
+
+import { expect, onTestFinished, test, vi } from "vitest";
 import { BatchBuilder } from "../../../../src/consensus/host/batch-builder.ts";
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";
 import { logIndex } from "../../../../src/foundation/base/ids.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
 import { NO_HOST, ShardMachine } from "../../../../src/requests/replica/shard-machine.ts";
-import { EncodedSet } from "../../../../src/storage/shard/ops/encoded-set.ts";
+import { EncodedCall } from "../../../../src/storage/shard/execution/encoded-call.ts";
 import {
   decodeBatch,
   encodeRules,
@@ -32,12 +33,27 @@ function entryOf(stampMs: number, commands, isMetered = true) {
   return builder.finish(stampMs, isMetered ? writer.view() : null);
 }
 
+function drawCall(random: Random, key?: string) {
+  const name = pick(random, ["hset", "HMSET", "hdel", "sadd", "srem", "rpush", "zadd", "zincrby", "unknown"]);
+  const texts = Array.from({ length: pick(random, [0, 1, 2, 2, 4, 10, 60, 62]) }, () =>
+    random.nextBelow(300) === 0 ? "x".repeat(pick(random, LENGTHS)) : `${random.nextBelow(140)}`,
+  );
+  return { type: "call", args: [name, key ?? `${name[0].toLowerCase()}:${random.nextBelow(20)}`, ...texts] };
+}
+
 function drawCommand(random: Random, lengths: readonly number[]) {
   const key = pick(random, KEYS);
   const value = String.fromCharCode(random.nextBelow(256)).repeat(pick(random, lengths));
   const dice = random.nextBelow(20);
   if (dice === 0) return { type: "delete", keys: [key] };
-  if (dice === 1) return { type: "call", args: ["hset", key, "f", "1"] };
+  if (dice === 1) return drawCall(random, key);
+  if (dice >= 16) return drawCall(random);
+  if (dice === 15) {
+    const steps = [drawCall(random), drawCommand(random, lengths), drawCall(random)]
+      .filter(({ type }) => type !== "transaction")
+      .map((command) => ({ command, query: null }));
+    return { type: "transaction", conditions: [], steps };
+  }
   if (dice === 2) return setCommand(key, value, { ttlMs: -1 });
   if (dice === 3) return setCommand(key, value, { condition: "if-absent" });
   return setCommand(key, value, { ttlMs: pick(random, [0, 0, 0, 5, 300, 2 ** 50]) });
@@ -108,9 +124,46 @@ test.each([1, 2, 3, 4, 5, 6])("replies, state, history, events and snapshots are
   else expect(encoded.heard.events.length).toBeLessThan(decoding.heard.events.length);
 });
 
-test("an entry that is much larger than its SETs is not kept alive by them", () => {
-  const set = { session: 1, sequence: 1, lowWater: 1, command: setCommand("k", "v") };
-  const large = { ...set, command: setCommand("k", "v".repeat(20_000)) };
-  expect(decodeBatch(entryOf(1, [set, set]), true).commands[0]).toBeInstanceOf(EncodedSet);
-  expect(decodeBatch(entryOf(1, [set, large]), true).commands).toEqual([set, large]);
+test("the fields of a small hash are set without decoding them, alone and in a transaction", () => {
+  const command = { type: "call", args: ["HSET", "k", "a", "1", "b", "2"] };
+  const step = { command, query: null };
+  const sent = [
+    { type: "open-session", node: NODE, boot: BOOT },
+    command,
+    { type: "transaction", conditions: [], steps: [step, step] },
+  ].map((each, at) => ({ session: Math.min(at, 1), sequence: at, lowWater: 1, command: each }));
+  const machine = new ShardMachine({
+    host: { ...NO_HOST, hasImmutableEntries: true },
+    commands: SHARD_COMMANDS,
+  });
+  const [decoded, packed] = [
+    vi.spyOn(EncodedCall.prototype, "args", "get"),
+    vi.spyOn(EncodedCall.prototype, "packed"),
+  ];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const data = entryOf(1, sent);
+  machine.prepare(logIndex(1), data, () => false);
+  expect(machine.apply(logIndex(1), data)).toEqual([1, 2, [0, 0]]);
+  expect([decoded.mock.calls.length, packed.mock.calls.length]).toEqual([0, 3]);
+});
+
+test("reading in place accepts the same damaged entries as decoding, with the same meaning", () => {
+  const random = new Random(3, 0);
+  const reencoded = (data, inPlace) => {
+    try {
+      return Buffer.from(entryOf(1, decodeBatch(data, inPlace).commands)).toString("hex");
+    } catch (error) {
+      return error.name;
+    }
+  };
+  for (let run = 0; run < 4_000; run++) {
+    const command = run % 2 === 0 ? drawCall(random) : drawCommand(random, [3, 200]);
+    const data = Buffer.from(entryOf(1, [{ session: 1, sequence: 1, lowWater: 1, command }], false));
+    data[random.nextBetween(12, Math.min(40, data.length - 1))] = pick(
+      random,
+      [0, 1, 3, 4, 127, 128, 129, 255],
+    );
+    const damaged = data.subarray(0, data.length - random.nextBelow(2));
+    expect(reencoded(damaged, true)).toBe(reencoded(damaged, false));
+  }
 });

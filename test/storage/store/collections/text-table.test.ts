@@ -1,9 +1,11 @@
 /** A table of any size against a plain map: what is in it, in what order it is met, and what a copy or a snapshot keeps of it. */
+
 import { strictEqual } from "node:assert/strict";
 import { describe, expect, it } from "vitest";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { ByteReader } from "../../../../src/foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
+import { pack } from "../../../../src/storage/store/collections/packed-texts.ts";
 import { type TableShape, TextTable } from "../../../../src/storage/store/collections/text-table.ts";
 import { TextHash } from "../../../../src/storage/store/text-hash.ts";
 import { finish } from "../../../../src/storage/store/work.ts";
@@ -140,21 +142,31 @@ it("a set that is filled at once has each member where it is looked for", () => 
   }
 });
 
-it("setting pairs at once leaves the same table as setting them one by one", () => {
-  const random = new Random(2, 0);
-  for (let run = 0; run < 300; run++) {
-    const [together, singly] = [new TextTable(HASH, 7), new TextTable(HASH, 7)];
-    for (let round = 0; round < 6; round++) {
-      const texts = ["hset", "key"];
-      let added = 0;
-      for (let left = random.nextBetween(1, 12), field = random.nextBelow(4); left > 0; left--) {
-        field = random.nextBelow(8) === 0 ? random.nextBelow(30) : field + 1;
-        const value = `${round}`.repeat(random.nextBelow(60) === 0 ? 65 : random.nextBelow(4));
-        texts.push(field === 1 ? "" : `${field}`, value);
-        if (singly.set(texts.at(-2), value)) added++;
+it.each([1, 2])(
+  "setting packed members of width %i leaves the same table as setting them one by one",
+  (width) => {
+    const random = new Random(2, width);
+    let enlarged = 0;
+    for (let run = 0; run < 300; run++) {
+      const shape = { width, smallMembersMax: 20, smallBytesMax: 64 };
+      const [together, singly] = [new TextTable(shape, 7), new TextTable(shape, 7)];
+      for (let round = 0; round < 8 && together.isSmall; round++) {
+        const texts = [];
+        let added = 0;
+        for (let left = random.nextBetween(1, 12), field = random.nextBelow(4); left > 0; left--) {
+          field = random.nextBelow(5) === 0 ? random.nextBelow(20) : field + 1;
+          const member = [field === 1 ? "" : `${field}`, `${round}`.repeat(random.nextBelow(4))].slice(
+            0,
+            width,
+          );
+          texts.push(...member);
+          if (singly.set(...member)) added++;
+        }
+        strictEqual(together.setPacked(pack(texts)), added);
+        expect([together.size, digestOf(together)]).toEqual([singly.size, digestOf(singly)]);
       }
-      strictEqual(together.setPairs(texts, 2, texts.length), added);
-      expect([together.size, digestOf(together)]).toEqual([singly.size, digestOf(singly)]);
+      if (!together.isSmall) enlarged++;
     }
-  }
-});
+    expect(enlarged).toBeGreaterThan(10);
+  },
+);

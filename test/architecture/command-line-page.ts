@@ -1,7 +1,7 @@
 /**
  * Generates the second part of docs/reference/command-line.md from the definitions of the `crema` commands.
  */
-import type { CommandFlag, OperatorCommand } from "../../cli/operator/command.ts";
+import { type CommandFlag, JSON_FLAG, type OperatorCommand } from "../../cli/operator/command.ts";
 import { COMMANDS, COMMON_FLAGS } from "../../cli/operator/command-line.ts";
 import { COMMAND_TOPICS } from "../../cli/operator/overview.ts";
 
@@ -15,8 +15,21 @@ export function withCommandReference(page: string): string {
     `## ${topic}`,
     ...words.flatMap(commandsOf).flatMap(section),
   ]);
-  const blocks = [written.trimEnd(), MARK, "## Flags of every command", flagTable(COMMON_FLAGS), ...topics];
+  const blocks = [
+    written.trimEnd(),
+    MARK,
+    "## Flags of every command",
+    flagTable(COMMON_FLAGS),
+    jsonNote(),
+    ...topics,
+  ];
   return `${blocks.join("\n\n")}\n`;
+}
+
+function jsonNote(): string {
+  const exceptions = COMMANDS.filter(({ flags }) => !flags.includes(JSON_FLAG));
+  const names = new Intl.ListFormat("en-GB").format(exceptions.map(({ name }) => `\`crema ${name}\``));
+  return `\`--json\` prints JSON. All commands accept it, except ${names}.`;
 }
 
 function commandsOf(firstWord: string): readonly OperatorCommand[] {
@@ -25,10 +38,11 @@ function commandsOf(firstWord: string): readonly OperatorCommand[] {
 
 function section({ name, usage, meaning, flags }: OperatorCommand): readonly string[] {
   const summary = `${meaning.charAt(0).toUpperCase()}${escaped(meaning.slice(1))}.`;
+  const ownFlags = flags.filter((flag) => flag !== JSON_FLAG);
   return [
     `### crema ${name}`,
     usage === "" ? summary : `${summary} Arguments: \`${usage}\`.`,
-    ...(flags.length === 0 ? [] : [flagTable(flags)]),
+    ...(ownFlags.length === 0 ? [] : [flagTable(ownFlags)]),
   ];
 }
 

@@ -25,6 +25,13 @@ const HEADINGS: Readonly<Record<CommandGroup, string>> = {
   server: "Server",
 };
 
+/** A shorter note is repeated, because it is quicker to read than to look up. */
+const SHARED_NOTE_LENGTH_MIN = 50;
+
+const SPECS_IN_PAGE_ORDER: readonly ServerCommand[] = Object.keys(HEADINGS).flatMap((group) =>
+  COMMAND_SPECS.filter((spec) => spec.group === group),
+);
+
 /** `page` with its generated part renewed. */
 export function withCommandTables(page: string): string {
   const sections = Object.entries(HEADINGS).map(([group, heading]) =>
@@ -58,9 +65,19 @@ function rowsOf(spec: ServerCommand): string[] {
   ];
 }
 
-function differencesOf({ inShard, differences }: ServerCommand): string {
+function differencesOf({ name, inShard, differences }: ServerCommand): string {
   const notes = [];
-  if (differences !== undefined) notes.push(differences);
+  if (differences !== undefined) notes.push(withoutRepetition(name, differences));
   if (inShard?.waits !== undefined) notes.push("See [blocking commands](#blocking-commands).");
   return notes.join(" ");
+}
+
+/** Returns the `note` of the command `name`. If it begins with the whole note of an earlier command, a reference replaces that part. */
+function withoutRepetition(name: string, note: string): string {
+  for (const { name: earlier, differences = "" } of SPECS_IN_PAGE_ORDER) {
+    if (earlier === name) break;
+    if (differences.length >= SHARED_NOTE_LENGTH_MIN && note.startsWith(differences))
+      return `As for \`${earlier.toUpperCase()}\`.${note.slice(differences.length)}`;
+  }
+  return note;
 }

@@ -25,6 +25,9 @@ const HEADINGS: Readonly<Record<CommandGroup, string>> = {
   server: "Server",
 };
 
+/** Some summaries of these groups describe Crema's own behaviour. Those of the other groups only repeat Redis' documentation. */
+const GROUPS_WITH_SUMMARIES: readonly string[] = ["generic", "connection", "server"];
+
 /** A shorter note is repeated, because it is quicker to read than to look up. */
 const SHARED_NOTE_LENGTH_MIN = 50;
 
@@ -38,8 +41,9 @@ export function withCommandTables(page: string): string {
     [
       `### ${heading} commands`,
       "",
-      "| Command | Since | Summary | Differences from Redis |",
-      "|---|---|---|---|",
+      ...(GROUPS_WITH_SUMMARIES.includes(group)
+        ? ["| Command | Since | Summary | Differences from Redis |", "|---|---|---|---|"]
+        : ["| Command | Since | Differences from Redis |", "|---|---|---|"]),
       ...COMMAND_SPECS.filter((spec) => spec.group === group).flatMap(rowsOf),
     ].join("\n"),
   );
@@ -54,7 +58,7 @@ function rowsOf(spec: ServerCommand): string[] {
     const cells = [
       `\`${call}\``,
       spec.since === undefined ? "" : since,
-      summary.replaceAll("<", "\\<"),
+      ...(GROUPS_WITH_SUMMARIES.includes(spec.group) ? [summary.replaceAll("<", "\\<")] : []),
       differences,
     ];
     return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;

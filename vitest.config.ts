@@ -19,7 +19,7 @@ const SOURCES = [`${ROOT}src/`, `${ROOT}cli/`];
  */
 const isBuilt = process.env.CREMA_BUILT === "1" || /^test(:|$)/.test(process.env.npm_lifecycle_event ?? "");
 
-/** The two pools run one after the other. @see test/support/tiers.ts */
+/** The pools run one after the other. @see test/support/tiers.ts */
 const COMPUTE = {
   sequence: { groupOrder: 0 },
   maxWorkers: availableParallelism(),
@@ -31,6 +31,8 @@ const TIMING = {
   maxWorkers: Math.ceil(1.5 * availableParallelism()),
   execArgv: [...SHORT_LIFE],
 };
+
+const BROWSER = { ...TIMING, sequence: { groupOrder: 2 } };
 
 const WITH_TOOLS = { env: { PATH: `${TOOL_CACHE}/bin${delimiter}${process.env.PATH}` } };
 
@@ -75,6 +77,7 @@ export default defineConfig({
       project("main-timing", TIMING),
       project("full-compute", COMPUTE, WITH_TOOLS),
       project("full-timing", TIMING, WITH_TOOLS),
+      project("full-browser", BROWSER, WITH_TOOLS),
     ],
     reporters: ["default", new ProcessorTimeReporter(), ...(IS_CI ? [new SkipReporter()] : [])],
     setupFiles: [

@@ -48,6 +48,11 @@ it("only the files of the full tier require a tool or release", () => {
   ).toEqual([]);
 });
 
+it("the tests that start a browser have a pool of their own", () => {
+  const startsBrowser = (file) => /from "[./a-z]*\/(chromium|driven-page)\.ts"/.test(readSource(file));
+  expect(filesOf("full-browser").sort()).toEqual(files.filter(startsBrowser).sort());
+});
+
 it("a test lies in the folder of its module, or in one of the suites that span modules", () => {
   const suites = [
     "architecture",

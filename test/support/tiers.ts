@@ -4,6 +4,8 @@
  *
  * - `compute`: the result does not depend on real time. One worker per processor.
  * - `timing`: real sockets and processes, with real timeouts. These never share the processors with the `compute` pool.
+ * - `browser`: Chromium fails its pending requests whenever the machine gains or loses an address, so it never runs beside the tests
+ *   that create networks.
  *
  * An entry is a folder under test/, with a final slash, or a file without `.test.ts`. The longest entry that matches decides. A file
  * that no entry matches is a unit test, and `unit-guard.ts` fails it if it opens a socket or starts a process.
@@ -11,7 +13,14 @@
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-export type Project = "unit" | "tour" | "main-compute" | "main-timing" | "full-compute" | "full-timing";
+export type Project =
+  | "unit"
+  | "tour"
+  | "main-compute"
+  | "main-timing"
+  | "full-compute"
+  | "full-timing"
+  | "full-browser";
 
 const TESTS = fileURLToPath(new URL("../", import.meta.url));
 const SUFFIX = ".test.ts";
@@ -85,7 +94,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     ...entries(`
       integration/chaos/ ecosystem/ examples/ streams/import/ integration/ packaging/ ecosystem/platforms/ integration/soak/ upgrade/
       streams/backup/location streams/backup/rdb-cut streams/buckets/s3-store network/discovery/aws-settings
-      network/discovery/platforms keyspaces/eventual-disk/eventual-storages network/net/datagrams web/large-cluster
+      network/discovery/platforms keyspaces/eventual-disk/eventual-storages network/net/datagrams
     `),
     // These create certificates with openssl.
     ...entries(`
@@ -96,6 +105,9 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     // Too slow for the main tier.
     ...entries("library/local/kill library/local/threads servers/redis/split-pipelines"),
   ],
+  "full-browser": entries(`
+    integration/dashboard integration/dashboard-resharding integration/security/web-pages web/large-cluster
+  `),
 };
 
 export const TIER_ENTRIES = Object.entries(ENTRIES)

@@ -60,6 +60,8 @@ export class LuaTable {
   readonly list: LuaValue[];
   #map: Map<LuaValue, LuaValue> | LinkedFields<LuaValue> | null = null;
   #removals = 0;
+  /** Whether the map has ever had a number that the list could reach. Until then, appending need not search the map. */
+  #hasSparseIndex = false;
   /** The reserve that V8 adds to a growing list is paid for. */
   hasPaidReserve = false;
   metatable: LuaTable | null = null;
@@ -96,9 +98,10 @@ export class LuaTable {
           return false;
         }
         list.push(value);
-        if (this.#map !== null && this.#map.size !== 0) this.#takeFollowing(key);
+        if (this.#hasSparseIndex) this.#takeFollowing(key);
         return true;
       }
+      if (key > length) this.#hasSparseIndex = true;
     }
     return this.#setInMap(key, value);
   }

@@ -245,6 +245,17 @@ export class Raft {
   }
 
   /**
+   * Ends a running transfer as its timeout would, if `declines` is true of its target. Returns whether it did. The target may still
+   * campaign, so read leases that the transfer has ended return only with a new committed configuration entry.
+   */
+  abortTransferIf(declines: (target: NodeId) => boolean): boolean {
+    const { leading } = this.#state;
+    if (leading?.transfer == null || !declines(leading.transfer.to)) return false;
+    leading.transfer = null;
+    return true;
+  }
+
+  /**
    * Starts an election without waiting for silence, beginning with a pre-vote. No effect on a leader or a
    * non-voter.
    */

@@ -91,12 +91,8 @@ describe("two machines", () => {
     });
   }
 
-  // With seed 21, a stop begins just as leadership is transferred to that node. Writes then wait until the transfer times out.
-  test.each([
-    [22, 500],
-    [21, PAUSE_MS_MAX],
-  ])("may both be stopped in order, one after the other (seed %i, within %i ms)", async (seed, waitMsMax) => {
-    const pair = await pairOf(seed);
+  test("may both be stopped in order, one after the other, and nobody waits for long", async () => {
+    const pair = await pairOf(21);
     const { cluster } = pair;
     for (const which of ["decides", "stands by", "decides", "stands by"] as const) {
       const deciding = decider(pair);
@@ -111,7 +107,7 @@ describe("two machines", () => {
       cluster.kill(stopping);
       await cluster.run(3_000);
       const { keys, longestMs } = await end();
-      expect(longestMs, which).toBeLessThan(waitMsMax);
+      expect(longestMs, which).toBeLessThan(500);
       expect(await countKeys(pair, keys, staying)).toBe(keys);
       await cluster.startDurable(stopping.address.host.endsWith(".1") ? 1 : 2, [1, 2]);
       expect(await cluster.until(() => cluster.ready && isPaired(cluster), 30_000)).toBe(true);

@@ -219,3 +219,29 @@ test("a sentinel names a node in the zone of the client's subnet, if that has on
   expect(chosen((at) => `10.0.${at}.1`, "10.9.2").size).toBe(3);
   expect(chosen((at) => `10.0.0.${at}`, "10.0.0").size).toBe(3);
 });
+
+test("an aborted transfer restores no lease, and a target that campaigns late waits for newer leases", async () => {
+  const { fleet, leader, follower, write, warmUp } = await openFleet();
+  const [old, target] = [leader, follower].map(raftOf);
+  const step = target.step.bind(target);
+  const delayed = [];
+  target.step = (message) => (message.type === "timeout-now" ? delayed.push(message) : step(message));
+  expect(old.hasLease).toBe(true);
+  old.transferLeader(follower.node.nodeId);
+  leader.node.groups.markDirty(GROUP);
+  expect(await fleet.clock.runUntil(() => delayed.length > 0, 100)).toBe(true);
+  expect(old.abortTransferIf(() => true)).toBe(true);
+  expect(old.useLease()).toBe(false);
+
+  await warmUp();
+  await warmUp();
+  expect(old.hasLease).toBe(true);
+  // The old leader does not learn of the election.
+  old.step = () => {};
+  step(delayed[0]);
+  follower.node.groups.markDirty(GROUP);
+  expect(await fleet.clock.runUntil(() => target.role === "leader", 100)).toBe(true);
+  expect(old.hasLease).toBe(true);
+  await write(follower);
+  expect(old.hasLease).toBe(false);
+});

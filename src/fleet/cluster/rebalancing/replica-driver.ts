@@ -94,6 +94,9 @@ export class ReplicaDriver {
   #step(group: RaftGroup<unknown>): boolean {
     const wish = this.#parts.situation(group.id);
     if (wish === null || this.#parts.groups.splits.awaitsChild(group.id)) return false;
+    // A reluctant node ignores timeout-now, so writes would be held until the transfer times out.
+    if (group.raft.abortTransferIf((target) => wish.memberStates.get(target) === "reluctant"))
+      this.#parts.groups.markDirty(group.id);
     const status = group.raft.status();
     const { self, clock } = this.#parts;
     this.#ramp.observe(group.id, status.lastIndex, clock.nowMs());

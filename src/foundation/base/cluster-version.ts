@@ -230,6 +230,8 @@ export const SINCE = Object.freeze({
   startingNodes: 7,
   /** The calls that confirm the heads of logs, and the query `keys-under`. Per connection: the sequence of each logged message. */
   logHeads: 7,
+  /** A SET that is applied from its bytes is refused by a closed fence even if its key exists. */
+  fencedOverwrites: 7,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

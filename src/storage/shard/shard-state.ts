@@ -227,6 +227,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   /** Whether a SET may be applied from its bytes, with {@link ShardObserver.appliedEncodedSet} as the only notification. */
   get allowsEncodedSets(): boolean {
+    if (this.fence?.mayRefuseOwnKeys === true && this.entry.allows(SINCE.fencedOverwrites)) return false;
     return (
       this.observers.acceptsEncodedSets && this.claimed.count === 0 && this.keyspace.computed.guardCount === 0
     );

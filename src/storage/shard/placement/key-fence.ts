@@ -38,6 +38,11 @@ export class KeyFence {
     this.#next = next === null ? null : new ShardMap({ ...placement, keyRules: next }, hashModulo);
   }
 
+  /** Whether the shard may have keys that it must refuse. */
+  get mayRefuseOwnKeys(): boolean {
+    return this.isRetired || this.#next !== null;
+  }
+
   /** Returns this shard if it may use `key` now, and otherwise the key's current or future owner. */
   shardOf(key: string): ShardId {
     const owner = this.map.shardOf(key);

@@ -8,6 +8,8 @@ import { Random } from "../../../../src/foundation/base/random.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
 import { NO_HOST, ShardMachine } from "../../../../src/requests/replica/shard-machine.ts";
 import { EncodedCall } from "../../../../src/storage/shard/execution/encoded-call.ts";
+import { MISPLACED } from "../../../../src/storage/shard/reply.ts";
+import { NO_RUNNER } from "../../../../src/storage/shard/scripts/script-runner.ts";
 import {
   decodeBatch,
   encodeRules,
@@ -165,5 +167,35 @@ test("reading in place accepts the same damaged entries as decoding, with the sa
     );
     const damaged = data.subarray(0, data.length - random.nextBelow(2));
     expect(reencoded(damaged, true)).toBe(reencoded(damaged, false));
+  }
+});
+
+test("a key that a pending placement rule would move is refused, however a replica applies its writes", () => {
+  const placement = {
+    shard: 0,
+    shardCount: 2,
+    keyHash: undefined,
+    epoch: 1,
+    movedRevision: 0,
+    rules: "",
+    next: "a:",
+  };
+  const sent = [
+    { type: "open-session", node: NODE, boot: BOOT },
+    setCommand("a:1", "1"),
+    { type: "set-placement", placement },
+    setCommand("a:1", "2"),
+    { type: "increment", key: "a:1", by: 1 },
+    { type: "expire", key: "a:1", ttlMs: 1, condition: "always" },
+  ].map((command, at) => ({ session: Math.min(at, 1), sequence: at, lowWater: 1, command }));
+  for (const hasImmutableEntries of [false, true]) {
+    const machine = new ShardMachine({
+      host: { ...NO_HOST, hasImmutableEntries, isWatched: () => false },
+      scripts: {
+        ...NO_RUNNER,
+        hashModulo: (key, _divisor, start = 0, end = key.length) => (key.slice(start, end) === "a:1" ? 0 : 1),
+      },
+    });
+    expect(machine.apply(logIndex(1), entryOf(1, sent)).slice(3)).toEqual([MISPLACED, MISPLACED, MISPLACED]);
   }
 });

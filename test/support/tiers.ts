@@ -50,7 +50,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       sim/linearizability/check-history sim/linearizability/search sim/mutants/mutants sim/seeds storage/rdb/dump-budget
       storage/rdb/rdb-records storage/shard-codec/log-op-codec storage/shard/eviction/eviction
       storage/shard/execution/incremental-query storage/shard/long-strings storage/shard/metering/copied-values
-      storage/shard/ops/encoded-set storage/shard/snapshot/key-blocks storage/shard/transactions/two-phase-participant
+      storage/shard/ops/encoded-write storage/shard/snapshot/key-blocks storage/shard/transactions/two-phase-participant
       storage/shard/undo-journal storage/store/collections/page-seals storage/store/collections/text-list
       storage/store/engine/segment-keyspace streams/backup/large-values streams/backup/split-history streams/changes/change-tap
     `),

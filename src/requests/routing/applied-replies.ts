@@ -5,7 +5,7 @@
  */
 import { LateResult } from "../../foundation/base/late-result.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
-import { EncodedSet } from "../../storage/shard/ops/encoded-set.ts";
+import { EncodedWrite } from "../../storage/shard/ops/encoded-write.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import { changesNamedKeys } from "../replica/leases/written-keys.ts";
 import type { AppliedEntry } from "../replica/shard-machine.ts";
@@ -40,7 +40,11 @@ export function takeAppliedReplies(pending: BatchQueue, session: number, entry: 
     if (!batch.awaitsOnlyAttempt(position, session, sent.sequence)) return;
     if (reply instanceof LateResult || reply instanceof ErrorReply) return;
     if (
-      !(sent instanceof EncodedSet || changesNamedKeys(sent.command) || SELF_CONTAINED.has(sent.command.type))
+      !(
+        sent instanceof EncodedWrite ||
+        changesNamedKeys(sent.command) ||
+        SELF_CONTAINED.has(sent.command.type)
+      )
     )
       return;
     batch.answerAt(position, reply as Reply, index);

@@ -18,7 +18,7 @@ import { LIMIT_SCALE_MAX } from "../../storage/shard/limit-scale.ts";
 import type { SessionOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec, logOpSpecOfTag } from "../../storage/shard/log-op-table.ts";
 import { hasEntryShare } from "../../storage/shard/metering/entry-share.ts";
-import { EncodedSet } from "../../storage/shard/ops/encoded-set.ts";
+import { EncodedWrite } from "../../storage/shard/ops/encoded-write.ts";
 import { COMMAND, QUERY } from "../../storage/shard/transactions/step.ts";
 import { TRANSACTION } from "../../storage/shard/transactions/transaction.ts";
 import type { ClockMarks } from "../../storage/store/clock-marks.ts";
@@ -47,7 +47,7 @@ export interface Batch {
 
 /**
  * Decodes a whole entry. Empty bytes (a new leader's first entry) are an empty batch with stamp 0. It keeps no view of `bytes`, unless
- * `inPlace` allows SETs and Redis commands to stay encoded; then the bytes must never change.
+ * `inPlace` allows the frequent operations to stay encoded; then the bytes must never change.
  */
 export function decodeBatch(bytes: Uint8Array, inPlace = false): Batch {
   if (bytes.length === 0) return { stampMs: 0, commands: [], rules: UNVERSIONED_RULES };
@@ -156,10 +156,11 @@ export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = 
   const session = reader.varint();
   const sequence = reader.varint();
   const lowWater = reader.varint();
-  const set = source === null ? null : EncodedSet.read(session, sequence, lowWater, source, reader.offset);
-  if (set !== null) {
-    reader.skipTo(set.end);
-    return set;
+  const write =
+    source === null ? null : EncodedWrite.read(session, sequence, lowWater, source, reader.offset);
+  if (write !== null) {
+    reader.skipTo(write.end);
+    return write;
   }
   const inPlace = source === null ? null : (readCallAt(reader, source, 0) ?? readTransaction(reader, source));
   if (inPlace !== null) return { session, sequence, lowWater, command: inPlace };

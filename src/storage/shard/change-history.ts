@@ -87,10 +87,11 @@ export class ChangeHistory {
     keyBytes: number,
     valueStart: number,
     valueBytes: number,
+    event?: string,
   ): void {
     const queuedBytes = valueStart + valueBytes - keyStart;
     this.#queue.push(entry, keyStart, queuedBytes);
-    this.#add("put", keyBytes, valueBytes, undefined, keyBytes + valueBytes, queuedBytes);
+    this.#add("put", keyBytes, valueBytes, event, keyBytes + valueBytes, queuedBytes);
   }
 
   /** Replaces the change of the same revision, if that is still kept. */

@@ -116,10 +116,12 @@ export interface ByteKeyspace {
   heat: number;
   /** Returns false if the value is a collection or a paged string. */
   readString(to: StringSink): boolean;
+  /** Returns the value if it is a short integer that lies in its record, and otherwise null. */
+  readInteger(): number | null;
   /** As {@link Keyspace.replace} if a short string can be replaced without resizing its record; otherwise returns false and changes nothing. */
   overwrite(value: DataView, start: number, length: number, version: number): boolean;
-  /** As {@link Keyspace.setExpiry}. Allowed only after a successful {@link ByteKeyspace.overwrite}. */
-  setExpiry(expiresAtMs: number, momentMs: number): void;
+  /** As {@link Keyspace.setExpiry}. Returns false, and changes nothing, while a snapshot is open. */
+  setExpiry(expiresAtMs: number, momentMs: number): boolean;
 }
 
 export interface Keyspace {

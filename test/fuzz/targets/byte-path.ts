@@ -21,6 +21,12 @@ const COMMANDS = [
   ..."INCR K,DECR K,INCRBY K N,DECRBY K N,MGET K K,HSET K V V,HGET K V,RPUSH K V,LPOP K,SET K,GET K V,SET K V EX V".split(
     ",",
   ),
+  ..."HSET K N N N N,HSET K N V,HMGET K N N,SADD K N N,SCARD K,RPUSH K N N,LRANGE K N N,LRANGE K 0 -1".split(
+    ",",
+  ),
+  ..."HSET small N N N N,HGETALL small,HDEL small N,SADD few N N,SMEMBERS few,ZINCRBY z N N,ZREVRANGE z 0 N WITHSCORES".split(
+    ",",
+  ),
   ..."MGET K,mget K K K K K,MGET,READONLY,READWRITE,MULTI,EXEC,EXEC V,DISCARD,WATCH K".split(","),
 ];
 const NUMBERS = [
@@ -45,7 +51,8 @@ const RESET = "connection reset";
 const DIGEST = `EVAL "${[
   "local keys = redis.call('KEYS', '*') table.sort(keys)",
   "for at, key in ipairs(keys) do local isHash = redis.call('TYPE', key).ok == 'hash'",
-  "local value = isHash and redis.call('HGETALL', key) or {redis.call('DUMP', key)} table.sort(value)",
+  "local value = isHash and redis.call('HGETALL', key) or {redis.call('DUMP', key)}",
+  "if redis.call('TYPE', key).ok == 'set' then value = redis.call('SMEMBERS', key) end table.sort(value)",
   "keys[at] = key .. tostring(redis.call('TTL', key) > 0) .. table.concat(value, ' ') end",
   "return redis.sha1hex(table.concat(keys, ' '))",
 ].join(" ")}" 0`;

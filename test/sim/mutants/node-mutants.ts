@@ -104,10 +104,23 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A SET that is applied from its bytes leaves the expiry of its key as it was.",
     edits: [
       {
-        file: "src/storage/shard/ops/encoded-set.ts",
+        file: "src/storage/shard/ops/encoded-write.ts",
         find: "    record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));\n",
         replace:
           "    if (expiresAtMs !== NEVER_MS) record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));\n",
+      },
+    ],
+    world: "partitions",
+    caughtBy: ["linearizability", "replicas-equal"],
+  },
+  {
+    name: "encoded-increment-keeps-the-version",
+    what: "A counter that is changed in its record gets the version of the change before.",
+    edits: [
+      {
+        file: "src/storage/shard/ops/encoded-write.ts",
+        find: "sumBytes, shard.revision + 1))",
+        replace: "sumBytes, shard.revision))",
       },
     ],
     world: "partitions",

@@ -57,6 +57,18 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant(
+    "logged-arguments-are-misread",
+    "A command that runs from its log entry takes its key for its first member.",
+    "redis",
+    {
+      file: "src/storage/shard/execution/encoded-call.ts",
+      find: "    return readLatin1(this.#data, start, this.end - start);\n",
+      replace:
+        "    const from = this.count === 3 ? this.#keyAt : start;\n" +
+        "    return readLatin1(this.#data, from, this.end - from);\n",
+    },
+  ),
+  mutant(
     "reply-written-early",
     "A reply is written when its entry is applied, although an earlier request of its connection is unanswered.",
     "redis",

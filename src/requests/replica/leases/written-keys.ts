@@ -8,7 +8,7 @@ import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
 import type { LogOp, SessionOp } from "../../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../../storage/shard/log-op-table.ts";
-import { EncodedSet } from "../../../storage/shard/ops/encoded-set.ts";
+import { EncodedWrite } from "../../../storage/shard/ops/encoded-write.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import { keysOf } from "../../../storage/shard/transactions/keys-of.ts";
 
@@ -51,7 +51,7 @@ export class WrittenKeys {
 
   add(sent: SessionOp, position: number, commands: ShardCommands): void {
     const keys =
-      sent instanceof EncodedSet
+      sent instanceof EncodedWrite
         ? [readLatin1(sent.data, sent.keyStart, sent.keyBytes)]
         : keysWrittenBy(sent.command, commands);
     this.#last = position;

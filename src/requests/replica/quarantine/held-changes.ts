@@ -37,6 +37,10 @@ export class HeldChanges implements ShardObserver {
     this.#pagedBytes = 0;
   }
 
+  get isIdle(): boolean {
+    return !this.#isWatched;
+  }
+
   changed(change: Change): void {
     const { key, value } = change;
     if (value !== null && typeof value !== "string") this.#pagedBytes += value.length;

@@ -23,6 +23,11 @@ export class ObserverList implements Required<ShardObserver> {
     return this.#acceptsEncodedSets;
   }
 
+  get isIdle(): boolean {
+    for (const observer of this.#all) if (observer.isIdle !== true) return false;
+    return true;
+  }
+
   add(observer: ShardObserver): void {
     this.#replace([...this.#all, observer]);
   }

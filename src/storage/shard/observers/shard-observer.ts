@@ -22,6 +22,8 @@ export interface SetSpans {
 }
 
 export interface ShardObserver {
+  /** Whether the observer may miss increments and expiries now. They are applied from their bytes only while every observer may. */
+  readonly isIdle?: boolean;
   /** An absent key is about to be added. */
   beforeInsert?(key: string): void;
   /** A present key is about to change its value or expiry, or to be removed. */

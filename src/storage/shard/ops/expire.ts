@@ -24,7 +24,7 @@ export interface ExpireOp extends WithMoment {
   readonly condition: "always" | "if-none" | "if-some" | "if-later" | "if-earlier" | "if-some-earlier";
 }
 
-const EXPIRE = 7;
+export const EXPIRE = 7;
 const EXPIRE_WITH_MOMENT = 91;
 const CONDITIONS: readonly ExpireOp["condition"][] = [
   "always",

@@ -19,7 +19,7 @@ export interface IncrementOp {
   readonly by: number | bigint;
 }
 
-const INCREMENT = 9;
+export const INCREMENT = 9;
 /** `by` is a bigint. */
 const INCREMENT_LARGE = 10;
 

@@ -5,7 +5,7 @@ import { SKIPPED } from "../entry-steps.ts";
 import type { Victims } from "../eviction/victims.ts";
 import type { LogOp, SessionOp } from "../log-op.ts";
 import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
-import { type EncodedSet, EncodedSets } from "../ops/encoded-set.ts";
+import { type EncodedWrite, EncodedWrites } from "../ops/encoded-write.ts";
 import { FAULTS, type LateReply, MISPLACED, MISPLACED_BEFORE, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { concernsAllShards, isRefusedWhenRetired, isStale } from "../split/split-routing.ts";
@@ -21,27 +21,27 @@ export class SessionCommands {
   readonly #shard: ShardState;
   readonly #transactions: TwoPhaseParticipant;
   readonly #victims: Victims;
-  readonly #sets: EncodedSets;
+  readonly #writes: EncodedWrites;
 
   constructor(shard: ShardState, transactions: TwoPhaseParticipant, victims: Victims) {
     this.#shard = shard;
     this.#transactions = transactions;
     this.#victims = victims;
-    this.#sets = new EncodedSets(shard);
+    this.#writes = new EncodedWrites(shard);
   }
 
   /** Prepares to apply the `commands` of an entry. */
   begin(commands: readonly SessionOp[]): void {
-    this.#sets.begin(commands);
+    this.#writes.begin(commands);
   }
 
   end(): void {
-    this.#sets.end();
+    this.#writes.end();
   }
 
   /** Applies `sent`, the command at `position` of the entry at `index`. */
   apply(index: LogIndex, sent: SessionOp, position: number): Reply | LateReply {
-    return this.#sets.takes(sent, position) ? this.#applyEncoded(index, sent) : this.#applyOne(index, sent);
+    return this.#writes.takes(sent, position) ? this.#applyEncoded(index, sent) : this.#applyOne(index, sent);
   }
 
   /** Refuses a command instead of running it. The end of a transaction still releases its keys, without its writes. */
@@ -80,17 +80,17 @@ export class SessionCommands {
     return reply;
   }
 
-  /** Applies a SET from its bytes, or falls back to `#applyOne`, which decodes it. */
-  #applyEncoded(index: LogIndex, sent: EncodedSet): Reply | LateReply {
+  /** Applies a write from its bytes, or falls back to `#applyOne`, which decodes it. */
+  #applyEncoded(index: LogIndex, sent: EncodedWrite): Reply | LateReply {
     const session = this.#shard.sessions.find(sent.session);
     if (session === undefined) return this.#refuse("session-expired");
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
-    const version = session.layoutVersion < this.#shard.layoutVersion ? 0 : this.#sets.apply(sent);
-    if (version === 0) return this.#applyOne(index, sent);
-    session.remember(sent.sequence, version);
+    const reply = session.layoutVersion < this.#shard.layoutVersion ? null : this.#writes.apply(sent);
+    if (reply === null) return this.#applyOne(index, sent);
+    session.remember(sent.sequence, reply);
     this.commandsApplied++;
-    return version;
+    return reply;
   }
 
   #applyOther(index: LogIndex, sent: SessionOp, spec: AnyLogOpSpec): Reply | LateReply {

@@ -2,6 +2,7 @@
 
 import { copyBytes } from "../../../foundation/base/argument-bytes.ts";
 import { COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { readInteger } from "../integer-bytes.ts";
 import { type ByteKeyspace, NEVER_MS, type StringSink } from "../keyspace.ts";
 import { ValueBytes } from "../value-bytes.ts";
 import type { ExpiryHeap } from "./expiry-heap.ts";
@@ -89,6 +90,13 @@ export class ByteAccess implements ByteKeyspace {
     return true;
   }
 
+  readInteger(): number | null {
+    const { view } = this.#segment;
+    const at = offsetOf(this.#address);
+    if (isCollectionAt(view, at) || placeAt(view, at) !== INLINE) return null;
+    return readInteger(view, valueAt(view, at), inlineBytesAt(view, at));
+  }
+
   overwrite(value: DataView, start: number, length: number, version: number): boolean {
     const { view } = this.#segment;
     const at = offsetOf(this.#address);
@@ -116,11 +124,13 @@ export class ByteAccess implements ByteKeyspace {
     return true;
   }
 
-  setExpiry(expiresAtMs: number, momentMs: number): void {
+  setExpiry(expiresAtMs: number, momentMs: number): boolean {
+    if (this.#parts.hasSnapshots()) return false;
     const { expiries } = this.#parts;
     const position = expiryPositionAt(this.#segment.view, offsetOf(this.#address));
     if (expiresAtMs !== NEVER_MS) expiries.set(this.#address, position, expiresAtMs, momentMs);
     else if (position !== NOT_EXPIRING) expiries.remove(position);
+    return true;
   }
 
   get #segment(): Segment {

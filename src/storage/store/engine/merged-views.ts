@@ -164,12 +164,16 @@ export class MergedBytes implements ByteKeyspace {
     return this.#selected.readString(to);
   }
 
+  readInteger(): number | null {
+    return this.#selected.readInteger();
+  }
+
   overwrite(value: DataView, start: number, length: number, version: number): boolean {
     return this.#selected.overwrite(value, start, length, version);
   }
 
-  setExpiry(expiresAtMs: number, momentMs: number): void {
-    this.#selected.setExpiry(expiresAtMs, momentMs);
+  setExpiry(expiresAtMs: number, momentMs: number): boolean {
+    return this.#selected.setExpiry(expiresAtMs, momentMs);
   }
 }
 

@@ -1,4 +1,4 @@
-/** A replica that applies SETs and Redis commands from their bytes against one that decodes them. */
+/** A replica that applies operations from their bytes against one that decodes them. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { BatchBuilder } from "../../../../src/consensus/host/batch-builder.ts";
@@ -21,6 +21,21 @@ import { BOOT, NODE, setCommand } from "../shard-driver.ts";
 
 const KEYS = ["a", "key:2", "k".repeat(127), "k".repeat(128), "crema:load:{a}", "tag:x", "\xe9\x00"];
 const LENGTHS = [0, 1, 8, 9, 20, 24, 33, 64, 64, 64, 127, 128, 500, 512, 513, 3_000, 16_383, 16_384];
+const STEPS = [1, 1, 1, -1, 0, 9, -200, 5_000, 2 ** 49 - 1, 2 ** 49];
+const NUMBERS = [
+  "0",
+  "1",
+  "9",
+  "-1",
+  "-0",
+  "-",
+  "",
+  "01",
+  "1 ",
+  "99999999",
+  "999999999999999",
+  "9007199254740993",
+];
 
 function entryOf(stampMs: number, commands, isMetered = true) {
   const builder = new BatchBuilder();
@@ -46,7 +61,17 @@ function drawCall(random: Random, key?: string) {
 function drawCommand(random: Random, lengths: readonly number[]) {
   const key = pick(random, KEYS);
   const value = String.fromCharCode(random.nextBelow(256)).repeat(pick(random, lengths));
-  const dice = random.nextBelow(20);
+  const dice = random.nextBelow(30) - 10;
+  const counter = pick(random, ["a", "n", "n", "n", "h:1"]);
+  if (dice < -5) return { type: "increment", key: counter, by: pick(random, STEPS) };
+  if (dice < -3) return setCommand(counter, pick(random, NUMBERS));
+  if (dice < 0)
+    return {
+      type: "expire",
+      key: counter,
+      ttlMs: pick(random, STEPS),
+      condition: pick(random, ["always", "always", "if-none"]),
+    };
   if (dice === 0) return { type: "delete", keys: [key] };
   if (dice === 1) return drawCall(random, key);
   if (dice >= 16) return drawCall(random);
@@ -65,6 +90,7 @@ function restoredDigest(source) {
   const copy = new ShardMachine({ commands: SHARD_COMMANDS });
   const sink = copy.beginRestore();
   for (let slice = source.next(1_000); slice !== null; slice = source.next(1_000)) sink.write(slice);
+  source.close();
   sink.finish();
   sink.install();
   return copy.cache.digest();
@@ -73,7 +99,7 @@ function restoredDigest(source) {
 test.each([1, 2, 3, 4, 5, 6])("replies, state, history, events and snapshots are equal (seed %i)", (seed) => {
   const random = new Random(0, seed);
   const lengths = seed % 2 === 0 ? LENGTHS : [60, 64, 70];
-  const isWatched = seed > 2;
+  const isWatched = seed > 4;
   const [decoding, encoded] = [true, false].map((decodes) => {
     const heard = { events: [], encodedSets: 0 };
     const note = (...event) => heard.events.push(event);
@@ -85,7 +111,7 @@ test.each([1, 2, 3, 4, 5, 6])("replies, state, history, events and snapshots are
       onNote: note,
     };
     const machine = new ShardMachine({ host, commands: SHARD_COMMANDS });
-    machine.cache.observers.add({ appliedEncodedSet: () => heard.encodedSets++ });
+    machine.cache.observers.add({ isIdle: true, appliedEncodedSet: () => heard.encodedSets++ });
     machine.apply(
       logIndex(1),
       entryOf(1, [
@@ -160,7 +186,7 @@ test("reading in place accepts the same damaged entries as decoding, with the sa
   };
   for (let run = 0; run < 4_000; run++) {
     const command = run % 2 === 0 ? drawCall(random) : drawCommand(random, [3, 200]);
-    const data = Buffer.from(entryOf(1, [{ session: 1, sequence: 1, lowWater: 1, command }], false));
+    const data = Buffer.from(entryOf(1, [{ session: 1, sequence: 1, lowWater: 1, command }], run % 3 > 0));
     data[random.nextBetween(12, Math.min(40, data.length - 1))] = pick(
       random,
       [0, 1, 3, 4, 127, 128, 129, 255],

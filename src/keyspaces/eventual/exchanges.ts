@@ -5,7 +5,8 @@
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
-import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { PendingCalls } from "../../foundation/scheduler/pending-calls.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_EVENTUAL } from "../../network/transport/format/frame-types.ts";
 import type { LinkWaiter } from "../../network/transport/peer-link.ts";
@@ -50,7 +51,6 @@ export interface Responder {
 
 interface OpenQuestion {
   readonly channel: Channel;
-  readonly timer: Timer;
   /** null: there will be no answer. */
   readonly done: (answer: ByteReader | null) => void;
 }
@@ -58,8 +58,7 @@ interface OpenQuestion {
 export class Exchanges {
   readonly #node: EventualPeers;
   readonly #responder: Responder;
-  readonly #open = new Map<number, OpenQuestion>();
-  #lastId = 0;
+  readonly #open = new PendingCalls<OpenQuestion>();
   #newsWaiting = 0;
   #closed = false;
 
@@ -97,7 +96,7 @@ export class Exchanges {
   ): Promise<Answer | null> {
     return new Promise((resolve) => {
       this.#node.whenUp(peer, (channel) => {
-        const id = ++this.#lastId;
+        const id = this.#open.nextId();
         if (
           channel === null ||
           this.#closed ||
@@ -111,8 +110,8 @@ export class Exchanges {
           if (answer === null) resolve(null);
           else resolve(readOr(answer, read, () => resolve(null)));
         };
-        const timer = this.#node.clock.setTimer(timeoutMs, () => this.#settle(id, null));
-        this.#open.set(id, { channel, timer, done });
+        const timer = this.#node.clock.setTimer(timeoutMs, () => this.#open.take(id)?.done(null));
+        this.#open.add(id, { channel, done }, timer);
       });
     });
   }
@@ -123,7 +122,7 @@ export class Exchanges {
     const kind = reader.u8();
     const id = reader.varint();
     if (kind === ANSWER) {
-      if (this.#open.get(id)?.channel === channel) this.#settle(id, reader);
+      if (this.#open.get(id)?.channel === channel) this.#open.take(id)?.done(reader);
     } else if (kind === QUESTION) {
       this.#answer(channel, id, reader);
     } else if (kind === NEWS) {
@@ -134,13 +133,14 @@ export class Exchanges {
   }
 
   channelClosed(channel: Channel): void {
-    for (const [id, question] of this.#open) if (question.channel === channel) this.#settle(id, null);
+    for (const [id, question] of this.#open.entries())
+      if (question.channel === channel) this.#open.take(id)?.done(null);
   }
 
   /** Whoever waits gets no answer. Idempotent. */
   close(): void {
     this.#closed = true;
-    for (const id of [...this.#open.keys()]) this.#settle(id, null);
+    for (const [id] of this.#open.entries()) this.#open.take(id)?.done(null);
   }
 
   #answer(channel: Channel, id: number, question: ByteReader): void {
@@ -163,13 +163,6 @@ export class Exchanges {
     void deferred.then((write) => {
       if (write !== null && !this.#closed) writeFrame(channel, ANSWER, id, write);
     });
-  }
-
-  #settle(id: number, answer: ByteReader | null): void {
-    const question = this.#open.get(id);
-    this.#open.delete(id);
-    question?.timer.cancel();
-    question?.done(answer);
   }
 }
 

@@ -10,6 +10,7 @@ import type { Random } from "../../foundation/base/random.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import { PendingCalls } from "../../foundation/scheduler/pending-calls.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import { readCremaError } from "../../network/transport/format/rpc-codec.ts";
@@ -50,7 +51,6 @@ export interface RemoteMessagesDeps {
 
 interface Publication {
   readonly message: Message;
-  readonly timer: Timer;
   resolve(subscribers: number): void;
   reject(error: CremaError): void;
 }
@@ -60,7 +60,8 @@ export class RemoteMessages implements MessageRoute {
   readonly #liveness: Liveness;
   readonly #deps: RemoteMessagesDeps;
   readonly #listeners = new Listeners();
-  readonly #publications = new Map<number, Publication>();
+  readonly #publications = new PendingCalls<Publication>();
+  /** Subscriptions take their ids from the same sequence as publications. */
   readonly #subscriptions = new Map<
     number,
     { readonly topics: readonly Topic[]; readonly reader: SubscriptionReader }
@@ -68,7 +69,6 @@ export class RemoteMessages implements MessageRoute {
   /** The ids of unsent calls, in order. An id that is in neither table stands for an unsubscription. */
   readonly #unsent = new Set<number>();
   #topicBytes = 0;
-  #lastId = 0;
   #channel: Channel | null = null;
   #retry: Timer | null = null;
   #refusal: CremaError | null = null;
@@ -85,13 +85,13 @@ export class RemoteMessages implements MessageRoute {
         retryable: true,
       });
     const { clock, links, requestTimeoutMs } = this.#deps;
-    const id = ++this.#lastId;
+    const id = this.#publications.nextId();
     return new Promise((resolve, reject) => {
       const timer = clock.setTimer(requestTimeoutMs, () => {
         this.#abandon(id, new CremaError("CREMA_TIMEOUT", "publishing timed out", { retryable: true }));
         if (this.#channel !== null) links.doubt(this.#channel.remote.node);
       });
-      this.#publications.set(id, { message, timer, resolve, reject });
+      this.#publications.add(id, { message, resolve, reject }, timer);
       this.#enqueue(id);
     });
   }
@@ -104,7 +104,7 @@ export class RemoteMessages implements MessageRoute {
       );
       return () => {};
     }
-    const id = ++this.#lastId;
+    const id = this.#publications.nextId();
     this.#topicBytes += bytes;
     this.#subscriptions.set(id, { topics, reader });
     for (const topic of topics) this.#listeners.add(topic, reader);
@@ -150,9 +150,9 @@ export class RemoteMessages implements MessageRoute {
     const error = new CremaError("CREMA_UNREACHABLE", "the connection closed while publishing", {
       retryable: true,
     });
-    for (const id of this.#publications.keys()) if (!this.#unsent.has(id)) this.#abandon(id, error);
+    for (const [id] of this.#publications.entries()) if (!this.#unsent.has(id)) this.#abandon(id, error);
     this.#unsent.clear();
-    for (const id of [...this.#subscriptions.keys(), ...this.#publications.keys()]) this.#unsent.add(id);
+    for (const [id] of [...this.#subscriptions, ...this.#publications.entries()]) this.#unsent.add(id);
     this.flush();
   }
 
@@ -163,7 +163,7 @@ export class RemoteMessages implements MessageRoute {
     this.#liveness.revoke();
     this.#retry?.cancel();
     this.#retry = null;
-    for (const id of this.#publications.keys()) this.#abandon(id, error);
+    for (const [id] of this.#publications.entries()) this.#abandon(id, error);
     for (const { reader } of this.#subscriptions.values()) reader.fail(error);
   }
 
@@ -200,25 +200,18 @@ export class RemoteMessages implements MessageRoute {
   }
 
   #succeed(id: number, subscribers: number): void {
-    this.#take(id)?.resolve(subscribers);
+    this.#publications.take(id)?.resolve(subscribers);
     this.#subscriptions.get(id)?.reader.begin(this.#liveness);
   }
 
   #fail(id: number, error: CremaError): void {
-    this.#take(id)?.reject(error);
+    this.#publications.take(id)?.reject(error);
     this.#subscriptions.get(id)?.reader.fail(error);
   }
 
   /** Fails a publication that has no response. */
   #abandon(id: number, { code, message, retryable }: CremaError): void {
     const ambiguous = !this.#unsent.delete(id);
-    this.#take(id)?.reject(new CremaError(code, message, { retryable, ambiguous }));
-  }
-
-  #take(id: number): Publication | undefined {
-    const publication = this.#publications.get(id);
-    this.#publications.delete(id);
-    publication?.timer.cancel();
-    return publication;
+    this.#publications.take(id)?.reject(new CremaError(code, message, { retryable, ambiguous }));
   }
 }

@@ -9,7 +9,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
-import type { Timer } from "../../foundation/ports/clock.ts";
+import { PendingCalls } from "../../foundation/scheduler/pending-calls.ts";
 import { type CallSpec, decodePart } from "./call.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial, DialTarget } from "./dialler.ts";
@@ -54,7 +54,6 @@ interface OpenCall {
   readonly params: unknown;
   readonly needs: number;
   readonly deadlineMs: number;
-  readonly timer: Timer;
   readonly resolve: (result: AddressedResult) => void;
   readonly reject: (error: Error) => void;
   readonly forget: () => void;
@@ -73,9 +72,8 @@ interface OpenCall {
 export class Rpc {
   readonly #links: PeerLinks;
   readonly #server: RpcServer;
-  readonly #open = new Map<number, OpenCall>();
+  readonly #open = new PendingCalls<OpenCall>();
   readonly #openByNode = new Map<NodeId, number>();
-  #lastId = 0;
   #closed = false;
 
   constructor(links: PeerLinks) {
@@ -158,7 +156,7 @@ export class Rpc {
   /** Fails every open call with `CREMA_CLOSED`. Idempotent. */
   close(): void {
     this.#closed = true;
-    for (const call of [...this.#open.values()]) {
+    for (const [, call] of this.#open.entries()) {
       this.#fail(
         call,
         new CremaError("CREMA_CLOSED", "this node is closing", { ambiguous: call.channel !== null }),
@@ -168,7 +166,7 @@ export class Rpc {
 
   /** Fails the calls that wait for an answer on `channel`, which is gone. */
   #channelLost(channel: Channel): void {
-    for (const call of [...this.#open.values()]) {
+    for (const [, call] of this.#open.entries()) {
       if (call.channel === channel) this.#lost(call, channel);
     }
   }
@@ -211,7 +209,7 @@ export class Rpc {
     reject: (error: Error) => void,
   ): OpenCall {
     const { clock } = this.#links;
-    const id = ++this.#lastId;
+    const id = this.#open.nextId();
     const onAbort = (): void =>
       this.#fail(call, aborted(method, call.channel !== null, options.signal?.reason));
     const timer = clock.setTimer(options.timeoutMs, () => {
@@ -229,7 +227,6 @@ export class Rpc {
       params,
       needs: options.needs ?? 1,
       deadlineMs: clock.nowMs() + options.timeoutMs,
-      timer,
       resolve,
       reject,
       forget: () => removeAbortListener(options.signal, onAbort),
@@ -238,7 +235,7 @@ export class Rpc {
       ownChannel: null,
     };
     addAbortListener(options.signal, onAbort);
-    this.#open.set(id, call);
+    this.#open.add(id, call, timer);
     this.#count(node, 1);
     return call;
   }
@@ -312,9 +309,8 @@ export class Rpc {
   }
 
   #settle(call: OpenCall): void {
-    this.#open.delete(call.id);
+    this.#open.take(call.id);
     this.#count(call.node, -1);
-    call.timer.cancel();
     call.forget();
     call.ownDial?.cancel();
     call.ownChannel?.close();

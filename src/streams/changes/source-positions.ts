@@ -4,6 +4,7 @@
  */
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { PendingCalls } from "../../foundation/scheduler/pending-calls.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import { OP_SUBSCRIBE } from "./watch-frames.ts";
@@ -14,7 +15,7 @@ interface Question {
 }
 
 export class SourcePositions {
-  readonly #questions = new Map<number, Question>();
+  readonly #questions = new PendingCalls<Question>();
 
   /** The revision of `shard` over there, once all changes up to it have come; null: it does not say. `id` is no other watch's. */
   ask(channel: Channel, id: number, shard: ShardId, prefix: string): Promise<number | null> {
@@ -27,24 +28,19 @@ export class SourcePositions {
     writer.varint(0);
     channel.endFrame();
     return new Promise((resolve) => {
-      this.#questions.set(id, { channel, resolve });
+      this.#questions.add(id, { channel, resolve });
     });
   }
 
   /** Whether `id` was such a question. `reader` is at the revision if the watch has `started`. */
   answered(id: number, started: boolean, reader: ByteReader): boolean {
-    const question = this.#questions.get(id);
-    if (question === undefined) return false;
-    this.#questions.delete(id);
-    question.resolve(started ? reader.varint() : null);
-    return true;
+    const question = this.#questions.take(id);
+    question?.resolve(started ? reader.varint() : null);
+    return question !== undefined;
   }
 
   channelClosed(channel: Channel): void {
-    for (const [id, question] of this.#questions) {
-      if (question.channel !== channel) continue;
-      this.#questions.delete(id);
-      question.resolve(null);
-    }
+    for (const [id, question] of this.#questions.entries())
+      if (question.channel === channel) this.#questions.take(id)?.resolve(null);
   }
 }

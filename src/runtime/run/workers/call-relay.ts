@@ -1,4 +1,5 @@
 /** The parent process passes a worker's call to other workers, and their answers back. All workers receive calls in one order. */
+import { PendingCalls } from "../../../foundation/scheduler/pending-calls.ts";
 import type { ToParent, ToWorker } from "./messages.ts";
 
 /** A worker that is busy for longer still gets the call, but the caller no longer waits for it. */
@@ -16,8 +17,7 @@ interface OpenCall {
 }
 
 export class CallRelay {
-  readonly #open = new Map<number, OpenCall>();
-  #lastId = 0;
+  readonly #open = new PendingCalls<OpenCall>();
 
   ask(
     from: RelayedWorker,
@@ -28,15 +28,14 @@ export class CallRelay {
     const asked = workers.filter(
       (worker) => to === "all" || (to === "others" ? worker !== from : worker.number === to),
     );
-    const id = ++this.#lastId;
+    const id = this.#open.nextId();
     const answers: [number, unknown][] = [];
     const finish = (): void => {
-      clearTimeout(timer);
-      this.#open.delete(id);
+      this.#open.take(id);
       from.send({ type: "answers", id: call.id, answers: answers.sort(([left], [right]) => left - right) });
     };
     const timer = setTimeout(finish, ANSWER_TIMEOUT_MS);
-    this.#open.set(id, { waiting: new Set(asked), answers, finish });
+    this.#open.add(id, { waiting: new Set(asked), answers, finish }, { cancel: () => clearTimeout(timer) });
     for (const worker of asked) worker.send({ type: "question", id, name, params });
     if (asked.length === 0) finish();
   }
@@ -49,6 +48,6 @@ export class CallRelay {
   }
 
   exited(worker: RelayedWorker): void {
-    for (const id of this.#open.keys()) this.answered(worker, id, undefined);
+    for (const [id] of this.#open.entries()) this.answered(worker, id, undefined);
   }
 }

@@ -6,6 +6,7 @@ import type { Address } from "../../../foundation/base/address.ts";
 import { assert } from "../../../foundation/base/assert.ts";
 import { type NodeId, nodeId } from "../../../foundation/base/ids.ts";
 import type { ShutdownStep, WorkerContext } from "../../../foundation/ports/worker.ts";
+import { PendingCalls } from "../../../foundation/scheduler/pending-calls.ts";
 import type { OtherWorkers, WorkerAnswers, WorkerCalls } from "../../../servers/admin/other-workers.ts";
 import { listen } from "../../../servers/redis/listen.ts";
 import type { Launch, MachineState, ToParent, ToWorker } from "./messages.ts";
@@ -34,9 +35,8 @@ export class WorkerLink implements WorkerContext, OtherWorkers {
   /** The ports that wait for {@link openPorts}, or null once they are open. */
   #deferred: (() => Promise<unknown>)[] | null;
   readonly #handlers = new Map<string, (params: never) => unknown>();
-  readonly #calls = new Map<number, (answers: WorkerAnswers<never>) => void>();
+  readonly #calls = new PendingCalls<(answers: WorkerAnswers<never>) => void>();
   readonly #steps = new Map<ShutdownStep, () => void>();
-  #lastCallId = 0;
 
   constructor(launch: Launch, send: (message: ToParent) => void) {
     this.launch = launch;
@@ -109,9 +109,9 @@ export class WorkerLink implements WorkerContext, OtherWorkers {
     params: WorkerCalls[Name][0],
     to: "others" | "all" | number = "others",
   ): Promise<WorkerAnswers<WorkerCalls[Name][1]>> {
-    const id = ++this.#lastCallId;
+    const id = this.#calls.nextId();
     this.send({ type: "ask", id, to, name, params });
-    return new Promise((resolve) => this.#calls.set(id, resolve));
+    return new Promise((resolve) => this.#calls.add(id, resolve));
   }
 
   handle(name: keyof WorkerCalls, handler: (params: never) => unknown): void {
@@ -131,8 +131,7 @@ export class WorkerLink implements WorkerContext, OtherWorkers {
         void this.#answer(message);
         return;
       case "answers":
-        this.#calls.get(message.id)?.(message.answers as WorkerAnswers<never>);
-        this.#calls.delete(message.id);
+        this.#calls.take(message.id)?.(message.answers as WorkerAnswers<never>);
         return;
       default:
         this.onOrder(message.type);

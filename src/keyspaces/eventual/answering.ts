@@ -1,18 +1,16 @@
-/** Answers what other replicas ask, and takes what they tell. */
+/** Answers what other replicas ask. */
 
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
-import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
-import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { TIME_ZERO } from "../crdt/hybrid-clock.ts";
-import { branchOf, type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
+import { branchOf, recordDigest } from "../crdt/range-digests.ts";
 import type { Stamp } from "../crdt/stamp.ts";
 import type { Collection } from "./collection.ts";
-import type { DeferredAnswer, Responder } from "./exchanges.ts";
+import type { Exchanges } from "./exchanges.ts";
 import { answerLacking } from "./legacy/lacking-records.ts";
-import { readOffer } from "./offers.ts";
+import { ASK_TAKE } from "./offers.ts";
 import {
   ASK_BRANCHES,
   ASK_KEEP,
@@ -22,30 +20,20 @@ import {
   ASK_RECORDS,
   ASK_STAMPS,
   ASK_SURVEY,
-  ASK_TAKE,
   ASK_TWIGS,
   ASK_WRITE,
+  DIGEST_LIST,
   digestNumber,
-  type HeldStamps,
   isAmong,
+  type NamedLeaf,
   NO_DIGESTS,
   type ReplicaTimes,
-  readAskedGroups,
-  readBranch,
-  readDigest,
-  readDigestList,
-  readLeaf,
   type Survey,
-  writeBranches,
-  writeDigest,
-  writeDigests,
-  writeHeldStamps,
-  writeReport,
-  writeSurvey,
 } from "./questions.ts";
 import type { Receiving } from "./receiving.ts";
-import { ID_BYTES_MAX, RecordWriter } from "./record-codec.ts";
+import { RecordWriter } from "./record-codec.ts";
 import type { Replica } from "./replica.ts";
+import { recordsOf } from "./replica.ts";
 
 /** Records in one answer, unless it is a single larger one. */
 const ANSWER_BYTES_AIM = 256 * 1024;
@@ -58,130 +46,85 @@ export interface AnsweringSurroundings {
   surveyed(from: NodeId, hasAllMs: number): Survey;
 }
 
-export class Answering implements Responder {
-  readonly #node: AnsweringSurroundings;
-
-  constructor(node: AnsweringSurroundings) {
-    this.#node = node;
-  }
-
-  hear(news: ByteReader): void {
-    this.#node.receiving.hear(news);
-  }
-
-  answer(from: NodeId, question: ByteReader, answer: ByteWriter, speaks: number): DeferredAnswer | null {
-    const { receiving, replica } = this.#node;
-    const kind = question.u8();
-    if (kind === ASK_KEEP) return receiving.confirm(receiving.hear(question), answer, () => {});
-    if (kind === ASK_TAKE) return receiving.take(readOffer(question));
-    if (kind === ASK_SURVEY) {
-      const hasAllMs = question.varint();
-      if (question.remaining > 0) replica.checkFloor(question.varint());
-      const whole = this.#node.surveyed(from, hasAllMs);
-      const survey = speaks < SINCE.stampInquiries ? { ...whole, latest: new Map() } : whole;
-      writeSurvey(answer, speaks < SINCE.eventualConfirmations ? { ...survey, syncedMs: null } : survey);
-      return null;
-    }
-    const id = question.latin1(ID_BYTES_MAX);
-    if (kind === ASK_WRITE) return this.#mergeAndReport(replica.collection(id), question, answer);
-    if (kind === ASK_LACKING) {
-      const branch = readBranch(question);
-      const digests = readDigestList(question);
-      return answerLacking(receiving, replica.collection(id), branch, digests);
-    }
+/** Registers the handlers of all requests between replicas. */
+export function serveReplica(
+  exchanges: Exchanges,
+  { clock, replica, receiving, surveyed }: AnsweringSurroundings,
+): void {
+  const refreshed = (id: string): Collection | undefined => {
     const collection = replica.collections.get(id);
     if (collection !== undefined) receiving.refresh(collection);
-    switch (kind) {
-      case ASK_READ:
-        writeGroup(answer, collection, question.latin1(KEY_BYTES_MAX));
-        break;
-      case ASK_STAMPS:
-        writeHeldStamps(answer, this.#heldStamps(collection, readAskedGroups(question)));
-        break;
-      case ASK_BRANCHES:
-        writeBranches(answer, collection);
-        break;
-      case ASK_LEAVES:
-        for (let left = question.count(1, FANOUT); left > 0; left--)
-          writeDigests(answer, (collection?.digests ?? NO_DIGESTS).leavesOf(readBranch(question)));
-        break;
-      case ASK_TWIGS:
-        for (let left = question.count(1, LEAVES); left > 0; left--)
-          writeDigests(
-            answer,
-            (collection?.digests ?? NO_DIGESTS).twigsOf(readLeaf(question), (key) =>
-              collection?.map.get(key),
-            ),
-          );
-        break;
-      case ASK_RECORDS:
-        writeLeafAnswers(answer, question, collection, this.#node.clock.wallMs());
-        break;
-      default:
-        question.fail("unknown eventual keyspace request");
-    }
-    return null;
-  }
+    return collection;
+  };
+  const timesOf = (collection: Collection | undefined): ReplicaTimes => ({
+    clockMs: replica.clock.read(clock.wallMs()),
+    horizonMs: Math.max(replica.floorMs, collection?.horizonMs(0) ?? 0),
+    latest: collection?.latest ?? TIME_ZERO,
+  });
 
-  #mergeAndReport(collection: Collection, question: ByteReader, answer: ByteWriter): DeferredAnswer | null {
-    const { receiving, replica } = this.#node;
+  exchanges.handle(ASK_KEEP, (records) => receiving.confirm(receiving.hear(records), true));
+  exchanges.handle(ASK_WRITE, ([reportOn, records]) => {
+    const collection = replica.collection(reportOn);
     const conflicts = new Map<string, Stamp>();
-    const ids = receiving.hear(question, ({ id, key }) => {
+    const ids = receiving.hear(records, ({ id, key }) => {
       const held = id === collection.id ? collection.map.get(key) : undefined;
       if (held !== undefined) conflicts.set(key, held.stamp);
     });
-    const { clockMs, horizonMs, latest } = this.#timesOf(collection);
-    const report = { clockMs, horizonMs, latest, writer: replica.clock.writer, conflicts };
-    return receiving.confirm(ids, answer, (writer) => writeReport(writer, report));
-  }
-
-  #timesOf(collection: Collection | undefined): ReplicaTimes {
-    const { replica, clock } = this.#node;
+    const { clockMs, horizonMs, latest } = timesOf(collection);
+    return receiving.confirm(ids, { clockMs, horizonMs, latest, writer: replica.clock.writer, conflicts });
+  });
+  exchanges.handle(ASK_TAKE, (offer) => receiving.take(offer));
+  exchanges.handle(ASK_LACKING, ([id, [branch, digests]]) =>
+    answerLacking(receiving, replica.collection(id), branch, digests),
+  );
+  exchanges.handle(ASK_SURVEY, ({ hasAllMs, clockMs }, from, speaks) => {
+    if (clockMs !== null) replica.checkFloor(clockMs);
+    const whole = surveyed(from, hasAllMs);
+    const survey = speaks < SINCE.stampInquiries ? { ...whole, latest: new Map() } : whole;
+    return speaks < SINCE.eventualConfirmations ? { ...survey, syncedMs: null } : survey;
+  });
+  exchanges.handle(ASK_READ, ([id, group]) => {
+    const collection = refreshed(id);
+    return collection === undefined ? [] : recordsOf(collection, collection.keysOfGroup(group));
+  });
+  exchanges.handle(ASK_STAMPS, ([id, groups]) => {
+    const collection = refreshed(id);
     return {
-      clockMs: replica.clock.read(clock.wallMs()),
-      horizonMs: Math.max(replica.floorMs, collection?.horizonMs(0) ?? 0),
-      latest: collection?.latest ?? TIME_ZERO,
-    };
-  }
-
-  #heldStamps(collection: Collection | undefined, groups: readonly string[]): HeldStamps {
-    return {
-      ...this.#timesOf(collection),
+      ...timesOf(collection),
       groups: groups.map((group) => ({
         stamp: collection?.isGrouped === false ? (collection.map.get(group)?.stamp ?? null) : null,
         isWhole: collection?.isWhole(branchOf(group)) ?? false,
       })),
     };
-  }
-}
-
-function writeGroup(answer: ByteWriter, collection: Collection | undefined, group: string): void {
-  const records = new RecordWriter(answer);
-  for (const key of collection?.keysOfGroup(group) ?? []) {
-    const record = collection?.map.get(key);
-    if (collection !== undefined && record !== undefined) records.write(collection.id, key, record);
-  }
+  });
+  exchanges.handle(ASK_BRANCHES, refreshed);
+  exchanges.handle(ASK_LEAVES, ([id, branches]) => {
+    const digests = refreshed(id)?.digests ?? NO_DIGESTS;
+    return branches.map((branch) => digests.leavesOf(branch));
+  });
+  exchanges.handle(ASK_TWIGS, ([id, leaves]) => {
+    const { digests = NO_DIGESTS, map } = refreshed(id) ?? {};
+    return leaves.map((leaf) => digests.twigsOf(leaf, (key) => map?.get(key)));
+  });
+  exchanges.handle(ASK_RECORDS, ([id, wanted]) => {
+    const collection = refreshed(id);
+    return (answer) => writeLeafAnswers(answer, wanted, collection, clock.wallMs());
+  });
 }
 
 /** About as many leaves as the answer has room for. */
 function writeLeafAnswers(
   answer: ByteWriter,
-  question: ByteReader,
+  [untilMs, leaves]: readonly [number, readonly NamedLeaf[]],
   collection: Collection | undefined,
   wallMs: number,
 ): void {
   const start = answer.length;
   const isFull = (): boolean => answer.length - start >= ANSWER_BYTES_AIM;
   const records = new RecordWriter(answer);
-  const untilMs = question.varint();
-  for (let left = question.count(4); left > 0 && !isFull(); left--) {
-    const leaf = readLeaf(question);
-    const twigs = question.u16();
-    const unknown = new Map<number, Digest>();
-    for (let named = question.count(8); named > 0; named--) {
-      const digest = readDigest(question);
-      unknown.set(digestNumber(digest), digest);
-    }
+  for (const { leaf, twigs, digests } of leaves) {
+    if (isFull()) break;
+    const unknown = new Map(digests.map((digest) => [digestNumber(digest), digest]));
     answer.bool(true);
     let isComplete = true;
     /** Something newer than what was named may be on its way: nobody must take that for deleted. */
@@ -202,10 +145,7 @@ function writeLeafAnswers(
     }
     answer.bool(false);
     answer.bool(isComplete);
-    if (isComplete) {
-      answer.varint(isWaiting ? 0 : unknown.size);
-      for (const digest of isWaiting ? [] : unknown.values()) writeDigest(answer, digest);
-    }
+    if (isComplete) DIGEST_LIST.write(answer, isWaiting ? [] : [...unknown.values()]);
   }
   answer.bool(false);
 }

@@ -1,15 +1,13 @@
 /** Sends the records of one branch to one peer, and reports what the peer has confirmed. Nothing is removed here. */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { recordDigest } from "../crdt/range-digests.ts";
 import type { Collection } from "./collection.ts";
 import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
 import { offerWithoutReceipt } from "./legacy/unconfirmed-offers.ts";
-import { type Offer, type OfferOutcome, readReceipt, SILENCE, writeOffer } from "./offers.ts";
-import { ASK_BRANCHES, type BranchesAnswer, readBranches } from "./questions.ts";
+import { ASK_TAKE, type Offer, type OfferOutcome, SILENCE } from "./offers.ts";
+import { ASK_BRANCHES, type BranchesAnswer } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
-import type { KeyedRecord } from "./replica.ts";
+import { type KeyedRecord, recordsOf } from "./replica.ts";
 
 /** The maximum number of digests in one offer. */
 const NAMED_MAX = 8_192;
@@ -79,11 +77,7 @@ export class Delivery {
 
   /** Fetches the branch digests of `peer`. Resolves to null if it does not respond. */
   branchesOf(peer: NodeId, { id }: Collection): Promise<BranchesAnswer | null> {
-    const ask = (question: ByteWriter): void => {
-      question.u8(ASK_BRANCHES);
-      question.latin1(id);
-    };
-    return this.#parts.exchanges.ask(peer, ask, readBranches);
+    return this.#parts.exchanges.ask(peer, ASK_BRANCHES, id);
   }
 
   async #offer(
@@ -95,17 +89,12 @@ export class Delivery {
     const { exchanges, replica } = this.#parts;
     const speaks = await exchanges.versionOf(peer);
     if (speaks === null) return SILENCE;
-    if (speaks < SINCE.eventualConfirmations) {
-      const offer = { ...payload, id: collection.id, branch, isFarewell: this.#isFarewell };
-      return offerWithoutReceipt(exchanges, peer, offer, () => this.branchesOf(peer, collection));
-    }
     const { id, settings } = collection;
-    const terms = { id, branch, isFarewell: this.#isFarewell, syncedMs: replica.syncedMs };
-    const write = (question: ByteWriter): void =>
-      writeOffer(question, { ...terms, ...payload, settings: replica.settingsOf(id) });
+    const terms = { ...payload, id, branch, isFarewell: this.#isFarewell };
+    if (speaks < ASK_TAKE.since) return offerWithoutReceipt(exchanges, peer, terms);
+    const offer = { ...terms, syncedMs: replica.syncedMs, settings: replica.settingsOf(id) };
     const timeoutMs = settings.storage === "disk" ? DISK_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
-    const options = { timeoutMs, needs: SINCE.eventualConfirmations };
-    return (await exchanges.ask(peer, write, readReceipt, options)) ?? SILENCE;
+    return (await exchanges.ask(peer, ASK_TAKE, offer, { timeoutMs })) ?? SILENCE;
   }
 }
 
@@ -115,11 +104,8 @@ export function isConfirmed({ custody }: Pick<Delivered, "custody">): boolean {
 }
 
 /** Returns the records of `branch`, including tombstones. */
-export function recordsOfBranch({ id, map, digests }: Collection, branch: number): readonly KeyedRecord[] {
-  return [...digests.keysOfBranch(branch)].flatMap((key) => {
-    const record = map.get(key);
-    return record === undefined ? [] : [{ id, key, record }];
-  });
+export function recordsOfBranch(collection: Collection, branch: number): readonly KeyedRecord[] {
+  return recordsOf(collection, collection.digests.keysOfBranch(branch));
 }
 
 /** Runs `work` for each of `branches`, a few at a time. */

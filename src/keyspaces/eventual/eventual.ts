@@ -7,7 +7,7 @@ import type { Channel } from "../../network/transport/channel.ts";
 import type { HybridTime } from "../crdt/hybrid-clock.ts";
 import { isNewer, type LwwRecord } from "../crdt/lww-map.ts";
 import { branchOf } from "../crdt/range-digests.ts";
-import { Answering } from "./answering.ts";
+import { serveReplica } from "./answering.ts";
 import { CallQueue } from "./call-queue.ts";
 import { type Collection, KINDS } from "./collection.ts";
 import { CommonPast } from "./common-past.ts";
@@ -23,7 +23,6 @@ import { type Page, Pages } from "./pages.ts";
 import { ASK_READ, type Survey } from "./questions.ts";
 import { Quota } from "./quota.ts";
 import { Receiving } from "./receiving.ts";
-import { RecordReader } from "./record-codec.ts";
 import { Repair } from "./repair.ts";
 import type { KeyedRecord, Replica } from "./replica.ts";
 import { DEFAULT_SETTINGS } from "./settings.ts";
@@ -67,13 +66,13 @@ export class Eventual {
     this.#past = new CommonPast(() => this.#neighbourhood.living, latestMs, node.clock.nowMs());
     this.stalls = new StallWatch(node.clock);
     this.#receiving = new Receiving(node.clock, replica, this.#neighbourhood);
-    const answering = new Answering({
+    this.#exchanges = new Exchanges(node, (news) => this.#receiving.hear(news));
+    serveReplica(this.#exchanges, {
       clock: node.clock,
       replica,
       receiving: this.#receiving,
       surveyed: (from, hasAllMs) => this.#surveyed(from, hasAllMs),
     });
-    this.#exchanges = new Exchanges(node, answering);
     const parts = {
       node,
       replica,
@@ -394,17 +393,9 @@ export class Eventual {
     found: Map<string, LwwRecord>,
     place: Place,
   ): Promise<boolean> {
-    const answer = await this.#exchanges.ask(
-      peer,
-      (question) => {
-        question.u8(ASK_READ);
-        question.latin1(id);
-        question.latin1(group);
-      },
-      (reader) => {
-        const records = new RecordReader(reader);
-        while (reader.remaining > 0) {
-          const keyed = records.read();
+    const answer = await this.#exchanges.ask(peer, ASK_READ, [id, group], {
+      use: (records) => {
+        for (const keyed of records) {
           const known = found.get(keyed.key);
           if (known === undefined || isNewer(keyed.record, known)) found.set(keyed.key, keyed.record);
           if (place.isOwn) this.replica.merge(keyed, this.#node.clock.wallMs());
@@ -413,7 +404,7 @@ export class Eventual {
         }
         return true;
       },
-    );
+    });
     return answer !== null;
   }
 

@@ -11,6 +11,7 @@ import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_EVENTUAL } from "../../network/transport/format/frame-types.ts";
 import type { LinkWaiter } from "../../network/transport/peer-link.ts";
 import type { EventualMember } from "./owners.ts";
+import type { RequestSpec } from "./questions.ts";
 
 const ANSWER = 0;
 const QUESTION = 1;
@@ -39,15 +40,11 @@ export interface EventualPeers {
   flush(): void;
 }
 
-/** An answer that has to wait for the disk. Resolves to the function that writes it, or to null to leave the question unanswered. Never rejects. */
-export type DeferredAnswer = Promise<((answer: ByteWriter) => void) | null>;
+/** A response, or the promise of one that waits for the disk. The promise never rejects; with null, no response is sent. */
+export type Answer<Response> = Response | Promise<Response | null>;
 
-/** Serves the others. Both throw `WireError` on damage. */
-export interface Responder {
-  /** Writes the answer and returns null, or defers it. `speaks`: the cluster version of the connection. */
-  answer(from: NodeId, question: ByteReader, answer: ByteWriter, speaks: number): DeferredAnswer | null;
-  hear(news: ByteReader): void;
-}
+/** Serves one kind of request. `speaks` is the cluster version of the connection. */
+type Handler<Request, Response> = (request: Request, from: NodeId, speaks: number) => Answer<Response>;
 
 interface OpenQuestion {
   readonly channel: Channel;
@@ -57,14 +54,23 @@ interface OpenQuestion {
 
 export class Exchanges {
   readonly #node: EventualPeers;
-  readonly #responder: Responder;
+  readonly #hear: (news: ByteReader) => void;
+  readonly #handlers = new Map<number, { spec: RequestSpec; handler: Handler<never, unknown> }>();
   readonly #open = new PendingCalls<OpenQuestion>();
   #newsWaiting = 0;
   #closed = false;
 
-  constructor(node: EventualPeers, responder: Responder) {
+  constructor(node: EventualPeers, hear: (news: ByteReader) => void) {
     this.#node = node;
-    this.#responder = responder;
+    this.#hear = hear;
+  }
+
+  /** Serves the requests of `spec`. */
+  handle<Request, Response>(
+    spec: RequestSpec<unknown, unknown, Request, Response>,
+    handler: NoInfer<Handler<Request, Response>>,
+  ): void {
+    this.#handlers.set(spec.kind, { spec, handler });
   }
 
   /** Sends news, which are records, to `peer`, if there is a link with room, or soon will be. */
@@ -84,31 +90,38 @@ export class Exchanges {
     );
   }
 
-  /** What `read` makes of the answer; null without one. `needs` is the cluster version that the peer must speak. */
-  ask<Answer>(
+  /** Resolves to the response, or to null without one. `use` converts the response at once, before the next frame changes the replica. */
+  ask<Request, Response, Result = Response>(
     peer: NodeId,
-    write: (writer: ByteWriter, speaks: number) => void,
-    read: (answer: ByteReader) => Answer,
-    {
-      timeoutMs = ANSWER_TIMEOUT_MS,
-      needs = 0,
-    }: { readonly timeoutMs?: number; readonly needs?: number } = {},
-  ): Promise<Answer | null> {
+    spec: RequestSpec<Request, Response, unknown, unknown>,
+    request: NoInfer<Request>,
+    { timeoutMs = ANSWER_TIMEOUT_MS, use }: { timeoutMs?: number; use?: (response: Response) => Result } = {},
+  ): Promise<NoInfer<Result> | null> {
     return new Promise((resolve) => {
       this.#node.whenUp(peer, (channel) => {
         const id = this.#open.nextId();
         if (
           channel === null ||
           this.#closed ||
-          channel.terms.protocol < needs ||
-          !send(channel, QUESTION, id, (writer) => write(writer, channel.terms.protocol))
+          channel.terms.protocol < spec.since ||
+          !send(channel, QUESTION, id, (writer) => {
+            writer.u8(spec.kind);
+            spec.request.write(writer, request, channel.terms.protocol);
+          })
         ) {
           resolve(null);
           return;
         }
         const done = (answer: ByteReader | null): void => {
-          if (answer === null) resolve(null);
-          else resolve(readOr(answer, read, () => resolve(null)));
+          let result: unknown = null;
+          try {
+            if (answer === null) return;
+            const response = spec.response.read(answer, request);
+            result = use === undefined ? response : use(response);
+          } finally {
+            // A malformed response counts as none, and its error closes the link.
+            resolve(result as Result | null);
+          }
         };
         const timer = this.#node.clock.setTimer(timeoutMs, () => this.#open.take(id)?.done(null));
         this.#open.add(id, { channel, done }, timer);
@@ -126,7 +139,7 @@ export class Exchanges {
     } else if (kind === QUESTION) {
       this.#answer(channel, id, reader);
     } else if (kind === NEWS) {
-      this.#responder.hear(reader);
+      this.#hear(reader);
     } else {
       reader.fail("unknown kind of exchange");
     }
@@ -148,35 +161,28 @@ export class Exchanges {
     if (writer === null) return;
     writer.u8(ANSWER);
     writer.varint(id);
-    let deferred: DeferredAnswer | null;
     try {
-      deferred = this.#responder.answer(channel.remote.node, question, writer, channel.terms.protocol);
+      const { spec, handler } =
+        this.#handlers.get(question.u8()) ?? question.fail("unknown eventual keyspace request");
+      const answer = handler(
+        spec.request.read(question) as never,
+        channel.remote.node,
+        channel.terms.protocol,
+      );
+      if (answer instanceof Promise) {
+        void answer.then((response: unknown) => {
+          if (response !== null && !this.#closed)
+            writeFrame(channel, ANSWER, id, (later) => spec.response.write(later, response));
+        });
+        channel.cancelFrame();
+        return;
+      }
+      spec.response.write(writer, answer);
     } catch (error) {
       channel.cancelFrame();
       throw error;
     }
-    if (deferred === null) {
-      channel.endFrame();
-      return;
-    }
-    channel.cancelFrame();
-    void deferred.then((write) => {
-      if (write !== null && !this.#closed) writeFrame(channel, ANSWER, id, write);
-    });
-  }
-}
-
-/** A damaged answer is none, and closes the link. */
-function readOr<Answer>(
-  reader: ByteReader,
-  read: (answer: ByteReader) => Answer,
-  damaged: () => void,
-): Answer {
-  try {
-    return read(reader);
-  } catch (error) {
-    damaged();
-    throw error;
+    channel.endFrame();
   }
 }
 

@@ -1,9 +1,7 @@
 /** One comparison of this replica with another: finds by digests what the other one has and this one lacks, and takes it. */
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
-import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { changedMs } from "../crdt/lww-map.ts";
-import { type Digest, FANOUT, recordDigest, TWIGS } from "../crdt/range-digests.ts";
+import { type Digest, FANOUT, recordDigest } from "../crdt/range-digests.ts";
 import { type Collection, KINDS, SETTINGS_ID } from "./collection.ts";
 import {
   ALL_TWIGS,
@@ -16,11 +14,8 @@ import {
   isAmong,
   type LeafAnswer,
   type LeafParts,
-  readBranches,
-  readDigests,
-  readLeafAnswers,
+  type NamedLeaf,
   type Survey,
-  writeDigest,
 } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
 
@@ -76,21 +71,19 @@ export class Fetching {
     { floorMs, syncedMs }: Survey,
     untilMs: number,
   ): Promise<boolean> {
-    const theirs = await this.#ask(peer, collection, ASK_BRANCHES, () => {}, readBranches);
+    const { exchanges } = this.#parts;
+    const theirs = await exchanges.ask(peer, ASK_BRANCHES, collection.id);
     if (theirs === null) return false;
     const branches = differing(theirs.digests, collection.digests.branches).filter((branch) =>
       collection.isOwn(branch),
     );
     if (branches.length === 0) return true;
-    const writeBranches = (question: ByteWriter): void => {
-      question.varint(branches.length);
-      for (const branch of branches) question.varint(branch);
-    };
-    const differingLeaves = await this.#ask(peer, collection, ASK_LEAVES, writeBranches, (answer) =>
-      branches.flatMap((branch) =>
-        differing(readDigests(answer), collection.digests.leavesOf(branch)).map((at) => branch * FANOUT + at),
-      ),
-    );
+    const differingLeaves = await exchanges.ask(peer, ASK_LEAVES, [collection.id, branches], {
+      use: (answer) =>
+        answer.flatMap(([branch, digests]) =>
+          differing(digests, collection.digests.leavesOf(branch)).map((at) => branch * FANOUT + at),
+        ),
+    });
     if (differingLeaves === null) return false;
     const leaves = await this.#partsOf(peer, collection, differingLeaves);
     if (leaves === null) return false;
@@ -99,11 +92,8 @@ export class Fetching {
     /** Of the first leaf: what came already, by key. */
     const received = new Map<string, Digest>();
     while (leaves.length > 0) {
-      const name = (question: ByteWriter): void => {
-        question.varint(untilMs);
-        nameRecords(question, collection, leaves, received);
-      };
-      const answers = await this.#ask(peer, collection, ASK_RECORDS, name, readLeafAnswers);
+      const named = nameRecords(collection, leaves, received);
+      const answers = await exchanges.ask(peer, ASK_RECORDS, [collection.id, [untilMs, named]]);
       if (answers === null || answers.length === 0) return false;
       for (const answer of answers) this.#take(comparison, leaves, answer, received);
     }
@@ -131,39 +121,18 @@ export class Fetching {
       .map((leaf) => ({ leaf, twigs: ALL_TWIGS }));
     for (let from = 0; from < large.length; from += LEAVES_AT_ONCE) {
       const some = large.slice(from, from + LEAVES_AT_ONCE);
-      const write = (question: ByteWriter): void => {
-        question.varint(some.length);
-        for (const leaf of some) question.varint(leaf);
-      };
-      const found = await this.#ask(peer, collection, ASK_TWIGS, write, (answer) =>
-        some.map((leaf) => {
-          const own = digests.twigsOf(leaf, (key) => map.get(key));
-          const twigs = differing(readDigests(answer, TWIGS), own);
-          return { leaf, twigs: twigs.reduce((mask, twig) => mask | (1 << twig), 0) };
-        }),
-      );
+      const found = await this.#parts.exchanges.ask(peer, ASK_TWIGS, [collection.id, some], {
+        use: (answer) =>
+          answer.map(([leaf, theirs]) => {
+            const own = digests.twigsOf(leaf, (key) => map.get(key));
+            const twigs = differing(theirs, own);
+            return { leaf, twigs: twigs.reduce((mask, twig) => mask | (1 << twig), 0) };
+          }),
+      });
       if (found === null) return null;
       parts.push(...found.filter(({ twigs }) => twigs !== 0));
     }
     return parts;
-  }
-
-  #ask<Answer>(
-    peer: NodeId,
-    { id }: Collection,
-    kind: number,
-    more: (question: ByteWriter) => void,
-    read: (answer: ByteReader) => Answer,
-  ): Promise<Answer | null> {
-    return this.#parts.exchanges.ask(
-      peer,
-      (question) => {
-        question.u8(kind);
-        question.latin1(id);
-        more(question);
-      },
-      read,
-    );
   }
 
   /** The answer about the first of `leaves`, which is taken off when there is no more. */
@@ -205,14 +174,13 @@ export class Fetching {
   }
 }
 
-/** Writes what is here in the next of `leaves`, and what was answered before and not taken: nobody needs to send that again. */
+/** Lists what is here in the next of `leaves`, and what was answered before and not taken: nobody needs to send that again. */
 function nameRecords(
-  question: ByteWriter,
   collection: Collection,
   leaves: readonly LeafParts[],
   received: ReadonlyMap<string, Digest>,
-): void {
-  const lists: Digest[][] = [];
+): readonly NamedLeaf[] {
+  const lists: NamedLeaf[] = [];
   let named = 0;
   for (const { leaf, twigs } of leaves) {
     const list = lists.length === 0 ? [...received.values()] : [];
@@ -223,13 +191,7 @@ function nameRecords(
     }
     named += list.length;
     if (lists.length > 0 && named > NAMED_MAX) break;
-    lists.push(list);
+    lists.push({ leaf, twigs, digests: list });
   }
-  question.varint(lists.length);
-  for (const [at, list] of lists.entries()) {
-    question.varint(leaves[at]?.leaf ?? 0);
-    question.u16(leaves[at]?.twigs ?? 0);
-    question.varint(list.length);
-    for (const digest of list) writeDigest(question, digest);
-  }
+  return lists;
 }

@@ -1,9 +1,10 @@
 /** The messages of a hand-off. The sender first offers digests, then the records that the receiver lacks; each offer gets a receipt. */
 
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Digest } from "../crdt/range-digests.ts";
-import { ASK_TAKE, readBranch, readDigestList, writeDigestList } from "./questions.ts";
+import { DIGEST_LIST, defineRequest, readBranch, readToEnd } from "./questions.ts";
 import { ID_BYTES_MAX, RecordReader, RecordWriter } from "./record-codec.ts";
 import type { KeyedRecord } from "./replica.ts";
 
@@ -42,9 +43,16 @@ export interface OfferOutcome extends Omit<Receipt, "custody"> {
 
 export const SILENCE: OfferOutcome = Object.freeze({ custody: "silent", lacking: [], obsolete: [] });
 
-export function writeOffer(writer: ByteWriter, offer: Offer): void {
+/** A step of a hand-off. The response is sent once the records are stored. */
+export const ASK_TAKE = defineRequest(
+  9,
+  { write: writeOffer, read: readOffer },
+  { write: writeReceipt, read: readReceipt },
+  SINCE.eventualConfirmations,
+);
+
+function writeOffer(writer: ByteWriter, offer: Offer): void {
   const { id, branch, settings } = offer;
-  writer.u8(ASK_TAKE);
   writer.latin1(id);
   writer.bool(branch !== null);
   if (branch !== null) writer.varint(branch);
@@ -53,25 +61,22 @@ export function writeOffer(writer: ByteWriter, offer: Offer): void {
   const records = new RecordWriter(writer);
   writer.bool(settings !== null);
   if (settings !== null) records.write(settings.id, settings.key, settings.record);
-  writeDigestList(writer, offer.digests);
+  DIGEST_LIST.write(writer, offer.digests);
   for (const { key, record } of offer.records) records.write(id, key, record);
 }
 
-/** Decodes an offer whose request type has been read. Throws `WireError`. */
-export function readOffer(reader: ByteReader): Offer {
+function readOffer(reader: ByteReader): Offer {
   const id = reader.latin1(ID_BYTES_MAX);
   const branch = reader.bool() ? readBranch(reader) : null;
   const isFarewell = reader.bool();
   const syncedMs = reader.varint();
   const all = new RecordReader(reader);
   const settings = reader.bool() ? all.read() : null;
-  const digests = readDigestList(reader);
-  const records: KeyedRecord[] = [];
-  while (reader.remaining > 0) records.push(all.read());
-  return { id, branch, isFarewell, syncedMs, settings, digests, records };
+  const digests = DIGEST_LIST.read(reader);
+  return { id, branch, isFarewell, syncedMs, settings, digests, records: readToEnd(reader, all) };
 }
 
-export function writeReceipt(writer: ByteWriter, { custody, lacking, obsolete }: Receipt): void {
+function writeReceipt(writer: ByteWriter, { custody, lacking, obsolete }: Receipt): void {
   writer.u8(CUSTODIES.indexOf(custody));
   for (const indexes of [lacking, obsolete]) {
     writer.varint(indexes.length);
@@ -79,8 +84,7 @@ export function writeReceipt(writer: ByteWriter, { custody, lacking, obsolete }:
   }
 }
 
-/** Decodes a receipt. Throws `WireError`. */
-export function readReceipt(reader: ByteReader): Receipt {
+function readReceipt(reader: ByteReader): Receipt {
   const custody = CUSTODIES[reader.u8()] ?? reader.fail("unknown custody");
   const readIndexes = (): number[] => Array.from({ length: reader.count(1) }, () => reader.varint());
   return { custody, lacking: readIndexes(), obsolete: readIndexes() };

@@ -1,12 +1,11 @@
 /** Walks through a collection, also through those parts of it that other members hold. */
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
 import type { Collection } from "./collection.ts";
 import { TooFewAnswersError } from "./consistency.ts";
-import { ALL_TWIGS, ASK_RECORDS, readLeafAnswers, writeDigestList } from "./questions.ts";
+import { ALL_TWIGS, ASK_RECORDS } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
-import type { KeyedRecord } from "./replica.ts";
+import { type KeyedRecord, recordsOf } from "./replica.ts";
 
 /** Keys and values of one page, unless a range has more. */
 const PAGE_BYTES_AIM = 512 * 1024;
@@ -38,7 +37,7 @@ export class Pages {
     for (let leaf = from; leaf < LEAVES; ) {
       if (bytes >= PAGE_BYTES_AIM) return { records, next: leaf };
       const found = this.#isHere(collection, leaf)
-        ? { records: recordsOf(collection, leaf), leaves: 1 }
+        ? { records: recordsOf(collection, collection.digests.keysOf(leaf)), leaves: 1 }
         : await this.#askOwners(collection, leaf);
       for (const keyed of found.records) {
         records.push(keyed);
@@ -72,19 +71,13 @@ export class Pages {
     const records: KeyedRecord[] = [];
     /** Of the first leaf, if it takes several answers. */
     const received: Digest[] = [];
-    const write = (question: ByteWriter): void => {
-      question.u8(ASK_RECORDS);
-      question.latin1(id);
-      question.varint(Number.MAX_SAFE_INTEGER);
-      question.varint(end - first);
-      for (let leaf = first; leaf < end; leaf++) {
-        question.varint(leaf);
-        question.u16(ALL_TWIGS);
-        writeDigestList(question, leaf === first ? received : []);
-      }
-    };
+    const leaves = Array.from({ length: end - first }, (_, at) => ({
+      leaf: first + at,
+      twigs: ALL_TWIGS,
+      digests: at === 0 ? received : [],
+    }));
     for (;;) {
-      const answers = (await exchanges.ask(peer, write, readLeafAnswers)) ?? [];
+      const answers = (await exchanges.ask(peer, ASK_RECORDS, [id, [Number.MAX_SAFE_INTEGER, leaves]])) ?? [];
       if (answers.length === 0) return null;
       const complete = answers.filter(({ isComplete }) => isComplete);
       for (const keyed of (complete.length > 0 ? complete : answers).flatMap((answer) => answer.records)) {
@@ -95,11 +88,4 @@ export class Pages {
       if (complete.length > 0) return { records, leaves: complete.length };
     }
   }
-}
-
-function recordsOf({ id, digests, map }: Collection, leaf: number): readonly KeyedRecord[] {
-  return digests.keysOf(leaf).flatMap((key) => {
-    const record = map.get(key);
-    return record === undefined ? [] : [{ id, key, record }];
-  });
 }

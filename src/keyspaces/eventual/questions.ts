@@ -3,38 +3,187 @@
  * records: only what differs travels.
  */
 
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { BootNonce } from "../../foundation/base/ids.ts";
+import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { HybridTime } from "../crdt/hybrid-clock.ts";
 import { type Digest, FANOUT, LEAVES, RangeDigests, TWIGS, twigOf } from "../crdt/range-digests.ts";
 import type { Stamp } from "../crdt/stamp.ts";
 import type { Collection } from "./collection.ts";
-import { ID_BYTES_MAX, RECORD_KEY_BYTES_MAX, RecordReader } from "./record-codec.ts";
+import { ID_BYTES_MAX, RECORD_KEY_BYTES_MAX, RecordReader, RecordWriter } from "./record-codec.ts";
 import type { KeyedRecord } from "./replica.ts";
 
-/** "Keep these, and tell me when you have." Records to the end. */
-export const ASK_KEEP = 1;
-/** A collection and a group; its records are answered. */
-export const ASK_READ = 2;
-/** What the asker knows to have of all others, and its clock from `SINCE.stampInquiries` on; a {@link Survey} is answered. */
-export const ASK_SURVEY = 3;
-/** A collection; the digests of its branches are answered, and which of them are whole there. */
-export const ASK_BRANCHES = 4;
-/** A collection and branches; the digests of their leaves are answered. */
-export const ASK_LEAVES = 5;
-/** A collection and leaves; the digests of their parts are answered. */
-export const ASK_TWIGS = 8;
-/** A collection, a time, and the records that the asker has in parts of some leaves; those that it lacks, and were written until then, are answered. @see LeafAnswer */
-export const ASK_RECORDS = 6;
-/** A collection, a branch, and digests of records; the places in this list of those that are not there are answered. */
-export const ASK_LACKING = 7;
-/** A step of a hand-off, answered once the records are stored. Needs `SINCE.eventualConfirmations`. @see Offer */
-export const ASK_TAKE = 9;
-/** A collection and groups; {@link HeldStamps} are answered. Needs `SINCE.stampInquiries`. */
-export const ASK_STAMPS = 10;
-/** A collection, then records as in {@link ASK_KEEP}. The response is a {@link WriteReport}. Needs `SINCE.optimisticWrites`. */
-export const ASK_WRITE = 11;
+/** The encoding of a value. `Read` differs from `Written` where one side streams records instead of listing them. */
+interface Format<Written, Read = Written> {
+  write(writer: ByteWriter, value: Written): void;
+  read(reader: ByteReader): Read;
+}
+
+/** A request between replicas. The caller sends `Request` and gets `Response`; the handler gets `Received` and returns `Returned`. */
+export interface RequestSpec<Request = unknown, Response = unknown, Received = Request, Returned = Response> {
+  /** The first byte of the request. */
+  readonly kind: number;
+  /** The first cluster version with this request, which is not sent to older peers. */
+  readonly since: number;
+  readonly request: {
+    write(writer: ByteWriter, request: Request, speaks: number): void;
+    read(reader: ByteReader): Received;
+  };
+  readonly response: {
+    write(writer: ByteWriter, response: Returned): void;
+    read(reader: ByteReader, request: NoInfer<Request>): Response;
+  };
+}
+
+/** Declares a request. Its readers throw `WireError` for malformed bytes. */
+export function defineRequest<Request, Response, Received, Returned>(
+  kind: number,
+  request: RequestSpec<Request, Response, Received, Returned>["request"],
+  response: RequestSpec<Request, Response, Received, Returned>["response"],
+  since = 0,
+): RequestSpec<Request, Response, Received, Returned> {
+  return { kind, since, request, response };
+}
+
+const ID = text(ID_BYTES_MAX);
+const VARINT: Format<number> = {
+  write: (writer, value) => writer.varint(value),
+  read: (reader) => reader.varint(),
+};
+const BRANCH: Format<number> = { ...VARINT, read: readBranch };
+/** Records to the end of the frame. The sender encodes them once for all peers, and the receiver merges them as it reads. */
+const RECORDS: Format<Uint8Array, ByteReader> = {
+  write: (writer, bytes) => writer.raw(bytes),
+  read: (reader) => reader,
+};
+export const DIGEST_LIST = list({ write: writeDigest, read: readDigest }, 8);
+const NAMED_LEAF: Format<NamedLeaf> = {
+  write(writer, { leaf, twigs, digests }) {
+    writer.varint(leaf);
+    writer.u16(twigs);
+    DIGEST_LIST.write(writer, digests);
+  },
+  read: (reader) => ({ leaf: readLeaf(reader), twigs: reader.u16(), digests: DIGEST_LIST.read(reader) }),
+};
+
+/** Stores records, and responds when they are stored. */
+export const ASK_KEEP = defineRequest(1, RECORDS, { write: () => {}, read: () => true });
+/** Returns the records of a group. */
+export const ASK_READ = defineRequest(2, pair(ID, text(KEY_BYTES_MAX)), {
+  write: writeRecords,
+  read: readRecords,
+});
+/** Returns a {@link Survey}. The request has the caller's own `hasAllMs` and, from `SINCE.stampInquiries` on, its clock. */
+export const ASK_SURVEY = defineRequest(
+  3,
+  {
+    write(writer, { hasAllMs, clockMs }: Pick<Survey, "hasAllMs" | "clockMs">, speaks) {
+      writer.varint(hasAllMs);
+      if (speaks >= SINCE.stampInquiries) writer.varint(clockMs);
+    },
+    read: (reader) => ({ hasAllMs: reader.varint(), clockMs: reader.remaining > 0 ? reader.varint() : null }),
+  },
+  { write: writeSurvey, read: readSurvey },
+);
+/** Returns the digests of a collection's branches, and which of them are whole. */
+export const ASK_BRANCHES = defineRequest(4, ID, { write: writeBranches, read: readBranches });
+/** Returns the digests of the leaves of each given branch. */
+export const ASK_LEAVES = defineRequest(5, pair(ID, list(BRANCH, 1, FANOUT)), childDigests(FANOUT));
+/** Returns the records that the caller lacks in some leaves, up to a given time of writing. The handler writes as many as fit. */
+export const ASK_RECORDS = defineRequest(6, pair(ID, pair(VARINT, list(NAMED_LEAF, 4))), {
+  write: (writer, write: (writer: ByteWriter) => void) => write(writer),
+  read: readLeafAnswers,
+});
+/** Returns the indexes of the given digests whose records are not in the branch. */
+export const ASK_LACKING = defineRequest(7, pair(ID, pair(BRANCH, DIGEST_LIST)), {
+  write(writer, indexes: readonly number[]) {
+    for (const index of indexes) writer.varint(index);
+  },
+  read: (reader) => readToEnd(reader, VARINT),
+});
+/** Returns the digests of the twigs of each given leaf. */
+export const ASK_TWIGS = defineRequest(
+  8,
+  pair(ID, list({ ...VARINT, read: readLeaf }, 1, LEAVES)),
+  childDigests(TWIGS),
+);
+// Kind 9 is `ASK_TAKE` in offers.ts.
+/** Returns the {@link HeldStamps} of some groups. */
+export const ASK_STAMPS = defineRequest(
+  10,
+  pair(ID, list(text(RECORD_KEY_BYTES_MAX), 1)),
+  { write: writeHeldStamps, read: (reader, [, groups]) => readHeldStamps(reader, groups.length) },
+  SINCE.stampInquiries,
+);
+/** Stores records as {@link ASK_KEEP} does, and returns a {@link WriteReport} for the collection. */
+export const ASK_WRITE = defineRequest(
+  11,
+  pair(ID, RECORDS),
+  { write: writeReport, read: readReport },
+  SINCE.optimisticWrites,
+);
+
+function text(bytesMax: number): Format<string> {
+  return { write: (writer, value) => writer.latin1(value), read: (reader) => reader.latin1(bytesMax) };
+}
+
+function pair<First, Written, Read>(
+  first: Format<First>,
+  second: Format<Written, Read>,
+): Format<readonly [First, Written], readonly [First, Read]> {
+  return {
+    write(writer, values) {
+      first.write(writer, values[0]);
+      second.write(writer, values[1]);
+    },
+    read: (reader) => [first.read(reader), second.read(reader)],
+  };
+}
+
+function list<Item>(item: Format<Item>, itemBytesMin: number, countMax?: number): Format<readonly Item[]> {
+  return {
+    write(writer, items) {
+      writer.varint(items.length);
+      for (const each of items) item.write(writer, each);
+    },
+    read: (reader) => Array.from({ length: reader.count(itemBytesMin, countMax) }, () => item.read(reader)),
+  };
+}
+
+/** A response with `count` digests for each requested range. */
+function childDigests(
+  count: number,
+): RequestSpec<
+  readonly [string, readonly number[]],
+  (readonly [range: number, digests: Uint32Array])[],
+  unknown,
+  Uint32Array[]
+>["response"] {
+  return {
+    write(writer, lists) {
+      for (const digests of lists) writeDigests(writer, digests);
+    },
+    read: (reader, [, ranges]) => ranges.map((range) => [range, readDigests(reader, count)]),
+  };
+}
+
+export function writeRecords(writer: ByteWriter, records: readonly KeyedRecord[]): void {
+  const all = new RecordWriter(writer);
+  for (const { id, key, record } of records) all.write(id, key, record);
+}
+
+function readRecords(reader: ByteReader): KeyedRecord[] {
+  return readToEnd(reader, new RecordReader(reader));
+}
+
+/** Reads items until the frame ends. */
+export function readToEnd<Item>(reader: ByteReader, item: Pick<Format<Item>, "read">): Item[] {
+  const items: Item[] = [];
+  while (reader.remaining > 0) items.push(item.read(reader));
+  return items;
+}
 
 /** Of a collection that is not there. */
 export const NO_DIGESTS = new RangeDigests();
@@ -84,6 +233,9 @@ export interface LeafParts {
   readonly twigs: number;
 }
 
+/** Parts of a leaf, with the digests of the records that the caller has in them. */
+export type NamedLeaf = LeafParts & { readonly digests: readonly Digest[] };
+
 export const ALL_TWIGS = 2 ** TWIGS - 1;
 
 export function isAmong(twigs: number, key: string): boolean {
@@ -105,37 +257,27 @@ export function digestNumber([first, second]: Digest): number {
   return first * 2 ** 21 + (second >>> 11);
 }
 
-export function writeDigest(writer: ByteWriter, [first, second]: Digest): void {
+function writeDigest(writer: ByteWriter, [first, second]: Digest): void {
   writer.u32(first);
   writer.u32(second);
 }
 
-export function readDigest(reader: ByteReader): Digest {
+function readDigest(reader: ByteReader): Digest {
   return [reader.u32(), reader.u32()];
 }
 
-/** Reads a count, and that many digests. */
-export function readDigestList(reader: ByteReader): readonly Digest[] {
-  return Array.from({ length: reader.count(8) }, () => readDigest(reader));
-}
-
-export function writeDigestList(writer: ByteWriter, digests: readonly Digest[]): void {
-  writer.varint(digests.length);
-  for (const digest of digests) writeDigest(writer, digest);
-}
-
-export function writeDigests(writer: ByteWriter, digests: Uint32Array): void {
+function writeDigests(writer: ByteWriter, digests: Uint32Array): void {
   for (const half of digests) writer.u32(half);
 }
 
 /** As many as a branch, or the root, has children, unless `count` says otherwise. */
-export function readDigests(reader: ByteReader, count = FANOUT): Uint32Array {
+function readDigests(reader: ByteReader, count = FANOUT): Uint32Array {
   const digests = new Uint32Array(2 * count);
   for (let half = 0; half < digests.length; half++) digests[half] = reader.u32();
   return digests;
 }
 
-export function writeSurvey(
+function writeSurvey(
   writer: ByteWriter,
   { clockMs, hasAllMs, floorMs, roots, syncedMs, latest }: Survey,
 ): void {
@@ -155,7 +297,7 @@ export function writeSurvey(
 }
 
 /** Throws `WireError`, as all that read here. */
-export function readSurvey(reader: ByteReader): Survey {
+function readSurvey(reader: ByteReader): Survey {
   const clockMs = reader.varint();
   const hasAllMs = reader.varint();
   const floorMs = reader.varint();
@@ -168,19 +310,7 @@ export function readSurvey(reader: ByteReader): Survey {
   return { clockMs, hasAllMs, floorMs, roots, syncedMs, latest };
 }
 
-export function writeStampsQuestion(writer: ByteWriter, id: string, groups: readonly string[]): void {
-  writer.u8(ASK_STAMPS);
-  writer.latin1(id);
-  writer.varint(groups.length);
-  for (const group of groups) writer.latin1(group);
-}
-
-/** Reads the groups, which follow the collection in the question. */
-export function readAskedGroups(reader: ByteReader): readonly string[] {
-  return Array.from({ length: reader.count(1) }, () => reader.latin1(RECORD_KEY_BYTES_MAX));
-}
-
-export function writeHeldStamps(writer: ByteWriter, held: HeldStamps): void {
+function writeHeldStamps(writer: ByteWriter, held: HeldStamps): void {
   writeReplicaTimes(writer, held);
   for (const { stamp, isWhole } of held.groups) {
     writer.bool(isWhole);
@@ -190,7 +320,7 @@ export function writeHeldStamps(writer: ByteWriter, held: HeldStamps): void {
 }
 
 /** `count`: the number of groups in the question. */
-export function readHeldStamps(reader: ByteReader, count: number): HeldStamps {
+function readHeldStamps(reader: ByteReader, count: number): HeldStamps {
   const { clockMs, horizonMs, latest } = readReplicaTimes(reader);
   const groups = Array.from({ length: count }, () => {
     const isWhole = reader.bool();
@@ -199,8 +329,7 @@ export function readHeldStamps(reader: ByteReader, count: number): HeldStamps {
   return { clockMs, horizonMs, latest, groups };
 }
 
-/** Encodes the response to {@link ASK_WRITE}. */
-export function writeReport(writer: ByteWriter, report: WriteReport): void {
+function writeReport(writer: ByteWriter, report: WriteReport): void {
   writeReplicaTimes(writer, report);
   writer.hex64(report.writer);
   writer.varint(report.conflicts.size);
@@ -210,8 +339,7 @@ export function writeReport(writer: ByteWriter, report: WriteReport): void {
   }
 }
 
-/** Decodes the response to {@link ASK_WRITE}. */
-export function readReport(reader: ByteReader): WriteReport {
+function readReport(reader: ByteReader): WriteReport {
   const { clockMs, horizonMs, latest } = readReplicaTimes(reader);
   const writer = reader.bootNonce();
   const conflicts = new Map<string, Stamp>();
@@ -255,12 +383,12 @@ export interface BranchesAnswer {
   readonly isWhole: readonly boolean[];
 }
 
-export function writeBranches(writer: ByteWriter, collection: Collection | undefined): void {
+function writeBranches(writer: ByteWriter, collection: Collection | undefined): void {
   writeDigests(writer, (collection?.digests ?? NO_DIGESTS).branches);
   for (let branch = 0; branch < FANOUT; branch++) writer.bool(collection?.isWhole(branch) ?? false);
 }
 
-export function readBranches(reader: ByteReader): BranchesAnswer {
+function readBranches(reader: ByteReader): BranchesAnswer {
   return { digests: readDigests(reader), isWhole: Array.from({ length: FANOUT }, () => reader.bool()) };
 }
 
@@ -269,21 +397,19 @@ export function readBranch(reader: ByteReader): number {
   return branch < FANOUT ? branch : reader.fail("unknown branch");
 }
 
-export function readLeaf(reader: ByteReader): number {
+function readLeaf(reader: ByteReader): number {
   const leaf = reader.varint();
   return leaf < LEAVES ? leaf : reader.fail("unknown leaf");
 }
 
-export function readLeafAnswers(reader: ByteReader): readonly LeafAnswer[] {
+function readLeafAnswers(reader: ByteReader): readonly LeafAnswer[] {
   const answers: LeafAnswer[] = [];
   const all = new RecordReader(reader);
   while (reader.bool()) {
     const records: KeyedRecord[] = [];
     while (reader.bool()) records.push(all.read());
     const isComplete = reader.bool();
-    const unknown = new Set<number>();
-    if (isComplete)
-      for (let left = reader.count(8); left > 0; left--) unknown.add(digestNumber(readDigest(reader)));
+    const unknown = new Set(isComplete ? DIGEST_LIST.read(reader).map(digestNumber) : []);
     answers.push({ records, isComplete, unknown });
   }
   return answers;

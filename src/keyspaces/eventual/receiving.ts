@@ -4,14 +4,13 @@
  */
 
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
-import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { isNewer } from "../crdt/lww-map.ts";
 import { type Digest, recordDigest } from "../crdt/range-digests.ts";
 import { type Collection, isStored } from "./collection.ts";
-import type { DeferredAnswer } from "./exchanges.ts";
+import type { Answer } from "./exchanges.ts";
 import type { Neighbourhood } from "./neighbourhood.ts";
-import { type Offer, type Receipt, writeReceipt } from "./offers.ts";
+import type { Offer, Receipt } from "./offers.ts";
 import { digestNumber } from "./questions.ts";
 import { RecordReader } from "./record-codec.ts";
 import type { KeyedRecord, Replica } from "./replica.ts";
@@ -53,29 +52,21 @@ export class Receiving {
     return ids;
   }
 
-  /** Responds with `write` once the collections `ids` are stored. Returns null if it has written to `answer` at once. */
-  confirm(
-    ids: ReadonlySet<string>,
-    answer: ByteWriter,
-    write: (answer: ByteWriter) => void,
-  ): DeferredAnswer | null {
+  /** Returns `response` once the collections `ids` are stored. */
+  confirm<Response>(ids: ReadonlySet<string>, response: Response): Answer<Response> {
     if (this.isSealed) return Promise.resolve(null);
     const writes = [...ids].flatMap((id) => this.#replica.keeping?.stored(id) ?? []);
-    if (writes.length === 0) {
-      write(answer);
-      return null;
-    }
+    if (writes.length === 0) return response;
     return Promise.all(writes).then(
-      () => write,
+      () => response,
       () => null,
     );
   }
 
   /** Handles `ASK_TAKE`. */
-  async take(offer: Offer): DeferredAnswer {
+  async take(offer: Offer): Promise<Receipt> {
     const taken = this.#take(offer);
-    const receipt = taken === REFUSED || (await this.whenStored(offer.id)) ? taken : FAILING;
-    return (answer: ByteWriter): void => writeReceipt(answer, receipt);
+    return taken === REFUSED || (await this.whenStored(offer.id)) ? taken : FAILING;
   }
 
   #take({ id, branch, isFarewell, syncedMs, settings, digests, records }: Offer): Receipt {

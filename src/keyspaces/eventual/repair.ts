@@ -5,12 +5,11 @@
  */
 
 import { backoffMs } from "../../foundation/base/backoff.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import { Fetching } from "./fetching.ts";
 import { HandOff } from "./hand-off.ts";
-import { ASK_SURVEY, readSurvey, type Survey } from "./questions.ts";
+import { ASK_SURVEY, type Survey } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
 
 /** So long it takes at most, from when they reach each other, until all replicas are equal. */
@@ -219,15 +218,7 @@ export class Repair {
     const clockMs = replica.clock.read(node.clock.wallMs());
     const hasAllMs = past.hasAllMs(clockMs);
     const { unverified } = replica;
-    const survey = await exchanges.ask(
-      peer,
-      (question, speaks) => {
-        question.u8(ASK_SURVEY);
-        question.varint(hasAllMs);
-        if (speaks >= SINCE.stampInquiries) question.varint(clockMs);
-      },
-      readSurvey,
-    );
+    const survey = await exchanges.ask(peer, ASK_SURVEY, { hasAllMs, clockMs });
     if (survey === null) return false;
     replica.checkFloor(survey.clockMs);
     this.#onSurvey(peer, survey);

@@ -318,3 +318,13 @@ const STAMP_BYTES = 100;
 export function recordBytes(key: string, value: string): number {
   return entryBytes(HEAP_COSTS, key, value.length, false) + STAMP_BYTES;
 }
+
+/** Returns the records that a collection has for `keys`, including tombstones. */
+export function recordsOf({ id, map }: Collection, keys: Iterable<string>): readonly KeyedRecord[] {
+  const records: KeyedRecord[] = [];
+  for (const key of keys) {
+    const record = map.get(key);
+    if (record !== undefined) records.push({ id, key, record });
+  }
+  return records;
+}

@@ -2,7 +2,6 @@
  * Tells the others of what was written here. All writes of a turn of the event loop travel together, and are confirmed together where somebody waits for
  * that. Who misses them fetches them later.
  */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Collection } from "./collection.ts";
@@ -10,7 +9,7 @@ import { type Consistency, type Demand, TooFewAnswersError } from "./consistency
 import { ANSWER_TIMEOUT_MS, type EventualPeers, type Exchanges } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
-import { ASK_KEEP, ASK_WRITE, readReport, type WriteReport } from "./questions.ts";
+import { ASK_KEEP, ASK_WRITE, type WriteReport } from "./questions.ts";
 import { Quota } from "./quota.ts";
 import { RecordWriter } from "./record-codec.ts";
 import type { KeyedRecord } from "./replica.ts";
@@ -191,28 +190,14 @@ export class Spreading {
     message: Uint8Array,
     timeoutMs: number,
     wasResent: boolean,
-  ): Promise<true | null> {
-    return this.#exchanges.ask(
-      peer,
-      (question) => {
-        question.u8(reportOn === null ? ASK_KEEP : ASK_WRITE);
-        if (reportOn !== null) question.latin1(reportOn.id);
-        question.raw(message);
-      },
-      (answer): true => {
-        if (reportOn === null) return true;
-        const report = readReport(answer);
-        this.#inquiries.reported(peer, reportOn, report);
-        received.push({
-          peer,
-          report,
-          wasResent,
-          revealsFastClock: this.#inquiries.knowsFastClock(reportOn),
-        });
-        return true;
-      },
-      { timeoutMs, needs: reportOn === null ? 0 : SINCE.optimisticWrites },
-    );
+  ): Promise<boolean | null> {
+    if (reportOn === null) return this.#exchanges.ask(peer, ASK_KEEP, message, { timeoutMs });
+    const use = (report: WriteReport): true => {
+      this.#inquiries.reported(peer, reportOn, report);
+      received.push({ peer, report, wasResent, revealsFastClock: this.#inquiries.knowsFastClock(reportOn) });
+      return true;
+    };
+    return this.#exchanges.ask(peer, ASK_WRITE, [reportOn.id, message], { timeoutMs, use });
   }
 }
 

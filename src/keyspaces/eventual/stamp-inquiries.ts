@@ -17,13 +17,7 @@ import { type Consistency, type Demand, TooFewAnswersError } from "./consistency
 import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
-import {
-  type HeldStamps,
-  type ReplicaTimes,
-  readHeldStamps,
-  type Survey,
-  writeStampsQuestion,
-} from "./questions.ts";
+import { ASK_STAMPS, type HeldStamps, type ReplicaTimes, type Survey } from "./questions.ts";
 import { Quota } from "./quota.ts";
 import type { RepairParts } from "./repair-parts.ts";
 
@@ -335,16 +329,9 @@ export class StampInquiries {
       inquiry.responded.push(peer);
       return;
     }
-    const options = { timeoutMs: Math.max(ANSWER_TIMEOUT_MS, waitMs), needs: SINCE.stampInquiries };
+    const options = { timeoutMs: Math.max(ANSWER_TIMEOUT_MS, waitMs) };
     const held =
-      speaks === null
-        ? null
-        : await exchanges.ask(
-            peer,
-            (question) => writeStampsQuestion(question, collection.id, groups),
-            (answer) => readHeldStamps(answer, groups.length),
-            options,
-          );
+      speaks === null ? null : await exchanges.ask(peer, ASK_STAMPS, [collection.id, groups], options);
     if (held === null) {
       this.#silent.add(peer);
       return;

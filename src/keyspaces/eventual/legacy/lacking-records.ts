@@ -1,9 +1,7 @@
 /** Hand-off from a peer of release 0.2.0. */
 
-import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Digest } from "../../crdt/range-digests.ts";
 import type { Collection } from "../collection.ts";
-import type { DeferredAnswer } from "../exchanges.ts";
 import { lackingOf, type Receiving } from "../receiving.ts";
 
 /** Handles `ASK_LACKING`. That request cannot be refused, so it gets no response if the records cannot be confirmed. */
@@ -12,11 +10,9 @@ export async function answerLacking(
   collection: Collection,
   branch: number,
   digests: readonly Digest[],
-): DeferredAnswer {
+): Promise<readonly number[] | null> {
   collection.pledge(branch);
   const lacking = lackingOf(collection, branch, digests);
   if (receiving.isSealed || !(await receiving.whenStored(collection.id))) return null;
-  return (answer: ByteWriter): void => {
-    for (const index of lacking) answer.varint(index);
-  };
+  return lacking;
 }

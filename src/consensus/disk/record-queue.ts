@@ -286,7 +286,7 @@ export class RecordQueue {
   }
 
   #pauseAfterAttempt(): Promise<void> {
-    return this.#pause(backoffMs(SPACE_POLL_MS, ATTEMPT_PAUSE_MS_MAX, this.#attempts++));
+    return this.#pause(backoffMs({ firstMs: SPACE_POLL_MS, maxMs: ATTEMPT_PAUSE_MS_MAX }, this.#attempts++));
   }
 
   /** Ends early when the queue is closed. */

@@ -13,8 +13,7 @@ import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import { findMember, type MemberIdentity } from "./cluster-map.ts";
 import type { ControlPlane } from "./control-plane.ts";
 
-const PAUSE_MIN_MS = 200;
-const PAUSE_MAX_MS = 5_000;
+const RETURN_BACKOFF = Object.freeze({ firstMs: 200, maxMs: 5_000 });
 
 export interface ReturningParts {
   readonly identity: () => MemberIdentity;
@@ -77,7 +76,7 @@ export class Returning {
       this.#asking = false;
     }
     if (this.#closed || this.done) return;
-    const pauseMs = backoffMs(PAUSE_MIN_MS, PAUSE_MAX_MS, this.#attempts++);
+    const pauseMs = backoffMs(RETURN_BACKOFF, this.#attempts++);
     const jitteredMs = pauseMs * (0.75 + this.#parts.random.nextFloat() / 2);
     this.#timer = this.#parts.clock.setTimer(jitteredMs, () => void this.#attempt());
   }

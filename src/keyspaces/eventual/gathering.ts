@@ -1,10 +1,8 @@
 /** Asks all who have something until enough of them have answered, or time is over. */
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Quota } from "./quota.ts";
-
-/** Who did not answer is asked again after this. */
-const RETRY_MS = 200;
 
 export interface GatheringOptions {
   readonly clock: Clock;
@@ -36,14 +34,14 @@ export async function gather({
     if (hasAnswered) quota.answer(peer);
     else {
       askReserves();
-      clock.setTimer(RETRY_MS, () => {
+      clock.setTimer(RETRY_MS.link, () => {
         if (!quota.isOver) void insist(peer);
       });
     }
   };
   const timer = clock.setTimer(timeoutMs, () => quota.end());
   const lateTimer =
-    reserves.length === 0 ? null : clock.setTimer(Math.min(RETRY_MS, timeoutMs / 2), askReserves);
+    reserves.length === 0 ? null : clock.setTimer(Math.min(RETRY_MS.link, timeoutMs / 2), askReserves);
   if (!quota.isOver) for (const peer of preferred) void insist(peer);
   const isEnough = await quota.over;
   timer.cancel();

@@ -3,6 +3,7 @@
  * changes of a turn of the event loop are written together, and while one batch is written the next one gathers. Changes that could not be
  * written stay queued, and are tried again.
  */
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
@@ -21,8 +22,6 @@ const FORMAT_SYNCED = 2;
 const SYNCED_KEY = Uint8Array.of(0);
 /** `Replica.syncedMs` is stored in this many steps per lifetime of a tombstone. */
 const SYNCED_STEPS = 24;
-/** The pause after a failed write. */
-const RETRY_MS = 1_000;
 /** Larger batches are written in several. */
 const CHANGES_AT_ONCE_MAX = 10_000;
 
@@ -211,7 +210,7 @@ export class Keeping implements ReplicaKeeper {
     this.#isFailing = true;
     this.#waiting = new Map([...changes, ...this.#waiting]);
     if (this.#isClosing) return;
-    this.#retry = this.#clock.setTimer(RETRY_MS, () => {
+    this.#retry = this.#clock.setTimer(RETRY_MS.outage, () => {
       this.#retry = null;
       void this.#write();
     });

@@ -4,7 +4,7 @@
  * when something was missed, for that may have come by a detour.
  */
 
-import { backoffMs } from "../../foundation/base/backoff.ts";
+import { backoffMs, RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import { Fetching } from "./fetching.ts";
@@ -18,9 +18,7 @@ export const REPAIR_INTERVAL_MS = 5_000;
 const REST_MS = 0.9 * REPAIR_INTERVAL_MS;
 /** What was written so shortly before is still on its way, and is no difference yet. */
 const ON_ITS_WAY_MS = 1_000;
-/** Who does not answer is asked again after this. */
-const RETRY_MS = 1_000;
-/** After this everybody is compared with once more, when something was missed; then after twice that, up to {@link RETRY_MS}. */
+/** After this everybody is compared with once more, when something was missed; then after twice that, up to {@link RETRY_MS.outage}. */
 const FOLLOW_UP_MS = 250;
 
 export class Repair {
@@ -77,14 +75,14 @@ export class Repair {
   /** Something may be missing here, or be in the wrong place: this replica is compared with all others soon. */
   suspect(): void {
     this.#isBehind = true;
-    this.#lookAfter(backoffMs(FOLLOW_UP_MS, RETRY_MS, this.#followUps));
+    this.#lookAfter(backoffMs({ firstMs: FOLLOW_UP_MS, maxMs: RETRY_MS.outage }, this.#followUps));
   }
 
   /** Something was written here that belongs elsewhere: whoever holds that has been told, and is asked soon whether it has arrived. */
   misplaced(): void {
     if (this.#isLeft) return;
     this.#isLeft = true;
-    this.#lookAfter(RETRY_MS);
+    this.#lookAfter(RETRY_MS.outage);
   }
 
   /** Compares this replica with all others; resolves to how many of them have answered. */
@@ -137,7 +135,7 @@ export class Repair {
     });
     this.#running.set(peer, fetch);
     // Its link may be down.
-    this.#lookAfter(RETRY_MS);
+    this.#lookAfter(RETRY_MS.outage);
     return fetch;
   }
 
@@ -147,7 +145,7 @@ export class Repair {
     const isBack = done && this.#silent.delete(peer);
     if (!done) this.#silent.add(peer);
     if (isBack || changes > this.#changes) this.suspect();
-    else if (!done) this.#lookAfter(RETRY_MS);
+    else if (!done) this.#lookAfter(RETRY_MS.outage);
     this.#changes = changes;
   }
 
@@ -170,7 +168,7 @@ export class Repair {
       node.redial(peer);
       void this.#compare(peer, 0);
     }
-    if (this.#running.size > 0) this.#lookAfter(RETRY_MS);
+    if (this.#running.size > 0) this.#lookAfter(RETRY_MS.outage);
     if (!this.#isBehind) {
       // As long as somebody does not answer there is no use in trying again.
       if (this.#isLeft && !living.some((peer) => this.#silent.has(peer))) void this.#handOver();
@@ -189,7 +187,7 @@ export class Repair {
     if (outcome === "done") this.#parts.replica.synced(Math.min(checkedMs, this.#checkedMs()));
     if (outcome !== "unfinished") return;
     this.#isLeft = true;
-    this.#lookAfter(RETRY_MS);
+    this.#lookAfter(RETRY_MS.outage);
   }
 
   /** The time before which all deletions have been applied to the branches that this replica owns; 0 if unknown. */

@@ -2,6 +2,7 @@
  * Tells the others of what was written here. All writes of a turn of the event loop travel together, and are confirmed together where somebody waits for
  * that. Who misses them fetches them later.
  */
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Collection } from "./collection.ts";
@@ -17,8 +18,6 @@ import type { StampInquiries } from "./stamp-inquiries.ts";
 
 /** A message of more is not added to. */
 const MESSAGE_BYTES_AIM = 128 * 1024;
-/** Who did not confirm is told again after this. */
-const RETRY_MS = 200;
 
 /** One holder's response to a message of optimistic writes. */
 export interface Confirmation {
@@ -176,7 +175,7 @@ export class Spreading {
     const insist = async (peer: NodeId, wasResent: boolean): Promise<void> => {
       if (await this.#request(peer, parcel, message, timeoutMs, wasResent)) confirmed(peer);
       else if (!isOver() && !this.#closed)
-        this.#node.clock.setTimer(RETRY_MS, () => {
+        this.#node.clock.setTimer(RETRY_MS.link, () => {
           if (!isOver() && !this.#closed) void insist(peer, true);
         });
     };

@@ -7,7 +7,7 @@
  */
 
 import { type AbortSignalLike, addAbortListener } from "../../foundation/base/abort-signal.ts";
-import { Backoff } from "../../foundation/base/backoff.ts";
+import { BACKOFF, Backoff } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
@@ -25,9 +25,6 @@ const OPEN_TIMEOUT_MS = 30_000;
 const READS_AT_ONCE = 200;
 /** A change without its value needs a read. The map is not live while that takes longer than this. */
 const READ_MS_MAX = 500;
-/** The pause before a new start doubles while starts keep failing. */
-const RESTART_MS_MIN = 50;
-const RESTART_MS_MAX = 2_000;
 
 /** Options of {@link Namespace.liveMap} and {@link CremaCache.liveMap}. */
 export interface LiveMapOptions {
@@ -230,7 +227,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
 
   async #follow(first: Promise<WatchChange | CremaError | null>): Promise<void> {
     let pending: typeof first | null = first;
-    const backoff = new Backoff(RESTART_MS_MIN, RESTART_MS_MAX);
+    const backoff = new Backoff(BACKOFF.stream);
     while (!this.#isClosed) {
       try {
         let change = await (pending ?? (await this.#start(true)).first);

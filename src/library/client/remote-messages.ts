@@ -3,6 +3,7 @@
  * ends, subscriptions continue on another member. A message that may have been sent is never sent again.
  */
 
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
@@ -36,7 +37,6 @@ import type { Topic } from "../../requests/pubsub/topic-table.ts";
 import type { MessageRoute } from "../api/message-api.ts";
 import type { SubscriptionReader } from "../api/subscription.ts";
 
-const RETRY_MS = 50;
 const PUBLICATIONS_MAX = 100_000;
 
 export interface RemoteMessagesDeps {
@@ -126,7 +126,7 @@ export class RemoteMessages implements MessageRoute {
       this.#unsent.delete(id);
     }
     if (this.#unsent.size === 0) return;
-    this.#retry ??= this.#deps.clock.setTimer(RETRY_MS, () => {
+    this.#retry ??= this.#deps.clock.setTimer(RETRY_MS.request, () => {
       this.#retry = null;
       this.flush();
     });

@@ -4,17 +4,15 @@
  */
 
 import { type AddressInfo, type ListenOptions, Server } from "node:net";
-import { Backoff } from "../../foundation/base/backoff.ts";
+import { BACKOFF, Backoff } from "../../foundation/base/backoff.ts";
 
 const SHORTAGES: ReadonlySet<unknown> = new Set(["EMFILE", "ENFILE", "ENOMEM", "ENOBUFS", "EAGAIN"]);
-const PAUSE_MS_MIN = 100;
-const PAUSE_MS_MAX = 5_000;
 
 export class Accepting {
   readonly #server: Server;
   readonly #options: ListenOptions;
   readonly #log: (message: string) => void;
-  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
+  readonly #backoff = new Backoff(BACKOFF.socket);
   #reason: string | undefined;
   #timer: NodeJS.Timeout | null = null;
   #ended = false;

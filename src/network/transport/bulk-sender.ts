@@ -36,6 +36,7 @@ import {
   FRAME_BULK_FINISH,
   FRAME_BULK_RESULT,
 } from "./format/frame-types.ts";
+import { redialDelayMs } from "./peer-link.ts";
 import type { PeerLinks } from "./peer-links.ts";
 import { SentWindow } from "./sent-window.ts";
 
@@ -335,7 +336,7 @@ export class BulkSender {
 
   #redialLater(): void {
     this.#state = "suspended";
-    const delayMs = this.#links.backoffMs(this.#redials++);
+    const delayMs = redialDelayMs(this.#links.options, this.#redials++, this.#links.random);
     this.#redialTimer = this.#links.clock.setTimer(delayMs, () => this.#connect());
   }
 

@@ -12,6 +12,7 @@ import type { Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial, Dialler } from "./dialler.ts";
 import type { LinkContext } from "./frame-stream.ts";
+import type { LinkOptions } from "./link-options.ts";
 
 /** A dial that took so long has lost a packet: machines of one region answer within milliseconds. */
 const STALE_DIAL_MS = 300;
@@ -227,7 +228,8 @@ export class PeerLink {
 
   #retryLater(error: CremaError | null): void {
     const reason = error ?? new CremaError("CREMA_UNREACHABLE", `node ${this.node} is unreachable`);
-    const timer = this.#context.clock.setTimer(this.#backoffMs(), () => {
+    const delayMs = redialDelayMs(this.#context.options, this.#failures, this.#random);
+    const timer = this.#context.clock.setTimer(delayMs, () => {
       this.#state = { type: "idle" };
       if (this.#wanted) this.#dial();
     });
@@ -236,16 +238,15 @@ export class PeerLink {
     this.#answer(null, reason);
   }
 
-  /** min(max, min * 2^failures), drawn from its upper half. */
-  #backoffMs(): number {
-    const { backoffMinMs, backoffMaxMs } = this.#context.options;
-    const ceilingMs = backoffMs(backoffMinMs, backoffMaxMs, this.#failures);
-    return ceilingMs * (0.5 + this.#random.nextFloat() / 2);
-  }
-
   #answer(channel: Channel | null, error: CremaError | null): void {
     const waiters = this.#waiters;
     this.#waiters = [];
     for (const waiter of waiters) waiter(channel, error);
   }
+}
+
+/** Returns the pause before dialling again after `failures` attempts: exponential, and drawn from the upper half. */
+export function redialDelayMs(options: LinkOptions, failures: number, random: Random): number {
+  const ceilingMs = backoffMs({ firstMs: options.backoffMinMs, maxMs: options.backoffMaxMs }, failures);
+  return ceilingMs * (0.5 + random.nextFloat() / 2);
 }

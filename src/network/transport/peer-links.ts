@@ -5,7 +5,6 @@
 
 import { type Address, formatAddress, sameAddress } from "../../foundation/base/address.ts";
 import { assert } from "../../foundation/base/assert.ts";
-import { backoffMs } from "../../foundation/base/backoff.ts";
 import { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
@@ -278,13 +277,6 @@ export class PeerLinks {
   /** Dials on behalf of calls and bulk streams. */
   dial(target: DialTarget, done: DialDone): Dial {
     return this.#dialler.dial(target, done);
-  }
-
-  /** How long to wait before dialling again after `failures` attempts: exponential, drawn from the upper half. */
-  backoffMs(failures: number): number {
-    const { backoffMinMs, backoffMaxMs } = this.options;
-    const ceilingMs = backoffMs(backoffMinMs, backoffMaxMs, failures);
-    return ceilingMs * (0.5 + this.random.nextFloat() / 2);
   }
 
   /** Who serves incoming channels of `purpose`. Once per purpose; without it they are refused. */

@@ -8,7 +8,7 @@ import { connect, isIP, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, type SecureContextOptions } from "node:tls";
 import { formatAddress } from "../../foundation/base/address.ts";
-import { Backoff } from "../../foundation/base/backoff.ts";
+import { BACKOFF, Backoff } from "../../foundation/base/backoff.ts";
 import type { Collector } from "../../foundation/config/export-options.ts";
 import type { AdminApi } from "../admin/admin-api.ts";
 import type { Logger } from "../redis/logger.ts";
@@ -16,7 +16,6 @@ import type { ExportAccess } from "./export-access.ts";
 import { jsonFrame, serveExport } from "./export-connection.ts";
 
 const CONNECT_MS_MAX = 5_000;
-const RETRY_MS = Object.freeze({ min: 100, max: 5_000 });
 /** How long a failure is reported. Retries fail more often than this, so an older failure means that another node has taken over. */
 const FAILURE_KEPT_MS = 20_000;
 
@@ -40,7 +39,7 @@ export interface PusherDeps {
 export class ExportPusher {
   readonly #deps: PusherDeps;
   readonly #closing = new AbortController();
-  readonly #backoff = new Backoff(RETRY_MS.min, RETRY_MS.max);
+  readonly #backoff = new Backoff(BACKOFF.socket);
   /** The last failure that was logged. It is not logged again until a connection has worked. */
   #lastFailure = "";
   #failedAtMs = 0;

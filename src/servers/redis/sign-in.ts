@@ -10,8 +10,7 @@ import type { Request } from "./request.ts";
 
 export const WRONG_PASSWORD = "WRONGPASS invalid username-password pair or user is disabled.";
 
-const DELAY_MS = 50;
-const DELAY_MS_MAX = 1_000;
+const PASSWORD_BACKOFF = Object.freeze({ firstMs: 50, maxMs: 1_000 });
 
 /** Goes on with `then` once the client of `request` is the user called `name`; refuses the request if `password` is not theirs. */
 export function signIn(request: Request, name: string, password: string, then: () => void): void {
@@ -33,7 +32,7 @@ export function signIn(request: Request, name: string, password: string, then: (
 
 /** How late a wrong password is answered, at every door. `before`: others in a row that came over the same connection. */
 export function wrongPasswordDelayMs(before: number): number {
-  return backoffMs(DELAY_MS, DELAY_MS_MAX, before);
+  return backoffMs(PASSWORD_BACKOFF, before);
 }
 
 /** Whether a password alone means nothing, because none is set for who gives no name. */

@@ -20,8 +20,7 @@ import { WriterCalls, type WriterRequest, type WriterResponse } from "./writer-c
 
 const TICK_MS = 100;
 const POLL_MS = 5_000;
-const RETRY_MS_MIN = 500;
-const RETRY_MS_MAX = 30_000;
+const BACKUP_BACKOFF = Object.freeze({ firstMs: 500, maxMs: 30_000 });
 const STATUS_CALL_MS = 800;
 const FULL_CALL_MS = 3_600_000;
 const RELEASE_MS = 2_000;
@@ -43,7 +42,7 @@ export class AutomaticBackups {
   #isReleased = false;
   #dueAtMs = 0;
   #polledAtMs = 0;
-  readonly #backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
+  readonly #backoff = new Backoff(BACKUP_BACKOFF);
   #restoreFailure: string | null = null;
 
   constructor(node: FoundingNode, calls: Rpc, stores: BackupStores) {
@@ -202,7 +201,7 @@ export class AutomaticBackups {
     work
       .run()
       .catch((error: unknown) => {
-        if (node.clock.nowMs() - startedAtMs > RETRY_MS_MAX) this.#backoff.reset();
+        if (node.clock.nowMs() - startedAtMs > BACKUP_BACKOFF.maxMs) this.#backoff.reset();
         if (this.#task === task) this.#retryLater(what, error);
       })
       .finally(() => {

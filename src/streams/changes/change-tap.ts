@@ -2,6 +2,7 @@
  * Every change of the whole cluster, for those who tell clients of this node about them. The shards are followed once for all listeners, and only
  * while there are any. Where the flow breaks, listeners are told that they missed something, and again when it goes on.
  */
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
@@ -13,8 +14,6 @@ import type { ChangeFlow, ChangeSink, Watches } from "./watches.ts";
 
 export type { Change } from "../../storage/shard/change.ts";
 
-/** How often it is tried again where nothing flows. */
-const RETRY_MS = 200;
 /** How long somebody waits for changes that he knows of. */
 export const CATCH_UP_MS = 1_000;
 
@@ -187,7 +186,7 @@ export class ChangeTap implements ChangeApi, ChangeSink {
 
   #retryLater(): void {
     if (this.#closed || this.#listeners.size === 0) return;
-    this.#retryTimer ??= this.#clock.setTimer(RETRY_MS, () => {
+    this.#retryTimer ??= this.#clock.setTimer(RETRY_MS.link, () => {
       this.#retryTimer = null;
       if (this.#listeners.size > 0 && this.#flow === null) this.#open();
     });

@@ -5,15 +5,13 @@
  * A link is ordered, and gets the whole set before a subscription that uses it. A source that takes over a shard therefore replays the
  * changes of all prefixes.
  */
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import { OP_ADD_PREFIX, OP_CANCEL } from "./watch-frames.ts";
-
-/** Prefixes that a link or a node could not take are sent again after this time. */
-const RESEND_MS = 200;
 
 export interface PrefixListener {
   /** The prefix, as a binary string. */
@@ -101,7 +99,7 @@ export class PrefixSet {
   }
 
   #resendLater(): void {
-    this.#resendTimer ??= this.#deps.clock.setTimer(RESEND_MS, () => {
+    this.#resendTimer ??= this.#deps.clock.setTimer(RETRY_MS.link, () => {
       this.#resendTimer = null;
       this.#flush();
     });

@@ -6,7 +6,7 @@
  */
 
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
-import { backoffMs } from "../../../foundation/base/backoff.ts";
+import { BACKOFF, backoffMs } from "../../../foundation/base/backoff.ts";
 import { type ClusterId, randomClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
@@ -42,8 +42,6 @@ export type {
 const MET_MAX = 8;
 /** Questions of one kind under way to one address. More are not asked: the driver ends every call in bounded time. */
 const OPEN_CALLS_MAX = 16;
-const JOIN_PAUSE_MIN_MS = 250;
-const JOIN_PAUSE_MAX_MS = 5_000;
 
 export interface FoundingStart {
   readonly self: MemberIdentity;
@@ -290,7 +288,7 @@ export class Founding {
     if (this.#phase !== "joining") return;
     this.#phase = "probing";
     this.#announced = null;
-    const pauseMs = backoffMs(JOIN_PAUSE_MIN_MS, JOIN_PAUSE_MAX_MS, this.#joinsTried - 1);
+    const pauseMs = backoffMs(BACKOFF.cluster, this.#joinsTried - 1);
     this.#joinAtMs = nowMs + Math.ceil(pauseMs * (0.75 + this.#random.nextFloat() / 2));
     this.#reports.waiting(`a cluster was found but has not admitted this node yet: ${reason}`);
     this.advance(nowMs);
@@ -416,7 +414,7 @@ export class Founding {
     const chosen = candidates[this.#joinsTried % candidates.length];
     if (chosen === undefined) {
       this.#announced = null;
-      this.#joinAtMs = nowMs + JOIN_PAUSE_MIN_MS;
+      this.#joinAtMs = nowMs + BACKOFF.cluster.firstMs;
       return;
     }
     this.#joinsTried++;

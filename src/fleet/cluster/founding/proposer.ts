@@ -42,8 +42,7 @@ const RANK_DELAY_MS = 150;
 const RANK_JITTER_MS = 50;
 /** Another proposer has this long, and up to twice as long, before this node proposes against it. */
 const HOLD_BACK_MS = 500;
-const BACKOFF_MS = 200;
-const BACKOFF_MS_MAX = 1_600;
+const BALLOT_BACKOFF = Object.freeze({ firstMs: 200, maxMs: 1_600 });
 
 export interface FoundingProposerParts {
   readonly self: MemberIdentity;
@@ -337,7 +336,7 @@ export class FoundingProposer {
   #lose(nowMs: number): void {
     this.stop();
     const { random } = this.#parts;
-    const pauseMs = backoffMs(BACKOFF_MS, BACKOFF_MS_MAX, this.#lostBallots);
+    const pauseMs = backoffMs(BALLOT_BACKOFF, this.#lostBallots);
     this.#lostBallots++;
     this.#holdUntilMs = Math.max(this.#holdUntilMs, nowMs + pauseMs + random.nextBelow(pauseMs));
   }

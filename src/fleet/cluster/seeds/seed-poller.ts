@@ -183,7 +183,10 @@ export class SeedPoller {
     if (this.#isClosed || this.#pace === "off") return;
     const pace = clock.nowMs() < this.#fastUntilMs ? "fast" : this.#pace;
     const intervalMs = each.provider.intervalMs ?? INTERVAL_MS[pace];
-    const meanMs = backoffMs(intervalMs, BACKOFF_INTERVALS_MAX * intervalMs, each.failures);
+    const meanMs = backoffMs(
+      { firstMs: intervalMs, maxMs: BACKOFF_INTERVALS_MAX * intervalMs },
+      each.failures,
+    );
     const pauseMs = meanMs * (1 - JITTER + 2 * JITTER * random.nextFloat());
     each.timer = clock.setTimer(Math.max(0, each.endedAtMs + pauseMs - clock.nowMs()), () =>
       this.#begin(each),

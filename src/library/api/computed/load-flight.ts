@@ -15,8 +15,7 @@ import { LoadGuard, ValueKeys } from "./load-guard.ts";
 import { loadTimedOut } from "./load-wait.ts";
 
 /** A flight that waits for another program reads again after this long, and then less and less often. */
-const POLL_MS_MIN = 10;
-const POLL_MS_MAX = 100;
+const POLL_BACKOFF = Object.freeze({ firstMs: 10, maxMs: 100 });
 
 interface Result<Value> {
   readonly content: Content<Value>;
@@ -107,7 +106,7 @@ export class LoadFlight<Value> {
         isLeased = guard !== null;
       } else {
         batch.skip(this.#place.name);
-        await sleep(requests.source.clock, backoffMs(POLL_MS_MIN, POLL_MS_MAX, polls++));
+        await sleep(requests.source.clock, backoffMs(POLL_BACKOFF, polls++));
         isLeased &&= await lease.isTaken();
       }
       this.#abandon.signal.throwIfAborted();

@@ -5,6 +5,7 @@
  */
 
 import { nameArgument } from "../../../foundation/base/arguments.ts";
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import {
   guardedKeyOf,
@@ -31,7 +32,6 @@ import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 
 /** Keys that are removed in one transaction. */
 const AT_ONCE = 100;
-const BUSY_RETRY_MS = 50;
 /** The clock of a shard may run faster than that of a program by this factor. */
 const CLOCK_RATE_MAX = 1.0025;
 
@@ -192,7 +192,7 @@ async function scanRecord(
     } catch (error) {
       if (!(error instanceof CremaError) || error.code !== "CREMA_BUSY" || clock.nowMs() >= deadlineMs)
         throw error;
-      await sleep(clock, BUSY_RETRY_MS);
+      await sleep(clock, RETRY_MS.request);
     }
   }
 }

@@ -57,7 +57,9 @@ export async function takeKeyLock(
       const lease = await takeOne(source, isFirst ? await freeOf(source, keys) : [], ttlMs);
       if (lease !== null || !wait.waits) return lease;
       wait.foundTaken();
-      await wait.pause(backoffMs(POLL_MS_MIN, isFirst ? POLL_FIRST_MS_MAX : POLL_MS_MAX, polls));
+      await wait.pause(
+        backoffMs({ firstMs: POLL_MS_MIN, maxMs: isFirst ? POLL_FIRST_MS_MAX : POLL_MS_MAX }, polls),
+      );
     }
   } finally {
     await line?.leave();

@@ -4,6 +4,7 @@
  * A lease is counted from the local time at which a request was sent that precedes its start on the shard: the first request of the ticket,
  * or a renewal. So it ends here first, without comparing clocks.
  */
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { faultError } from "../../../requests/contracts/promised-reply.ts";
@@ -18,7 +19,6 @@ import { CERTAIN_SHARE, type Grant, type LockTerms, type LockWait, unconfirmed }
 const USABLE_SHARE = 2 / 3;
 /** The maximum renewals of a new grant. If round trips take most of the TTL, more would only keep the lock from other waiters. */
 const GRANT_RENEWALS_MAX = 3;
-const RETRY_MS = 100;
 
 type Status = readonly [place: number, token: number, isOffer: number];
 
@@ -117,7 +117,7 @@ export class LockTicket implements Grant, TicketListener {
         if (!(error instanceof CremaError) || wait.reason !== null || this.#place === 0 || !wait.waits)
           throw error;
         if (error.code === "CREMA_NOT_ALLOWED") throw error;
-        await wait.pause(RETRY_MS);
+        await wait.pause(RETRY_MS.urgent);
       }
     }
   }
@@ -188,7 +188,7 @@ export class LockTicket implements Grant, TicketListener {
     const { clock, router } = this.#source;
     this.#channel.delete(this.#id);
     for (const untilMs = clock.nowMs() + this.#ttlMs; clock.nowMs() < untilMs; ) {
-      await router.locks.pause(RETRY_MS);
+      await router.locks.pause(RETRY_MS.urgent);
       if (router.locks.isClosed) return;
       try {
         await this.#release();

@@ -1,11 +1,10 @@
 /** Renews a lease until its holder ends it, and reports its loss by a local timer: before anybody else can hold it, whatever the network does. */
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 
 /** Renewals within one time to live. */
 const RENEWALS = 3;
-/** After a renewal has failed. */
-const RETRY_MS = 100;
 /** The loss is reported this much before the lease ends, because timers are late on a busy machine. */
 const NOTICE_SHARE = 0.1;
 const NOTICE_MS_MAX = 500;
@@ -68,7 +67,7 @@ export class Renewal {
       if (!(error instanceof CremaError)) throw error;
       if (this.#ended) return;
       if (error.code === "CREMA_CLOSED") this.#lose();
-      else this.#renewIn(Math.min(RETRY_MS, this.#ttlMs * NOTICE_SHARE));
+      else this.#renewIn(Math.min(RETRY_MS.urgent, this.#ttlMs * NOTICE_SHARE));
       return;
     }
     if (this.#ended) return;

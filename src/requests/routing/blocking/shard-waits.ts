@@ -5,6 +5,7 @@
  * News is only a hint. A command in the session of this node ends the waiting and brings the answer, so that happens once, whatever becomes of leaders.
  */
 
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
@@ -29,8 +30,6 @@ import { RepeatedPolls } from "./repeated-polls.ts";
 import { Timeouts } from "./timeouts.ts";
 import { UndoQueue } from "./undo-queue.ts";
 
-/** After a question that nobody took. */
-const RETRY_MS = 50;
 /** Tickets begin at 1, so ending this one has no effect. An empty list would end all calls of this process. */
 const UNUSED_TICKET = 0;
 /** A leader answers within a second. */
@@ -334,7 +333,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   }
 
   onAttemptFailed(request: PendingRequest): void {
-    if (request === this.#question) this.#askAgain(RETRY_MS);
+    if (request === this.#question) this.#askAgain(RETRY_MS.request);
   }
 
   /** Ends calls whose callers are gone. The shard puts back what it took for them. */
@@ -442,7 +441,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
       return;
     }
     const channel = leader === null ? null : this.#node.channel(leader);
-    if (channel === null || !forwarding.send(channel, request, this)) this.#askAgain(RETRY_MS);
+    if (channel === null || !forwarding.send(channel, request, this)) this.#askAgain(RETRY_MS.request);
   }
 
   /** @see NewsWanted.oldest */
@@ -455,7 +454,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   /** Forgets the question that is under way after `delayMs`, or at once if that is short, and then asks anew. */
   #askAgain(delayMs: number): void {
     this.#timer?.cancel();
-    if (delayMs === RETRY_MS) this.#tries++;
+    if (delayMs === RETRY_MS.request) this.#tries++;
     this.#timer = this.clock.setTimer(delayMs, () => {
       this.#question = null;
       this.#ask();

@@ -2,14 +2,13 @@
  * Commands that put back the elements that were popped for a caller that has left. They have no deadline, so they keep their
  * place ahead of later commands through any outage, and are sent again if the shard refuses them for lack of capacity.
  */
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { ErrorReply } from "../../../storage/shard/reply.ts";
 import { faultError } from "../../contracts/promised-reply.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
-
-const RETRY_MS = 1_000;
 
 export class UndoQueue {
   readonly #shard: ShardId;
@@ -51,7 +50,7 @@ export class UndoQueue {
   }
 
   #retryLater(command: LogOp, done: () => void): void {
-    const timer = this.#clock.setTimer(RETRY_MS, () => {
+    const timer = this.#clock.setTimer(RETRY_MS.outage, () => {
       this.#retries.delete(timer);
       this.send(command, done);
     });

@@ -2,6 +2,7 @@
  * Delivers grants to the lock tickets of this process on one shard. While any ticket waits, one `lock-news` query is open at the leader,
  * which answers as soon as an entry grants one. The query bypasses the request lane, where a late answer would mean a dead leader.
  */
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { type BootNonce, groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
@@ -12,8 +13,6 @@ import type { RequestEncoder } from "../forwarding.ts";
 import type { LaneDeps } from "../lane-deps.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
 
-/** The delay before a query that no leader accepted is retried. */
-const RETRY_MS = 50;
 /** The timeout of a query. A leader responds within 1.1 s. */
 const QUERY_TIMEOUT_MS = 1_500;
 const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
@@ -117,7 +116,7 @@ export class LockGrantPoller implements RequestOwner, RequestEncoder {
     if (request !== this.#openQuery) return;
     this.#failures++;
     if (this.#locks.isMerged()) this.dropAll();
-    else this.#pollAgainIn(RETRY_MS);
+    else this.#pollAgainIn(RETRY_MS.request);
   }
 
   /** Notifies all waiting tickets that they must be sent again. The shard drops all waiters of an owner together. */

@@ -36,7 +36,7 @@ import { mergingSinks, spreadJob } from "./spread-requests.ts";
 
 const CONFIRMATION_TIMEOUT_MS = 5_000;
 /** The backoff between two polls of a shard that has not split or merged yet. */
-const PAUSE_MS = Object.freeze({ first: 2, max: 100 });
+const POLL_BACKOFF = Object.freeze({ firstMs: 2, maxMs: 100 });
 
 export interface HandoverDeps {
   readonly clock: Clock;
@@ -362,7 +362,7 @@ export class Handover {
   }
 
   /** Sends the layout version to the shard of `lane` repeatedly, until the shard has reached that version. */
-  #confirm(lane: ShardLane, backoff = new Backoff(PAUSE_MS.first, PAUSE_MS.max)): void {
+  #confirm(lane: ShardLane, backoff = new Backoff(POLL_BACKOFF)): void {
     const { clock, layout } = this.#deps;
     const { shard } = lane;
     if (this.#confirming.has(shard)) return;

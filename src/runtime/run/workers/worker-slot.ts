@@ -4,8 +4,7 @@ import { Backoff } from "../../../foundation/base/backoff.ts";
 import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
 import type { Launch, MachineState, ToParent, ToWorker, WorkerState } from "./messages.ts";
 
-const PAUSE_MS_MIN = 100;
-const PAUSE_MS_MAX = 30_000;
+const RESTART_BACKOFF = Object.freeze({ firstMs: 100, maxMs: 30_000 });
 /** After a process has run this long, the next pause is the shortest again. */
 const STABLE_MS = 60_000;
 /** A worker is killed after this silence, which far exceeds any GC pause. A hung one blocks its connections and unreplicated shards. */
@@ -59,7 +58,7 @@ export class WorkerSlot {
   hasLeft = false;
   #run: Run | null = null;
   #pause: NodeJS.Timeout | null = null;
-  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
+  readonly #backoff = new Backoff(RESTART_BACKOFF);
 
   constructor(number: number, hasData: boolean) {
     this.number = number;

@@ -32,7 +32,7 @@ export interface ArchiverDeps {
 }
 
 /** The backoff between sessions. Each session renews the lease, so the maximum is well below the lease's duration. */
-const RETRY_MS = Object.freeze({ min: 250, max: 4_000 });
+const RETRY = Object.freeze({ firstMs: 250, maxMs: 4_000 });
 /** The retry interval after {@link LocationRefused}. A retry only checks whether an operator has emptied the location. */
 const REFUSED_RETRY_MS = 40_000;
 /** The longest pause between two rounds of pruning: `busy` after a full backup or a failure, and `idle` otherwise. */
@@ -126,7 +126,7 @@ export class Archiver {
 
   async #keepWriting(): Promise<void> {
     const { node, health, ownership } = this.#deps;
-    const backoff = new Backoff(RETRY_MS.min, RETRY_MS.max);
+    const backoff = new Backoff(RETRY);
     while (!this.#isClosed) {
       const session = new ArchiveSession(this.#deps);
       const startedAtMs = node.clock.nowMs();
@@ -138,13 +138,13 @@ export class Archiver {
       this.isRefused = error instanceof LocationRefused;
       // The latest backup is another cluster's.
       if (this.isRefused && !ownership.isAdmitted) health.asOfMs = null;
-      if ((health.asOfMs ?? startedAtMs) > startedAtMs + RETRY_MS.max) backoff.reset();
+      if ((health.asOfMs ?? startedAtMs) > startedAtMs + RETRY.maxMs) backoff.reset();
       const retryMs = backoff.next();
       this.#isUrgent = false;
-      await node.waitFor(() => this.#isClosed, RETRY_MS.min);
+      await node.waitFor(() => this.#isClosed, RETRY.firstMs);
       const pauseMs =
-        this.isRefused && !ownership.isAdmitted && retryMs === RETRY_MS.max ? REFUSED_RETRY_MS : retryMs;
-      await node.waitFor(() => this.#isClosed || this.#isUrgent, pauseMs - RETRY_MS.min);
+        this.isRefused && !ownership.isAdmitted && retryMs === RETRY.maxMs ? REFUSED_RETRY_MS : retryMs;
+      await node.waitFor(() => this.#isClosed || this.#isUrgent, pauseMs - RETRY.firstMs);
     }
   }
 

@@ -16,7 +16,7 @@ import {
   restoreSetting,
 } from "../../../fleet/cluster/settings/restore-state.ts";
 import type { SharedSettings } from "../../../fleet/cluster/settings/shared-settings.ts";
-import { Backoff } from "../../../foundation/base/backoff.ts";
+import { BACKOFF, Backoff } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
@@ -33,8 +33,6 @@ import { PARTIAL_ADVICE } from "./state-load.ts";
 import { repairTags } from "./tag-repair.ts";
 
 const TICK_MS = 50;
-const RETRY_MS_MIN = 250;
-const RETRY_MS_MAX = 5_000;
 /** Shards that have a leader wait this long for the others, so that the backup is read once for all. */
 const LEADERS_WAIT_MS = 3_000;
 /** Shards with a surviving replica wait this long for a backup that cannot be read. */
@@ -49,7 +47,7 @@ export class Repairs implements RestoreApi {
   #sinceMs = 0;
   #recoveredCount = 0;
   #dueAtMs = 0;
-  readonly #backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
+  readonly #backoff = new Backoff(BACKOFF.cluster);
   #isAccepting = false;
 
   constructor(node: RestoringNode, stores: BackupStores) {

@@ -3,6 +3,7 @@
  * Every write can be repeated, so it is retried after any transient failure, even one that may have been applied.
  */
 
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { firstRelease, SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
@@ -19,7 +20,6 @@ const IN_FLIGHT_MAX = 2_048;
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 /** The pieces of a long string are written one after the other, so they are joined up to this size. */
 const STRING_PIECE_BYTES_MAX = 512 * 1024;
-const RETRY_MS = 50;
 /** How long a request is retried, busy shards and elections included. */
 export const RETRY_TIMEOUT_MS = 30_000;
 /** Matches the error reply for a library or function whose name is taken. */
@@ -120,7 +120,7 @@ export async function retried(target: RestoreTarget, start: (sink: ReplySink) =>
     } catch (error) {
       const isTransient = error instanceof CremaError && (error.retryable || error.ambiguous);
       if (!isTransient || target.nowMs() >= deadlineMs) throw error;
-      await target.sleep(error.retryAfterMs ?? RETRY_MS);
+      await target.sleep(error.retryAfterMs ?? RETRY_MS.request);
     }
   }
 }

@@ -3,10 +3,11 @@
  * They give cuts and heartbeats, keep the shards recording, and show which pieces of transactions will never arrive.
  */
 
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import { childrenOf, countAtBirth, isHeldBy, rootCountOf } from "../../../foundation/sharding/shard-tree.ts";
 import { type Barrier, readResponses } from "./protocol.ts";
-import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
+import { FAILED, type StreamSession } from "./stream-session.ts";
 
 /** While some shard has no leader, the others are asked again after this time, so that they go on recording. */
 const ROUND_MS_MAX = 2_000;
@@ -64,7 +65,7 @@ export async function askBarriers(
     });
     await Promise.all(asked);
     if (left.size === 0) return true;
-    if (included.size === includedBefore) await session.sleep(RETRY_MS);
+    if (included.size === includedBefore) await session.sleep(RETRY_MS.request);
     if (session.isClosed || clock.nowMs() > deadlineMs) return false;
   }
 }

@@ -1,5 +1,6 @@
 /** Reads the snapshots of shards into the merger, a few at a time, and only as fast as the consumer takes them. */
 import { isBytes } from "../../../foundation/base/arguments.ts";
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { FRAME_KINDS, FrameSplitter } from "../format/change-frame.ts";
@@ -7,7 +8,7 @@ import { type Mark, readEntryFrame } from "../format/entry-frame.ts";
 import type { Merger } from "./merger.ts";
 import { type Barrier, readResponses } from "./protocol.ts";
 import type { GapReason } from "./stream-batch.ts";
-import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
+import { FAILED, type StreamSession } from "./stream-session.ts";
 
 const CONCURRENT_LOADS_MAX = 3;
 const QUEUE_BYTES_MAX = 2 * 1024 * 1024;
@@ -65,7 +66,7 @@ export class ShardLoader {
       if (session.isClosed) break;
       this.#waiting.delete(load);
       if (!this.#isWanted(load) || (await this.#transfer(load))) continue;
-      await session.sleep(RETRY_MS);
+      await session.sleep(RETRY_MS.request);
       // Retry after the other shards, which may have a leader.
       this.#waiting.add(load);
     }

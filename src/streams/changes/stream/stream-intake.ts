@@ -1,5 +1,6 @@
 /** Fills a consumer's merger with entries, snapshots and barriers, and handles gaps. */
 
+import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
@@ -14,7 +15,7 @@ import { ShardLoader } from "./shard-loader.ts";
 import { ShardReaders } from "./shard-readers.ts";
 import type { EntryPart, GapReason } from "./stream-batch.ts";
 import type { StreamOptions } from "./stream-options.ts";
-import { RETRY_MS, type StreamSession } from "./stream-session.ts";
+import type { StreamSession } from "./stream-session.ts";
 
 /** Under load, a node is read at most this often; less often if batches may wait anyway. */
 const READ_INTERVAL_MS = Object.freeze({ min: 8, max: 100 });
@@ -238,7 +239,7 @@ export class StreamIntake {
     });
     if (this.#session.isClosed) return;
     if (isComplete && this.gap === null) this.cuts.add(round);
-    const restMs = this.cuts.isSettling ? RETRY_MS : this.#options.heartbeatMs;
+    const restMs = this.cuts.isSettling ? RETRY_MS.request : this.#options.heartbeatMs;
     this.#scheduleRound(this.#isRoundWanted || !isComplete ? 0 : restMs);
     this.#readers.dispatch();
     this.#onInput();

@@ -7,8 +7,6 @@ import type { RequestBody } from "./protocol.ts";
 
 /** The timeout of a request. It is longer than a node waits for a barrier. */
 const REQUEST_TIMEOUT_MS = 8_000;
-/** The delay before a failed request is retried. */
-export const RETRY_MS = 50;
 
 /** The result of a request that failed and may be repeated. */
 export const FAILED = Symbol("failed");

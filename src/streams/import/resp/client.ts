@@ -1,7 +1,7 @@
 /** A client that repeats work on a new connection, trying each address of a server in turn. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { Backoff } from "../../../foundation/base/backoff.ts";
+import { BACKOFF, Backoff } from "../../../foundation/base/backoff.ts";
 import { ImportFailed, Refused, Unavailable } from "../failures.ts";
 import { type Command, Connection } from "./connection.ts";
 import type { Endpoint } from "./endpoint.ts";
@@ -16,14 +16,12 @@ export interface Session {
 }
 
 const OUTAGE_MS_MAX = 300_000;
-const PAUSE_MS_MIN = 50;
-const PAUSE_MS_MAX = 2_000;
 const SCAN_COUNT = "1000";
 
 /** The pauses between the attempts during one outage. */
 export class Outage {
   readonly #startedAtMs = performance.now();
-  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
+  readonly #backoff = new Backoff(BACKOFF.stream);
 
   /** Waits before the next attempt. Throws instead if `error` is not transient, or the outage has lasted too long. */
   async waitToRetry(error: unknown, { signal }: Session): Promise<void> {

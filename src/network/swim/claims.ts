@@ -5,9 +5,9 @@
  */
 import { sameAddress } from "../../foundation/base/address.ts";
 import { unreachable } from "../../foundation/base/assert.ts";
+import { EventThrottle } from "../../foundation/base/event-throttle.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { SwimCounters } from "./counters.ts";
-import { EventThrottle } from "./event-throttle.ts";
 import {
   INCARNATION_JUMP_MAX,
   isLiving,

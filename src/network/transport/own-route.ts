@@ -6,6 +6,7 @@
  * itself for its own seed.
  */
 import { type Address, isWildcardHost } from "../../foundation/base/address.ts";
+import { EventThrottle } from "../../foundation/base/event-throttle.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { WorkerContext } from "../../foundation/ports/worker.ts";
 import { FallbackConnection } from "./fallback-connection.ts";
@@ -26,7 +27,7 @@ export class OwnRoute {
   readonly #deps: OwnRouteDeps;
   /** The addresses behind the advertised host, if that is a name. */
   #resolved: readonly string[] = [];
-  #resolvedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #lookups = new EventThrottle(RESOLVE_EVERY_MS);
 
   constructor(deps: OwnRouteDeps) {
     this.#deps = deps;
@@ -85,8 +86,7 @@ export class OwnRoute {
    */
   #resolve(): void {
     const { clock, resolver, advertised } = this.#deps;
-    if (clock.nowMs() - this.#resolvedAtMs < RESOLVE_EVERY_MS) return;
-    this.#resolvedAtMs = clock.nowMs();
+    if (!this.#lookups.allow(clock.nowMs())) return;
     void resolver.resolve(advertised).then((found) => {
       const hosts = found.map(({ host }) => host);
       const families = new Set(hosts.map((host) => host.includes(":")));

@@ -1,6 +1,7 @@
 /**
  * The secret of this node's cluster as it is now. It may change while the node runs.
  */
+import { EventThrottle } from "../../../foundation/base/event-throttle.ts";
 import { KeyRing } from "./key-ring.ts";
 
 export type SecretLog = (level: "info" | "warn", message: string) => void;
@@ -56,7 +57,7 @@ const PERIOD_MS = 10_000;
 
 class Strangers {
   readonly #log: (message: string) => void;
-  #toldAtMs = Number.NEGATIVE_INFINITY;
+  readonly #throttle = new EventThrottle(PERIOD_MS);
   #untold = 0;
   /** All, since the node started. */
   count = 0;
@@ -68,13 +69,11 @@ class Strangers {
   /** `host` was refused, `why` in words that follow "refused". */
   refused(host: string, why: string): void {
     this.count++;
-    const nowMs = performance.now();
-    if (nowMs - this.#toldAtMs < PERIOD_MS) {
+    if (!this.#throttle.allow(performance.now())) {
       this.#untold++;
       return;
     }
     const others = this.#untold === 0 ? "" : `; ${this.#untold} more were refused since the last message`;
-    this.#toldAtMs = nowMs;
     this.#untold = 0;
     this.#log(`refused ${host}: ${why}${others}`);
   }

@@ -13,7 +13,7 @@ export class EventThrottle {
   }
 
   /** Whether an event about `subject` may be reported now. If so, it counts as reported. */
-  allow(nowMs: number, subject: string): boolean {
+  allow(nowMs: number, subject = ""): boolean {
     const lastMs = this.#lastMs.get(subject);
     if (lastMs !== undefined && nowMs - lastMs < this.#intervalMs) return false;
     this.#lastMs.delete(subject);

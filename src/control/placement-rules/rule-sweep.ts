@@ -22,7 +22,7 @@ export class RuleSweep {
   }
 
   /** Starts the requests that are needed. Returns the delay until its next run. */
-  look(): number {
+  run(): number {
     const { control, groups, clock } = this.#node;
     if (control.map === null) return IDLE;
     const state = ruleStateOf(control.map.shared);

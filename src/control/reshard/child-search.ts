@@ -29,7 +29,7 @@ export class ChildSearch {
   }
 
   /** Starts one survey for all children that wait. */
-  look(): void {
+  startSurvey(): void {
     const { clock, control, log } = this.#node;
     if (this.#waiting.size === 0 || clock.nowMs() < this.#nextSurveyMs) return;
     this.#nextSurveyMs = Number.POSITIVE_INFINITY;

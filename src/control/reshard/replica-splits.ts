@@ -42,11 +42,11 @@ export class ReplicaSplits {
   }
 
   /** Starts the next step of each replica that has to split. */
-  look(): void {
+  reconcile(): void {
     const { map } = this.#node.control;
     if (map === null || (map.foundingShards === undefined && map.split === undefined)) return;
     for (const shard of this.#shards()) this.#advance(shard);
-    this.#children.look();
+    this.#children.startSurvey();
   }
 
   report(): readonly Omit<ReplicaSplit, "isMergeReady">[] {
@@ -107,7 +107,7 @@ export class ReplicaSplits {
     const group = this.#node.shards.group(shard);
     if (group?.isReadyLeader !== true || this.#proposed.has(shard)) return;
     this.#proposed.add(shard);
-    // The next call of `look` repeats a proposal that was lost.
+    // The next call of `reconcile` repeats a proposal that was lost.
     const ended = (): void => void this.#proposed.delete(shard);
     const submit = (foundsChild: boolean): void =>
       this.#node.shards.reshard(

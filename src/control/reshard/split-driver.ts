@@ -97,7 +97,7 @@ export class SplitDriver {
     const { control, clock, shards } = this.#node;
     const { map } = control;
     this.#merges.reconcile();
-    this.replicas.look();
+    this.replicas.reconcile();
     if (map === null || this.#isBusy) return;
     const nowMs = clock.nowMs();
     const layoutVersion = shards.newestLayout;

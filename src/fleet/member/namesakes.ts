@@ -30,7 +30,7 @@ export class NamesakeWatch {
   }
 
   /** Ends the grace of the namesakes that gossip has found dead. Returns the delay until its next run. */
-  look(): number {
+  run(): number {
     const node = this.#node;
     const { clock, control, gossip, lifecycle, log, options } = node;
     if (!options.replaceNamesake || !control.isListed || lifecycle.isEnding) return IDLE;

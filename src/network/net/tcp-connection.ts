@@ -44,7 +44,7 @@ export class TcpConnection implements Connection {
   /** Set while the other end of an outgoing connection has yet to prove itself. */
   #unproven: SecureDial | null = null;
   #needsLogin = false;
-  #isStranger = false;
+  #lacksSecret = false;
   #isRevoked = false;
   #error: Error | null = null;
   #dialTimer: NodeJS.Timeout | null = null;
@@ -73,8 +73,8 @@ export class TcpConnection implements Connection {
     return remoteAddress === undefined || remoteAddress === localAddress || isLoopbackHost(remoteAddress);
   }
 
-  get isStranger(): boolean {
-    return this.#isStranger;
+  get lacksSecret(): boolean {
+    return this.#lacksSecret;
   }
 
   get needsLogin(): boolean {
@@ -129,8 +129,8 @@ export class TcpConnection implements Connection {
       if (first !== null) socket.unshift(first);
       const isEncrypted = first?.[0] === TLS_HANDSHAKE;
       if (!isEncrypted) {
-        this.#isStranger = security?.allows(null) === false;
-        if (this.#isStranger && first !== null)
+        this.#lacksSecret = security?.allows(null) === false;
+        if (this.#lacksSecret && first !== null)
           security?.secret.strangers.refused(this.remote.host, NOT_ENCRYPTED);
         if (first === null || socket.bytesWritten > 0 || !socket.writable) this.#read();
         else this.#readInto(input);

@@ -116,7 +116,7 @@ export class Acceptor {
   #answer(frames: FrameStream, hello: Hello, connection: Connection): void {
     const local = this.#identity();
     const { identity: remote } = hello;
-    if (connection.isStranger === true) {
+    if (connection.lacksSecret === true) {
       this.#refuse(frames, local, SECRET_WANTED);
       return;
     }

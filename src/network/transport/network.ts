@@ -21,7 +21,7 @@ export interface Connection {
   /** Whether the other end is a process of this machine, so a loopback address means the same to both. */
   readonly isLocal: boolean;
   /** True if the peer does not use the cluster's secret. Such a peer may be sent that refusal, and nothing else. */
-  readonly isStranger?: boolean;
+  readonly lacksSecret?: boolean;
   /** True if the connection is encrypted but unauthenticated, so that the peer must log in as a user. Valid once data arrives. */
   readonly needsLogin?: boolean;
   /**

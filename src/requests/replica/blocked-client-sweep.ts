@@ -15,7 +15,7 @@ export class BlockedClientSweep {
   }
 
   /** Checks the shards that have blocked clients. Returns the delay until its next run. */
-  look(): number {
+  run(): number {
     let delayMs = IDLE;
     for (const group of this.#groups.groups()) {
       const { machine } = group;

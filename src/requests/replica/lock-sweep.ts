@@ -19,7 +19,7 @@ export class LockSweep {
   }
 
   /** Checks the shards that have locks. Returns the delay until its next run. */
-  look(): number {
+  run(): number {
     let delayMs = IDLE;
     for (const group of this.#groups.groups()) {
       const { machine } = group;

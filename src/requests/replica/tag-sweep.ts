@@ -55,7 +55,7 @@ export class TagSweep {
   }
 
   /** Renews the budget and continues the walk. Returns the delay until its next run. */
-  look(): number {
+  run(): number {
     const led = new Map<ShardId, CacheMachine>();
     for (const { id, machine, isReadyLeader } of this.#groups.groups())
       if (isReadyLeader && machine instanceof ShardMachine && machine.cache.computed.candidateCount > 0)

@@ -127,7 +127,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
       node.splitWatch.mapChanged(map, previous);
       if (map.split?.mergePhase !== previous?.split?.mergePhase) node.splits.mapChanged();
       node.router.followLayout();
-      node.splits.replicas.look();
+      node.splits.replicas.reconcile();
       node.automaticBackups.mapChanged();
       node.repairs.mapChanged();
       node.hooks.onMap();

@@ -77,12 +77,10 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
   });
   const transit = ports.transit ?? new TransitBudget(clock);
   transit.dataBytesMax = () => capacity.ofMachine.limit.bytes;
-  for (const sweep of [
-    new ExpirySweep(groups, shards, background),
-    new BlockedClientSweep(groups, shards),
-    new LockSweep(groups, shards),
-  ])
-    tasks.add(() => sweep.look());
+  const expiry = new ExpirySweep(groups, shards, background);
+  tasks.add(() => expiry.look());
+  for (const sweep of [new BlockedClientSweep(groups, shards), new LockSweep(groups, shards)])
+    tasks.add(() => sweep.run());
   tasks.add(() => sweepPins(groups, transit, capacity.gate));
   const usage = new OwnUsage(groups, capacity, ports.keyHash.modulo);
   node.control.usage.serve(() => usage.report(node.control.map, clock.nowMs()));

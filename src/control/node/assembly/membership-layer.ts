@@ -226,7 +226,7 @@ export function createMembershipLayer({
   const autoSplit = new AutoSplit(node, { resharding, meter, splits });
   const clients = new MemberClients(node);
   const ownActivity = new MemberActivity({ ...node, clients });
-  for (const watch of [new RuleSweep(node), new NamesakeWatch(node)]) node.tasks.add(() => watch.look());
+  for (const watch of [new RuleSweep(node), new NamesakeWatch(node)]) node.tasks.add(() => watch.run());
   return {
     membership,
     memberAddresses,

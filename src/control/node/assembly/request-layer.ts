@@ -200,8 +200,9 @@ export function createRequestLayer({
     const member = node.gossip.member(other);
     return member !== undefined && !isLiving(member);
   });
-  for (const sweep of [orphaned, new TagSweep(node.groups, router, clock)])
-    node.tasks.add(() => sweep.look());
+  const tagSweep = new TagSweep(node.groups, router, clock);
+  node.tasks.add(() => orphaned.look());
+  node.tasks.add(() => tagSweep.run());
   const backups = new Backups({
     self,
     clock,

@@ -107,7 +107,7 @@ describe("a link under a secret", () => {
     const { near, far } = await dial(await member(null), ours);
     near.write(Buffer.from("\0\0\0\x01a"));
     await received(far, 5);
-    expect(far.isStranger).toBe(true);
+    expect(far.lacksSecret).toBe(true);
     expect(ours.log).toEqual([expect.stringContaining("needs the cluster secret")]);
   });
 

@@ -160,7 +160,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   client:
     deterministic(`eventual-api api changes routing cursor replica traffic contracts pubsub cluster transport commands/command-table.ts shard-codec
-     config ports sharding encoding base`),
+     config scheduler/pending-calls.ts ports sharding encoding base`),
   "eventual-api":
     deterministic(`services/served-streams.ts api replica traffic contracts eventual crdt transport shard-codec shard ports sharding encoding
      base`),
@@ -210,7 +210,9 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   contracts: deterministic("host shard sharding base"),
 
   "eventual-disk": system("eventual disk base", "node:* level lmdb"),
-  eventual: deterministic("crdt placement transport store/memory-cost.ts ports encoding base"),
+  eventual: deterministic(
+    "crdt placement transport store/memory-cost.ts scheduler/pending-calls.ts ports encoding base",
+  ),
   crdt: pure("base"),
 
   member: deterministic("cluster host transport config scheduler ports base"),
@@ -228,10 +230,12 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   raft: pure("base"),
 
   discovery: system("net/own-interfaces.ts config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
-  net: system("transport/name-cache.ts transport/network.ts swim-codec ports encoding base"),
+  net: system(
+    "transport/name-cache.ts transport/network.ts swim-codec scheduler/event-throttle.ts ports encoding base",
+  ),
   transport: deterministic("scheduler ports encoding base", "node:buffer"),
   "swim-codec": deterministic("swim encoding base"),
-  swim: pure("base"),
+  swim: pure("scheduler/event-throttle.ts base"),
 
   // Scripts run on every replica.
   scripts: pure(

@@ -5,8 +5,8 @@
  */
 import { sameAddress } from "../../foundation/base/address.ts";
 import { unreachable } from "../../foundation/base/assert.ts";
-import { EventThrottle } from "../../foundation/base/event-throttle.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { EventThrottle } from "../../foundation/scheduler/event-throttle.ts";
 import type { SwimCounters } from "./counters.ts";
 import {
   INCARNATION_JUMP_MAX,

@@ -6,9 +6,9 @@
  */
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { assert, unreachable } from "../../foundation/base/assert.ts";
-import { EventThrottle } from "../../foundation/base/event-throttle.ts";
 import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { EventThrottle } from "../../foundation/scheduler/event-throttle.ts";
 import { Claims } from "./claims.ts";
 import { newSwimCounters, type SwimCounters } from "./counters.ts";
 import { ExchangeSchedule } from "./exchange-schedule.ts";

@@ -6,9 +6,9 @@
  * itself for its own seed.
  */
 import { type Address, isWildcardHost } from "../../foundation/base/address.ts";
-import { EventThrottle } from "../../foundation/base/event-throttle.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { WorkerContext } from "../../foundation/ports/worker.ts";
+import { EventThrottle } from "../../foundation/scheduler/event-throttle.ts";
 import { FallbackConnection } from "./fallback-connection.ts";
 import type { Datagrams, Resolver, Streams } from "./network.ts";
 

@@ -1,7 +1,7 @@
 /**
  * The secret of this node's cluster as it is now. It may change while the node runs.
  */
-import { EventThrottle } from "../../../foundation/base/event-throttle.ts";
+import { EventThrottle } from "../../../foundation/scheduler/event-throttle.ts";
 import { KeyRing } from "./key-ring.ts";
 
 export type SecretLog = (level: "info" | "warn", message: string) => void;

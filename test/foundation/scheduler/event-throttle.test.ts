@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { EventThrottle } from "../../../src/foundation/base/event-throttle.ts";
+import { EventThrottle } from "../../../src/foundation/scheduler/event-throttle.ts";
 
 describe("the event throttle", () => {
   it("lets one event of a subject through in each interval", () => {

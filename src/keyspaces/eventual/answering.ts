@@ -63,7 +63,7 @@ export function serveReplica(
   });
 
   exchanges.handle(ASK_KEEP, (records) => receiving.confirm(receiving.hear(records), true));
-  exchanges.handle(ASK_WRITE, ([reportOn, records]) => {
+  exchanges.handle(ASK_WRITE, ({ id: reportOn, records }) => {
     const collection = replica.collection(reportOn);
     const conflicts = new Map<string, Stamp>();
     const ids = receiving.hear(records, ({ id, key }) => {

@@ -120,7 +120,14 @@ export const ASK_STAMPS = defineRequest(
 /** Stores records as {@link ASK_KEEP} does, and returns a {@link WriteReport} for the collection. */
 export const ASK_WRITE = defineRequest(
   11,
-  pair(ID, RECORDS),
+  // This format is spelled out, to spare each write the indirect calls of `pair`.
+  {
+    write(writer, { id, records }: { readonly id: string; readonly records: Uint8Array }) {
+      writer.latin1(id);
+      writer.raw(records);
+    },
+    read: (reader) => ({ id: reader.latin1(ID_BYTES_MAX), records: reader }),
+  },
   { write: writeReport, read: readReport },
   SINCE.optimisticWrites,
 );

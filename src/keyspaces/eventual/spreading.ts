@@ -196,7 +196,7 @@ export class Spreading {
       received.push({ peer, report, wasResent, revealsFastClock: this.#inquiries.knowsFastClock(reportOn) });
       return true;
     };
-    return this.#exchanges.ask(peer, ASK_WRITE, [reportOn.id, message], { timeoutMs, use });
+    return this.#exchanges.ask(peer, ASK_WRITE, { id: reportOn.id, records: message }, { timeoutMs, use });
   }
 }
 

@@ -485,14 +485,14 @@ export class MultiRaft {
   snapshotStarted(id: GroupId, node: NodeId, snapshot: SnapshotMetadata): void {
     const group = this.#groups.get(id);
     if (group === undefined) return;
-    group.snapshotsInFlight.set(node, snapshot.index);
+    group.receivers.started(node, snapshot.index);
     group.raft.snapshotStarted(node, snapshot);
   }
 
   snapshotFinished(id: GroupId, node: NodeId, delivered: boolean, index: LogIndex): void {
     const group = this.#groups.get(id);
     if (group === undefined) return;
-    group.snapshotsInFlight.delete(node);
+    group.receivers.finished(node, delivered);
     group.raft.snapshotFinished(node, delivered, index);
     this.markDirty(id);
   }

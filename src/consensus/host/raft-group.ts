@@ -5,13 +5,7 @@
  * entry (same index AND same term) is applied. A waiter is never answered by another leader's entry.
  */
 
-import {
-  type GroupId,
-  type LogIndex,
-  logIndex,
-  type NodeId,
-  SYSTEM_GROUP,
-} from "../../foundation/base/ids.ts";
+import { type GroupId, type LogIndex, logIndex, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { LateResult } from "../../foundation/base/late-result.ts";
 import { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -31,6 +25,7 @@ import type { HostOptions } from "./options.ts";
 import { EntryGuard, type Halt } from "./quarantine/entry-guard.ts";
 import { isSkipRecord, NO_COMMANDS } from "./quarantine/skip-record.ts";
 import { RepeatedAcks } from "./repeated-acks.ts";
+import { SnapshotReceivers } from "./snapshot-receivers.ts";
 import { isShortOfSpace, type Standing } from "./standing.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
 import { Succession } from "./succession.ts";
@@ -121,8 +116,7 @@ export class RaftGroup<Result> {
   readonly acks = new RepeatedAcks();
   /** Messages that other replicas have sent to this one. */
   messagesStepped = 0;
-  /** Indexes of snapshots being sent: the log behind the oldest is kept for their receivers. */
-  readonly snapshotsInFlight = new Map<NodeId, LogIndex>();
+  readonly receivers = new SnapshotReceivers();
   #closed = false;
 
   constructor(
@@ -567,7 +561,8 @@ export class RaftGroup<Result> {
 
   /** @see cutOfCrowdedLog */
   cutCrowdedLog(): void {
-    const to = this.isHalted ? null : cutOfCrowdedLog(this.raft, this.snapshotsInFlight, this.#options);
+    this.receivers.update(this.raft);
+    const to = this.isHalted ? null : cutOfCrowdedLog(this.raft, this.receivers.positions, this.#options);
     if (to !== null) this.raft.compact(logIndex(to));
   }
 
@@ -578,7 +573,8 @@ export class RaftGroup<Result> {
       if (this.machineClock.startLeading()) this.machine.onLeading?.();
       if (this.#batchSinks.length > 0 || this.#reads.areNew) this.#observer.onDirty();
     }
-    const to = cutOfLog(this.raft, this.machine.sizeBytes, this.snapshotsInFlight, this.#options);
+    this.receivers.update(this.raft);
+    const to = cutOfLog(this.raft, this.machine.sizeBytes, this.receivers.positions, this.#options);
     if (to !== null) this.raft.compact(logIndex(to));
     this.lookAtCheckpoint();
   }

@@ -124,6 +124,11 @@ export class Raft {
     return held;
   }
 
+  /** Returns the last index that `node` is known to hold. Returns null if this replica does not lead, or `node` is no member. */
+  matchOf(node: NodeId): LogIndex | null {
+    return this.#state.leading?.peers.find((peer) => peer.node === node && !peer.departing)?.match ?? null;
+  }
+
   /** Leadership is being handed over, so nothing can be proposed. */
   get transferring(): boolean {
     const { leading } = this.#state;

@@ -6,8 +6,7 @@
 import type { FieldReader, FieldWriter } from "../../foundation/base/field-codec.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
 import { PagedString } from "../store/collections/paged-string.ts";
-import { PackedReply } from "./packed-reply.ts";
-import { ERROR_REPLY_CODES, ErrorReply, FAULTS, type Reply } from "./reply.ts";
+import { ERROR_REPLY_CODES, ErrorReply, FAULTS, PackedReply, type Reply } from "./reply.ts";
 
 const NULL = 0;
 const INTEGER = 1;

@@ -3,8 +3,9 @@
  */
 
 import type { LateResult } from "../../foundation/base/late-result.ts";
+import { listFor } from "../../foundation/base/short-list.ts";
+import { TextReader } from "../store/collections/packed-texts.ts";
 import type { PagedString } from "../store/collections/paged-string.ts";
-import type { PackedReply } from "./packed-reply.ts";
 
 export type ErrorReplyCode =
   | "not-an-integer"
@@ -103,6 +104,27 @@ export const OUT_OF_TURN = refusal("TRYAGAIN an earlier script has not run yet: 
 
 export function isOutOfTurn(reply: Reply): boolean {
   return reply instanceof ErrorReply && reply.text === OUT_OF_TURN.text;
+}
+
+/**
+ * A list of strings as a small collection stores them: in one string, each behind a byte with its length. Stored pages never change, so such
+ * a reply costs no copy, and a connection writes it without a string for each member. Only a caller that asks for this form gets it.
+ */
+export class PackedReply {
+  readonly page: string;
+  readonly count: number;
+
+  constructor(page: string, count: number) {
+    this.page = page;
+    this.count = count;
+  }
+
+  unpack(): string[] {
+    const texts = listFor<string>(this.count);
+    const reader = new TextReader(this.page);
+    for (let at = 0; at < this.count; at++) texts[at] = reader.next();
+    return texts;
+  }
 }
 
 /** A `PagedString` is a string of more than 16 MiB. Like a `PackedReply`, it exists only on the node that has made the request. */

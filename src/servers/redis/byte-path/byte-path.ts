@@ -22,7 +22,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { type ByteRequests, LOGGED_REPLY_BYTES_MAX } from "../../../requests/contracts/request-api.ts";
-import { PackedReply } from "../../../storage/shard/packed-reply.ts";
+import { PackedReply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";

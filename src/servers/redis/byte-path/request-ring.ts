@@ -10,8 +10,8 @@ import { isPlainResult } from "../../../execution/commands/replies/script-reply.
 import { argumentsAt } from "../../../execution/resp/request-scan.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { NO_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
-import { PackedReply } from "../../../storage/shard/packed-reply.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
+import { PackedReply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
 import type { CommandEntry } from "../command-table.ts";
 import type { RequestQueue } from "../pipeline/request-queue.ts";

@@ -3,8 +3,6 @@
  */
 
 import type { LateResult } from "../../foundation/base/late-result.ts";
-import { listFor } from "../../foundation/base/short-list.ts";
-import { TextReader } from "../store/collections/packed-texts.ts";
 import type { PagedString } from "../store/collections/paged-string.ts";
 
 export type ErrorReplyCode =
@@ -120,9 +118,13 @@ export class PackedReply {
   }
 
   unpack(): string[] {
-    const texts = listFor<string>(this.count);
-    const reader = new TextReader(this.page);
-    for (let at = 0; at < this.count; at++) texts[at] = reader.next();
+    const { page } = this;
+    const texts: string[] = [];
+    for (let at = 0; at < page.length; ) {
+      const start = at + 1;
+      at = start + page.charCodeAt(at);
+      texts.push(page.slice(start, at));
+    }
     return texts;
   }
 }

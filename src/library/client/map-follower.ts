@@ -95,7 +95,7 @@ export class MapFollower {
    * with an error that a retry cannot mend.
    */
   async begin(timeoutMs: number, signal?: AbortSignalLike): Promise<void> {
-    const { clock, random } = this.#parts;
+    const { clock } = this.#parts;
     const untilMs = clock.nowMs() + timeoutMs;
     const reasons = new Map<string, string>();
     const timeLeftMs = (): number => {
@@ -107,7 +107,7 @@ export class MapFollower {
     this.#poller.setPace("fast");
     while (this.#map === null) {
       timeLeftMs();
-      for (const address of random.shuffle([...this.#named])) {
+      for (const address of this.#round()) {
         const leftMs = timeLeftMs();
         try {
           await this.#askAddress(address, Math.min(CALL_TIMEOUT_MS, leftMs));
@@ -124,6 +124,22 @@ export class MapFollower {
     this.#poller.setPace("off");
     this.#report(null);
     this.#later(REFRESH_MS);
+  }
+
+  /**
+   * Yields the named addresses in random order. Those that a provider lists meanwhile come next, because a few silent addresses would otherwise
+   * use up the time of every attempt to connect.
+   */
+  *#round(): Generator<Address, void> {
+    const { random } = this.#parts;
+    const waiting = random.shuffle([...this.#named]);
+    const seen = new Set(waiting.map(formatAddress));
+    for (let address = waiting.shift(); address !== undefined; address = waiting.shift()) {
+      yield address;
+      const listed = this.#poller.addresses.filter((each) => !seen.has(formatAddress(each)));
+      for (const each of listed) seen.add(formatAddress(each));
+      waiting.unshift(...random.shuffle(listed));
+    }
   }
 
   /** As {@link begin}, but tries until the follower is closed, and reports every failed round. */

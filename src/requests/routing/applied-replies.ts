@@ -5,7 +5,6 @@
  */
 import { LateResult } from "../../foundation/base/late-result.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
-import { EncodedWrite } from "../../storage/shard/ops/encoded-write.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import { changesNamedKeys } from "../replica/leases/written-keys.ts";
 import type { AppliedEntry } from "../replica/shard-machine.ts";
@@ -39,14 +38,7 @@ export function takeAppliedReplies(pending: BatchQueue, session: number, entry: 
     const reply = replies[at];
     if (!batch.awaitsOnlyAttempt(position, session, sent.sequence)) return;
     if (reply instanceof LateResult || reply instanceof ErrorReply) return;
-    if (
-      !(
-        sent instanceof EncodedWrite ||
-        changesNamedKeys(sent.command) ||
-        SELF_CONTAINED.has(sent.command.type)
-      )
-    )
-      return;
+    if (!(changesNamedKeys(sent.command) || SELF_CONTAINED.has(sent.command.type))) return;
     batch.answerAt(position, reply as Reply, index);
   }
 }

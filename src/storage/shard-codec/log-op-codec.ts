@@ -18,15 +18,15 @@ import { LIMIT_SCALE_MAX } from "../../storage/shard/limit-scale.ts";
 import type { SessionOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec, logOpSpecOfTag } from "../../storage/shard/log-op-table.ts";
 import { hasEntryShare } from "../../storage/shard/metering/entry-share.ts";
-import { EncodedWrite } from "../../storage/shard/ops/encoded-write.ts";
 import { COMMAND, QUERY } from "../../storage/shard/transactions/step.ts";
 import { TRANSACTION } from "../../storage/shard/transactions/transaction.ts";
 import type { ClockMarks } from "../../storage/store/clock-marks.ts";
 import { EncodedCall } from "../shard/execution/encoded-call.ts";
 import { CALL } from "../shard/ops/call.ts";
-import { readStep } from "../shard/transactions/step.ts";
+import { readStep, type SingleOp } from "../shard/transactions/step.ts";
 import { readPart, type TransactionOp } from "../shard/transactions/transaction.ts";
 import { decodeClockMarks } from "./clock-marks-codec.ts";
+import { readEncodedWrite } from "./encoded-write-codec.ts";
 
 /** Three varints and a tag. */
 const COMMAND_BYTES_MIN = 4;
@@ -156,13 +156,8 @@ export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = 
   const session = reader.varint();
   const sequence = reader.varint();
   const lowWater = reader.varint();
-  const write =
-    source === null ? null : EncodedWrite.read(session, sequence, lowWater, source, reader.offset);
-  if (write !== null) {
-    reader.skipTo(write.end);
-    return write;
-  }
-  const inPlace = source === null ? null : (readCallAt(reader, source, 0) ?? readTransaction(reader, source));
+  const inPlace =
+    source === null ? null : (readInPlace(reader, source, 0) ?? readTransaction(reader, source));
   if (inPlace !== null) return { session, sequence, lowWater, command: inPlace };
   const tag = reader.u8();
   const spec = logOpSpecOfTag(tag);
@@ -170,20 +165,21 @@ export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = 
   return { session, sequence, lowWater, command: spec.read(reader, tag) };
 }
 
-/** Reads the Redis command whose tag lies `skipped` bytes ahead. Returns null, with no effect, if there is none that can stay encoded. */
-function readCallAt(reader: ByteReader, source: Uint8Array, skipped: number): EncodedCall | null {
+/** Reads the operation whose tag lies `skipped` bytes ahead. Returns null, with no effect, if it cannot stay encoded. */
+function readInPlace(reader: ByteReader, source: Uint8Array, skipped: number): SingleOp | null {
   const at = reader.offset + skipped;
-  const call = source[at] === CALL ? EncodedCall.read(source, at + 1) : null;
+  if (source[at] !== CALL) return readEncodedWrite(reader, source, at);
+  const call = EncodedCall.read(source, at + 1);
   if (call !== null) reader.skipTo(call.end);
   return call;
 }
 
-/** Reads a transaction, and leaves its Redis commands encoded. Returns null, with no effect, for another operation. */
+/** Reads a transaction, and leaves its writes encoded. Returns null, with no effect, for another operation. */
 function readTransaction(reader: ByteReader, source: Uint8Array): TransactionOp | null {
   if (source[reader.offset] !== TRANSACTION) return null;
   reader.u8();
   const { steps, conditions } = readPart(reader, () => {
-    const command = source[reader.offset] === COMMAND ? readCallAt(reader, source, 1) : null;
+    const command = source[reader.offset] === COMMAND ? readInPlace(reader, source, 1) : null;
     return command === null ? readStep(reader) : { command, query: null };
   });
   return { type: "transaction", steps, conditions };

@@ -33,6 +33,7 @@ import type { ExpiredFirst } from "./expired-first.ts";
 import { dueRemovals, nextRemovalMs } from "./field-expiry.ts";
 import { type Growth, neverGrows } from "./growth.ts";
 import { readStrings } from "./key-lookup.ts";
+import { KeyPrefetch } from "./key-prefetch.ts";
 import { EffectRecorder } from "./legacy/effect-recorder.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
@@ -155,20 +156,20 @@ export class CacheMachine {
     shard.beginEntry(rules);
     if (rules.version >= SINCE.scaledLimits) shard.history.scaleTo(rules.limitScale);
     const sessionCommands = this.#sessionCommands;
-    sessionCommands.begin(commands);
+    const prefetch = new KeyPrefetch(commands);
     for (let at = 0; at < commands.length; at++) {
       const { revision } = shard;
       shard.entryMeter.beginCommand();
       const sent = commands[at] as SessionOp;
+      prefetch.advanceTo(at, shard.keyspace.byBytes);
       replies[at] = this.steps.command(at, revision)
-        ? sessionCommands.apply(index, sent, at)
+        ? sessionCommands.apply(index, sent)
         : sessionCommands.skip(index, sent);
       if (shard.revision !== revision) this.#commandsChanging++;
       shard.observers.commandEnded();
       if (this.waits.count !== 0) this.waits.serve();
       shard.removeDroppedGuards();
     }
-    sessionCommands.end();
     this.merger.endEntry();
     this.splitter.endEntry();
     if (!this.countsLoggedReads) {

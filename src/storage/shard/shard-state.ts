@@ -225,14 +225,6 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     return claimed.has(key) || (this.entry.allows(SINCE.exactKeyLocks) && claimed.holdsAll);
   }
 
-  /** Whether a SET may be applied from its bytes, with {@link ShardObserver.appliedEncodedSet} as the only notification. */
-  get allowsEncodedSets(): boolean {
-    if (this.fence?.mayRefuseOwnKeys === true && this.entry.allows(SINCE.fencedOverwrites)) return false;
-    return (
-      this.observers.acceptsEncodedSets && this.claimed.count === 0 && this.keyspace.computed.guardCount === 0
-    );
-  }
-
   get revision(): number {
     return this.history.lastRevision;
   }

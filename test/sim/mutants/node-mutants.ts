@@ -104,10 +104,9 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A SET that is applied from its bytes leaves the expiry of its key as it was.",
     edits: [
       {
-        file: "src/storage/shard/ops/encoded-write.ts",
-        find: "    record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));\n",
-        replace:
-          "    if (expiresAtMs !== NEVER_MS) record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));\n",
+        file: "src/storage/shard/open-key.ts",
+        find: "    keyspace.byBytes.setExpiry(expiresAtMs, momentMs);\n",
+        replace: "    expiresAtMs === NEVER_MS || keyspace.byBytes.setExpiry(expiresAtMs, momentMs);\n",
       },
     ],
     world: "partitions",
@@ -118,9 +117,9 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A counter that is changed in its record gets the version of the change before.",
     edits: [
       {
-        file: "src/storage/shard/ops/encoded-write.ts",
-        find: "sumBytes, shard.revision + 1))",
-        replace: "sumBytes, shard.revision))",
+        file: "src/storage/shard/open-key.ts",
+        find: "digits, shard.revision + 1))",
+        replace: "digits, shard.revision))",
       },
     ],
     world: "partitions",

@@ -3,7 +3,6 @@
  * An operation counts as changing every key unless it declares `changes`, so a new one is safe by default.
  */
 import { GUARD_PREFIX } from "../../../foundation/base/computed-keys.ts";
-import { readLatin1 } from "../../../foundation/base/latin1.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
 import type { LogOp, SessionOp } from "../../../storage/shard/log-op.ts";
@@ -14,6 +13,7 @@ import { keysOf } from "../../../storage/shard/transactions/keys-of.ts";
 
 /** Returns the keys that `command` may change, or null if that can be any key. */
 export function keysWrittenBy(command: LogOp, commands: ShardCommands): readonly string[] | null {
+  if (command instanceof EncodedWrite) return [command.key];
   const { changes } = logOpSpec(command);
   if (changes === "no-key") return [];
   const isKeyed =
@@ -50,10 +50,7 @@ export class WrittenKeys {
   }
 
   add(sent: SessionOp, position: number, commands: ShardCommands): void {
-    const keys =
-      sent instanceof EncodedWrite
-        ? [readLatin1(sent.data, sent.keyStart, sent.keyBytes)]
-        : keysWrittenBy(sent.command, commands);
+    const keys = keysWrittenBy(sent.command, commands);
     this.#last = position;
     if (keys === null) this.#lastUnknown = position;
     else for (const key of keys) this.#positions.set(key, position);

@@ -12,7 +12,6 @@ import { type Collection, collectionKindOf, isString } from "../../store/value-t
 import type { Work } from "../../store/work.ts";
 import type { LogOp, SessionOp } from "../log-op.ts";
 import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
-import { EncodedWrite } from "../ops/encoded-write.ts";
 import { type RestoreOp, restoring } from "../ops/restore.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -97,8 +96,7 @@ export class Precomputations implements PrecomputedResults {
   }
 
   #haveLong(commands: readonly SessionOp[], claimed: WaitingCalls): boolean {
-    for (const sent of commands)
-      if (!(sent instanceof EncodedWrite) && this.#takesLong(sent.command, claimed)) return true;
+    for (const sent of commands) if (this.#takesLong(sent.command, claimed)) return true;
     return false;
   }
 

@@ -4,11 +4,13 @@ import type { ArgumentBytes, SpanWriter } from "../../../foundation/base/argumen
 import { unreachable } from "../../../foundation/base/assert.ts";
 import { choiceAt, readKey, writeKey } from "../../../foundation/base/field-codec.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
-import { NEVER_MS } from "../../store/keyspace.ts";
+import { type Entry, NEVER_MS } from "../../store/keyspace.ts";
 import { events } from "../effects/key-events.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
+import { OpenKey } from "../open-key.ts";
+import type { ShardState } from "../shard-state.ts";
 import { isUnreadable, stringReply } from "../string-values.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
@@ -62,27 +64,29 @@ export const expireOp: LogOpSpec<ExpireOp> = withMoment<ExpireOp>(EXPIRE_WITH_MO
   growth: neverGrows,
   notifies: events("generic", "expire"),
   replicates: ({ key }, _, after) => [after.expiry(key)],
-  apply(shard, { key, ttlMs, condition, momentMs }) {
-    if (ttlMs <= 0) shard.dropGuard(key);
-    const entry = shard.live(key);
-    if (entry === undefined) return 0;
-    const expiresAtMs = shard.machineTimeMs + ttlMs;
-    const storedMs = shard.keyspace.momentOf(entry);
-    // Converting a moment to a TTL is off by the time that the command travelled.
-    const holds =
-      momentMs === undefined || storedMs === NO_MOMENT
-        ? conditionHolds(condition, shard.keyspace.expiryOf(entry), expiresAtMs)
-        : conditionHolds(condition, storedMs, momentMs);
-    if (!holds) return 0;
-    if (ttlMs <= 0) {
-      shard.remove(key, entry);
-    } else {
-      shard.setExpiry(key, entry, expiresAtMs, momentMs);
-      shard.note(key, "expire");
-    }
+  apply(shard, op) {
+    const { ttlMs } = op;
+    if (ttlMs <= 0) shard.dropGuard(op.key);
+    const key = new OpenKey(shard, op);
+    if (!key.exists) return 0;
+    if (op.condition !== "always" && !mayChangeExpiry(shard, op, key.resolve() as Entry)) return 0;
+    if (ttlMs <= 0) shard.remove(op.key, key.resolve() as Entry);
+    else key.setExpiry(shard.machineTimeMs + ttlMs, op.momentMs);
     return 1;
   },
 });
+
+function mayChangeExpiry(
+  { keyspace, machineTimeMs }: ShardState,
+  { condition, ttlMs, momentMs }: ExpireOp,
+  entry: Entry,
+): boolean {
+  const storedMs = keyspace.momentOf(entry);
+  // Converting a moment to a TTL is off by the time that the command travelled.
+  return momentMs === undefined || storedMs === NO_MOMENT
+    ? conditionHolds(condition, keyspace.expiryOf(entry), machineTimeMs + ttlMs)
+    : conditionHolds(condition, storedMs, momentMs);
+}
 
 /** Redis: a key without expiry expires infinitely late. */
 function conditionHolds(condition: ExpireOp["condition"], nowAtMs: number, nextAtMs: number): boolean {

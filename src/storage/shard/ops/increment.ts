@@ -3,12 +3,13 @@
 import type { ArgumentBytes, SpanWriter } from "../../../foundation/base/argument-bytes.ts";
 import { readKey, writeKey } from "../../../foundation/base/field-codec.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../../foundation/base/float-text.ts";
-import { addInt64, parseInt64 } from "../../../foundation/base/integer-text.ts";
+import { addInt64 } from "../../../foundation/base/integer-text.ts";
 import { isString } from "../../store/value-table.ts";
 import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
 import { growthOfNumber } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
+import { OpenKey } from "../open-key.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
 
@@ -43,17 +44,14 @@ export const incrementOp: LogOpSpec<IncrementOp> = {
   isPredictable: () => true,
   notifies: events("string", "incrby"),
   replicates: ({ key, by }) => [by === 1 ? onKey("INCR", key) : onKey("INCRBY", key, `${by}`)],
-  apply(shard, { key, by }) {
-    const entry = shard.live(key);
-    const text = entry === undefined ? "0" : entry.value;
-    if (!isString(text)) return FAULTS["wrong-type"];
-    // A paged string is longer than any number.
-    const old = typeof text === "string" ? parseInt64(text) : null;
-    if (old === null) return FAULTS["not-an-integer"];
-    const sum = addInt64(old, by);
+  apply(shard, op) {
+    const key = new OpenKey(shard, op);
+    const old = key.exists ? key.readInteger() : 0;
+    if (old === null) return FAULTS[key.resolve()?.isString ? "not-an-integer" : "wrong-type"];
+    const sum = addInt64(old, op.by);
     if (sum === null) return FAULTS["increment-overflow"];
-    if (entry === undefined && shard.full) return FAULTS["shard-full"];
-    store(shard, key, entry, sum.toString(), "incrby");
+    if (!key.exists && shard.full) return FAULTS["shard-full"];
+    key.writeInteger(sum, "incrby");
     return sum;
   },
 };

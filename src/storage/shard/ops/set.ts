@@ -12,11 +12,12 @@ import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { growthOfValue } from "../growth.ts";
 import { leasedName } from "../locks/key-leases.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
+import { OpenKey } from "../open-key.ts";
 import { FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { storeCarried } from "../store-value.ts";
 import { isUnreadable, stringReply } from "../string-values.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
+import { EncodedWrite } from "./encoded-write.ts";
 
 /** Stores `value`. Reply: the new version, or null when the condition failed; with `returnOld`: [that, old value or null]. */
 export interface SetOp extends WithMoment {
@@ -35,7 +36,12 @@ export interface SetOp extends WithMoment {
 export const SET = 1;
 const SET_WITH_MOMENT = 90;
 /** Flags: bits 0-1 the condition, bit 2 `returnOld`, bits 3-4 how the expiry is given. */
-const CONDITIONS: readonly SetOp["condition"][] = ["always", "if-absent", "if-present", "if-version"];
+export const SET_CONDITIONS: readonly SetOp["condition"][] = [
+  "always",
+  "if-absent",
+  "if-present",
+  "if-version",
+];
 const RETURN_OLD = 0b0_0100;
 const WITH_KEPT_TTL = 0b0_1000;
 export const WITH_TTL = 0b1_0000;
@@ -48,7 +54,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
   changes: "named-keys",
   write(writer, op) {
     const { ttlMs, condition } = op;
-    let flags = CONDITIONS.indexOf(condition);
+    let flags = SET_CONDITIONS.indexOf(condition);
     if (op.returnOld) flags |= RETURN_OLD;
     if (ttlMs === KEEP_TTL) flags |= WITH_KEPT_TTL;
     else if (ttlMs !== NO_TTL) flags |= WITH_TTL;
@@ -64,7 +70,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     const keepTtl = (flags & WITH_KEPT_TTL) !== 0;
     const withTtl = (flags & WITH_TTL) !== 0;
     if (flags > FLAGS_MAX || (keepTtl && withTtl)) reader.fail(`set with flags ${flags}`);
-    const condition = choiceAt(reader, CONDITIONS, flags & 0b11);
+    const condition = choiceAt(reader, SET_CONDITIONS, flags & 0b11);
     const key = readKey(reader);
     const value = readValue(reader);
     const ttlMs = withTtl ? reader.varint() : keepTtl ? KEEP_TTL : NO_TTL;
@@ -85,26 +91,27 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
   replicates: ({ key, value, ttlMs }) =>
     ttlMs === KEEP_TTL && typeof value === "string" ? [onKey("SET", key, value, "KEEPTTL")] : null,
   apply(shard, op) {
-    const { key, value } = op;
-    if (typeof value === "string" && value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
-    const entry = shard.live(key);
-    const old = op.returnOld && entry !== undefined ? stringReply(shard, key, entry) : null;
+    if (!(op instanceof EncodedWrite) && typeof op.value === "string" && op.value.length > VALUE_BYTES_MAX)
+      return FAULTS["value-too-large"];
+    const { returnOld, ttlMs } = op;
+    const key = new OpenKey(shard, op);
+    const old = returnOld && key.exists ? stringReply(shard, op.key, key.resolve() as Entry) : null;
     if (isUnreadable(old)) return old;
-    if (!conditionHolds(op, entry)) return op.returnOld ? [null, old] : null;
-    if (entry === undefined && shard.full) return FAULTS["shard-full"];
+    if (!conditionHolds(op, key)) return returnOld ? [null, old] : null;
+    if (!key.exists && shard.full) return FAULTS["shard-full"];
     const lock = shard.locks.isActive ? leaseTakenBy(op) : null;
+    // The change stream must see the version of a lease as it is at the end of the operation.
+    if (lock !== null) key.resolve();
     const token = lock === null ? null : shard.locks.takeByKey(lock);
-    if (token === 0) return op.returnOld ? [null, old] : null;
-    const stored = storeCarried(shard, key, entry, value);
+    if (token === 0) return returnOld ? [null, old] : null;
+    const written =
+      ttlMs > NO_TTL
+        ? key.writeString(op, shard.machineTimeMs + ttlMs, op.momentMs)
+        : key.writeString(op, ttlMs === NO_TTL ? NEVER_MS : null);
     // A key-based holder uses the version as its fencing token, which must be in order with those of the lock table.
-    if (token !== null) stored.version = token;
-    if (op.ttlMs > NO_TTL) {
-      shard.setExpiry(key, stored, shard.machineTimeMs + op.ttlMs, op.momentMs);
-      shard.note(key, "expire");
-    } else if (op.ttlMs === NO_TTL && entry !== undefined) {
-      shard.setExpiry(key, stored, NEVER_MS);
-    }
-    return op.returnOld ? [stored.version, old] : stored.version;
+    if (token !== null) (key.resolve() as Entry).version = token;
+    const version = token ?? written;
+    return returnOld ? [version, old] : version;
   },
 });
 
@@ -117,29 +124,29 @@ export function encodeSet(
   condition: Exclude<SetOp["condition"], "if-version">,
 ): void {
   to.u8(SET);
-  to.u8((condition === "always" ? 0 : CONDITIONS.indexOf(condition)) | (ttlMs === NO_TTL ? 0 : WITH_TTL));
+  to.u8((condition === "always" ? 0 : SET_CONDITIONS.indexOf(condition)) | (ttlMs === NO_TTL ? 0 : WITH_TTL));
   args.write(1, to);
   args.write(valueIndex, to);
   if (ttlMs !== NO_TTL) to.varint(ttlMs);
 }
 
 /** The lock that a key-based client takes with `command`; null for any other write. */
-export function leaseTakenBy({ key, value, condition, ttlMs }: SetOp): string | null {
-  return condition === "if-absent" && ttlMs > NO_TTL && typeof value === "string"
-    ? leasedName(key, value)
-    : null;
+export function leaseTakenBy(command: SetOp): string | null {
+  if (command.condition !== "if-absent" || command.ttlMs <= NO_TTL) return null;
+  const { key, value } = command;
+  return typeof value === "string" ? leasedName(key, value) : null;
 }
 
-function conditionHolds(op: SetOp, entry: Entry | undefined): boolean {
+function conditionHolds(op: SetOp, key: OpenKey): boolean {
   switch (op.condition) {
     case "always":
       return true;
     case "if-absent":
-      return entry === undefined;
+      return !key.exists;
     case "if-present":
-      return entry !== undefined;
+      return key.exists;
     case "if-version":
-      return op.expectedVersion === (entry === undefined ? 0 : entry.version);
+      return op.expectedVersion === (key.resolve()?.version ?? 0);
     default:
       return unreachable(op.condition);
   }

@@ -1,11 +1,14 @@
 /** Applies the commands of log entries, each exactly once: a command that its session has seen gets the stored reply instead. */
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { LogIndex } from "../../../foundation/base/ids.ts";
 import { applyLogOp } from "../apply-log-op.ts";
 import { SKIPPED } from "../entry-steps.ts";
 import type { Victims } from "../eviction/victims.ts";
+import { overwritesUnfenced } from "../legacy/unfenced-overwrite.ts";
 import type { LogOp, SessionOp } from "../log-op.ts";
 import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
-import { type EncodedWrite, EncodedWrites } from "../ops/encoded-write.ts";
+import { selectRecord } from "../open-key.ts";
+import { EncodedWrite } from "../ops/encoded-write.ts";
 import { FAULTS, type LateReply, MISPLACED, MISPLACED_BEFORE, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { concernsAllShards, isRefusedWhenRetired, isStale } from "../split/split-routing.ts";
@@ -21,27 +24,11 @@ export class SessionCommands {
   readonly #shard: ShardState;
   readonly #transactions: TwoPhaseParticipant;
   readonly #victims: Victims;
-  readonly #writes: EncodedWrites;
 
   constructor(shard: ShardState, transactions: TwoPhaseParticipant, victims: Victims) {
     this.#shard = shard;
     this.#transactions = transactions;
     this.#victims = victims;
-    this.#writes = new EncodedWrites(shard);
-  }
-
-  /** Prepares to apply the `commands` of an entry. */
-  begin(commands: readonly SessionOp[]): void {
-    this.#writes.begin(commands);
-  }
-
-  end(): void {
-    this.#writes.end();
-  }
-
-  /** Applies `sent`, the command at `position` of the entry at `index`. */
-  apply(index: LogIndex, sent: SessionOp, position: number): Reply | LateReply {
-    return this.#writes.takes(sent, position) ? this.#applyEncoded(index, sent) : this.#applyOne(index, sent);
   }
 
   /** Refuses a command instead of running it. The end of a transaction still releases its keys, without its writes. */
@@ -58,7 +45,8 @@ export class SessionCommands {
     return SKIPPED;
   }
 
-  #applyOne(index: LogIndex, sent: SessionOp): Reply | LateReply {
+  /** Applies `sent`, a command of the entry at `index`. */
+  apply(index: LogIndex, sent: SessionOp): Reply | LateReply {
     const shard = this.#shard;
     const { command } = sent;
     const spec = logOpSpec(command);
@@ -69,28 +57,27 @@ export class SessionCommands {
     if (known !== undefined) return known;
     shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
     if (command.type === "follow-split") followLayout(shard, session, command.layoutVersion);
-    const refused = shard.fence === null ? null : this.#refusalOf(session, sent.sequence, spec, command);
+    const refused = this.#passesFence(session, command)
+      ? null
+      : this.#refusalOf(session, sent.sequence, spec, command);
     if (refused !== null) return refused;
     const reply =
       shard.claimed.count === 0 || spec.ignoresKeyLocks === true
         ? applyLogOp(spec, shard, command, index)
-        : this.#transactions.take(sent.session, sent.sequence, command, index);
+        : this.#transactions.take(sent.session, sent.sequence, decoded(command), index);
     session.remember(sent.sequence, reply);
     this.commandsApplied++;
     return reply;
   }
 
-  /** Applies a write from its bytes, or falls back to `#applyOne`, which decodes it. */
-  #applyEncoded(index: LogIndex, sent: EncodedWrite): Reply | LateReply {
-    const session = this.#shard.sessions.find(sent.session);
-    if (session === undefined) return this.#refuse("session-expired");
-    const known = this.#knownReply(index, session, sent);
-    if (known !== undefined) return known;
-    const reply = session.layoutVersion < this.#shard.layoutVersion ? null : this.#writes.apply(sent);
-    if (reply === null) return this.#applyOne(index, sent);
-    session.remember(sent.sequence, reply);
-    this.commandsApplied++;
-    return reply;
+  /** Whether `command` belongs to this shard for certain. A key that the shard has needs no name to show that. */
+  #passesFence(session: Session, command: LogOp): boolean {
+    const shard = this.#shard;
+    if (shard.fence === null) return true;
+    if (!(command instanceof EncodedWrite) || session.layoutVersion < shard.layoutVersion) return false;
+    if (!selectRecord(shard.keyspace.byBytes, command)) return false;
+    if (!shard.fence.mayRefuseOwnKeys) return true;
+    return !shard.entry.allows(SINCE.fencedOverwrites) && overwritesUnfenced(shard, command);
   }
 
   #applyOther(index: LogIndex, sent: SessionOp, spec: AnyLogOpSpec): Reply | LateReply {
@@ -154,4 +141,14 @@ export class SessionCommands {
     this.commandsRefused++;
     return FAULTS[code];
   }
+}
+
+/** Returns `op` without its encoded writes, which would keep their entry alive while it waits for a lock. */
+function decoded<Op extends LogOp | null>(op: Op): Op {
+  if (op?.type === "transaction")
+    return { ...op, steps: op.steps.map((step) => ({ ...step, command: decoded(step.command) })) };
+  if (!(op instanceof EncodedWrite)) return op;
+  const { type, key, value, ttlMs, by, condition, expectedVersion, returnOld }: EncodedWrite = op;
+  if (type === "set") return { type, key, value, ttlMs, condition, expectedVersion, returnOld } as Op;
+  return (type === "increment" ? { type, key, by } : { type, key, ttlMs, condition }) as Op;
 }

@@ -19,7 +19,6 @@ import { LockTable } from "../locks/lock-table.ts";
 import type { SessionOp } from "../log-op.ts";
 import { NO_MERGES } from "../merge/merge-state.ts";
 import type { ShardMerger } from "../merge/shard-merger.ts";
-import { EncodedWrite } from "../ops/encoded-write.ts";
 import { type ShardPlacement, withNewestRules } from "../placement/shard-placement.ts";
 import type { ShardState } from "../shard-state.ts";
 import { ownerAfterSplit } from "./split-routing.ts";
@@ -209,8 +208,6 @@ export class ShardSplitter {
 }
 
 function findSplitOrder(commands: readonly SessionOp[]): SplitOrder | null {
-  for (const sent of commands)
-    if (sent.session === 0 && !(sent instanceof EncodedWrite) && sent.command.type === "split")
-      return sent.command;
+  for (const sent of commands) if (sent.session === 0 && sent.command.type === "split") return sent.command;
   return null;
 }

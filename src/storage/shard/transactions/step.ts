@@ -16,6 +16,7 @@ import { LogOpIndex } from "../log-op-index.ts";
 import type { LogOpOf, LogOpSpec, Payload } from "../log-op-spec.ts";
 import { LimitExceeded, rolledBack } from "../metering/limit-replies.ts";
 import * as all from "../ops/all-ops.ts";
+import { EncodedWrite } from "../ops/encoded-write.ts";
 import { ScanCursors } from "../queries/scan-cursors.ts";
 import type { Query } from "../query.ts";
 import type { Asked } from "../query-spec.ts";
@@ -205,8 +206,8 @@ export function keysOfSteps(steps: readonly Step[], commands: ShardCommands): st
   for (const step of steps) {
     const { command } = step;
     const spec = command instanceof EncodedCall ? commands.find(command.name) : undefined;
-    if (spec !== undefined && hasOnlyFirstKey(spec)) {
-      keys.push((command as EncodedCall).key);
+    if (command instanceof EncodedWrite || (spec !== undefined && hasOnlyFirstKey(spec))) {
+      keys.push((command as EncodedCall | EncodedWrite).key);
       continue;
     }
     const before = keys.length;

@@ -29,7 +29,13 @@ it("every test file is in exactly one project, and CI runs all projects", async 
 
   const { scripts } = JSON.parse(readSource("package.json"));
   expect(scripts["test:all"]).toBe("vitest run");
-  expect(readSource(".ci/run")).toMatch(/^step npm run test:all$/m);
+  const steps = readSource(".ci/run").replace(/^step npm test$/m, scripts.test);
+  const selected = [...steps.matchAll(/--project '?\*?([a-z-]+)/g)].map(([, ending]) => ending);
+  for (const project of new Set(listed.map(({ projectName }) => projectName)))
+    expect(
+      selected.filter((ending) => project.endsWith(ending)),
+      project,
+    ).toHaveLength(1);
 });
 
 it("each entry of the tier table appears once and matches a file", () => {

@@ -56,7 +56,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     `),
     // Compilers and other child processes that only compute.
     ...entries(`
-      architecture/changed architecture/purity architecture/tiers sim/determinism cli/sim-run docs/snippets execution/lua/stack
+      architecture/changed architecture/purity architecture/tiers sim/determinism cli/sim-run docs/snippets
     `),
   ],
   "main-timing": [
@@ -68,6 +68,8 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       execution/commands/hash/expiry execution/commands/hash/hgetdel execution/commands/keys/ execution/commands/permission-check execution/commands/server/
       execution/commands/stream/xread execution/commands/string/
     `),
+    // The size of stack frames matters on the oldest Node.js, and CI runs the compute pool on the newest.
+    "execution/lua/stack",
     // The main job of each feature on real processes.
     ...entries(`
       ecosystem/adapters ecosystem/platforms/three-nodes integration/changes-command integration/client integration/collections

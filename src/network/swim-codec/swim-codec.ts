@@ -78,7 +78,7 @@ export function decodePacket(bytes: Uint8Array): SwimPacket {
   const header = readHeader(reader);
   const messages: SwimMessage[] = [];
   while (reader.remaining > 0) messages.push(readMessage(reader));
-  return { ...header, messages };
+  return { messages, ...header };
 }
 
 /** The body of one stream frame. The bytes belong to the caller. */

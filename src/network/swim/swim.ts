@@ -508,7 +508,7 @@ export class Swim {
     this.#news.fill(messages, bytesFree);
     if (messages.length === 0) return;
     this.#counters.packetsSent++;
-    this.#output.datagram(to, { ...this.#header(), messages });
+    this.#output.datagram(to, { messages, ...this.#header() });
   }
 
   #state(): StateExchange {

@@ -63,6 +63,7 @@ function patternFor(names: readonly string[]): string | null {
     while (same < common && key.charCodeAt(same) === first.charCodeAt(same)) same++;
     common = same;
   }
+  if (!first.slice(0, common).includes(SEPARATOR)) return null;
   const parts = first.slice(0, common).split(SEPARATOR).slice(0, -1);
   const pattern = parts
     .map((part, at) => (at > 0 && (at === parts.length - 1 || /\d/.test(part)) ? "*" : part) + SEPARATOR)

@@ -188,7 +188,7 @@ export class TwoPhaseCoordinator {
     return {
       steps: sent,
       conditions,
-      ...optionsField({ ...this.#options, staged: staged ?? stagedValues ?? null }),
+      ...optionsField(this.#options, staged ?? stagedValues ?? null),
     };
   }
 

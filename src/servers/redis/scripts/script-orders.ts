@@ -81,9 +81,16 @@ function orderOn(
 ): PlacedOrder {
   const { database, shardApi, client } = request;
   const firstArgument = FIRST_KEY + Number(args[2]);
+  const { seed, atMs, rights, isShortOfMemory } = runOptionsOf(client, shardApi, shard, database);
+  // In Node.js 20, a property that is added behind a leading spread creates a hidden class with each call. The spread therefore comes last,
+  // and `after` is present for the copy that `send` makes.
   return {
-    ...runOptionsOf(client, shardApi, shard, database),
-    ...shardApi.shardMap.layout,
+    database,
+    seed,
+    atMs,
+    rights,
+    isShortOfMemory,
+    after: undefined,
     shard,
     name,
     keys: args.slice(FIRST_KEY, firstArgument),
@@ -91,6 +98,7 @@ function orderOn(
     isReadOnly,
     inspect: inspectorFor(client),
     tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",
+    ...shardApi.shardMap.layout,
   };
 }
 

@@ -33,10 +33,13 @@ const CHECKS_LIMITS = 1;
 const USES_RESERVE = 2;
 
 /** The field for an operation. It is left out if all options have their defaults, so that earlier releases can read the operation. */
-export function optionsField(given: Partial<PartOptions>): { readonly options?: PartOptions } {
-  const options = { ...NO_PART_OPTIONS, ...given };
-  return options.extraMs > 0 || options.checksLimits || options.usesReserve || options.staged !== null
-    ? { options }
+export function optionsField(
+  given: Partial<PartOptions>,
+  staged = given.staged ?? null,
+): { readonly options?: PartOptions } {
+  const { extraMs = 0, checksLimits = false, usesReserve = false } = given;
+  return extraMs > 0 || checksLimits || usesReserve || staged !== null
+    ? { options: { extraMs, checksLimits, usesReserve, staged } }
     : {};
 }
 

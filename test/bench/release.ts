@@ -21,8 +21,8 @@ const USAGE = `npm run bench -- release [options]
   --against WHAT  a release such as 0.5.0, or the folder of a built checkout; default the last release
   --only PATTERN  rows whose name matches this regular expression, whatever the case
   --pairs N       pairs of measurements for each row; default 5
-  --seconds S     length of one measurement; default 2
-  --warm-up S     load on each build before a row; default 10
+  --seconds S     length of one measurement; default 1
+  --warm-up S     load on each build before a row; default 20
   --shards N      the number of shards, or auto; default 16
   --profile DIR   the first node of each build leaves a .cpuprofile in DIR/ours or DIR/other`;
 /** Each measurement opens new connections, and does not count this first part. */
@@ -71,8 +71,8 @@ function readArguments() {
       against: { type: "string", default: RELEASES.at(-1) },
       only: { type: "string", default: "" },
       pairs: { type: "string", default: "5" },
-      seconds: { type: "string", default: "2" },
-      "warm-up": { type: "string", default: "10" },
+      seconds: { type: "string", default: "1" },
+      "warm-up": { type: "string", default: "20" },
       shards: { type: "string", default: "16" },
       profile: { type: "string" },
     },

@@ -40,6 +40,7 @@ export function progressText(nodes: readonly LocalNode[], status: ClusterStatus 
 export function isComplete(nodes: readonly LocalNode[], status: ClusterStatus): boolean {
   const copies = Math.min(status.replicationFactor, nodes.length);
   return (
+    nodes.every((node) => node.state === "ready") &&
     status.members.filter((member) => member.state === "alive").length === nodes.length &&
     status.shards.length === status.shardCount &&
     status.shards.every((shard) => shard.leader !== null && isFull(shard, copies))

@@ -5,6 +5,7 @@
  * Invariants: a record or file is removed only after the records that replace it are durable, and a fallback is given up only after
  * the checkpoint that it protects has been verified. @see docs/decisions/0011-log-in-leveldb.md
  */
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { GroupId } from "../../foundation/base/ids.ts";
 import type { CheckpointWriter, StoredReplicas } from "../log-store/log-store.ts";
 import {
@@ -60,8 +61,6 @@ const CLEAN_FACTOR = 3;
 const MEASURE_SHARE = 1 / 16;
 /** When the disk is nearly full, garbage is removed from this size on. */
 const LAST_GARBAGE_BYTES = MIB / 4;
-/** A job that has failed is not started again for this long. */
-const RETRY_MS = 5_000;
 
 export interface StoreSizeDeps {
   readonly index: () => StoreIndex;
@@ -238,7 +237,7 @@ export class StoreSize {
     job.done = (async () => {
       for (let next = job.next; next !== null; next = job.next) {
         job.next = null;
-        const mayRun = performance.now() >= (this.#failedAtMs.get(kind) ?? -Infinity) + RETRY_MS;
+        const mayRun = performance.now() >= (this.#failedAtMs.get(kind) ?? -Infinity) + RETRY_MS.maintenance;
         if (mayRun) await next().catch((error: unknown) => this.#failed(kind, error));
       }
       this.#jobs.delete(kind);

@@ -6,6 +6,7 @@
  *
  * A checkpoint that fails costs nothing but its work: the log it would have replaced is still there.
  */
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { GroupId, LogIndex } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
@@ -57,8 +58,6 @@ interface UnderWay {
 
 const SLICE_BYTES_MAX = 64 * 1024;
 const SLICES_PER_TURN_MAX = 16;
-/** After a failure the next attempt waits so long at least. */
-const RETRY_MS = 5_000;
 
 export class GroupCheckpoints {
   readonly #parts: GroupCheckpointsParts;
@@ -212,7 +211,7 @@ export class GroupCheckpoints {
 
   #failed(underWay: UnderWay, error: unknown): void {
     if (this.#underWay !== underWay) return;
-    this.#notBeforeMs = this.#parts.clock.nowMs() + RETRY_MS;
+    this.#notBeforeMs = this.#parts.clock.nowMs() + RETRY_MS.maintenance;
     underWay.writer.abandon();
     this.#end();
     this.#parts.onFailed(error instanceof Error ? error : new Error(String(error)));

@@ -12,6 +12,8 @@ export const RETRY_MS = Object.freeze({
   map: 500,
   /** The failure is likely to last, as that of a disk or a machine does. */
   outage: 1_000,
+  /** A checkpoint or a compaction has failed. Each attempt is costly, and no request waits for it. */
+  maintenance: 5_000,
 });
 
 /** An exponential backoff: the first pause, which doubles up to the maximum. */

@@ -3,6 +3,7 @@
  * takes it and hands it on later. Nothing is removed here.
  */
 
+import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import { type Collection, isStored } from "./collection.ts";
@@ -10,9 +11,6 @@ import { type Delivered, Delivery, eachBranch, isConfirmed, recordsOfBranch } fr
 import { BRANCHES } from "./owners.ts";
 import { differing } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
-
-/** The interval between two attempts, and between two checks of the deadline. */
-const RETRY_MS = 100;
 
 export interface FarewellTerms {
   /** Whether the node will restart with its disk, so that stored records need no copy. */
@@ -147,7 +145,7 @@ export class Farewell {
   }
 
   #pause(): Promise<void> {
-    return sleep(this.#parts.node.clock, RETRY_MS);
+    return sleep(this.#parts.node.clock, RETRY_MS.urgent);
   }
 }
 

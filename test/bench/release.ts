@@ -21,12 +21,14 @@ const USAGE = `npm run bench -- release [options]
   --against WHAT  a release such as 0.5.0, or the folder of a built checkout; default the last release
   --only PATTERN  rows whose name matches this regular expression, whatever the case
   --pairs N       pairs of measurements for each row; default 5
-  --seconds S     length of one measurement; default 1
+  --seconds S     length of one measurement; default 1, and five times as long with a disk
   --warm-up S     load on each build before a row; default 20
   --shards N      the number of shards, or auto; default 16
   --profile DIR   the first node of each build leaves a .cpuprofile in DIR/ours or DIR/other`;
 /** Each measurement opens new connections, and does not count this first part. */
 const RAMP_UP_SECONDS = 0.2;
+/** Checkpoints and compactions come every few seconds. The median of shorter measurements would include them by chance. */
+const DURABLE_LENGTH_FACTOR = 5;
 const RELEASES = Object.keys(JSON.parse(readFileSync("test/upgrade/releases.json", "utf8")));
 
 const given = understood(readArguments, USAGE);
@@ -124,7 +126,7 @@ async function warmUp(stage: Stage, side: Side) {
       expectRunning: () => stage.expectRunning(),
     });
   await run(given.warmUpSeconds);
-  return () => run(given.seconds);
+  return () => run(given.seconds * (side.cluster === "crema-durable" ? DURABLE_LENGTH_FACTOR : 1));
 }
 
 async function closeStages(): Promise<void> {

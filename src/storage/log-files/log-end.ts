@@ -7,11 +7,11 @@
  *
  * @see docs/decisions/0011-log-in-leveldb.md
  */
-import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 
 /** The mark is written at most this often, so it lags by this much when the process is killed. */
 const WRITE_EVERY_MS = 10;
+const RETRY_MS = 1_000;
 
 /** Stores a mark in the format of one kind of log. */
 export interface MarkFile<Mark> {
@@ -118,7 +118,7 @@ export class LogEnd<Mark> {
   /** A failed write only weakens the detection of later damage, so it causes one warning and does not stop the log. */
   #onFailure(error: unknown): void {
     this.#state = "unwritten";
-    this.#writeAtMs = this.#clock.nowMs() + RETRY_MS.outage;
+    this.#writeAtMs = this.#clock.nowMs() + RETRY_MS;
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     this.#warn(

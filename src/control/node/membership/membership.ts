@@ -111,9 +111,9 @@ export class Membership {
       acceptor: past?.founding == null ? null : decodeAcceptorState(past.founding),
       keepPromise: ports.store.durable ? (state) => this.#memory.promised(state) : null,
       members: () => places.met(),
-      onSeedsResolved: (addresses) => {
+      onSeedsResolved: (addresses, initial) => {
         places.seedsResolved(addresses);
-        this.startingNodes.seedsResolved(addresses);
+        this.startingNodes.seedsResolved(addresses, initial);
       },
       onReport: (report) => this.#reported(report),
       checkCluster: (address) => this.timelines.refuseSuperseded(address),

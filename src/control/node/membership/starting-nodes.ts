@@ -46,13 +46,19 @@ export class StartingNodes {
     node.calls.handle(EVIDENCE_CALL, () => this.#ownEvidence());
   }
 
-  seedsResolved(addresses: readonly Address[]): void {
+  /**
+   * Records the addresses that have appeared behind a provider or a name. The first list does not count, and neither do the `initial`
+   * addresses of a seed that `join` or an invitation adds later: they may have been dead for long.
+   */
+  seedsResolved(addresses: readonly Address[], initial: readonly Address[]): void {
     if (this.#joining.poller?.isComplete === false) return;
     const before = this.#listed;
-    const untilMs = this.#node.clock.nowMs() + (before === null ? 0 : START_MS_MAX);
+    const baseline = new Set((before === null ? addresses : initial).map(formatAddress));
+    const nowMs = this.#node.clock.nowMs();
     this.#listed = new Map(
       addresses.map((address) => {
         const text = formatAddress(address);
+        const untilMs = nowMs + (baseline.has(text) ? 0 : START_MS_MAX);
         return [text, before?.get(text) ?? { address, untilMs }];
       }),
     );

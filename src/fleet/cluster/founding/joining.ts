@@ -76,8 +76,8 @@ export interface JoiningParts {
   readonly keepPromise: ((state: AcceptorState) => Promise<void>) | null;
   /** Members of some cluster that gossip has met, alive: the way in when no seed is of use any more. Asked again each time. */
   readonly members: () => readonly Address[];
-  /** Addresses behind the seeds, for gossip. */
-  readonly onSeedsResolved: (addresses: readonly Address[]) => void;
+  /** Addresses behind the seeds, for gossip. `initial` are those of the fixed seeds that the previous call did not cover. */
+  readonly onSeedsResolved: (addresses: readonly Address[], initial: readonly Address[]) => void;
   readonly onReport: (report: JoiningReport) => void;
   /** Rejects if this node must not join through `address`. */
   readonly checkCluster: (address: Address) => Promise<void>;
@@ -111,6 +111,8 @@ export class Joining {
   #seeds: readonly Address[];
   /** Counts changes of `#seeds`, so that a slow lookup cannot bring back an older list. */
   #listings = 0;
+  /** The seeds that the latest call of `onSeedsResolved` covered. */
+  #resolvedSeeds: readonly Address[] = [];
   #timer: Timer | null = null;
   #resolveTimer: Timer | null = null;
   #joining = false;
@@ -463,6 +465,11 @@ export class Joining {
         return addresses;
       }),
     );
-    if (!this.#closed && listing === this.#listings) this.#parts.onSeedsResolved(found.flat());
+    if (this.#closed || listing !== this.#listings) return;
+    const initial = this.#fixedSeeds
+      .filter((seed) => !this.#resolvedSeeds.includes(seed))
+      .flatMap((seed) => found[seeds.indexOf(seed)] ?? []);
+    this.#resolvedSeeds = seeds;
+    this.#parts.onSeedsResolved(found.flat(), initial);
   }
 }

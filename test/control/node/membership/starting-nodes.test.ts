@@ -68,6 +68,35 @@ test("a whole cluster stops quickly, at once or in turn, although its machines s
   for (const machine of machines.toReversed()) expect(await signal([machine])()).toBeLessThan(3_000);
 });
 
+/** Returns the last member of a cluster with data. Its `join` also named a machine that never ran, by `address` or by `name`. */
+async function joinedWithDeadSeed(form: "address" | "name") {
+  const fleet = new SimulatedFleet({ shards: 1 });
+  const [first, last, dead] = [fleet.addMachine(), fleet.addMachine(), fleet.addMachine()];
+  for (const machine of [first, last]) fleet.start(machine);
+  await fleet.until(() => isReady(first) && isReady(last));
+  await fleet.result(first.life.node.cache.put("key", "value"));
+  await fleet.result(fleet.join(last, [first.address, dead[form]], 20_000));
+  await fleet.result(fleet.leave(first.life));
+  return { fleet, last, dead };
+}
+
+test.each(["address", "name"])("a dead machine whose %s was passed to join is no successor", async (form) => {
+  const { fleet, last } = await joinedWithDeadSeed(form);
+  void fleet.leave(last.life);
+  expect(await fleet.until(() => last.life === null)).toBeLessThan(2_000);
+});
+
+test("a machine that appears later behind a name that was passed to join is a successor", async () => {
+  const { fleet, last, dead } = await joinedWithDeadSeed("name");
+  const successor = fleet.addMachine();
+  dead.address = successor.address;
+  void fleet.leave(last.life);
+  await fleet.clock.runFor(10_000);
+  fleet.start(successor, [last]);
+  await fleet.until(() => last.life === null && isReady(successor));
+  expect(await fleet.result(successor.life.node.cache.consistentGet("key"))).toBe("value");
+});
+
 test("a cluster without data waits for no successor", async () => {
   const { platform, signal } = await provided(3, { hasData: false });
   platform.isPending = true;

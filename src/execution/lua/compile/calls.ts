@@ -5,7 +5,7 @@ import { listFor } from "../../../foundation/base/short-list.ts";
 import type { Frame } from "../runtime/closure.ts";
 import { described, indexValue, type Site } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
-import { isMany, LuaFunction, type LuaResults, type LuaValue } from "../runtime/value.ts";
+import { isMany, LuaFunction, type LuaResults, type LuaValue, prepended } from "../runtime/value.ts";
 import type { Evaluate, EvaluateMany } from "./compilation.ts";
 import { type Operand, readLeaf } from "./operands.ts";
 
@@ -106,6 +106,6 @@ export function callByMetatable(
 ): LuaResults {
   const handler = interpreter.metamethod(target, "__call");
   interpreter.charge(4 + (args.length >>> 2));
-  if (handler instanceof LuaFunction) return handler.invoke([target, ...args]);
+  if (handler instanceof LuaFunction) return handler.invoke(prepended(target, args));
   throw interpreter.error(`attempt to call ${described(target, subject)}`);
 }

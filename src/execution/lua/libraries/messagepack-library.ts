@@ -1,6 +1,6 @@
 /** The library `cmsgpack`. */
 import { SMALL_VALUE_BYTES } from "../runtime/prices.ts";
-import type { LuaValue } from "../runtime/value.ts";
+import { type LuaValue, prepended } from "../runtime/value.ts";
 import { MessagePackDecoder } from "../text/messagepack-decode.ts";
 import { MessagePackEncoder } from "../text/messagepack-encode.ts";
 import type { Arguments, Native } from "./library.ts";
@@ -37,5 +37,5 @@ function unpack(args: readonly LuaValue[], check: Arguments, limit: number, offs
     interpreter.chargeBytes(SMALL_VALUE_BYTES);
     values.push(decoder.next());
   }
-  return takesAll ? values : [decoder.isAtEnd ? -1 : decoder.at, ...values];
+  return takesAll ? values : prepended(decoder.isAtEnd ? -1 : decoder.at, values);
 }

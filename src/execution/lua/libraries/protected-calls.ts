@@ -3,7 +3,7 @@ import type { Interpreter } from "../runtime/interpreter.ts";
 import { LuaError } from "../runtime/lua-error.ts";
 import { CATCH_STEPS, UNWIND_STEPS } from "../runtime/prices.ts";
 import { callResumably, type Resumable } from "../runtime/resumable.ts";
-import { isMany, type LuaResults, LuaTable, type LuaValue } from "../runtime/value.ts";
+import { isMany, type LuaResults, LuaTable, type LuaValue, prepended } from "../runtime/value.ts";
 import type { Arguments, Native, ResumableNative } from "./library.ts";
 
 interface ProtectedCall {
@@ -80,5 +80,5 @@ function unwind(
 function withStatus(interpreter: Interpreter, isOk: boolean, results: LuaResults): LuaResults {
   if (!isMany(results)) return [isOk, results];
   interpreter.chargeValues(results.length);
-  return [isOk, ...results];
+  return prepended(isOk, results);
 }

@@ -37,6 +37,17 @@ export function isMany(results: LuaResults): results is readonly LuaValue[] {
   return Array.isArray(results);
 }
 
+/**
+ * Returns `[first, ...rest]`. The spread itself becomes several times slower once V8 has seen different kinds of arrays in it, and
+ * then takes longer than the steps that a script is charged for the copy.
+ */
+export function prepended(first: LuaValue, rest: readonly LuaValue[]): LuaValue[] {
+  const values = new Array<LuaValue>(rest.length + 1);
+  values[0] = first;
+  for (let at = 0; at < rest.length; at++) values[at + 1] = rest[at];
+  return values;
+}
+
 export function typeName(value: LuaValue): string {
   switch (typeof value) {
     case "undefined":

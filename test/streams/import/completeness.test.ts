@@ -75,6 +75,8 @@ it("continues an import of release 0.3.0, and --resync gets past the write at wh
   const { source, redis, crema, caughtUp } = await start();
   await redis.set("n", 0, "EX", 1_000);
   const old = new Importer(node, [source.url, "--follow"], {}, oldRelease(context, "0.3.0"));
+  // A mark that is written earlier can arrive in the snapshot, before the copy is recorded as complete.
+  await old.untilFollowing();
   await caughtUp(old);
   await old.kill();
   await redis.pipeline().incr("n").set("x".repeat(70_000), 1).del("x".repeat(70_000)).incr("n").exec();

@@ -85,6 +85,8 @@ export class Fleet {
   lookupsHangUntilMs = 0;
   /** When a machine was given another address last, under a running process. */
   movedAtMs = Number.NEGATIVE_INFINITY;
+  /** Drain requests that have no result yet. A delayed request can remove `target` from a fleet that looks healthy. */
+  readonly pendingDrains = new Set<{ readonly target: FleetLife; readonly via: FleetLife }>();
   #touched: FleetLife | null = null;
   #alsoTouched: FleetLife[] = [];
 

@@ -36,11 +36,21 @@ async function missingAfter(fleet: Fleet, limitMs: number): Promise<string | nul
   const endMs = fleet.nowMs + limitMs;
   for (;;) {
     const isMoving = fleet.nowMs < fleet.movedAtMs + MOVE_NOTICED_MS;
-    const missing = isMoving ? "addresses changed a moment ago" : whatIsMissing(fleet);
+    const missing = isMoving
+      ? "addresses changed a moment ago"
+      : (whatIsMissing(fleet) ?? pendingDrain(fleet));
     if (missing === null) return null;
     if (fleet.nowMs >= endMs) return missing;
     await fleet.clock.runFor(LOOK_EVERY_MS);
   }
+}
+
+/** Describes a drain request that may still remove a member, or returns null. A request ends with the process that sent it. */
+function pendingDrain({ pendingDrains, lives }: Fleet): string | null {
+  for (const { target, via } of pendingDrains)
+    if (lives.includes(via) && lives.some(({ node }) => node.nodeId === target.node.nodeId))
+      return `the request of ${via.name} to drain ${target.name} has no result`;
+  return null;
 }
 
 /** Whether the cluster reports copies that it has no memory for. A full cache does not count, because it must evict keys for them. */

@@ -111,3 +111,8 @@ describe("a fleet of another shape", () => {
     },
   );
 });
+
+test("the final checks wait for a drain request that arrives after the faults have ended", async () => {
+  const report = await runSeed(resolveRunOptions({ seed: 996_291_628n, chaosMs: 6_000, shards: 4 }));
+  expect(report.failure, told(report)).toBeNull();
+});

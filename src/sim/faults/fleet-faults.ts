@@ -77,11 +77,15 @@ const drain: Fault = {
     const life = drawLife(tools, isMember);
     const via = drawLife(tools, isMember);
     if (life === null || via === null || via === life) return null;
-    drainOther(via.node, life.node.nodeId, DRAIN_TIMEOUT_MS, {}).catch((error: unknown) => {
-      // Refused, because it would lose something now, or nobody could be found who leads the system group: the machine stays. Or it
-      // takes longer.
-      if (!(error instanceof CremaError)) throw error;
-    });
+    const request = { target: life, via };
+    tools.fleet.pendingDrains.add(request);
+    drainOther(via.node, life.node.nodeId, DRAIN_TIMEOUT_MS, {})
+      .catch((error: unknown) => {
+        // Refused, because it would lose something now, or nobody could be found who leads the system group: the machine stays. Or it
+        // takes longer.
+        if (!(error instanceof CremaError)) throw error;
+      })
+      .finally(() => tools.fleet.pendingDrains.delete(request));
     replaceLater(tools);
     return `${life.name}, asked through ${via.name}`;
   },

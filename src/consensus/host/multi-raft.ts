@@ -497,6 +497,14 @@ export class MultiRaft {
     this.markDirty(id);
   }
 
+  /**
+   * Handles a suspicion or death that gossip reports, unless this node still hears `node` itself. A member that returns from a
+   * partition accuses healthy ones, and followers that all believed it would elect a new leader.
+   */
+  peerAccused(node: NodeId): void {
+    if (!this.#peerWatch.isResponsive(node)) this.peerSuspected(node);
+  }
+
   /** The link to `node` broke or gossip suspects it: wake every group that counts on it. */
   peerSuspected(node: NodeId): void {
     for (const group of this.#groups.values()) {

@@ -65,6 +65,12 @@ export class PeerWatch {
     this.countOn(group, NOBODY);
   }
 
+  /** Whether `node` is watched, and was heard within the last election timeout. */
+  isResponsive(node: NodeId): boolean {
+    const peer = this.#peers.get(node);
+    return peer !== undefined && peer.heardMs !== null && peer.silentTicks < 2 * this.#askAfterTicks;
+  }
+
   /** One tick. Costs what the number of peers does, however many groups count on each. `busyPeers` have sent a keep-alive. */
   tick(busyPeers: readonly NodeId[] = NOBODY): void {
     for (const [node, peer] of this.#peers) {

@@ -22,7 +22,7 @@ import { lastMachines } from "./last-machines.ts";
 import { lateMap } from "./late-map.ts";
 import { leaderReturns } from "./leader-returns.ts";
 import { lopsidedPartitions } from "./lopsided-partitions.ts";
-import { minorityPartition } from "./minority-partition.ts";
+import { idlePartition, minorityPartition } from "./minority-partition.ts";
 import { movingMachines, resolverDown } from "./moving-machines.ts";
 import { brokenLinks } from "./network/broken-links.ts";
 import { healthVerdicts } from "./network/health-verdicts.ts";
@@ -78,6 +78,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   growingFleet,
   loseSixOfNine,
   minorityPartition,
+  idlePartition,
   lopsidedPartitions,
   brokenLinks,
   healthVerdicts,

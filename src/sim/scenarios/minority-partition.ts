@@ -2,12 +2,11 @@
  * Some machines are cut off from the others, for less or more than the grace after which they are given up.
  *
  * A leader on the side without a majority steps down within 2 s, asleep or not; until the cut heals nothing linearizable succeeds there. It raises no term while it is alone (pre-vote), so
- * nobody is deposed by the healing: every term since has been asked for by a leader that handed over, or belongs to a group
- * whose leader gossip has accused since. That happens: a machine that was cut off doubts itself, and takes up to 8 s for a
- * probe and more for a suspicion, and what began before the healing may end after it.
+ * nobody is deposed by the healing: every term since has been asked for by a leader that handed over. That holds although the
+ * returning machines spread the suspicions that they formed while they were cut off.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
-import { type GroupId, type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
+import { type GroupId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
 import { newLeaders } from "./new-leaders.ts";
 import type { Scenario } from "./scenario.ts";
@@ -17,6 +16,7 @@ const STEP_DOWN_LIMIT_MS = 2_000;
 const LEADERS_LIMIT_MS = 3_000;
 const SHORTEST_MS = 5_000;
 const LONGEST_MS = 40_000;
+const IDLE_PARTITIONS = 4;
 const ASK_TIMEOUT_MS = 2_000;
 const CALM_MS = 5_000;
 const WHOLE_LIMIT_MS = 60_000;
@@ -66,41 +66,48 @@ export const minorityPartition: Scenario = {
       });
     }
     const healedAtMs = world.nowMs;
-    const leaders = new Map(
-      world.view.groups.map((group) => [group, world.view.leaderOf(group, majority)?.node.nodeId]),
-    );
     fleet.network.heal();
     world.say("healed");
     await world.pass(CALM_MS);
-    nobodyDeposed(world, healedAtMs, terms, leaders);
+    nobodyDeposed(world, healedAtMs, terms);
     world.measure(
       "healthy, after healing (ms)",
       CALM_MS + (await world.whole("the cluster is healthy after healing", WHOLE_LIMIT_MS)),
     );
-    nobodyDeposed(world, healedAtMs, terms, leaders);
+    nobodyDeposed(world, healedAtMs, terms);
   },
 };
 
-/** Whoever lost a group since then had been accused. */
-function nobodyDeposed(
-  world: ScenarioWorld,
-  sinceMs: number,
-  terms: ReadonlyMap<GroupId, number>,
-  leaders: ReadonlyMap<GroupId, NodeId | undefined>,
-): void {
-  const elections = world.electionsSince(sinceMs, terms);
-  const suspected = world.heard.since(sinceMs, "member-suspected").map(({ event }) => event.nodeId);
-  const accused = new Set<NodeId | null | undefined>([...suspected, ...world.heard.diedSince(sinceMs)]);
-  for (const group of elections.keys()) {
-    const changes = world.heard.since(sinceMs, "leader-changed").map(({ event }) => event);
-    const led = changes.filter((event) => event.group === group).map(({ leader }) => leader);
-    world.demand(
-      accused.has(leaders.get(group)) || led.some((leader) => accused.has(leader)),
-      "healing deposes only suspected leaders",
-      () => `group ${group}`,
-    );
-  }
-  world.measure("elections after healing, with a suspected leader", elections.size);
+/** Idle leaders send no heartbeats that would correct a false suspicion after the healing. */
+export const idlePartition: Scenario = {
+  name: "idle-partition",
+  meaning:
+    "a node of an idle cluster is partitioned briefly: its suspicions depose no leader when it returns",
+  storage: "either",
+  async run(world) {
+    await world.found(3);
+    for (let round = 0; round < IDLE_PARTITIONS; round++) await partitionWhileIdle(world);
+  },
+};
+
+async function partitionWhileIdle(world: ScenarioWorld): Promise<void> {
+  const { network, lives } = world.fleet;
+  const isolated = world.pick(lives);
+  await world.pass(CALM_MS);
+  for (const other of lives) if (other !== isolated) network.partition(isolated.address, other.address);
+  world.say(`${isolated.name} cut off from an idle cluster`);
+  await world.pass(SHORTEST_MS + world.drawMs(SHORTEST_MS));
+  const [healedAtMs, terms] = [world.nowMs, world.view.terms()];
+  network.heal();
+  world.say("healed");
+  await world.pass(CALM_MS);
+  await world.whole("the cluster is healthy after healing", WHOLE_LIMIT_MS);
+  nobodyDeposed(world, healedAtMs, terms);
+}
+
+function nobodyDeposed(world: ScenarioWorld, sinceMs: number, terms: ReadonlyMap<GroupId, number>): void {
+  const groups = [...world.electionsSince(sinceMs, terms).keys()];
+  world.demand(groups.length === 0, "healing deposes no leader", () => `groups ${groups.join(", ")}`);
 }
 
 /** `idle`: whether those that sleep are waited for, too. */

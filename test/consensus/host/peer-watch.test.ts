@@ -52,6 +52,17 @@ describe("a peer that groups count on", () => {
     expect(peers.suspected).toEqual([]);
   });
 
+  test("is responsive from its first sign of life until it has been silent for an election timeout", () => {
+    const peers = new Peers();
+    peers.watch.countOn(groupId(1), [A]);
+    expect([A, B].filter((node) => peers.watch.isResponsive(node))).toEqual([]);
+    peers.heard(A);
+    peers.tick(ELECTION_TIMEOUT_TICKS);
+    expect(peers.watch.isResponsive(A)).toBe(true);
+    peers.tick(1);
+    expect(peers.watch.isResponsive(A)).toBe(false);
+  });
+
   test("is asked once, however many groups count on it", () => {
     const peers = new Peers();
     peers.answers.add(A);

@@ -216,4 +216,17 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "failing-entry",
     caughtBy: ["whole-entries"],
   },
+  {
+    name: "gossip-overrules-a-responsive-link",
+    what: "A follower forgets a leader that it still hears when gossip accuses it, so a healed partition causes elections.",
+    edits: [
+      {
+        file: "src/consensus/host/multi-raft.ts",
+        find: "!this.#peerWatch.isResponsive(node)",
+        replace: "true",
+      },
+    ],
+    world: "idle-partition",
+    caughtBy: ["scenario"],
+  },
 ] satisfies readonly Mutant[]);

@@ -465,6 +465,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "broken-links": { patience: 1, scenario: "broken-links", options: {} },
   /** An in-memory cluster is founded anew under a busy client. */
   "client-outlives-cluster": { patience: 1, scenario: "client-outlives-cluster", options: {} },
+  /** A node returns from a partition and accuses the healthy leaders of idle groups. */
+  "idle-partition": { patience: 1, scenario: "idle-partition", options: {} },
   /** A command fails on every replica, and an operator skips it. */
   "failing-entry": { patience: 1, scenario: "failing-entry", options: {} },
   /** What `crema sim run` does by default, shorter and without the feature mix: for bugs that need a little of everything. They are rare. */

@@ -37,7 +37,7 @@ export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event:
   switch (event.type) {
     case "member-suspected":
     case "member-died":
-      node.groups.peerSuspected(event.member.id);
+      node.groups.peerAccused(event.member.id);
       // Over a link that was idle it can answer for itself.
       if (node.links.isUp(event.member.id)) node.links.ask(event.member.id);
       memberSilent(node);

@@ -5,6 +5,7 @@
 import { expect } from "vitest";
 import type { NodeProcess } from "../node-process.ts";
 import { waitUntil } from "../wait-until.ts";
+import { watchElections } from "./elections.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";
 import { HostFleet } from "./host-fleet.ts";
 import { itOnHosts } from "./hosts.ts";
@@ -45,7 +46,7 @@ itOnHosts(
     }
     expectWithin("minority: reads are refused", Math.max(...reads.map(({ tookMs }) => tookMs)), 1_000);
 
-    const during = (await other.status()).shards;
+    const expectNoElection = await watchElections(fleet.cluster, other, alone);
     for (const event of alone.events) {
       if (event.type === "leader-changed" && event.group > 0)
         expect(event.term, `term of group ${event.group}`).toBe(before[event.group - 1]?.term);
@@ -56,12 +57,8 @@ itOnHosts(
       (await fetch(`http://${alone.ready.http}/readyz`)).ok ? true : null,
     );
     tell(`minority: ready ${healed.ms} ms after the cut healed`);
-    const after = await fleet.cluster.untilSettled();
-    for (const { shard, term, leader } of after.shards) {
-      // Leaderships are spread evenly again, each handed over in one new term; nothing else raises a term.
-      const handedOver = leader === during[shard]?.leader ? 0 : 1;
-      expect(term - (during[shard]?.term ?? 0), `terms of shard ${shard}`).toBe(handedOver);
-    }
+    await fleet.cluster.untilSettled();
+    await expectNoElection();
     // A write of which nobody could say whether it happened may have been on its way all the time, and arrive now.
     const open = (await lastWords).map((answer) => refusals([answer]).some((text) => /ambiguous/.test(text)));
     for (const { shard, value } of await askEveryShard(alone.ready.resp, SHARDS, (key) => ["GET", key]))

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { DEFAULT_TIMING, TestCluster } from "../harness.ts";
 import { waitUntil } from "../wait-until.ts";
+import { watchElections } from "./elections.ts";
 import { expectWithin, Stopwatch } from "./figures.ts";
 import { makeDisks } from "./machine-data.ts";
 import { untilRead, untilWritten } from "./shard-witness.ts";
@@ -36,7 +37,7 @@ it("a removed member with its old disk archives that, joins under a new id, and 
   await cluster.untilSettled();
   await cluster.untilBalanced();
   await untilWritten(founder.respPort, SHARDS, 10_000, "after");
-  const before = (await founder.status()).shards;
+  const expectNoElection = await watchElections(cluster, founder);
 
   const back = launch(1);
   const since = new Stopwatch();
@@ -50,10 +51,5 @@ it("a removed member with its old disk archives that, joins under a new id, and 
   const archive = join(disk(1), "archive");
   expect(existsSync(archive) ? readdirSync(archive) : []).not.toEqual([]);
   expect(new Set(await untilRead(back.respPort, SHARDS, 20_000))).toEqual(new Set(["after"]));
-  const after = (await founder.status()).shards;
-  for (const { shard, term, leader } of after) {
-    // Its share of the leaderships may be on the way to it; its old self asks for none.
-    const handedOver = leader === before[shard]?.leader ? 0 : 1;
-    expect(term - (before[shard]?.term ?? 0), `terms of shard ${shard}`).toBe(handedOver);
-  }
+  await expectNoElection();
 });

@@ -6,6 +6,7 @@ import { expect, it } from "vitest";
 import { DEFAULT_TIMING, TestCluster } from "../harness.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
+import { watchElections } from "./elections.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";
 import { keyPerShard, untilWritten } from "./shard-witness.ts";
 
@@ -30,6 +31,7 @@ it("clocks jump by an hour both ways while leaders change: keys go in time, and 
   await cluster.untilBalanced();
   const [first, second, third] = nodes;
   if (first === undefined || second === undefined || third === undefined) throw new Error("three nodes run");
+  const expectNoElection = await watchElections(cluster, second);
   const client = await RespClient.open(second.respPort);
   const short = keyPerShard(SHARDS, "short");
   const long = keyPerShard(SHARDS, "long");
@@ -38,9 +40,6 @@ it("clocks jump by an hour both ways while leaders change: keys go in time, and 
   for (const key of long) expect(await client.ask("SET", key, "1", "PX", String(HOUR_MS / 2))).toBe("OK");
   const writtenMs = since.ms;
 
-  const terms = async (): Promise<readonly number[]> =>
-    (await second.status()).shards.map(({ term }) => term);
-  const before = await terms();
   const jumped = new Stopwatch();
   for (const node of [first, second, third, first, second, first]) {
     node.signal("SIGUSR2");
@@ -48,7 +47,7 @@ it("clocks jump by an hour both ways while leaders change: keys go in time, and 
     await Promise.all(long.map((key) => client.ask("GET", key)));
   }
   await untilWritten(third.respPort, SHARDS, 10_000);
-  expect(await terms()).toEqual(before);
+  await expectNoElection();
   tell(`wrong clocks: six jumps within ${jumped.ms} ms, no election`);
   for (const key of long) {
     expect(await client.ask("GET", key)).toBe("1");

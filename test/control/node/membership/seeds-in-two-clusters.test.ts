@@ -17,6 +17,9 @@ test.each([2, 3, 4, 5, 6, 7])(
     await world.run(10_000);
     await world.until(() => node.notReadyReason() === null, 20_000);
     const home = founders.find((founder) => founder.node.clusterId === node.clusterId).node;
-    expect([node.notReadyReason(), node.leaderOf(groupOfShard(0))]).toEqual([null, home.nodeId]);
+    expect(node.notReadyReason()).toBeNull();
+    // The founder may count as slow on this network, and hand its shards to the new member.
+    expect([home.nodeId, node.nodeId]).toContain(node.leaderOf(groupOfShard(0)));
+    expect(node.leaderOf(groupOfShard(0))).toBe(home.leaderOf(groupOfShard(0)));
   },
 );

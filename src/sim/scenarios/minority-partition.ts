@@ -87,6 +87,8 @@ export const idlePartition: Scenario = {
   async run(world) {
     await world.found(3);
     for (let round = 0; round < IDLE_PARTITIONS; round++) await partitionWhileIdle(world);
+    world.workload.start();
+    await world.pass(1_000);
   },
 };
 
@@ -100,8 +102,9 @@ async function partitionWhileIdle(world: ScenarioWorld): Promise<void> {
   const [healedAtMs, terms] = [world.nowMs, world.view.terms()];
   network.heal();
   world.say("healed");
+  const healthyMs = await world.whole("the cluster is healthy after healing", WHOLE_LIMIT_MS);
+  world.measure("healthy, after healing (ms)", healthyMs);
   await world.pass(CALM_MS);
-  await world.whole("the cluster is healthy after healing", WHOLE_LIMIT_MS);
   nobodyDeposed(world, healedAtMs, terms);
 }
 

@@ -98,7 +98,10 @@ async function partitionWhileIdle(world: ScenarioWorld): Promise<void> {
   await world.pass(CALM_MS);
   for (const other of lives) if (other !== isolated) network.partition(isolated.address, other.address);
   world.say(`${isolated.name} cut off from an idle cluster`);
-  await world.pass(SHORTEST_MS + world.drawMs(SHORTEST_MS));
+  // A claim is retransmitted only a few times, so the partition must heal just after the accusation.
+  await world.until("an isolated node declares a peer dead", LONGEST_MS, () =>
+    isolated.node.gossip.members().some(({ state }) => state === "dead") ? null : isolated.name,
+  );
   const [healedAtMs, terms] = [world.nowMs, world.view.terms()];
   network.heal();
   world.say("healed");

@@ -116,3 +116,10 @@ test("the final checks wait for a drain request that arrives after the faults ha
   const report = await runSeed(resolveRunOptions({ seed: 996_291_628n, chaosMs: 6_000, shards: 4 }));
   expect(report.failure, told(report)).toBeNull();
 });
+
+test("the client of a watched deployment connects after all machines have changed their addresses", async () => {
+  const report = await runSeed(
+    resolveRunOptions({ seed: 159_594_301n, chaosMs: 12_000, nodes: 3, shards: 1 }),
+  );
+  expect(report.failure, told(report)).toBeNull();
+});

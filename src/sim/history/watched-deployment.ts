@@ -28,7 +28,7 @@ export async function playWatchedDeployment(episode: Episode): Promise<void> {
   if (old.some(({ node }) => node.worker !== undefined)) return;
   const client = clientProgram(
     fleet,
-    old.map(({ host }) => host.name),
+    old.map(({ host }) => host.address),
   );
   await call(episode, client.source.connect(LIMIT_MS));
   const writer = new CounterWriter(client);

@@ -4,6 +4,7 @@ import { setRaw } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { walkFrom } from "../runtime/table-walk.ts";
 import { firstOf, LuaTable, LuaUserdata, type LuaValue, NOTHING, typeName } from "../runtime/value.ts";
+import { codeAt } from "../text/pattern-class.ts";
 import type { Native } from "./library.ts";
 
 const UNPACKED_MAX = 1_000_000;
@@ -151,8 +152,10 @@ function numberInBase(text: string, base: number): number | undefined {
   const hasPrefix = base !== 16 && /^[ \t\n\v\f\r]*[+-]?0[xX]/.test(text);
   const digits = hasPrefix ? `0${text.trim().replace(/^[+-]?0/, "")}` : (match[2] as string);
   let value = 0;
-  for (const digit of digits) {
-    const worth = Number.parseInt(digit, 36);
+  for (let at = 0, { length } = digits; at < length; at++) {
+    const code = codeAt(digits, at);
+    // "0" is 48, and "a", which is worth 10, is 97.
+    const worth = code <= 57 ? code - 48 : (code | 32) - 87;
     if (worth >= base) return undefined;
     value = value * base + worth;
   }

@@ -7,38 +7,47 @@ const MINUS = 45;
 const CLOSING = 93;
 const OPENING = 91;
 const DOT = 46;
+const ASCII_SIZE = 128;
 
 export type Fail = (message: string) => LuaError;
 
-/** Position behind the item that begins at `at`. */
-export function itemEnd(pattern: string, at: number, fail: Fail): number {
-  const code = pattern.charCodeAt(at);
-  if (code === PERCENT) {
-    if (at + 1 >= pattern.length) throw fail("malformed pattern (ends with '%')");
-    return at + 2;
-  }
-  return code === OPENING ? setEnd(pattern, at, fail) : at + 1;
+/**
+ * Returns `text.charCodeAt(at)` without looking the method up on `text`. Scripts pass strings in many of V8's representations, such
+ * as sliced and concatenated ones. That makes each property access on them megamorphic, and matching about three times as slow.
+ */
+export function codeAt(text: string, at: number): number {
+  return String.prototype.charCodeAt.call(text, at);
 }
 
-function setEnd(pattern: string, start: number, fail: Fail): number {
+/** Returns the position after the item that begins at `at`. `length` is the length of `pattern`. */
+export function itemEnd(pattern: string, length: number, at: number, fail: Fail): number {
+  const code = codeAt(pattern, at);
+  if (code === PERCENT) {
+    if (at + 1 >= length) throw fail("malformed pattern (ends with '%')");
+    return at + 2;
+  }
+  return code === OPENING ? setEnd(pattern, length, at, fail) : at + 1;
+}
+
+function setEnd(pattern: string, length: number, start: number, fail: Fail): number {
   let at = start + 1;
-  if (pattern.charCodeAt(at) === CARET) at++;
+  if (at < length && codeAt(pattern, at) === CARET) at++;
   // A ] in first place belongs to the set.
   do {
-    if (at >= pattern.length) throw fail("malformed pattern (missing ']')");
-    at += pattern.charCodeAt(at) === PERCENT ? 2 : 1;
-  } while (pattern.charCodeAt(at) !== CLOSING);
+    if (at >= length) throw fail("malformed pattern (missing ']')");
+    at += codeAt(pattern, at) === PERCENT ? 2 : 1;
+  } while (at >= length || codeAt(pattern, at) !== CLOSING);
   return at + 1;
 }
 
 /** Whether `code` is one of the item at `at`, which ends before `end`. */
 export function itemMatches(code: number, pattern: string, at: number, end: number): boolean {
-  const item = pattern.charCodeAt(at);
+  const item = codeAt(pattern, at);
   switch (item) {
     case DOT:
       return true;
     case PERCENT:
-      return classMatches(code, pattern.charCodeAt(at + 1));
+      return classMatches(code, codeAt(pattern, at + 1));
     case OPENING:
       return setMatches(code, pattern, at, end - 1);
     default:
@@ -49,15 +58,15 @@ export function itemMatches(code: number, pattern: string, at: number, end: numb
 /** The set of `start` .. `end`, without its closing bracket. */
 export function setMatches(code: number, pattern: string, start: number, end: number): boolean {
   let at = start + 1;
-  const excludes = pattern.charCodeAt(at) === CARET;
+  const excludes = codeAt(pattern, at) === CARET;
   if (excludes) at++;
   while (at < end) {
-    const item = pattern.charCodeAt(at);
+    const item = codeAt(pattern, at);
     if (item === PERCENT) {
-      if (classMatches(code, pattern.charCodeAt(at + 1))) return !excludes;
+      if (classMatches(code, codeAt(pattern, at + 1))) return !excludes;
       at += 2;
-    } else if (pattern.charCodeAt(at + 1) === MINUS && at + 2 < end) {
-      if (item <= code && code <= pattern.charCodeAt(at + 2)) return !excludes;
+    } else if (codeAt(pattern, at + 1) === MINUS && at + 2 < end) {
+      if (item <= code && code <= codeAt(pattern, at + 2)) return !excludes;
       at += 3;
     } else {
       if (item === code) return !excludes;
@@ -67,39 +76,34 @@ export function setMatches(code: number, pattern: string, start: number, end: nu
   return excludes;
 }
 
-/** `letter` in upper case: all but that class. */
-function classMatches(code: number, letter: number): boolean {
-  const answer = isOfClass(code, letter | 32);
-  if (answer === null) return letter === code;
-  return (letter & 32) === 0 ? !answer : answer;
+/** The members of each class, by the letter that follows `%`. */
+const CLASSES = Object.entries<(code: number) => boolean>({
+  a: isLetter,
+  c: (code) => code < 32 || code === 127,
+  d: isDigit,
+  l: (code) => code >= 97 && code <= 122,
+  p: (code) => code > 32 && code < 127 && !isLetter(code) && !isDigit(code),
+  s: (code) => code === 32 || (code >= 9 && code <= 13),
+  u: (code) => code >= 65 && code <= 90,
+  w: (code) => isLetter(code) || isDigit(code),
+  x: (code) => isDigit(code) || ((code | 32) >= 97 && (code | 32) <= 102),
+  z: (code) => code === 0,
+});
+/** Each class has one bit. The tables give, for an ASCII character, the class that it names and the classes that contain it. */
+const NAMED_CLASS = new Uint16Array(ASCII_SIZE);
+const CONTAINING_CLASSES = new Uint16Array(ASCII_SIZE);
+for (const [index, [letter, contains]] of CLASSES.entries()) {
+  NAMED_CLASS[letter.charCodeAt(0)] = 1 << index;
+  for (const [code, bits] of CONTAINING_CLASSES.entries())
+    if (contains(code)) CONTAINING_CLASSES[code] = bits | (1 << index);
 }
 
-/** null: there is no such class. */
-function isOfClass(code: number, letter: number): boolean | null {
-  switch (String.fromCharCode(letter)) {
-    case "a":
-      return isLetter(code);
-    case "c":
-      return code < 32 || code === 127;
-    case "d":
-      return isDigit(code);
-    case "l":
-      return code >= 97 && code <= 122;
-    case "p":
-      return code > 32 && code < 127 && !isLetter(code) && !isDigit(code);
-    case "s":
-      return code === 32 || (code >= 9 && code <= 13);
-    case "u":
-      return code >= 65 && code <= 90;
-    case "w":
-      return isLetter(code) || isDigit(code);
-    case "x":
-      return isDigit(code) || ((code | 32) >= 97 && (code | 32) <= 102);
-    case "z":
-      return code === 0;
-    default:
-      return null;
-  }
+/** An upper-case `letter` negates its class. A character that names no class stands for itself. */
+export function classMatches(code: number, letter: number): boolean {
+  const bit = letter < ASCII_SIZE ? (NAMED_CLASS[letter | 32] as number) : 0;
+  if (bit === 0) return letter === code;
+  const isMember = code < ASCII_SIZE && ((CONTAINING_CLASSES[code] as number) & bit) !== 0;
+  return (letter & 32) === 0 ? !isMember : isMember;
 }
 
 function isLetter(code: number): boolean {

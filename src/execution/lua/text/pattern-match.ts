@@ -5,7 +5,7 @@
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { UNWIND_STEPS } from "../runtime/prices.ts";
 import type { LuaValue } from "../runtime/value.ts";
-import { type Fail, itemEnd, itemMatches, setMatches } from "./pattern-class.ts";
+import { classMatches, codeAt, type Fail, itemEnd, itemMatches, setMatches } from "./pattern-class.ts";
 
 const CAPTURES_MAX = 32;
 /** Items of a pattern that wait for those behind them. */
@@ -16,21 +16,31 @@ const IS_POSITION = -2;
 const [OPENING, CLOSING, PERCENT, DOLLAR, QUESTION, PLUS, STAR, MINUS, LETTER_B, LETTER_F] = [
   40, 41, 37, 36, 63, 43, 42, 45, 98, 102,
 ];
+const DOT = 46;
+const OPENING_BRACKET = 91;
 
 export class PatternMatch {
   readonly #interpreter: Interpreter;
   readonly #text: string;
   readonly #pattern: string;
+  /** The lengths are read once, because a property access on these strings is slow. @see codeAt */
+  readonly #textLength: number;
+  readonly #patternLength: number;
   readonly #fail: Fail;
   #starts: number[] = [];
   /** Lengths of the captures, or what they are instead. */
   #lengths: number[] = [];
   #waiting = 0;
+  /** The item that was parsed last, and its end. A search tries the same item at many positions. */
+  #lastItem = -1;
+  #lastItemEnd = 0;
 
   constructor(interpreter: Interpreter, text: string, pattern: string) {
     this.#interpreter = interpreter;
     this.#text = text;
     this.#pattern = pattern;
+    this.#textLength = text.length;
+    this.#patternLength = pattern.length;
     this.#fail = (message) => {
       // The end of a set may have been searched for in vain, and nested matches are unwound.
       interpreter.charge((pattern.length >>> 1) + this.#waiting * UNWIND_STEPS);
@@ -87,17 +97,16 @@ export class PatternMatch {
   }
 
   #follow(textFrom: number, patternFrom: number): number {
-    const text = this.#text;
     const pattern = this.#pattern;
     let at = textFrom;
     let item = patternFrom;
-    while (item < pattern.length) {
+    while (item < this.#patternLength) {
       this.#interpreter.spend(1);
-      const code = pattern.charCodeAt(item);
-      const next = pattern.charCodeAt(item + 1);
+      const code = codeAt(pattern, item);
+      const next = this.#patternCode(item + 1);
       if (code === OPENING) return this.#open(at, item, next === CLOSING);
       if (code === CLOSING) return this.#close(at, item + 1);
-      if (code === DOLLAR && item + 1 === pattern.length) return at === text.length ? at : -1;
+      if (code === DOLLAR && item + 1 === this.#patternLength) return at === this.#textLength ? at : -1;
       if (code === PERCENT && next === LETTER_B) {
         at = this.#balanced(at, item + 2);
         item += 4;
@@ -109,9 +118,9 @@ export class PatternMatch {
         at = this.#repeated(at, next - 49);
         item += 2;
       } else {
-        const end = itemEnd(pattern, item, this.#fail);
+        const end = this.#itemEnd(item);
         this.#readItem(item, end);
-        const suffix = pattern.charCodeAt(end);
+        const suffix = this.#patternCode(end);
         if (suffix === QUESTION) {
           const rest = this.#isAt(at, item, end) ? this.#match(at + 1, end + 1) : -1;
           if (rest >= 0) return rest;
@@ -130,6 +139,19 @@ export class PatternMatch {
     return at;
   }
 
+  /** Returns -1 past the end of the pattern. V8 stops inlining `charCodeAt` once it has read out of bounds. */
+  #patternCode(at: number): number {
+    return at < this.#patternLength ? codeAt(this.#pattern, at) : -1;
+  }
+
+  #itemEnd(item: number): number {
+    if (item !== this.#lastItem) {
+      this.#lastItemEnd = itemEnd(this.#pattern, this.#patternLength, item, this.#fail);
+      this.#lastItem = item;
+    }
+    return this.#lastItemEnd;
+  }
+
   /** A set is gone through for every character that is compared with it. */
   #readItem(item: number, end: number): void {
     if (end - item > 16) this.#interpreter.spend((end - item) >>> 3);
@@ -138,15 +160,28 @@ export class PatternMatch {
 
   #isAt(at: number, item: number, end: number): boolean {
     this.#readItem(item, end);
-    return at < this.#text.length && itemMatches(this.#text.charCodeAt(at), this.#pattern, item, end);
+    return at < this.#textLength && itemMatches(codeAt(this.#text, at), this.#pattern, item, end);
+  }
+
+  /** Returns how many characters in a row match the item. A `.` or a class such as `%a` is decoded once for the whole run. */
+  #runLength(from: number, item: number, end: number): number {
+    const interpreter = this.#interpreter;
+    let at = from;
+    const code = codeAt(this.#pattern, item);
+    if (code === DOT) {
+      for (; at < this.#textLength; at++) interpreter.charge(1);
+    } else if (code === PERCENT) {
+      const letter = codeAt(this.#pattern, item + 1);
+      for (; at < this.#textLength && classMatches(codeAt(this.#text, at), letter); at++)
+        interpreter.charge(1);
+    } else {
+      for (; this.#isAt(at, item, end); at++) interpreter.charge(1);
+    }
+    return at - from;
   }
 
   #most(from: number, item: number, end: number, least: number): number {
-    let count = 0;
-    while (this.#isAt(from + count, item, end)) {
-      this.#interpreter.charge(1);
-      count++;
-    }
+    let count = this.#runLength(from, item, end);
     this.#interpreter.spend(count >>> 2);
     for (; count >= least; count--) {
       const rest = this.#match(from + count, end + 1);
@@ -188,15 +223,15 @@ export class PatternMatch {
 
   /** `%bxy`: up to the y that closes the x. */
   #balanced(from: number, item: number): number {
-    if (item + 1 >= this.#pattern.length) throw this.#fail("unbalanced pattern");
+    if (item + 1 >= this.#patternLength) throw this.#fail("unbalanced pattern");
     const text = this.#text;
-    const opening = this.#pattern.charCodeAt(item);
-    const closing = this.#pattern.charCodeAt(item + 1);
-    if (from >= text.length || text.charCodeAt(from) !== opening) return -1;
+    const opening = codeAt(this.#pattern, item);
+    const closing = codeAt(this.#pattern, item + 1);
+    if (from >= this.#textLength || codeAt(text, from) !== opening) return -1;
     let depth = 1;
-    for (let at = from + 1; at < text.length; at++) {
+    for (let at = from + 1; at < this.#textLength; at++) {
       this.#interpreter.spend(1);
-      const code = text.charCodeAt(at);
+      const code = codeAt(text, at);
       if (code === closing) {
         if (--depth === 0) return at + 1;
       } else if (code === opening) depth++;
@@ -207,11 +242,11 @@ export class PatternMatch {
   /** `%f[set]`: the set begins to hold here. Answers where the pattern goes on, or -1. */
   #frontierEnd(at: number, item: number): number {
     const pattern = this.#pattern;
-    if (pattern.charAt(item) !== "[") throw this.#fail("missing '[' after '%f' in pattern");
-    const end = itemEnd(pattern, item, this.#fail);
+    if (this.#patternCode(item) !== OPENING_BRACKET) throw this.#fail("missing '[' after '%f' in pattern");
+    const end = this.#itemEnd(item);
     this.#readItem(item, end);
-    const before = at === 0 ? 0 : this.#text.charCodeAt(at - 1);
-    const here = at < this.#text.length ? this.#text.charCodeAt(at) : 0;
+    const before = at === 0 ? 0 : codeAt(this.#text, at - 1);
+    const here = at < this.#textLength ? codeAt(this.#text, at) : 0;
     const begins = !setMatches(before, pattern, item, end - 1) && setMatches(here, pattern, item, end - 1);
     return begins ? end : -1;
   }

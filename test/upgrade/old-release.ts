@@ -16,6 +16,7 @@ export const VERSION_OF: Readonly<Record<Release, number>> = {
   "0.4.0": 4,
   "0.5.0": 5,
   "0.6.0": 6,
+  "0.7.0": 7,
 };
 
 export const LAST_RELEASE = OLD_RELEASES.at(-1) as Release;

@@ -2,23 +2,13 @@
  * The cluster version: how much of what newer releases know all members of a cluster may use. It stands in the cluster map and only
  * rises, when a person says so; until then every node behaves towards the others, and on its disk, as the version in force does.
  *
- * | version | first release | what it brought |
- * |---|---|---|
- * | 1 | 0.1.0 | everything that is not named below |
- * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases; feeds for replicas of Redis |
- * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; commands and scripts across shards; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; expiry of hash fields; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; placement rules; expiry counts; volatile eviction; lists of named clients; automatic recovery; changes of the replication factor; workers; shard splits |
- * | 4 | 0.4.0 | `AGGREGATE COUNT`; smaller accounted sizes; linearizable reads at any replica; relays; claims on backup locations; rollback at limits; larger scripts; chained scripts; server commands in scripts; the empty key; messages of clients; resumed stream reads; any UTF-8 text in ACL rules; refill and repair after a recovery |
- * | 5 | 0.5.0 | the order of requests behind a resent write that is refused; timelines; joins between running nodes; client ids across members; the shard mode; scaled limits; rollback at every limit; narrow key locks; splits during a restore; strings of up to 512 MiB; members without data |
- * | 6 | 0.6.0 | the options of `--shards auto` as a setting of the cluster; read leases; removals at the memory limit; stamp inquiries in eventual keyspaces; wall clocks in pongs; logged messages; grouped waits; long strings in one request |
- * | 7 | 0.7.0 | presets; client names; machine names; the call for starting nodes; confirmed heads of logs; optimistic eventual writes |
- *
- * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
+ * A command, message or stored format that an older release does not know gets a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
  */
 
 /** Oldest and newest cluster version that this program speaks. */
 export const CLUSTER_VERSION_MIN = 1;
-export const CLUSTER_VERSION_MAX = 7;
+export const CLUSTER_VERSION_MAX = 8;
 
 /** The cluster version that each of these needs. */
 export const SINCE = Object.freeze({
@@ -252,7 +242,16 @@ export interface VersionGate {
 }
 
 /** The first release that speaks each version, the oldest first. */
-const FIRST_RELEASES: readonly string[] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
+const FIRST_RELEASES: readonly string[] = [
+  "0.1.0",
+  "0.2.0",
+  "0.3.0",
+  "0.4.0",
+  "0.5.0",
+  "0.6.0",
+  "0.7.0",
+  "0.8.0",
+];
 
 /** The oldest release that speaks `version`, in words: "0.2.0"; of a version that is not known here "newer than 0.2.0". */
 export function firstRelease(version: number): string {

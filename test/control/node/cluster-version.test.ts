@@ -11,7 +11,7 @@ const OLD: VersionRange = { min: 1, max: 1 };
 const NEW: VersionRange = { min: 1, max: CLUSTER_VERSION_MAX };
 const SEEDS = [1, 2, 3];
 const OPTIONS = { shards: 4, deadGraceMs: 2_000 };
-const NEEDED = "need release 0.7.0 or newer";
+const NEEDED = "need release 0.8.0 or newer";
 
 async function founded(seed: number, speaks: readonly VersionRange[]): Promise<VirtualCluster> {
   const cluster = new VirtualCluster(seed);
@@ -45,8 +45,8 @@ function at(cluster: VirtualCluster, index: number): VirtualMember {
 
 test("a cluster that is founded by new programs alone begins at the newest version", async () => {
   const cluster = await founded(1, [NEW, NEW, NEW]);
-  expect(versions(cluster)).toEqual([7, 7, 7]);
-  expect(at(cluster, 0).node.control.upgrade.plan()).toMatchObject({ clusterVersion: 7, nextVersion: 7 });
+  expect(versions(cluster)).toEqual([8, 8, 8]);
+  expect(at(cluster, 0).node.control.upgrade.plan()).toMatchObject({ clusterVersion: 8, nextVersion: 8 });
 });
 
 test("an old program among the founders keeps it at the old version, until all are new and somebody says so", async () => {
@@ -55,7 +55,7 @@ test("an old program among the founders keeps it at the old version, until all a
   await expect(upgrade(cluster, at(cluster, 0))).rejects.toMatchObject({
     code: "CREMA_UPGRADE_REFUSED",
     message: expect.stringMatching(
-      /release 0\.7\.0 or newer first.*: m2 at 10\.0\.0\.2:7946 \(release 0\.1\.0\)$/,
+      /release 0\.8\.0 or newer first.*: m2 at 10\.0\.0\.2:7946 \(release 0\.1\.0\)$/,
     ),
   });
   await restart(cluster, 2, NEW);
@@ -64,12 +64,12 @@ test("an old program among the founders keeps it at the old version, until all a
   expect(versions(cluster)).toEqual([1, 1, 1]);
   expect(await upgrade(cluster, at(cluster, 1))).toMatchObject({
     clusterVersion: 1,
-    nextVersion: 7,
+    nextVersion: 8,
     tooOld: [],
   });
-  expect(await cluster.until(() => versions(cluster).every((version) => version === 7), 5_000)).toBe(true);
+  expect(await cluster.until(() => versions(cluster).every((version) => version === 8), 5_000)).toBe(true);
   // Once more is no error.
-  expect(await upgrade(cluster, at(cluster, 2))).toMatchObject({ clusterVersion: 7 });
+  expect(await upgrade(cluster, at(cluster, 2))).toMatchObject({ clusterVersion: 8 });
 });
 
 test("a member that is down is not taken for a new program, whatever it ran before", async () => {

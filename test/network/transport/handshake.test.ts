@@ -117,7 +117,7 @@ describe("what the accepting end makes of a hello", () => {
       expect(verdict.objection).toEqual({
         code: "CREMA_PROTOCOL",
         message:
-          "this cluster is at version 7, and all its members need release 0.7.0 or newer: " +
+          "this cluster is at version 8, and all its members need release 0.8.0 or newer: " +
           "10.0.0.2:7946 supports up to version 1 (release 0.1.0)",
       });
   });
@@ -180,7 +180,7 @@ describe("a raised cluster version", () => {
       const call = from.calls.call(to.id, raw("ping"), null, { timeoutMs: 5_000 });
       await world.settled(call).catch((error: Error) => reasons.push(error.message));
     }
-    for (const reason of [...reasons, ...refused]) expect(reason).toContain("need release 0.7.0 or newer");
+    for (const reason of [...reasons, ...refused]) expect(reason).toContain("need release 0.8.0 or newer");
     expect(reasons).toHaveLength(2);
     expect(refused.length).toBeGreaterThan(0);
     expect([a.links.isUp(b.id), b.links.isUp(a.id)]).toEqual([false, false]);

@@ -236,7 +236,25 @@ groups:
           severity: warning
         annotations:
           summary: "Snapshot transfers fail repeatedly{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
-          description: "Check the network, and the memory of the receiving machines."
+          description: "Check the network, --snapshot-bandwidth, and the memory of the receiving machines."
+
+      - alert: CremaCatchingUp
+        expr: max by (node) (crema_problems{job="crema",kind="catching-up"}) > 0
+        for: 30m
+        labels:
+          severity: info
+        annotations:
+          summary: "A replica receives a snapshot, or is far behind its leader{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Follow its progress in crema status. If that is slow, check its machine, the network and --snapshot-bandwidth."
+
+      - alert: CremaWritesSlowed
+        expr: max by (node) (crema_problems{job="crema",kind="writes-slowed"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Writes to a shard are slowed so that a copy of it can catch up{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "This ends with the copy. A higher --snapshot-bandwidth or more free memory lets more writes through."
 
       - alert: CremaBackupOld
         expr: max by (node) (crema_problems{job="crema",kind="backup-failing"}) > 0

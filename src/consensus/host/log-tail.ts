@@ -4,13 +4,12 @@
  * The machine itself stands for what lies behind the applied index, so the log may be cut there at any time; in durable mode the store keeps
  * its own, as far as its checkpoints need it. What stays is for members that lag: to send them the tail is cheaper than to send them the machine, unless
  * the machine is small. So a tail that nobody is known to need is in proportion to the machine, and one that somebody lacks may be as long as the options allow.
+ * Beyond those, `catch-up/lagging-members.ts` decides what stays.
  */
 import type { HostOptions } from "./options.ts";
 
 /** A tail that nobody needs has one part in so many of what the machine has. */
 const MACHINE_SHARE = 16;
-/** What a snapshot under way will need after it may grow to so many times the limits. */
-const SNAPSHOT_FACTOR = 4;
 /** Cutting copies what stays: one part in so many must go. */
 const WORTHWHILE_SHARE = 4;
 
@@ -25,14 +24,17 @@ export interface TailedLog {
 
 export type TailLimits = Pick<HostOptions, "logEntriesMax" | "logBytesMax" | "logBytesMin" | "logEntriesMin">;
 
-/**
- * The index up to which `log` is to be cut, or null. `machineBytes`: what a snapshot of the machine would have; `snapshots`: at which indexes snapshots
- * under way stand, by their receivers, who will need the log behind them.
- */
+/** The members that need entries beyond the limits. */
+export interface LogReaders {
+  /** Returns the index after which the log must be kept, or infinity. */
+  neededAfter(): number;
+}
+
+/** The index up to which `log` is to be cut, or null. `machineBytes`: what a snapshot of the machine would have. */
 export function cutOfLog(
   log: TailedLog,
   machineBytes: number,
-  snapshots: ReadonlyMap<unknown, number>,
+  readers: LogReaders,
   limits: TailLimits,
 ): number | null {
   const { logEntriesMax, logBytesMax, logBytesMin } = limits;
@@ -46,11 +48,8 @@ export function cutOfLog(
     to = Math.min(to, log.heldByAll, applied - limits.logEntriesMin);
     if (to - firstIndex + 1 < kept / WORTHWHILE_SHARE) return null;
   }
-  // A large snapshot takes long, and a steady stream of small writes must not outrun it. The limit on bytes still bounds the memory.
-  const entriesFactor = Math.max(SNAPSHOT_FACTOR, machineBytes / logBytesMax);
-  if (kept < logEntriesMax * entriesFactor && logBytes <= logBytesMax * SNAPSHOT_FACTOR) {
-    for (const index of snapshots.values()) to = Math.min(to, index);
-  }
+  const needed = readers.neededAfter();
+  if (needed < to) return needed - firstIndex + 1 < kept / WORTHWHILE_SHARE ? null : needed;
   return to >= firstIndex ? to : null;
 }
 
@@ -60,10 +59,10 @@ export function cutOfLog(
  */
 export function cutOfCrowdedLog(
   { applied, firstIndex, logBytes, heldByAll }: TailedLog,
-  snapshots: ReadonlyMap<unknown, number>,
+  readers: LogReaders,
   { logBytesMin, logEntriesMin }: TailLimits,
 ): number | null {
   const hasLargeEntries = logBytes / (applied - firstIndex + 1) > logBytesMin / logEntriesMin;
-  const to = Math.min(applied, heldByAll, ...snapshots.values());
+  const to = Math.min(applied, heldByAll, readers.neededAfter());
   return logBytes > logBytesMin && hasLargeEntries && to >= firstIndex ? to : null;
 }

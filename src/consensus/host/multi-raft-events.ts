@@ -4,6 +4,7 @@ import type { RaftMessage } from "../raft/messages.ts";
 import type { OverruledError } from "../raft/overruled.ts";
 import type { Leadership, Ready } from "../raft/ready.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
+import type { CatchUpEvent } from "./catch-up/lagging-members.ts";
 import type { TakenCheckpoint } from "./group-checkpoints.ts";
 import type { GroupProbe } from "./observers.ts";
 import type { RaftGroup } from "./raft-group.ts";
@@ -26,6 +27,10 @@ export interface MultiRaftEvents {
   onOverruled(group: GroupId, error: OverruledError): void;
   /** The replica belonged to a group that a merge has ended, and was destroyed. */
   onOutdated(group: GroupId): void;
+  /** The replica was destroyed to make room for its snapshot. */
+  onDiscarded(group: GroupId): void;
+  /** The catch-up of `node`, in a group that this node leads, slows the writers or was abandoned. */
+  onCatchUp(group: GroupId, node: NodeId, event: CatchUpEvent): void;
   onCheckpoint(taken: TakenCheckpoint): void;
   /** A checkpoint has failed, and will be retried. */
   onCheckpointFailed(group: GroupId, error: Error): void;

@@ -8,14 +8,7 @@
  */
 
 import { generationOf, termInGeneration } from "../../foundation/base/generations.ts";
-import {
-  type GroupId,
-  type LogIndex,
-  logIndex,
-  type NodeId,
-  SYSTEM_GROUP,
-  term,
-} from "../../foundation/base/ids.ts";
+import { type GroupId, logIndex, type NodeId, SYSTEM_GROUP, term } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
@@ -40,6 +33,7 @@ import { OverruledError } from "../raft/overruled.ts";
 import { Raft } from "../raft/raft.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { readRaftMessage } from "../raft-codec/raft-codec.ts";
+import { CatchUpMemory } from "./catch-up/catch-up-memory.ts";
 import { CheckpointQueue } from "./checkpoint-queue.ts";
 import {
   type Beginning,
@@ -111,6 +105,8 @@ export class MultiRaft {
   readonly #peerWatch: PeerWatch;
   readonly splits: GroupSplits;
   readonly leases: LeasePolicy;
+  readonly memory: CatchUpMemory;
+  #tickedAtMs = 0;
   readonly counters = {
     turns: 0,
     writes: 0,
@@ -121,6 +117,8 @@ export class MultiRaft {
     messagesSent: 0,
     messagesDropped: 0,
     messagesReceived: 0,
+    catchUpsAbandoned: 0,
+    writesPaced: 0,
   };
 
   constructor(parts: MultiRaftParts) {
@@ -131,6 +129,7 @@ export class MultiRaft {
     this.#store = parts.store;
     this.#raftOptions = parts.raftOptions;
     this.#options = parts.options;
+    this.memory = new CatchUpMemory(parts.options);
     this.#events = parts.events;
     this.#probe = parts.probe ?? null;
     this.#journal = parts.journal ?? null;
@@ -198,6 +197,10 @@ export class MultiRaft {
     this.#groups.clear();
     this.#turns.close();
     this.#journal?.close();
+  }
+
+  get options(): HostOptions {
+    return this.#options;
   }
 
   /** What is written here outlives the process. */
@@ -326,6 +329,11 @@ export class MultiRaft {
         this.#events.onConfiguration(changed, raft.configuration);
       },
       onHalt: (halted, error) => this.#events.onHalt?.(halted, error),
+      onCatchUp: (lagging, node, event) => {
+        if (event === "abandoned") this.counters.catchUpsAbandoned++;
+        this.#events.onCatchUp(lagging, node, event);
+      },
+      memory: this.memory,
       journal: this.#journal,
       standing: () => this.#standing,
       probe: this.#probe,
@@ -381,6 +389,12 @@ export class MultiRaft {
     this.#probe?.removed(group, tombstone);
   }
 
+  /** Destroys a replica to make room for its snapshot. Its successor votes by the tombstone, and cannot lead before it is filled. */
+  discardState(id: GroupId): void {
+    this.remove(id);
+    this.#events.onDiscarded(id);
+  }
+
   /** The newest generation of `id` that this node has met. @see base/generations.ts */
   generationOf(id: GroupId): number {
     return generationOf(this.#groups.get(id)?.raft.term ?? this.#tombstones.get(id)?.term ?? 0);
@@ -426,6 +440,15 @@ export class MultiRaft {
       this.counters.messagesReceived++;
       this.#step(id, from, message);
     }
+  }
+
+  /** Steps one encoded message for `replica`, and keeps no view of `bytes`. Throws `WireError` on damage. */
+  receiveMessage(replica: RaftGroup<unknown>, from: NodeId, bytes: Uint8Array): void {
+    this.#step(
+      replica.id,
+      from,
+      readRaftMessage(new ByteReader(bytes), from, this.#self, replica.entryBytes),
+    );
   }
 
   /** Steps a message that did not come in a frame. */
@@ -482,21 +505,6 @@ export class MultiRaft {
     return true;
   }
 
-  snapshotStarted(id: GroupId, node: NodeId, snapshot: SnapshotMetadata): void {
-    const group = this.#groups.get(id);
-    if (group === undefined) return;
-    group.receivers.started(node, snapshot.index);
-    group.raft.snapshotStarted(node, snapshot);
-  }
-
-  snapshotFinished(id: GroupId, node: NodeId, delivered: boolean, index: LogIndex): void {
-    const group = this.#groups.get(id);
-    if (group === undefined) return;
-    group.receivers.finished(node, delivered);
-    group.raft.snapshotFinished(node, delivered, index);
-    this.markDirty(id);
-  }
-
   /**
    * Handles a suspicion or death that gossip reports, unless this node still hears `node` itself. A member that returns from a
    * partition accuses healthy ones, and followers that all believed it would elect a new leader.
@@ -538,12 +546,17 @@ export class MultiRaft {
     this.#updateLeases();
     this.splits.tick();
     const busyPeers = this.keepAlive.tick();
+    const nowMs = this.#clock.nowMs();
+    const elapsedMs = Math.max(this.#options.tickMs, nowMs - this.#tickedAtMs);
+    this.#tickedAtMs = nowMs;
     let logBytes = 0;
     for (const group of this.#groups.values()) {
       logBytes += group.raft.logBytes;
       if (this.#store.durable) group.lookAtCheckpoint();
       if (this.#standing !== "leads") group.handOver();
       group.acks.tick();
+      group.lagging.tick(elapsedMs);
+      if (!group.pacer.isIdle) group.pacer.tick(elapsedMs);
       if (group.raft.quiesced) continue;
       for (const peer of busyPeers) group.raft.reportBusy(peer);
       this.#guarded(group, () => group.raft.tick());

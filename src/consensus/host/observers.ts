@@ -1,8 +1,10 @@
 /** The interfaces through which one Raft group reports to its host, and to the checkers of the simulator. */
 
-import type { GroupId } from "../../foundation/base/ids.ts";
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Entry } from "../raft/entry.ts";
 import type { Leadership } from "../raft/ready.ts";
+import type { CatchUpMemory } from "./catch-up/catch-up-memory.ts";
+import type { CatchUpEvent } from "./catch-up/lagging-members.ts";
 import type { ApplyJournal } from "./quarantine/apply-journal.ts";
 import type { Halt } from "./quarantine/entry-guard.ts";
 import type { Standing } from "./standing.ts";
@@ -31,6 +33,8 @@ export interface GroupObserver<Group> {
   onHalt?(group: GroupId, error: unknown): void;
   /** The journal that marks entries while they are replayed. Without one, entries are not marked. */
   readonly journal?: ApplyJournal | null;
+  onCatchUp(group: GroupId, node: NodeId, event: CatchUpEvent): void;
+  readonly memory: CatchUpMemory;
   /** Whether this node should lead. */
   standing(): Standing;
   readonly probe: GroupProbe<Group> | null;

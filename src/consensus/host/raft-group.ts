@@ -5,7 +5,13 @@
  * entry (same index AND same term) is applied. A waiter is never answered by another leader's entry.
  */
 
-import { type GroupId, type LogIndex, logIndex, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
+import {
+  type GroupId,
+  type LogIndex,
+  logIndex,
+  type NodeId,
+  SYSTEM_GROUP,
+} from "../../foundation/base/ids.ts";
 import type { LateResult } from "../../foundation/base/late-result.ts";
 import { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -14,6 +20,8 @@ import type { Entry } from "../raft/entry.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Leadership, Ready } from "../raft/ready.ts";
+import { LaggingMembers } from "./catch-up/lagging-members.ts";
+import { WritePacer } from "./catch-up/write-pacer.ts";
 import { EntryBatches } from "./entry-batches.ts";
 import { EntryWaiters } from "./entry-waiters.ts";
 import type { GroupCheckpoints } from "./group-checkpoints.ts";
@@ -25,7 +33,6 @@ import type { HostOptions } from "./options.ts";
 import { EntryGuard, type Halt } from "./quarantine/entry-guard.ts";
 import { isSkipRecord, NO_COMMANDS } from "./quarantine/skip-record.ts";
 import { RepeatedAcks } from "./repeated-acks.ts";
-import { SnapshotReceivers } from "./snapshot-receivers.ts";
 import { isShortOfSpace, type Standing } from "./standing.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
 import { Succession } from "./succession.ts";
@@ -116,7 +123,8 @@ export class RaftGroup<Result> {
   readonly acks = new RepeatedAcks();
   /** Messages that other replicas have sent to this one. */
   messagesStepped = 0;
-  readonly receivers = new SnapshotReceivers();
+  readonly pacer = new WritePacer();
+  readonly lagging: LaggingMembers;
   #closed = false;
 
   constructor(
@@ -146,6 +154,14 @@ export class RaftGroup<Result> {
       journal,
       isDurable: checkpoints !== null,
       onHalt,
+    });
+    this.lagging = new LaggingMembers({
+      raft,
+      machine,
+      options,
+      memory: observer.memory,
+      pacer: this.pacer,
+      onEvent: (node, event) => observer.onCatchUp(id, node, event),
     });
     // A machine that comes out of a checkpoint goes on from its newest stamp, until a leader steps the clock.
     if (machine.timeMs > 0) this.machineClock.applied(machine.timeMs);
@@ -193,6 +209,11 @@ export class RaftGroup<Result> {
   /** Commands wait for this leader to be ready, or for a transfer of its leadership to end. */
   get holdsCommands(): boolean {
     return this.#batchSinks.length > 0;
+  }
+
+  /** The bytes of the commands that were submitted and are not in the log yet. */
+  get heldBytes(): number {
+    return this.#batches.heldBytes;
   }
 
   /** Commands and reads that wait here for an outcome. */
@@ -363,6 +384,15 @@ export class RaftGroup<Result> {
     this.#observer.onDirty();
   }
 
+  /** Ends the transfer to `node`. Raft continues after what was delivered, or asks for another snapshot. */
+  snapshotFinished(node: NodeId, isDelivered: boolean): void {
+    const catchUp = this.lagging.catchUps.get(node);
+    if (isDelivered && catchUp !== undefined) catchUp.phase = "log";
+    else this.lagging.end(node);
+    this.raft.snapshotFinished(node, isDelivered, catchUp?.position ?? this.raft.applied);
+    this.#observer.onDirty();
+  }
+
   /** Asks some voter to lead, unless one is being asked. Tried again with every call. @see Succession */
   handOver(): void {
     if (!this.isLeader || this.raft.transferring) return;
@@ -417,6 +447,7 @@ export class RaftGroup<Result> {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.lagging.clear();
     this.#checkpoints?.close();
     this.#pendingRestore?.kept?.discard();
     this.#pendingRestore = null;
@@ -484,6 +515,7 @@ export class RaftGroup<Result> {
 
   #leadershipChanged(leadership: Leadership): void {
     if (leadership.role !== "leader" || leadership.term !== this.#ledTerm) {
+      this.lagging.clear();
       this.machineClock.stopLeading();
       this.#failWaiters(leadership.role === "leader" ? leadership.term : null);
     }
@@ -561,8 +593,7 @@ export class RaftGroup<Result> {
 
   /** @see cutOfCrowdedLog */
   cutCrowdedLog(): void {
-    this.receivers.update(this.raft);
-    const to = this.isHalted ? null : cutOfCrowdedLog(this.raft, this.receivers.positions, this.#options);
+    const to = this.isHalted ? null : cutOfCrowdedLog(this.raft, this.lagging, this.#options);
     if (to !== null) this.raft.compact(logIndex(to));
   }
 
@@ -573,8 +604,7 @@ export class RaftGroup<Result> {
       if (this.machineClock.startLeading()) this.machine.onLeading?.();
       if (this.#batchSinks.length > 0 || this.#reads.areNew) this.#observer.onDirty();
     }
-    this.receivers.update(this.raft);
-    const to = cutOfLog(this.raft, this.machine.sizeBytes, this.receivers.positions, this.#options);
+    const to = cutOfLog(this.raft, this.machine.sizeBytes, this.lagging, this.#options);
     if (to !== null) this.raft.compact(logIndex(to));
     this.lookAtCheckpoint();
   }

@@ -1,45 +1,36 @@
 /**
- * Snapshots between replicas: the leader's machine is read slice by slice while it goes on applying, the follower builds
- * a new state beside its old one and swaps it in when the core accepts it.
+ * Snapshots between replicas: the leader's machine is read slice by slice while it goes on applying.
  *
- * The snapshot stands at the sender's applied index at the moment it begins; the log behind that index is kept until
- * the transfer ends, so that the follower can go on from there.
+ * The snapshot stands at the sender's applied index at the moment it begins. Every later entry is sent beside it or kept in the log,
+ * so that the follower can go on from there. @see snapshot-receiver.ts, catch-up/catch-up.ts
  */
 
 import type { Address } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../../foundation/base/ids.ts";
-import { WireError } from "../../foundation/encoding/wire-error.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
-import type { Background } from "../../foundation/scheduler/background.ts";
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Bulk } from "../../network/transport/bulk.ts";
-import type { BulkSink, BulkSource } from "../../network/transport/bulk-stream.ts";
-import type { CheckpointWriter, KeptCheckpoint } from "../log-store/log-store.ts";
-import { type Configuration, isMember } from "../raft/configuration.ts";
-import type { SnapshotMetadata } from "../raft/messages.ts";
-import type { MultiRaft } from "./multi-raft.ts";
+import type { BulkSource } from "../../network/transport/bulk-stream.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
+import { BACKLOG, BacklogSender } from "./catch-up/backlog-sender.ts";
+import type { CatchUp } from "./catch-up/catch-up.ts";
 import type { RaftGroup } from "./raft-group.ts";
-import { SliceCutter, SliceJoiner } from "./slice-stream.ts";
-import type { SnapshotSink } from "./state-machine.ts";
+import { SliceCutter } from "./slice-stream.ts";
+import { COPY_TERM, decodeHeader, encodeHeader } from "./snapshot-header.ts";
+import { SnapshotReceiver, type SnapshotReceiverDeps } from "./snapshot-receiver.ts";
+import type { SnapshotSource } from "./state-machine.ts";
 
-/** In place of the term of the leader: the stream is a copy for a halted replica. */
-const COPY_TERM = 0;
 /** A receiver that had no room for a large snapshot is not asked again for this long, unless a transfer to it ends. Each attempt takes a connection. */
 const BUSY_WAIT_MS = 500;
 /** Smaller snapshots free their place at the receiver before such a wait would end. */
 const LARGE_BYTES = 1024 * 1024;
 
-export interface SnapshotTransferParts {
-  readonly clock: Clock;
-  readonly groups: MultiRaft;
+export interface SnapshotTransferParts extends SnapshotReceiverDeps {
   readonly bulk: Bulk;
-  readonly background: Background;
+  readonly calls: Pick<Rpc, "call" | "handle">;
   /** Where `node` listens; null when it is no peer. */
   readonly addressOf: (node: NodeId) => Address | null;
-  /** The replica of `group`, opening the group first when the sender may fill it; null refuses. */
-  readonly admit: (group: GroupId, leaderTerm: number) => RaftGroup<unknown> | null;
-  /** Whether the copy for `receiver` is urgent: a group with these voters lacks one, or writers wait for it. null: this node receives. */
-  readonly isUrgent: (voters: readonly NodeId[], receiver: NodeId | null) => boolean;
+  /** Whether this node and `node` both speak `SINCE.snapshotBacklogs`. */
+  readonly takesBacklog: (node: NodeId) => boolean;
   /** Told about transfers that failed, for the log; they are tried again by raft. */
   readonly onFailed: (group: GroupId, node: NodeId, error: unknown) => void;
   /** Told about transfers that wait for their turn: one of the two nodes has as many bulk streams as it takes. */
@@ -48,7 +39,8 @@ export interface SnapshotTransferParts {
 
 export class SnapshotTransfer {
   readonly #parts: SnapshotTransferParts;
-  /** `group/node` of the transfers under way from here. */
+  readonly #receiver: SnapshotReceiver;
+  /** `group/node` of the copies for halted replicas that are under way from here. */
   readonly #sending = new Set<string>();
   /** Receivers that have refused a large snapshot for lack of room, and the time from which they may be asked again. */
   readonly #busyUntilMs = new Map<NodeId, number>();
@@ -56,63 +48,95 @@ export class SnapshotTransfer {
 
   constructor(parts: SnapshotTransferParts) {
     this.#parts = parts;
-    parts.bulk.onIncoming = (header, from) => this.#incoming(header, from.node);
+    this.#receiver = new SnapshotReceiver(parts, () => this.counters.received++);
+    parts.bulk.onIncoming = (header, from) => this.#receiver.open(decodeHeader(header), from.node);
+    parts.calls.handle(BACKLOG, (request) => this.#receiver.onBacklog(request));
+  }
+
+  close(): void {
+    this.#receiver.close();
   }
 
   /** Sends `node` the present state of `group`, unless that is under way. */
   send(group: GroupId, node: NodeId): void {
-    const key = `${group}/${node}`;
-    const { groups, bulk, clock } = this.#parts;
+    const { groups } = this.#parts;
     const replica = groups.get(group);
     const address = this.#parts.addressOf(node);
-    if (replica === undefined || address === null || this.#sending.has(key)) return;
+    if (replica === undefined || address === null) return;
+    const { raft, lagging } = replica;
+    // Raft asks again during a transfer if it has begun anew with the member, as when that has discarded its old state.
+    raft.snapshotStarted(node, raft.snapshotMetadata(raft.applied));
+    if ((lagging.catchUps.get(node)?.phase ?? "log") !== "log") return;
     const isLarge = replica.machine.sizeBytes >= LARGE_BYTES;
-    if (!replica.guard.canSnapshot || groups.splits.awaitsChild(group) || (isLarge && this.#isBusy(node))) {
+    const mustWait = lagging.isBackingOff(node) || (isLarge && this.#isBusy(node));
+    if (!replica.guard.canSnapshot || groups.splits.awaitsChild(group) || mustWait) {
       // Reported as failed, so that Raft asks again.
-      groups.snapshotStarted(group, node, replica.raft.snapshotMetadata(replica.raft.applied));
-      groups.snapshotFinished(group, node, false, replica.raft.applied);
+      replica.snapshotFinished(node, false);
       return;
     }
-    this.#sending.add(key);
     this.counters.started++;
-    const metadata = replica.raft.snapshotMetadata(replica.raft.applied);
-    const leaderTerm = replica.raft.term;
     const source = replica.machine.beginSnapshot();
-    groups.snapshotStarted(group, node, metadata);
+    const catchUp = lagging.begin(node, raft.applied, source);
+    this.#transfer(replica, { node, address }, source, catchUp).then(
+      () => {
+        if (!catchUp.signal.aborted) replica.snapshotFinished(node, true);
+      },
+      (error: unknown) => {
+        if (catchUp.signal.aborted) return;
+        replica.snapshotFinished(node, false);
+        if (isLarge && isBusyError(error))
+          this.#busyUntilMs.set(node, this.#parts.clock.nowMs() + BUSY_WAIT_MS);
+        this.#notSent(group, node, error);
+      },
+    );
+  }
+
+  /** Resolves when the receiver has the snapshot, and the entries that were sent beside it, in its log. */
+  async #transfer(
+    replica: RaftGroup<unknown>,
+    { node, address }: { readonly node: NodeId; readonly address: Address },
+    source: SnapshotSource,
+    catchUp: CatchUp,
+  ): Promise<void> {
+    const { clock, calls, bulk, groups, isUrgent, takesBacklog } = this.#parts;
+    const { raft } = replica;
+    const bytesMin = groups.options.logBytesMin;
+    const backlog = takesBacklog(node)
+      ? new BacklogSender({ clock, calls, replica, node, catchUp, bytesMin })
+      : null;
+    const header = encodeHeader({
+      group: replica.id,
+      leaderTerm: raft.term,
+      metadata: raft.snapshotMetadata(catchUp.position),
+      sizeBytes: backlog === null ? null : catchUp.snapshotBytes,
+    });
     const cutter = new SliceCutter(source);
-    let isObsolete = false;
     const pieces: BulkSource = {
-      isUrgent: () => this.#parts.isUrgent(replica.raft.configuration.voters, node),
+      urgency: () => {
+        if (catchUp.isPressing) return "pressing";
+        return isUrgent(raft.configuration.voters, node) ? "urgent" : "ordinary";
+      },
       next: (bytesMax) => {
-        // The receiver would discard such a snapshot, which meanwhile takes bandwidth from those that are needed.
-        isObsolete = replica.raft.term !== leaderTerm || !isMember(replica.raft.configuration, node);
-        if (isObsolete) throw new CremaError("CREMA_ABORTED", "the snapshot is no longer needed");
-        return cutter.next(bytesMax);
+        backlog?.pump();
+        const piece = cutter.next(bytesMax);
+        catchUp.sentBytes += piece?.length ?? 0;
+        return piece;
       },
     };
-    bulk
-      .send(node, address, encodeHeader(group, leaderTerm, metadata), pieces)
-      .then(
-        () => {
-          this.counters.sent++;
-          this.#busyUntilMs.delete(node);
-          groups.snapshotFinished(group, node, true, metadata.index);
-        },
-        (error: unknown) => {
-          groups.snapshotFinished(group, node, false, metadata.index);
-          if (isLarge && isBusyError(error)) this.#busyUntilMs.set(node, clock.nowMs() + BUSY_WAIT_MS);
-          if (!isObsolete) this.#notSent(group, node, error);
-        },
-      )
-      .finally(() => {
-        source.close();
-        this.#sending.delete(key);
-      });
+    try {
+      await bulk.send(node, address, header, pieces, { signal: catchUp.signal });
+    } finally {
+      source.close();
+    }
+    this.counters.sent++;
+    this.#busyUntilMs.delete(node);
+    catchUp.phase = "buffer";
+    await backlog?.replay();
   }
 
   /** Sends the present state of `group` to the halted replica on `node`, which keeps its log. Any replica may; Raft takes no part. */
   sendCopy(group: GroupId, node: NodeId): void {
-    const key = `${group}/${node}/copy`;
+    const key = `${group}/${node}`;
     const replica = this.#parts.groups.get(group);
     const address = this.#parts.addressOf(node);
     if (replica === undefined || address === null || this.#sending.has(key)) return;
@@ -120,7 +144,8 @@ export class SnapshotTransfer {
       return;
     this.#sending.add(key);
     this.counters.started++;
-    const header = encodeHeader(group, COPY_TERM, replica.raft.snapshotMetadata(replica.raft.applied));
+    const metadata = replica.raft.snapshotMetadata(replica.raft.applied);
+    const header = encodeHeader({ group, leaderTerm: COPY_TERM, metadata, sizeBytes: null });
     const source = replica.machine.beginSnapshot();
     this.#parts.bulk
       .send(node, address, header, new SliceCutter(source))
@@ -150,136 +175,8 @@ export class SnapshotTransfer {
       this.#parts.onFailed(group, node, error);
     }
   }
-
-  #incoming(header: unknown, from: NodeId): BulkSink | CremaError {
-    const { group, leaderTerm, metadata } = decodeHeader(header);
-    const isCopy = leaderTerm === COPY_TERM;
-    const replica = isCopy ? (this.#parts.groups.get(group) ?? null) : this.#parts.admit(group, leaderTerm);
-    const keepsLog = !isCopy && this.#parts.groups.splits.keepsLog(group);
-    if (replica === null || keepsLog || (isCopy && (!replica.isHalted || replica.hasCopy))) {
-      return new CremaError(
-        "CREMA_NOT_READY",
-        `group ${group} on this node does not accept a snapshot from ${from}`,
-        {
-          retryable: true,
-        },
-      );
-    }
-    const restore: SnapshotSink = replica.machine.beginRestore();
-    const writer = isCopy ? null : this.#parts.groups.keepSnapshot(group);
-    let aborted = false;
-    const arrived: Promise<void>[] = [];
-    let backlog: Promise<void> | undefined;
-    const slices: Uint8Array<ArrayBuffer>[] = [];
-    const joiner = new SliceJoiner((received) => {
-      slices.push(received);
-      const taken = this.#inBackground(this.#parts.isUrgent(metadata.configuration.voters, null), () => {
-        // Steps overtake each other when a transfer becomes urgent, so each takes the oldest slice.
-        const slice = slices.shift();
-        if (aborted || slice === undefined) return;
-        restore.write(slice);
-        // What is kept must not change; the slice is filled again.
-        const kept = writer?.write(new Uint8Array(slice));
-        joiner.giveBack(slice);
-        return kept;
-      });
-      arrived.push(taken);
-    });
-    return {
-      write: (piece) => {
-        joiner.write(piece);
-        if (arrived.length > 0) backlog = Promise.all(arrived.splice(0)).then(() => {});
-        // A piece that completes no slice waits too. Otherwise the window would limit only the last piece of each slice.
-        return backlog;
-      },
-      finish: async () => {
-        joiner.finish();
-        restore.finish();
-        const kept = writer === null ? null : await finished(writer);
-        if (isCopy) replica.offerCopy(restore, metadata);
-        else if (!this.#parts.groups.installSnapshot(replica, from, leaderTerm, metadata, restore, kept))
-          throw new CremaError(
-            "CREMA_NOT_READY",
-            `the replica of group ${group} was closed during the transfer`,
-            {
-              retryable: true,
-            },
-          );
-        this.counters.received++;
-        return null;
-      },
-      abort: () => {
-        aborted = true;
-        writer?.abandon();
-      },
-    };
-  }
-
-  /** Does `work` as a step in the background. */
-  #inBackground(isUrgent: boolean, work: () => void | Promise<void>): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#parts.background[isUrgent ? "queueUrgent" : "queue"]("snapshot received", () => {
-        try {
-          resolve(work());
-        } catch (error) {
-          reject(error);
-        }
-      });
-    });
-  }
 }
 
 function isBusyError(error: unknown): error is CremaError {
   return error instanceof CremaError && error.code === "CREMA_BUSY";
-}
-
-/** What the store keeps of a snapshot, once that is durable. */
-function finished(writer: CheckpointWriter): Promise<KeptCheckpoint> {
-  return new Promise((resolve, reject) => {
-    writer.finish((error, kept) => {
-      if (kept === null) reject(error);
-      else resolve(kept);
-    });
-  });
-}
-
-type Header = readonly [
-  group: number,
-  leaderTerm: number,
-  index: number,
-  term: number,
-  configuration: Configuration,
-];
-
-function encodeHeader(group: GroupId, leaderTerm: number, at: SnapshotMetadata): Header {
-  return [group, leaderTerm, at.index, at.term, at.configuration];
-}
-
-/** Throws `WireError` or `InvariantError` when the header is not what `encodeHeader` makes. */
-function decodeHeader(header: unknown): { group: GroupId; leaderTerm: number; metadata: SnapshotMetadata } {
-  if (!Array.isArray(header) || header.length !== 5)
-    throw new WireError("malformed snapshot header: expected 5 fields", 0);
-  const [group, leaderTerm, index, at, configuration] = header as [
-    number,
-    number,
-    number,
-    number,
-    Configuration,
-  ];
-  const ids = (list: readonly string[]): NodeId[] => list.map((id) => nodeId(id));
-  return {
-    group: groupId(group),
-    leaderTerm: term(leaderTerm),
-    metadata: {
-      index: logIndex(index),
-      term: term(at),
-      configuration: {
-        voters: ids(configuration.voters),
-        votersOutgoing: ids(configuration.votersOutgoing),
-        learners: ids(configuration.learners),
-        learnersNext: ids(configuration.learnersNext),
-        autoLeave: configuration.autoLeave === true,
-      },
-    },
-  };
 }

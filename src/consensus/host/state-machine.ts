@@ -11,6 +11,8 @@ import type { KeptCheckpoint } from "../log-store/log-store.ts";
 export interface SnapshotSource {
   /** The next slice of about `maxBytes`, or null after the last. A view that is valid until the next call: what outlives that is copied. */
   next(maxBytes: number): Uint8Array | null;
+  /** Returns the memory of the former values that were copied for this snapshot and are not read yet. Default 0. */
+  copiedBytes?(): number;
   /** Lets go of what the snapshot pins. Idempotent. */
   close(): void;
 }

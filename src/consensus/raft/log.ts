@@ -69,7 +69,7 @@ export class RaftLog {
 
   /** Bytes of all entries held. */
   get bytes(): number {
-    return this.#bytesThrough(this.lastIndex) - this.#bytesAtBase;
+    return this.bytesThrough(this.lastIndex) - this.#bytesAtBase;
   }
 
   /** The term of the entry at `index`; null if unknown, below the base or beyond the end. */
@@ -95,7 +95,7 @@ export class RaftLog {
       index: entry.index,
       term: entry.term,
     });
-    this.#bytesUpTo.push(this.#bytesThrough(this.lastIndex) + entryBytes(entry));
+    this.#bytesUpTo.push(this.bytesThrough(this.lastIndex) + entryBytes(entry));
     this.#entries.push(entry);
   }
 
@@ -113,7 +113,7 @@ export class RaftLog {
     assert(from > this.#baseIndex && to <= this.lastIndex, "a slice lies within the log", { from, to });
     if (from > to) return [];
     const first = from - this.#baseIndex - 1;
-    const limit = this.#bytesThrough(from - 1) + bytesMax;
+    const limit = this.bytesThrough(from - 1) + bytesMax;
     let low = first + 1;
     let high = to - this.#baseIndex;
     while (low < high) {
@@ -130,8 +130,7 @@ export class RaftLog {
    * wait until they fill a chunk, so a quiet log allocates none.
    */
   archiveTo(index: LogIndex): void {
-    const waitingBytes =
-      this.#bytesThrough(index) - this.#bytesThrough(this.#baseIndex + this.#archivedCount);
+    const waitingBytes = this.bytesThrough(index) - this.bytesThrough(this.#baseIndex + this.#archivedCount);
     if (waitingBytes < CHUNK_BYTES) return;
     for (; this.#archivedCount < index - this.#baseIndex; this.#archivedCount++) {
       const entry = this.#entries[this.#archivedCount] as Entry;
@@ -151,7 +150,7 @@ export class RaftLog {
 
   /** Bytes of the entries above `after` up to and including `to`. */
   bytesBetween(after: LogIndex, to: LogIndex): number {
-    return this.#bytesThrough(to) - this.#bytesThrough(after);
+    return this.bytesThrough(to) - this.bytesThrough(after);
   }
 
   /**
@@ -174,7 +173,7 @@ export class RaftLog {
     const term = this.termAt(index);
     assert(term !== null, "the new base lies within the log", { index });
     const dropped = index - this.#baseIndex;
-    this.#bytesAtBase = this.#bytesThrough(index);
+    this.#bytesAtBase = this.bytesThrough(index);
     this.#entries = this.#entries.slice(dropped);
     this.#archivedCount = Math.max(0, this.#archivedCount - dropped);
     const oldest = this.#entries.find((entry) => entry.kind === "archived");
@@ -209,7 +208,8 @@ export class RaftLog {
     return { kind: "data", index, term, data: this.#archive.read(position, length) };
   }
 
-  #bytesThrough(index: number): number {
+  /** Returns the bytes of all entries up to `index`, including compacted ones. The count restarts when a snapshot replaces the log. */
+  bytesThrough(index: number): number {
     const position = index - this.#baseIndex - 1;
     return position < 0 ? this.#bytesAtBase : (this.#bytesUpTo[position] as number);
   }

@@ -124,9 +124,26 @@ export class Raft {
     return held;
   }
 
-  /** Returns the last index that `node` is known to hold. Returns null if this replica does not lead, or `node` is no member. */
-  matchOf(node: NodeId): LogIndex | null {
-    return this.#state.leading?.peers.find((peer) => peer.node === node && !peer.departing)?.match ?? null;
+  /**
+   * Returns the index after which each other member needs the log, without the members for which it is too short already. A member that
+   * is still being probed may need all of it. The list is empty unless this replica leads.
+   */
+  memberPositions(): readonly number[] {
+    const { leading, log } = this.#state;
+    if (leading === null) return NOTHING;
+    return leading.peers
+      .filter(({ departing, state, next }) => !departing && state !== "snapshot" && next > log.baseIndex)
+      .map(({ match }) => Math.max(match, log.baseIndex));
+  }
+
+  /** @see RaftLog.bytesThrough */
+  bytesThrough(index: number): number {
+    return this.#state.log.bytesThrough(index);
+  }
+
+  /** Returns the committed entries above `index`: at least one, and otherwise up to `bytesMax`. */
+  committedAfter(index: LogIndex, bytesMax: number): readonly Entry[] {
+    return this.#state.log.slice(index + 1, this.#state.commit, bytesMax);
   }
 
   /** Leadership is being handed over, so nothing can be proposed. */
@@ -384,13 +401,15 @@ export class Raft {
   }
 
   /**
-   * The stream to `node` ended; `index` is the position of the snapshot. After a failure it starts again with
+   * The stream to `node` ended; `index` is the last entry that it has brought. After a failure it starts again with
    * the node's next message.
    */
   snapshotFinished(node: NodeId, delivered: boolean, index: LogIndex): void {
     const { leading } = this.#state;
     const peer = leading?.peer(node);
-    if (leading === null || peer?.state !== "snapshot") return;
+    if (leading === null || peer === undefined) return;
+    // A member that has answered for a part of the stream is in another state already, and need not be sent the rest again.
+    if (peer.state !== "snapshot" && (!delivered || peer.next > index)) return;
     if (delivered) {
       peer.becomeProbe(index);
       leading.mark(peer);

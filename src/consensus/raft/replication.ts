@@ -196,7 +196,7 @@ export function onAppendResponse(state: RaftState, leading: Leading, response: A
   if (response.index > state.log.lastIndex) return;
   if (response.session !== peer.session) {
     if (response.rejected) onLogLost(state, leading, peer, response);
-    else onSnapshotResponse(leading, peer, response);
+    else if (response.index >= state.log.baseIndex) onSnapshotResponse(leading, peer, response);
     return;
   }
   if (response.rejected) {
@@ -229,7 +229,8 @@ export function onAppendResponse(state: RaftState, leading: Leading, response: A
 
 /**
  * An answer to a snapshot belongs to no session, so it proves nothing; but it tells where to probe next, even when
- * the host that streamed the snapshot never learned how that ended.
+ * the host that streamed the snapshot never learned how that ended. An answer below the base of the log is ignored: the
+ * member is still replaying entries that were sent beside the snapshot.
  */
 function onSnapshotResponse(leading: Leading, peer: Progress, response: AppendResponse): void {
   if (response.session !== 0) return;

@@ -27,7 +27,6 @@ import type { NodePorts } from "./node-ports.ts";
 
 /** The parts that only other parts of the node use. */
 type InnerPart =
-  | "bulk"
   | "cacheCounters"
   | "clockSkew"
   | "connectedClients"

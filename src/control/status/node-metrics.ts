@@ -102,6 +102,8 @@ function counters(node: MeteredNode): Record<string, number> {
     snapshots_received_total: transfers.counters.received,
     snapshots_postponed_total: transfers.counters.postponed,
     snapshots_failed_total: transfers.counters.failed,
+    catch_ups_abandoned_total: groups.counters.catchUpsAbandoned,
+    catch_up_delayed_writes_total: groups.counters.writesPaced,
     backups_sent_total: backups.counters.sent,
     backups_failed_total: backups.counters.failed,
     automatic_backup_failures_total: node.automaticBackups.failures,

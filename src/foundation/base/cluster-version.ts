@@ -222,6 +222,8 @@ export const SINCE = Object.freeze({
   logHeads: 7,
   /** A SET that is applied from its bytes is refused by a closed fence even if its key exists. */
   fencedOverwrites: 7,
+  /** The size of a snapshot in its header, and the call that sends entries beside it. Used per connection. */
+  snapshotBacklogs: 8,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -7,7 +7,8 @@
  * The work never stops entirely: longer turns may hold more steps, and a rest is bounded.
  *
  * Urgent steps, which restore missing copies, rest only after turns that were long enough to delay requests. They take all the time of a node
- * that responds quickly, and about a tenth of a saturated one.
+ * that responds quickly, and about a tenth of a saturated one. Pressing steps never rest, because writers would otherwise have to wait
+ * for them.
  * @see docs/decisions/0022-background-throttling.md
  */
 import type { Clock } from "../ports/clock.ts";
@@ -36,13 +37,24 @@ interface Pace {
 const ORDINARY: Pace = Object.freeze({ freeTurnMs: 0, budgetMsMin: 0, shareOfRest: 0 });
 const URGENT: Pace = Object.freeze({ freeTurnMs: 1, budgetMsMin: 0.25, shareOfRest: SHARE_OF_TURN });
 
+const PRESSING: Pace = Object.freeze({
+  freeTurnMs: Number.POSITIVE_INFINITY,
+  budgetMsMin: 4,
+  shareOfRest: 0,
+});
+
+/** How much of a node's time a step may claim, in ascending order. */
+export type Urgency = "ordinary" | "urgent" | "pressing";
+
 export class Background {
   readonly #ordinary: StepQueue;
   readonly #urgent: StepQueue;
+  readonly #pressing: StepQueue;
 
   constructor(clock: Clock, turns: TurnNotes = NO_TURN_NOTES) {
     this.#ordinary = new StepQueue(ORDINARY, clock, turns);
     this.#urgent = new StepQueue(URGENT, clock, turns);
+    this.#pressing = new StepQueue(PRESSING, clock, turns);
   }
 
   /** From now on there are no rests: this node has little time left, and what it holds must be elsewhere by then. */
@@ -62,6 +74,13 @@ export class Background {
   /** As {@link queue}, but with fewer rests. Urgent steps keep their order, and may overtake the others. */
   queueUrgent(job: string, step: () => void): void {
     this.#urgent.add(job, step);
+  }
+
+  /** Queues a step of work whose urgency changes. Only steps of equal urgency keep their order. */
+  queueAs(urgency: Urgency, job: string, step: () => void): void {
+    if (urgency === "pressing") this.#pressing.add(job, step);
+    else if (urgency === "urgent") this.queueUrgent(job, step);
+    else this.queue(job, step);
   }
 }
 

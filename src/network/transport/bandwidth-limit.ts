@@ -6,7 +6,7 @@
  */
 
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
-import type { Background } from "../../foundation/scheduler/background.ts";
+import type { Background, Urgency } from "../../foundation/scheduler/background.ts";
 import { BULK_CHUNK_BYTES_MAX } from "./bulk-stream.ts";
 
 /** Pieces are cut so that about so many leave in a second. */
@@ -29,8 +29,7 @@ export class BandwidthLimit {
   readonly #clock: Clock;
   readonly #background: Background;
   #bytesPerSecondMax = Number.POSITIVE_INFINITY;
-  /** With whether each is urgent. */
-  readonly #queue = new Map<SendPiece, boolean>();
+  readonly #queue = new Map<SendPiece, Urgency>();
   /** What may be sent now. A piece may overdraw it; then nothing is sent until it is above zero again. */
   #tokenBytes = 0;
   #filledAtMs: number;
@@ -57,8 +56,8 @@ export class BandwidthLimit {
   }
 
   /** Calls `send` once, in its turn, never from within this call. */
-  queue(send: SendPiece, isUrgent = false): SendTurn {
-    this.#queue.set(send, isUrgent);
+  queue(send: SendPiece, urgency: Urgency = "ordinary"): SendTurn {
+    this.#queue.set(send, urgency);
     this.#schedule();
     return { cancel: () => this.#queue.delete(send) };
   }
@@ -74,7 +73,7 @@ export class BandwidthLimit {
       this.queue(() => {
         resolve(granted);
         return granted;
-      }, true);
+      }, "urgent");
     });
   }
 
@@ -88,9 +87,10 @@ export class BandwidthLimit {
     this.#scheduled = true;
     this.#fill();
     if (this.#tokenBytes > 0) {
-      if ([...this.#queue.values()].includes(true))
-        this.#background.queueUrgent("snapshot sent", () => this.#serve());
-      else this.#background.queue("snapshot or backup sent", () => this.#serve());
+      const queued = [...this.#queue.values()];
+      const urgency = (["pressing", "urgent"] as const).find((each) => queued.includes(each));
+      if (urgency === undefined) this.#background.queue("snapshot or backup sent", () => this.#serve());
+      else this.#background.queueAs(urgency, "snapshot sent", () => this.#serve());
       return;
     }
     // A little more than what is owed, so that rounding cannot make a timer come in vain.

@@ -12,6 +12,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { decodeValue, UnsendableValueError, writeValue } from "../../foundation/encoding/value-codec.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { Urgency } from "../../foundation/scheduler/background.ts";
 import type { Channel } from "./channel.ts";
 import {
   FRAME_BULK_ABORT,
@@ -29,8 +30,8 @@ export const BULK_WINDOW_BYTES = 2 * 1024 * 1024;
 
 /** Where a stream comes from. */
 export interface BulkSource {
-  /** Whether the next piece is urgent background work. Default false. */
-  isUrgent?(): boolean;
+  /** Returns the urgency of the next piece as background work. Default `ordinary`. */
+  urgency?(): Urgency;
   /** The next piece, 1 to `bytesMax` bytes, which may be a view that is valid until the next call; null at the end, and not asked again. */
   next(bytesMax: number): Uint8Array | null;
 }

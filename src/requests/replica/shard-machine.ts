@@ -299,6 +299,7 @@ export class ShardMachine implements StateMachine<Reply> {
         encodeSnapshotChunk(writer, chunk);
         return writer.length > SLICE_BYTES_KEPT ? writer.take() : writer.view();
       },
+      copiedBytes: () => source.copiedBytes,
       close: () => source.close(),
     };
   }

@@ -36,7 +36,12 @@ import { markedShortOfMemory } from "../../storage/shard/scripts/short-of-memory
 import type { LocalStringSink } from "../../storage/shard/shard-api.ts";
 import type { SplitOp } from "../../storage/shard/split/split-ops.ts";
 import { isRefusedWhenRetired } from "../../storage/shard/split/split-routing.ts";
-import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
+import {
+  decodeSessionHeader,
+  decodeSessionOp,
+  encodeSessionOp,
+  mayTakeLong,
+} from "../../storage/shard-codec/log-op-codec.ts";
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
 import { BatchRead, entrySharesOf, isKeyRead, proposeSingly } from "./batched-requests.ts";
 import type { GrowthGate } from "./capacity/growth-gate.ts";
@@ -160,6 +165,10 @@ export class ShardService {
       sink.dropped("out-of-order");
       return;
     }
+    if (this.#outrunsCopy(group, command)) {
+      sink.dropped("out-of-order");
+      return;
+    }
     if (group.mayNotGrow && machine instanceof ShardMachine && machine.cache.mayGrow(commandIn(command))) {
       sink.dropped("disk-full");
       return;
@@ -175,6 +184,15 @@ export class ShardService {
       const expected = amplified > 0 ? this.gate?.expect(shard, amplified, admitted) : admitted;
       group.submit(command, expected ?? admitted, machine.cache.entryShareOf(decoded));
     } else group.submit(command, admitted);
+  }
+
+  /** Whether `command` must be sent again later, so that a copy of the shard can keep up. A new session is never delayed. */
+  #outrunsCopy(group: RaftGroup<Reply>, command: Uint8Array): boolean {
+    if (group.pacer.isIdle || !group.isLeader) return false;
+    const header = decodeSessionHeader(new ByteReader(command));
+    if (header.session === 0 || group.pacer.admits(header, command.length, group.heldBytes)) return false;
+    this.#groups.counters.writesPaced++;
+    return true;
   }
 
   /** Refuses a command that does not fit, unless it has scripts, which may turn out to remove data. */
@@ -201,7 +219,8 @@ export class ShardService {
       !this.#awaitsEra(group) &&
       !isClosed(machine) &&
       !this.slowed.has(shard) &&
-      this.gate?.admitsAll(shard) !== false;
+      this.gate?.admitsAll(shard) !== false &&
+      (group.pacer.isIdle || group.pacer.admitsAll(bytes.length, group.heldBytes));
     const shares = isAdmitted ? entrySharesOf(machine.cache, bytes, ends) : null;
     if (shares === null || group?.submitMany(bytes, ends, shares, sink) !== true)
       proposeSingly(this, shard, commands, sink);

@@ -218,7 +218,25 @@ const DEFINITIONS = {
     alertAfter: "15m",
     alertBridges: "10m",
     meaning: "Snapshot transfers fail repeatedly",
-    remedy: "Check the network, and the memory of the receiving machines.",
+    remedy: "Check the network, --snapshot-bandwidth, and the memory of the receiving machines.",
+  },
+  "catching-up": {
+    severity: "info",
+    isNote: true,
+    alert: "CremaCatchingUp",
+    alertAfter: "30m",
+    meaning: "A replica receives a snapshot, or is far behind its leader",
+    remedy:
+      "Follow its progress in crema status. If that is slow, check its machine, the network and --snapshot-bandwidth.",
+  },
+  "writes-slowed": {
+    severity: "warning",
+    isNote: true,
+    alert: "CremaWritesSlowed",
+    alertAfter: "10m",
+    meaning: "Writes to a shard are slowed so that a copy of it can catch up",
+    remedy:
+      "This ends with the copy. A higher --snapshot-bandwidth or more free memory lets more writes through.",
   },
   "backup-failing": {
     severity: "warning",

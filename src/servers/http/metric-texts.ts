@@ -216,6 +216,10 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     snapshots_received_total: "Snapshots received completely.",
     snapshots_failed_total:
       "Snapshots that failed in transit and are sent again. Steady growth means that a replica cannot catch up: check the network and the receiver.",
+    catch_ups_abandoned_total:
+      "Replicas that were too slow to catch up with the writes, and needed another snapshot.",
+    catch_up_delayed_writes_total:
+      "Attempts of writes that were deferred so that a copy of their shard could catch up.",
     snapshots_resumed_total: "Snapshot and backup transfers resumed on a new connection.",
     snapshot_bytes_sent_total:
       "Bytes of snapshots and backups sent to other nodes. --snapshot-bandwidth limits the rate.",

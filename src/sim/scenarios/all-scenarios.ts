@@ -39,6 +39,7 @@ import type { Scenario } from "./scenario.ts";
 import { foreignDisk, founderReturns } from "./second-clusters.ts";
 import { seedsDown } from "./seeds-down.ts";
 import { silentLeaver } from "./silent-leaver.ts";
+import { busyCopy, fullFollowerReturns, hopelessCopy } from "./sized/catching-up.ts";
 import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
 import { unequalMachines } from "./sized/unequal-machines.ts";
 import { unequalShards } from "./sized/unequal-shards.ts";
@@ -70,6 +71,9 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   rollingReplacement,
   safeToStop,
   silentLeaver,
+  busyCopy,
+  hopelessCopy,
+  fullFollowerReturns,
   slowDrains,
   lastCopiesDrain,
   unequalMachines,

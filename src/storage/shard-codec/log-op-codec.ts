@@ -118,6 +118,11 @@ export function encodeSessionOp(writer: ByteWriter, command: SessionOp): void {
   logOpSpec(command.command).write(writer, command.command);
 }
 
+/** Reads what {@link encodeSessionHeader} has written. */
+export function decodeSessionHeader(reader: ByteReader): Omit<SessionOp, "command"> {
+  return { session: reader.varint(), sequence: reader.varint(), lowWater: reader.varint() };
+}
+
 /** Begins a session command. Its operation follows. */
 export function encodeSessionHeader(
   writer: ByteWriter,

@@ -92,6 +92,8 @@ export interface KeyspaceSnapshot {
   /** Changed keys whose former state is held for this snapshot, and the memory that takes. */
   readonly keptCount: number;
   readonly keptBytes: number;
+  /** An estimate of that memory without the pages that large collections still share with the keyspace. */
+  readonly copiedBytes: number;
   close(): void;
 }
 

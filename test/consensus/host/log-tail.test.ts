@@ -13,7 +13,8 @@ const LIMITS: TailLimits = {
   logBytesMin: 2_000,
   logEntriesMin: 16,
 };
-const NOBODY = new Map<string, number>();
+const needing = (...indexes: number[]) => ({ neededAfter: () => Math.min(...indexes) });
+const NOBODY = needing();
 const ALL = Number.POSITIVE_INFINITY;
 
 /** A log of `kept` entries of 10 bytes from index 101 on, all applied. */
@@ -63,24 +64,10 @@ describe("what a member lacks", () => {
   });
 });
 
-describe("what the receiver of a snapshot will need", () => {
-  test("stays up to four times the limits", () => {
-    const receivers = new Map([
-      ["a", 700],
-      ["b", 150],
-    ]);
-    expect(cutOfLog(logOf(2_000), 0, receivers, LIMITS)).toBe(150);
-    expect(cutOfLog(logOf(4_000, ALL, 1), 0, receivers, LIMITS)).toBe(4_100 - 500);
-    expect(cutOfLog(logOf(3_000, ALL, 30), 0, receivers, LIMITS)).toBe(3_100 - 500);
-    expect(cutOfLog(logOf(2_000), 0, new Map([["a", 100]]), LIMITS)).toBeNull();
-  });
-
-  test("may have more entries if the snapshot is large, but no more bytes", () => {
-    const [receivers, machineBytes] = [new Map([["a", 150]]), 10 * LIMITS.logBytesMax];
-    expect(cutOfLog(logOf(9_000, ALL, 1), machineBytes, receivers, LIMITS)).toBe(150);
-    expect(cutOfLog(logOf(10_000, ALL, 1), machineBytes, receivers, LIMITS)).toBe(10_100 - 500);
-    expect(cutOfLog(logOf(3_000, ALL, 30), machineBytes, receivers, LIMITS)).toBe(3_100 - 500);
-  });
+test("the entries of a member that catches up stay beyond all limits, and those before them go once that is worth a cut", () => {
+  expect(cutOfLog(logOf(40_000, ALL, 30), 0, needing(150), LIMITS)).toBeNull();
+  expect(cutOfLog(logOf(40_000, ALL, 30), 0, needing(10_100), LIMITS)).toBe(10_100);
+  expect(cutOfLog(logOf(40_000, ALL, 30), 0, needing(40_000), LIMITS)).toBe(40_100 - 500);
 });
 
 test("whatever is asked: only what is applied is cut, and what is left is within the limits or needed", () => {
@@ -95,14 +82,14 @@ test("whatever is asked: only what is applied is cut, and what is left is within
       }),
       ({ kept, entryBytes, held, machineBytes, snapshots }) => {
         const log = logOf(kept, held, entryBytes);
-        const to = cutOfLog(log, machineBytes, new Map(snapshots.entries()), LIMITS);
+        const to = cutOfLog(log, machineBytes, needing(...snapshots), LIMITS);
         const tooMuch = kept > LIMITS.logEntriesMax || log.logBytes > LIMITS.logBytesMax;
         if (to === null) {
-          if (tooMuch) expect(Math.min(...snapshots)).toBeLessThan(log.firstIndex);
+          if (tooMuch) expect(Math.min(...snapshots)).toBeLessThan(log.firstIndex + kept / 4);
           return;
         }
         expect(to).toBeGreaterThanOrEqual(log.firstIndex);
-        expect(to).toBeLessThanOrEqual(log.applied);
+        expect(to).toBeLessThanOrEqual(Math.min(log.applied, ...snapshots));
         const left = log.applied - to;
         if (!tooMuch) expect(to).toBeLessThanOrEqual(Math.min(held, log.applied - 16));
         else if (snapshots.every((index) => index >= to + 1))
@@ -115,6 +102,6 @@ test("whatever is asked: only what is applied is cut, and what is left is within
 test("a crowded node drops large entries, except those that a member or a snapshot needs", () => {
   expect(cutOfCrowdedLog(logOf(3, ALL, 4_000), NOBODY, LIMITS)).toBe(103);
   expect(cutOfCrowdedLog(logOf(3, 101, 4_000), NOBODY, LIMITS)).toBe(101);
-  expect(cutOfCrowdedLog(logOf(3, ALL, 4_000), new Map([["receiver", 100]]), LIMITS)).toBeNull();
+  expect(cutOfCrowdedLog(logOf(3, ALL, 4_000), needing(100), LIMITS)).toBeNull();
   expect(cutOfCrowdedLog(logOf(400), NOBODY, LIMITS)).toBeNull();
 });

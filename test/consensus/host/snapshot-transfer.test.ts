@@ -35,6 +35,7 @@ function receiver(write: (slice: string) => void = () => {}, writer: CheckpointW
     },
   };
   const replica = {
+    raft: { term: 1, commit: 3, unappliedBytes: 0, termAt: () => null },
     machine: {
       beginRestore: () => ({
         write: (slice: Uint8Array) => {
@@ -48,8 +49,17 @@ function receiver(write: (slice: string) => void = () => {}, writer: CheckpointW
       }),
     },
   };
+  const memory = { canKeep: () => true, bufferBytesMax: () => 10 };
+  const discardState = vi.fn();
+  const stepped: string[] = [];
+  const handle = vi.fn();
   new SnapshotTransfer({
+    clock,
+    calls: { handle },
     groups: {
+      memory,
+      discardState,
+      receiveMessage: (_replica, _from, bytes) => stepped.push(new TextDecoder().decode(bytes)),
       splits: { keepsLog: () => false },
       keepSnapshot: () => writer,
       installSnapshot: () => {
@@ -64,8 +74,31 @@ function receiver(write: (slice: string) => void = () => {}, writer: CheckpointW
     isUrgent: () => slices++ % 2 === 1,
     onFailed: () => {},
   } as unknown as SnapshotTransferParts);
-  const sink = bulk.onIncoming(HEADER, { node: nodeId("00000000000000a1") } as never) as BulkSink;
-  return { clock, restored, buffers, sink, installed: () => installed };
+  const open = () => bulk.onIncoming(HEADER, { node: nodeId("00000000000000a1") } as never) as BulkSink;
+  const backlog = (after = 0, last = 0, text = "") => {
+    const part = text === "" ? null : { after, last, bytes: new TextEncoder().encode(text) };
+    return handle.mock.calls[0][1]({ group: 1, leaderTerm: 1, snapshotIndex: 7, isPressing: false, part });
+  };
+  const parts = { clock, restored, buffers, replica, memory, discardState, stepped };
+  return { ...parts, open, backlog, sink: open(), installed: () => installed };
+}
+
+/** The parts of a leader whose transfers end as `send` says. */
+function senderParts(machine, send, snapshotFinished = () => {}) {
+  const snapshotMetadata = () => ({ index: 7, term: 1, configuration: {} });
+  const raft = { applied: 7, term: 1, snapshotMetadata, snapshotStarted: () => {} };
+  const lagging = { catchUps: new Map(), isBackingOff: () => false, begin: () => new AbortController() };
+  return {
+    groups: {
+      get: () => ({ machine, raft, lagging, snapshotFinished, guard: { canSnapshot: true } }),
+      splits: { awaitsChild: () => false },
+      options: {},
+    },
+    bulk: { send },
+    calls: { handle: () => {} },
+    takesBacklog: () => false,
+    addressOf: () => ({ host: "127.0.0.1", port: 1 }),
+  };
 }
 
 /** Two slices as they travel. */
@@ -137,29 +170,61 @@ test("a slice that cannot be restored fails its write", async () => {
   await taken;
 });
 
+test("a second snapshot of a group ends the first, whose abort then leaves the second alone", async () => {
+  const { clock, sink, open, restored, installed } = receiver();
+  const second = open();
+  const refused = expect(sink.write(pieces(["old"])[0])).rejects.toThrow("began another snapshot");
+  await clock.runFor(1);
+  await refused;
+  sink.abort(new Error("the sender has gone"));
+  void second.write(pieces(["new"])[0]);
+  await clock.runFor(1);
+  await second.finish();
+  expect([restored, installed()]).toEqual([["new"], true]);
+});
+
+test.each([
+  ["discarded if it lacks the snapshot's entry", {}, 1],
+  ["kept if it holds that entry, which a majority may need", { termAt: () => 1 }, 0],
+  ["kept if it has committed more", { commit: 9 }, 0],
+  ["kept if the sender has been deposed", { term: 2 }, 0],
+])("a replica that leaves no room for its snapshot is %s", (_, raft, discards) => {
+  const { open, replica, memory, discardState } = receiver();
+  memory.canKeep = () => false;
+  Object.assign(replica.raft, raft);
+  open();
+  expect(discardState).toHaveBeenCalledTimes(discards);
+});
+
+test("entries beside a snapshot are buffered once and within memory, and replayed as fast as they are applied", async () => {
+  const { clock, sink, backlog, stepped, replica } = receiver();
+  backlog(7, 9, "first");
+  backlog(7, 10, "again");
+  backlog(9, 12, "next");
+  expect(backlog(12, 13, "excess")).toEqual({ bufferedTo: 12, replayedTo: 7, isFull: true });
+  await sink.finish();
+  replica.raft.unappliedBytes = 2 ** 30;
+  expect([backlog().replayedTo, stepped]).toEqual([7, []]);
+  replica.raft.unappliedBytes = 0;
+  expect([backlog().replayedTo, stepped]).toEqual([12, ["first", "next"]]);
+  await clock.runFor(31_000);
+  expect(backlog()).toBeNull();
+});
+
 test.each([
   ["CREMA_BUSY", "postponed"],
   ["CREMA_UNREACHABLE", "failed"],
 ] as const)("a transfer that ends with %s counts as %s", async (code, outcome) => {
   const told: string[] = [];
   const machine = { beginSnapshot: () => ({ next: () => null, close: () => told.push("closed") }) };
-  const raft = { applied: 7, term: 1, snapshotMetadata: () => ({ index: 7, term: 1, configuration: {} }) };
   const transfer = new SnapshotTransfer({
     clock: new HandClock(),
-    groups: {
-      get: () => ({ machine, raft, guard: { canSnapshot: true } }),
-      splits: { awaitsChild: () => false },
-      snapshotStarted: () => {},
-      snapshotFinished: () => {},
-    },
-    bulk: { send: () => Promise.reject(new CremaError(code, "no")) },
-    addressOf: () => ({ host: "127.0.0.1", port: 1 }),
-    isUrgent: () => slices++ % 2 === 1,
+    ...senderParts(machine, () => Promise.reject(new CremaError(code, "no"))),
     onFailed: () => told.push("failed"),
     onPostponed: () => told.push("postponed"),
   } as unknown as SnapshotTransferParts);
   transfer.send(groupId(1), nodeId("00000000000000a1"));
-  await vi.waitFor(() => expect(told).toEqual([outcome, "closed"]), { timeout: 60_000 });
+  await vi.waitFor(() => expect(told).toEqual(["closed", outcome]), { timeout: 60_000 });
   expect(transfer.counters).toEqual({
     started: 1,
     sent: 0,
@@ -178,19 +243,11 @@ test.each([
   async (sizeBytes, attempts) => {
     const clock = new HandClock();
     const machine = { sizeBytes, beginSnapshot: () => ({ next: () => null, close: () => {} }) };
-    const raft = { applied: 7, term: 1, snapshotMetadata: () => ({ index: 7, term: 1, configuration: {} }) };
     const send = vi.fn(() => Promise.reject(new CremaError("CREMA_BUSY", "no room")));
     const snapshotFinished = vi.fn();
     const transfer = new SnapshotTransfer({
       clock,
-      groups: {
-        get: () => ({ machine, raft, guard: { canSnapshot: true } }),
-        splits: { awaitsChild: () => false },
-        snapshotStarted: () => {},
-        snapshotFinished,
-      },
-      bulk: { send },
-      addressOf: () => ({ host: "127.0.0.1", port: 1 }),
+      ...senderParts(machine, send, snapshotFinished),
       onPostponed: () => {},
     } as unknown as SnapshotTransferParts);
     for (const group of [1, 2, 3]) {

@@ -5,6 +5,7 @@
 import { ASSURANCE_MUTANTS } from "./assurance-mutants.ts";
 import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
+import { CATCH_UP_MUTANTS } from "./catch-up-mutants.ts";
 import { CHANGE_MUTANTS } from "./change-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
 import { COLLECTION_MUTANTS } from "./collection-mutants.ts";
@@ -74,6 +75,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...WORKER_MUTANTS,
   ...WITHOUT_DATA_MUTANTS,
   ...REDIS_MUTANTS,
+  ...CATCH_UP_MUTANTS,
   ...DRAIN_MUTANTS,
   ...PLANNER_MUTANTS,
   ...ASSURANCE_MUTANTS,

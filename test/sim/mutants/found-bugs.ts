@@ -20,9 +20,9 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
         replace: "const cutter = source;",
       },
       {
-        file: "src/consensus/host/snapshot-transfer.ts",
+        file: "src/consensus/host/snapshot-receiver.ts",
         find: "        joiner.write(piece);\n",
-        replace: "        restore.write(piece);\n",
+        replace: "        this.#loadingOf(header).restore.write(piece);\n",
       },
     ],
     world: "load",

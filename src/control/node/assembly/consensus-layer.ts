@@ -267,6 +267,20 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps, leases
         base.log("info", `group ${group}: this replica was closed, because a merge has ended its shard`);
         above.listener.control.onReplicaClosed(group);
       },
+      onDiscarded: (group) => {
+        base.log(
+          "info",
+          `group ${group}: this outdated replica was discarded, because its snapshot does not fit beside it`,
+        );
+        above.listener.control.onReplicaClosed(group);
+      },
+      onCatchUp: (group, peer, event) =>
+        base.log(
+          "warn",
+          event === "slowing"
+            ? `group ${group}: writes are slowed until the replica on ${peer} has caught up`
+            : `group ${group}: the replica on ${peer} is too slow to catch up with the writes, and needs another snapshot; check that machine, its network and --snapshot-bandwidth`,
+        ),
       onCheckpoint: (taken) => base.events.emit({ type: "checkpoint-taken", ...taken }),
       onCheckpointFailed: (group, error) =>
         base.log("warn", `checkpoint of group ${group} failed and will be retried: ${error.message}`),

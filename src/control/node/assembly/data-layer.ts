@@ -87,10 +87,13 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
   shards.gate = capacity.gate;
   shards.reportsLocalReads = () => capacity.meter.isNeeded;
   shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);
+  groups.memory.usage = () => ({ heldBytes: capacity.held.bytes, limitBytes: capacity.shardLimit.bytes });
   const transfers = new SnapshotTransfer({
     clock,
     groups,
     bulk: node.bulk,
+    calls,
+    takesBacklog: (peer) => (node.links.channel(peer)?.terms.protocol ?? 0) >= SINCE.snapshotBacklogs,
     background,
     addressOf: (peer) => node.links.addressOf(peer),
     admit: (group, leaderTerm) => {
@@ -106,6 +109,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     onPostponed: (group, peer, { message }) =>
       node.log("debug", `snapshot of group ${group} to ${peer} is postponed: ${message}`),
   });
+  resources.add(transfers);
   return {
     scripts: new LuaScripts(ports.keyHash.modulo, node.turns.progress),
     shardClocks: new ShardClocks(node, calls),

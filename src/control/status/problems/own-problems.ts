@@ -16,6 +16,7 @@ import { weightProblem } from "../health/data-members.ts";
 import type { ServingMember } from "../health/member-health.ts";
 import type { StartGate } from "../health/start-gate.ts";
 import type { PortWatch } from "../port-watch.ts";
+import { catchUpFindings } from "./catch-up-findings.ts";
 import { CounterProblems, requestCounts } from "./counter-problems.ts";
 
 const READING_MS = 1_000;
@@ -74,6 +75,7 @@ export class OwnProblems {
       ...findings("link-relayed", relays.problems()),
       ...findings("clock-skew", [clockSkew.problem]),
       ...findings("not-ready", [this.#startProblem()]),
+      ...catchUpFindings(this.#node.groups.groups()),
       ...(memory === null ? [] : [memory]),
       ...counted.filter(({ kind }) => kind !== "writes-refused" || memory === null),
       ...this.ofProcess.findings(),
@@ -122,7 +124,7 @@ export class OwnProblems {
       handshakesRefused: links.counters.handshakesRefused,
       framesDropped: links.counters.framesDropped,
       checkpointsFailed: groups.counters.checkpointsFailed,
-      snapshotsFailed: transfers.counters.failed,
+      snapshotsFailed: transfers.counters.failed + groups.counters.catchUpsAbandoned,
       clientsRefused: this.ofProcess.clientsRefused(),
     };
     this.#counters.record(

@@ -123,6 +123,11 @@ export class ShardSnapshotSource implements ShardObserver {
     return this.#entries.keptCount + this.#frozen.size;
   }
 
+  /** @see KeyspaceSnapshot.copiedBytes */
+  get copiedBytes(): number {
+    return this.#entries.copiedBytes + (this.#childCopy?.source.copiedBytes ?? 0);
+  }
+
   /** The next slice of about `maxBytes` (one record at least, whatever its size), or null after the last one. */
   next(maxBytes: number): SnapshotChunk | null {
     if (!this.#open) return null;

@@ -100,6 +100,10 @@ export class MergedSnapshot implements KeyspaceSnapshot {
     return this.#halves[0].keptCount + this.#halves[1].keptCount;
   }
 
+  get copiedBytes(): number {
+    return this.#halves[0].copiedBytes + this.#halves[1].copiedBytes;
+  }
+
   get keptBytes(): number {
     return this.#halves[0].keptBytes + this.#halves[1].keptBytes;
   }

@@ -1,9 +1,16 @@
 /** The former state (the pre-image) of keys that changed before a snapshot reached them. Each key has at most one. */
 import { MinHeap } from "../../../foundation/base/min-heap.ts";
 import type { Entry, FrozenEntry, Keyspace } from "../keyspace.ts";
-import { kindOf } from "../value-table.ts";
+import { kindOf, plainBytesOf } from "../value-table.ts";
+
+/** The memory of the two records that hold a pre-image, without its key and value. */
+const RECORDS_BYTES = 128;
+/** A larger collection shares its pages with its pre-image. */
+const COPIED_COLLECTION_BYTES_MAX = 16 * 1024;
 
 export class PreImages {
+  /** @see KeyspaceSnapshot.copiedBytes */
+  copiedBytes = 0;
   readonly #keyspace: Keyspace;
   /** Holds the pre-images, because there may be more than the heap can take. Each is two keys named after its creation revision. */
   #kept: Keyspace | null = null;
@@ -41,6 +48,7 @@ export class PreImages {
     kept.setExpiry(name, copy, expiresAtMs, momentMs);
     kept.maintain();
     this.#order.push(created);
+    this.copiedBytes += copiedBytesOf(key, value);
   }
 
   /** Removes and returns the pre-image of {@link PreImages.firstCreated}. */
@@ -53,13 +61,21 @@ export class PreImages {
     kept.remove(`k${created}`, key);
     kept.remove(`v${created}`, copy);
     this.#order.pop();
+    this.copiedBytes -= copiedBytesOf(frozen.key, frozen.value);
     return frozen;
   }
 
   clear(): void {
     this.#kept = null;
     this.#order.clear();
+    this.copiedBytes = 0;
   }
+}
+
+function copiedBytesOf(key: string, value: FrozenEntry["value"]): number {
+  const valueBytes =
+    typeof value === "string" ? value.length : Math.min(plainBytesOf(value), COPIED_COLLECTION_BYTES_MAX);
+  return RECORDS_BYTES + key.length + valueBytes;
 }
 
 export function freeze(keyspace: Keyspace, key: string, entry: Entry, createdRevision: number): FrozenEntry {

@@ -71,6 +71,10 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
     return this.#preImages.size;
   }
 
+  get copiedBytes(): number {
+    return this.#preImages.copiedBytes;
+  }
+
   get keptBytes(): number {
     return this.#preImages.allocatedBytes;
   }

@@ -117,6 +117,8 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
   "peer-slow": ({ troubled, repeat }) => repeat(45, () => troubled.links.counters.framesDropped++),
   "checkpoints-fail": ({ troubled }) => troubled.groups.counters.checkpointsFailed++,
   "snapshots-fail": ({ troubled, repeat }) => repeat(125, () => troubled.transfers.counters.failed++),
+  "catching-up": outrunCopy,
+  "writes-slowed": outrunCopy,
   "backup-failing": ({ fleet, write }) => {
     fleet.bucket.failureRate = 1;
     return write(1);
@@ -149,6 +151,20 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
     Object.defineProperty(troubled.ownAddress, "problem", { value: "the address is unreachable" }),
   other: reportedByProcess("a-kind-of-a-later-release"),
 };
+
+/** Makes a follower need a snapshot of several seconds, beside more writes than its budget allows. */
+async function outrunCopy({ fleet, machines, asked, repeat }: World): Promise<void> {
+  const put = (key: number) => asked.cache.put(`key:${key}`, "v".repeat(20_000));
+  const nodes = machines.map(({ life }) => life.node);
+  for (let key = 0; key < 40; key++) await fleet.result(put(key));
+  for (const { bulk, groups } of nodes) {
+    bulk.bytesPerSecondMax = 100_000;
+    groups.memory.budgetFor = () => 200_000;
+  }
+  const follower = nodes.find(({ shards }) => !shards.group(0).isLeader);
+  follower.groups.discardState(follower.shards.group(0).id);
+  await repeat(3, () => void Promise.allSettled([0, 1, 2, 3].map(put)));
+}
 
 function reportedByProcess(kind: string) {
   return ({ troubled }: World): void => {

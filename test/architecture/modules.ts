@@ -109,7 +109,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      eventual member cluster placement host log-store raft transport swim scripts commands/command-table.ts shard config scheduler
      ports sharding encoding base`),
   reshard:
-    deterministic(`status/cluster-view.ts admin changes routing replica contracts member cluster placement raft transport shard store config
+    deterministic(`status/cluster-view.ts admin changes routing replica contracts member cluster placement host raft transport shard store config
      scheduler sharding encoding base`),
   status:
     deterministic(`placement-rules/rule-suggestions.ts client-access/connected-clients.ts client-access/redis/cluster-pause.ts admin backup changes routing replica traffic pubsub

@@ -23,6 +23,7 @@ import type { Reply } from "../../storage/shard/reply.ts";
 import type { ChangeLog } from "../../streams/changes/stream/change-log.ts";
 import type { ChangeServer } from "../../streams/changes/stream/change-server.ts";
 import { type BatchContent, isWalked, nextStep, startOfCopy } from "./copy-batches.ts";
+import { MergePace } from "./merge-pace.ts";
 
 const OPERATION_TIMEOUT_MS = 5_000;
 /**
@@ -36,7 +37,7 @@ const IDLE_MS = 1_000;
 export interface SendingNode extends Pick<Member, "clock" | "log" | "lifecycle"> {
   readonly shards: ShardService;
   readonly background: Background;
-  readonly changeServer: Pick<ChangeServer, "backlogOf">;
+  readonly changeServer: Pick<ChangeServer, "backlogOf" | "memory">;
   readonly router: { readonly writes: ShardWrites };
 }
 
@@ -115,7 +116,15 @@ export class ChildSender {
       return this.#finish(merge, "salvage");
     if (begun !== null && status !== "held") begun = await this.#begin(merge, false);
     if (begun === "absorbed" || begun === "busy") return begun === "absorbed";
-    return (await this.#copy(merge, begun)) && this.#finish(merge, "absorb");
+    const pace = new MergePace(this.#node.changeServer.memory.bytesMax, merge.placement.shardCount);
+    const pacer = this.#node.shards.group(this.#shard)?.pacer;
+    pacer?.add(pace);
+    try {
+      if (!(await this.#copy(merge, begun, pace))) return false;
+    } finally {
+      pacer?.remove(pace);
+    }
+    return this.#finish(merge, "absorb");
   }
 
   /** Begins or resumes the copy on the parent. Returns its position, or null if the copy is empty. */
@@ -139,7 +148,7 @@ export class ChildSender {
   }
 
   /** Returns true when the child has retired and the copy is final, and false if it has to be begun again. */
-  async #copy(merge: PairMerge, start: CopyPosition | null): Promise<boolean> {
+  async #copy(merge: PairMerge, start: CopyPosition | null, pace: MergePace): Promise<boolean> {
     const { changeServer, clock } = this.#node;
     const cache = this.#cache;
     let [position, sentAtMs] = [start, Number.NEGATIVE_INFINITY];
@@ -148,11 +157,12 @@ export class ChildSender {
       if (log === null || this.#merge === null) return false;
       position ??= startOfCopy(cache, log);
       if (log.statusOf(position) !== "held") return false;
+      pace.position = { log, sequence: position.sequence };
       const { isRetired } = cache.merger.state;
       if (isRetired || !isUpToDate(position, log) || clock.nowMs() - sentAtMs >= IDLE_MS) {
         sentAtMs = clock.nowMs();
         const step = nextStep(cache, log, position);
-        if (!(await this.#sendBatches(merge, step.batches, step.position))) return false;
+        if (!(await this.#sendBatches(merge, step.batches, step.position, pace))) return false;
         position = step.position;
       }
       this.isCopied = isWalked(position);
@@ -166,9 +176,10 @@ export class ChildSender {
     { placement }: PairMerge,
     batches: Iterable<BatchContent>,
     end: CopyPosition,
+    pace: MergePace,
   ): Promise<boolean> {
     const send = async (
-      { records, deadlines, sideRecords }: BatchContent,
+      { records, deadlines, sideRecords, bytes }: BatchContent,
       position: CopyPosition | null,
     ): Promise<boolean> => {
       const group = this.#node.shards.group(this.#shard);
@@ -184,7 +195,9 @@ export class ChildSender {
         nowMs,
         epochMs,
       } as const;
-      return (await this.#send(placement, { ...head, records, deadlines, sideRecords })) === 1;
+      const reply = await this.#send(placement, { ...head, records, deadlines, sideRecords });
+      pace.sent(bytes);
+      return reply === 1;
     };
     let previous: BatchContent | null = null;
     for (const batch of batches) {

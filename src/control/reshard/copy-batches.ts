@@ -31,7 +31,9 @@ const WHOLE_STRING_BYTES_MAX = 1_024;
 /** A placeholder for the shard and sequence number of a change record, which a copy does not use. */
 const ORIGIN = Object.freeze({ shard: shardId(0), sequence: 0 });
 
-export type BatchContent = Pick<CopyBatch, "records" | "deadlines" | "sideRecords">;
+export type BatchContent = Pick<CopyBatch, "records" | "deadlines" | "sideRecords"> & {
+  readonly bytes: number;
+};
 
 /** A record, and the machine time at which its key expires. The time is 0 for a key without expiry. */
 type Item = readonly [record: ChangeRecord, deadlineMs: number];
@@ -101,11 +103,12 @@ function* recordsSince(log: ChangeLog, sequence: number): Generator<ChangeRecord
       for (const { records } of readEntryFrame(frame).groups) yield* records;
 }
 
-/** Adds the next keys to `items`, and returns how far the walk has come. */
+/** Adds the next keys to `items`, and returns how far the walk has come. It gets at least half of a step, so that changes cannot starve it. */
 function walk(cache: CacheMachine, { walkedTo, walkEnd }: CopyPosition, items: Item[]): number {
   const cursor = cache.merger.keys.cursor(walkedTo);
   let passed = walkedTo;
-  for (let bytes = 0; bytes < BATCH_BYTES; ) {
+  const changedBytes = items.reduce((sum, [record]) => sum + bytesOf(record), 0);
+  for (let bytes = 0; bytes < Math.max(BATCH_BYTES, changedBytes); ) {
     if (passed >= walkEnd || !cursor.next() || cursor.entry.createdRevision > walkEnd) return walkEnd;
     const item = wholeKey(cache, cursor.key, cursor.entry);
     items.push(item);

@@ -23,7 +23,7 @@ const CONSUMER_SILENCE_MS = 4_000;
 const CONSUMER_WAIT_MS = 60_000;
 
 export interface MergingNode extends Member, SendingNode {
-  readonly changeServer: Pick<ChangeServer, "backlogOf" | "consumersOf">;
+  readonly changeServer: Pick<ChangeServer, "backlogOf" | "consumersOf" | "memory">;
 }
 
 export class ReplicaMerges {

@@ -271,3 +271,22 @@ test("auto merges what the fleet cannot use, and waits longer after it has had t
   expect(await cluster.until(() => hasShards(cluster, 1), 20_000)).toBe(true);
   await expectKeys(cluster);
 });
+
+test("a merge ends although the child is written faster than it can be copied, and no write fails", async () => {
+  const { cluster, node, split } = await fleet(1, { options: { changeBacklogBytes: 4 * MIB } });
+  cluster.network.setConditions({ delayMs: 25 });
+  const value = "v".repeat(50_000);
+  const keys = Array.from({ length: 120 }, (_, at) => keyOn(node, 1, `large-${at}`));
+  await cluster.settle(Promise.all(keys.map((key) => node.cache.put(key, value))));
+  let written = 0;
+  let isMerged = false;
+  const writers = Array.from({ length: 30 }, async () => {
+    while (!isMerged && written < 3_000) await node.cache.put(keys[written++ % keys.length], value);
+  });
+  await cluster.settle(halved(cluster, 1), 60_000);
+  isMerged = true;
+  await cluster.settle(Promise.all(writers));
+  expect(written).toBeLessThan(3_000);
+  await split(1);
+  await expectKeys(cluster, keys.length);
+});

@@ -42,6 +42,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       execution/lua/generate/tiering execution/scripts/call-sites
       consensus/raft/schedule execution/scripts/replicas fleet/cluster/controller fleet/cluster/founding/founding
       fleet/cluster/partial-names fleet/cluster/rebalancing/leadership-ramp fleet/placement/plan fleet/placement/planner
+      fleet/placement/similar-machines
       fleet/placement/planner-properties foundation/encoding/packed-values library/local/interruption library/local/store
       network/swim/partition network/transport/bulk requests/pubsub/logged-messages requests/replica/capacity/volatile-policies
       requests/replica/expiry-sweep requests/routing/blocking/idle-crowds requests/routing/blocking/timed-out-pops

@@ -117,7 +117,7 @@ export class FleetSnapshot {
     return this.#facts.usage ?? fleetUsage(this.map, new Map());
   }
 
-  /** Whether the cluster is full by design: its present policy evicts, and most data is on members at their limits. */
+  /** Whether the cluster is full by design: its present policy evicts, and most data is on members at their limits. A full cache with the preset stays one when machines join. */
   get isCache(): boolean {
     return this.#facts.usage?.isCache === true;
   }

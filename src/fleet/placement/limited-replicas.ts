@@ -26,6 +26,7 @@ import {
   PARTIAL_REPAIR_FILL,
   SIMILAR_RATIO,
   scaleUsage,
+  sizeRatio,
   type Usage,
 } from "./usage.ts";
 
@@ -48,6 +49,9 @@ const TINY_SHARE = 0.1;
 
 /** A node that refuses writes has a fill in this range, because the leaders of its shards stop at slightly different times. */
 const REFUSING_FILL = Object.freeze({ min: 0.99, max: 1.05 });
+
+/** Fills that differ by less than this count as equal. */
+const FILL_NOISE = 0.005;
 
 /** Whether replicas are replaced because their node has failed, or because it leaves in order. */
 export type Departure = "failure" | "leave";
@@ -90,6 +94,9 @@ export class LimitedReplicas {
   readonly #originalFills: readonly number[];
   readonly #followsWeights: boolean;
   readonly #isCache: boolean;
+  readonly #wasFull: boolean;
+  /** Caches the results of `#relativeSize`. */
+  readonly #relativeSizes: number[] = [];
   /** The nodes that may hold replicas. */
   #nodes: readonly NodeIndex[];
   /** The usage of each node once the plan is carried out, and before any replica has left it. */
@@ -121,6 +128,7 @@ export class LimitedReplicas {
     this.#transient = [...this.#planned];
     this.#originalFills = this.#nodes.map((node) => this.fillOf(node));
     this.#isCache = sizes.isCache === true;
+    this.#wasFull = sizes.wasFull === true;
   }
 
   /** Whether every node stays nearly empty on the way to the placement `other`, and all nodes are equally willing to lead. */
@@ -132,12 +140,12 @@ export class LimitedReplicas {
     });
   }
 
-  /** Plans `target` replicas of each shard. `former` has each shard's current count, including dead and draining replicas. */
-  plan(target: number, former: readonly number[], departure: Departure): Fit {
+  /** Plans `target` replicas of each shard. */
+  plan(target: number, departure: Departure): Fit {
     const table = this.#table;
     for (const shard of this.#largestFirst)
       while (table.nodesOf(shard).length > target) this.#remove(shard, this.#mostCrowded(shard));
-    const shortfall = this.#repair(target, former, departure);
+    const shortfall = this.#repair(target, departure);
     // Other moves could take the room that is being made.
     if (this.displaced.size > 0) return shortfall ?? this.#fit(target);
     for (const shard of this.#largestFirst) this.#spreadOverZones(shard);
@@ -149,17 +157,12 @@ export class LimitedReplicas {
   }
 
   /** Returns how the data would fit after {@link plan} has replaced the replicas of the `lost` nodes. The table stays as it is. */
-  fitWithout(
-    lost: readonly NodeIndex[],
-    replicationFactor: number,
-    former: readonly number[],
-    departure: Departure,
-  ): Fit {
+  fitWithout(lost: readonly NodeIndex[], replicationFactor: number, departure: Departure): Fit {
     const [nodes, mark] = [this.#nodes, this.#undo.length];
     this.#nodes = nodes.filter((node) => !lost.includes(node));
     for (const node of lost) for (const shard of [...this.#table.shardsOf(node)]) this.#remove(shard, node);
     const target = Math.min(replicationFactor, this.#nodes.length);
-    const fit = this.#repair(target, former, departure) ?? this.#fit(target);
+    const fit = this.#repair(target, departure) ?? this.#fit(target);
     this.#revertTo(mark);
     this.#nodes = nodes;
     this.overfilling.clear();
@@ -182,29 +185,28 @@ export class LimitedReplicas {
   }
 
   /** Adds the missing copies that do no harm. Returns how all copies would fit if it has held some back, and otherwise null. */
-  #repair(target: number, former: readonly number[], departure: Departure): Fit | null {
+  #repair(target: number, departure: Departure): Fit | null {
     const mark = this.#undo.length;
     this.#addCopies(
       target,
-      former,
       (node, shard, fill, copies) => copies === 0 || this.#isHarmless(node, shard, fill, departure),
     );
     const missing = this.#missing(target);
     if (missing.length === 0 || this.#isCache) return null;
 
-    for (const shard of missing)
-      this.#addOverfillingCopy(shard, this.#table.nodesOf(shard).length < (former[shard] ?? 0), () => true);
+    for (const shard of missing) this.#addOverfillingCopy(shard, () => true);
     const fit = this.#fit(target);
     this.#revertTo(mark);
     this.overfilling.clear();
     this.displaced.clear();
     // The next failure stops some shard anyway, so the remaining copies are not worth the memory that writes need.
     const fillMax = this.#partialRepairFill(target);
-    this.#addCopies(
-      target,
-      former,
-      (_node, _shard, fill, copies) => copies === 0 || fill <= (copies === 1 ? FILL_MAX : fillMax),
-    );
+    this.#addCopies(target, (node, shard, fill, copies) => {
+      if (copies !== 1) return copies === 0 || fill <= fillMax;
+      // A second copy may make its node about as full as the node of the first.
+      const isAsFull = fill * this.#relativeSize(node) <= this.#highestFillOf(shard) + FILL_NOISE;
+      return fill <= FILL_MAX || (isAsFull && this.#isHarmless(node, shard, fill, departure));
+    });
     return { ...fit, missing: this.#missing(target) };
   }
 
@@ -212,14 +214,35 @@ export class LimitedReplicas {
   #isHarmless(node: NodeIndex, shard: number, fill: number, departure: Departure): boolean {
     if (fill <= FULL) return true;
     const evicts = this.#capacities[node]?.evicts === true;
-    // A full cache that has got a new machine is full again once the old one has left.
     if (evicts && (this.#isCache || (departure === "leave" && fill <= 1))) return true;
+    const nominalFill = fill * this.#relativeSize(node);
+    // A full cluster that has got a new machine is full again once the old one is gone.
+    if (this.#wasFull && (evicts ? nominalFill <= 1 : fill < REFUSING_FILL.min)) return true;
+    // A slightly smaller machine takes what the others of its type would, as long as it still accepts writes.
+    const judgedFill = fill < REFUSING_FILL.min ? nominalFill : fill;
+    if (judgedFill <= FULL) return true;
     // The fullest node of a shard limits its growth. Every shard on `node` must keep half of that headroom.
     return [shard, ...this.#table.shardsOf(node)].every((each) => {
-      const before = Math.max(0, ...this.#table.nodesOf(each).map((at) => this.#originalFills[at] ?? 0));
+      const before = this.#highestFillOf(each);
       if (!evicts && before >= REFUSING_FILL.min) return fill <= Math.max(before, REFUSING_FILL.max);
-      return fill <= Math.min(1, (1 + before) / 2);
+      return judgedFill <= Math.min(1, (1 + before) / 2);
     });
+  }
+
+  /** Returns the fill that the fullest node of `shard` had before the plan. */
+  #highestFillOf(shard: number): number {
+    return Math.max(0, ...this.#table.nodesOf(shard).map((node) => this.#originalFills[node] ?? 0));
+  }
+
+  /** Returns the size of `node` as a share of the largest node that counts as equal to it. */
+  #relativeSize(node: NodeIndex): number {
+    this.#relativeSizes[node] ??= Math.min(
+      1,
+      ...this.#capacities
+        .map((other) => sizeRatio(this.#capacities[node], other))
+        .filter((ratio) => ratio >= SIMILAR_RATIO),
+    );
+    return this.#relativeSizes[node];
   }
 
   /** Returns how far a repair that cannot make all copies fills a node. */
@@ -238,17 +261,16 @@ export class LimitedReplicas {
   }
 
   /** Adds missing copies: where they fit, or else where room can be made, or else beyond a limit. Second copies precede third ones. */
-  #addCopies(target: number, former: readonly number[], admits: Admits): void {
+  #addCopies(target: number, admits: Admits): void {
     /** Shards whose new copy waits for displaced ones. They are not displaced themselves, so that no two moves wait for each other. */
     const waiting = new Set<number>();
     const incomplete = this.#largestFirst.filter((shard) => this.#table.nodesOf(shard).length < target);
     for (let copies = 0; copies < target; copies++) {
       const lacking = (): readonly number[] =>
         incomplete.filter((shard) => this.#table.nodesOf(shard).length === copies);
-      const isReplacement = (shard: number): boolean => copies < (former[shard] ?? 0);
-      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard), FULL, admits);
+      for (const shard of lacking()) this.#addFittingCopy(shard, FULL, admits);
       let failedBytes = Number.POSITIVE_INFINITY;
-      for (const shard of lacking().filter(isReplacement)) {
+      for (const shard of lacking()) {
         // In a full cache every search fails, so it is repeated only for a clearly smaller shard.
         if (this.#bytesOf(shard) * TOLERANCE >= failedBytes) continue;
         const isMovable = (other: number): boolean =>
@@ -258,19 +280,19 @@ export class LimitedReplicas {
         else waiting.add(shard);
         for (const move of moves ?? []) this.displaced.add(move.shard);
       }
-      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard), 1, admits);
-      for (const shard of lacking()) this.#addOverfillingCopy(shard, isReplacement(shard), admits);
+      for (const shard of lacking()) this.#addFittingCopy(shard, 1, admits);
+      for (const shard of lacking()) this.#addOverfillingCopy(shard, admits);
     }
   }
 
-  #addFittingCopy(shard: number, isReplacement: boolean, fillMax: number, admits: Admits): void {
+  #addFittingCopy(shard: number, fillMax: number, admits: Admits): void {
     const copies = this.#table.nodesOf(shard).length;
     let node: NodeIndex | undefined;
     let lowestCost = Number.POSITIVE_INFINITY;
     for (const candidate of this.#nodes) {
       const fill = this.#fillWith(candidate, shard);
       if (fill > fillMax || this.#table.holds(candidate, shard)) continue;
-      if (fill > FILL_MAX && !this.#mayFill(candidate, shard, isReplacement)) continue;
+      if (fill > FILL_MAX && !this.#mayFill(candidate, shard)) continue;
       if (!admits(candidate, shard, fill, copies)) continue;
       // The fill is at most 1, so host and zone decide before it. The number of replicas only breaks ties.
       const crowding = this.#table.crowdingAt(candidate, shard) + (fill > FILL_MAX ? CROWDING_MAX : 0);
@@ -300,7 +322,7 @@ export class LimitedReplicas {
     for (const node of this.#emptiest(candidates, shard)) {
       // A node that could take the copy right away is no better for moves that leave it full.
       const repairFill = this.#fillWith(node, shard) > 1 ? 1 : FULL;
-      const fillMax = from === null && this.#mayFill(node, shard, true) ? repairFill : FILL_MAX;
+      const fillMax = from === null && this.#mayFill(node, shard) ? repairFill : FILL_MAX;
       const mark = this.#undo.length;
       const moves: Move[] = [];
       this.#add(shard, node);
@@ -324,11 +346,10 @@ export class LimitedReplicas {
     return null;
   }
 
-  #addOverfillingCopy(shard: number, isReplacement: boolean, admits: Admits): void {
+  #addOverfillingCopy(shard: number, admits: Admits): void {
     const copies = this.#table.nodesOf(shard).length;
     const allowed = this.#nodesWithout(shard).filter(
-      (node) =>
-        this.#mayFill(node, shard, isReplacement) && admits(node, shard, this.#fillWith(node, shard), copies),
+      (node) => this.#mayFill(node, shard) && admits(node, shard, this.#fillWith(node, shard), copies),
     );
     const node = lowest(allowed, (at) => this.#fillWith(at, shard));
     if (node === undefined) return;
@@ -338,25 +359,16 @@ export class LimitedReplicas {
   }
 
   /**
-   * Whether `node` is large enough to be filled to its limit with a copy of `shard`. A node that is smaller than the shard's other
-   * nodes would impose its limit on them, and none may run out of memory.
+   * Whether `node` is large enough to be filled to its limit with a copy of `shard`. A node that is clearly smaller than the shard's
+   * other nodes would impose its limit on them, and none may run out of memory.
    */
-  #mayFill(node: NodeIndex, shard: number, isReplacement: boolean): boolean {
+  #mayFill(node: NodeIndex, shard: number): boolean {
     const holders = this.#table.nodesOf(shard);
     const capacity = this.#capacities[node];
     if (holders.length === 0) return true;
     const bytes = (this.#planned[node]?.bytes ?? 0) + this.#bytesOf(shard);
     if (capacity === undefined || bytes > capacity.fatalBytes) return false;
-    const isAsLarge = (holder: NodeIndex, ratio: number): boolean => {
-      const other = this.#capacities[holder]?.limit;
-      const { limit } = capacity;
-      return (
-        other !== undefined && limit.bytes >= other.bytes * ratio && limit.entries >= other.entries * ratio
-      );
-    };
-    return isReplacement
-      ? holders.some((holder) => isAsLarge(holder, SIMILAR_RATIO))
-      : holders.every((holder) => isAsLarge(holder, 1));
+    return holders.some((holder) => sizeRatio(capacity, this.#capacities[holder]) >= SIMILAR_RATIO);
   }
 
   #spreadOverZones(shard: number): void {

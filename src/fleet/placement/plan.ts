@@ -120,11 +120,7 @@ export function planWithinLimits(input: PlanInput): SizedPlan {
   }
   const dead = new Set(members.flatMap(({ id, state }) => (state === "dead" ? id : [])));
   const departure = current.some((row) => row.some((id) => dead.has(id))) ? "failure" : "leave";
-  const fit = limited.plan(
-    target,
-    held.map(({ length }) => length),
-    departure,
-  );
+  const fit = limited.plan(target, departure);
   const fills = eligible.map((_, node) => limited.fillOf(node));
   const fillMax = fills.some((fill) => fill < ROOMY) ? FULL : OVERFULL;
   const unmet = {
@@ -148,10 +144,9 @@ export function fitsAfter(
   const { sizes, replicationFactor } = input;
   const eligible = eligibleMembers(sortedMembers(input.members));
   if (sizes === undefined || eligible[0]?.state !== "alive") return losses.map(() => UNHINDERED.fit);
-  const { held, currentTable, limitedOn } = problemOf(input, eligible);
+  const { currentTable, limitedOn } = problemOf(input, eligible);
   const table = currentTable();
   const limited = limitedOn(table, sizes);
-  const former = held.map(({ length }) => length);
   const indexOf = new Map(eligible.map(({ id }, node) => [id, node]));
   return losses
     .map((ids) => {
@@ -161,7 +156,7 @@ export function fitsAfter(
     })
     .sort((left, right) => right.weight - left.weight)
     .slice(0, LOSSES_MAX)
-    .map(({ lost }) => limited.fitWithout(lost, replicationFactor, former, departure));
+    .map(({ lost }) => limited.fitWithout(lost, replicationFactor, departure));
 }
 
 /** The number of replicas that each member would hold if all shards were equal. */

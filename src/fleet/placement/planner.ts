@@ -362,8 +362,8 @@ class Layouts {
     const fleet = this.#fleet;
     if (count === fleet.shards) return fleet;
     const current = Array.from({ length: count }, (_, shard) => fleet.current[shard % fleet.shards] ?? []);
-    const { machines, isCache = false } = fleet.sizes;
-    const sizes = { machines, isCache, shards: sizesAt(fleet.sizes, count) };
+    const { machines, isCache = false, wasFull = false } = fleet.sizes;
+    const sizes = { machines, isCache, wasFull, shards: sizesAt(fleet.sizes, count) };
     return { ...fleet, shards: count, current, sizes };
   }
 }

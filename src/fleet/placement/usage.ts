@@ -53,12 +53,22 @@ export interface FleetSizes {
   readonly machines: ReadonlyMap<NodeId, MachineCapacity>;
   /** The key sample of each shard, which shows how a split would divide it. */
   readonly samples?: ReadonlyMap<number, ShardSample>;
-  /** Whether most data is on members that are full and evict keys, so being full is the normal state of this cluster. */
+  /** Whether being full and evicting keys is the normal state of this cluster. */
   readonly isCache?: boolean;
+  /** Whether most data is on members that are full, or were until machines were added. */
+  readonly wasFull?: boolean;
 }
 
 /** Limits within this ratio count as equal: machines of one type differ a little in their memory. */
 export const SIMILAR_RATIO = 0.9;
+
+/** Returns the limit of `machine` as a share of that of `other`, in the unit in which it is lowest. It is at most 1, and 0 if one is unknown. */
+export function sizeRatio(machine: MachineCapacity | undefined, other: MachineCapacity | undefined): number {
+  if (machine === undefined || other === undefined) return 0;
+  const ratio = (unit: keyof Usage): number =>
+    machine.limit[unit] >= other.limit[unit] ? 1 : machine.limit[unit] / other.limit[unit];
+  return Math.min(ratio("bytes"), ratio("entries"));
+}
 
 export function addUsage(left: Usage, right: Usage = NO_USAGE): Usage {
   return {

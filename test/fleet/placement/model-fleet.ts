@@ -4,6 +4,7 @@
  */
 
 import { ReshardTimer } from "../../../src/control/reshard/reshard-timer.ts";
+import { FillHistory } from "../../../src/fleet/cluster/capacity/fill-history.ts";
 import { FleetHistory } from "../../../src/fleet/cluster/capacity/fleet-history.ts";
 import { fleetUsage } from "../../../src/fleet/cluster/capacity/fleet-usage.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../../../src/fleet/cluster/control-situation.ts";
@@ -34,7 +35,7 @@ export class ModelFleet {
   map;
   /** Bytes that hashing spreads evenly, and groups of keys that stay together. */
   data = { even: 0, groups: [] };
-  /** By node id: `{ limit, state, sinceMs }`, where `state` is that of gossip. */
+  /** By node id: `{ limit, state, sinceMs, fills }`, where `state` is that of gossip. */
   readonly machines = new Map();
   /** The actual voters, by shard. */
   voters;
@@ -56,7 +57,7 @@ export class ModelFleet {
   #started = 0;
 
   /** `machines`: a memory limit for each, or `{ limit, zone, avoidsLeadership }`. `limits`: null for a fixed number of shards. */
-  constructor(machines, shardCount, { limits = LIMITS, movesMax = 16, seed = 1 } = {}) {
+  constructor(machines, shardCount, { limits = LIMITS, movesMax = 16, seed = 1, preset = null } = {}) {
     this.#random = new Random(seed, 0);
     this.#options = { ...DEFAULT_CONTROL_OPTIONS, movesMax };
     this.#limits = limits;
@@ -68,6 +69,7 @@ export class ModelFleet {
       replicationFactor: 3,
     });
     const changes = limits === null ? [] : [shardModeChange("auto"), ...shardLimitsChanges({}, limits)];
+    if (preset !== null) changes.push({ kind: "config", name: "preset", value: preset });
     this.#apply({ type: "change-shared", basedOn: 0, changes });
     this.voters = this.map.shards.map(({ wanted }) => wanted);
     this.shardCounts.push(shardCount);
@@ -111,6 +113,8 @@ export class ModelFleet {
       for (const node of this.voters[shard])
         reports.get(node)?.shards.set(shard, { ...size, sample: { groups, explained: 1 } });
     }
+    for (const [node, report] of reports)
+      reports.set(node, this.machines.get(node).fills.observe(report, this.map));
     return fleetUsage(this.map, reports);
   }
 
@@ -222,7 +226,12 @@ export class ModelFleet {
     const { limit, zone = "", ...flags } = typeof machine === "number" ? { limit: machine } : machine;
     const address = { host: `10.0.1.${++this.#started}`, port: 7946 };
     const member = { ...identity(this.#started, zone), address, ...flags };
-    this.machines.set(member.nodeId, { limit, state: "alive", sinceMs: this.nowMs });
+    this.machines.set(member.nodeId, {
+      limit,
+      state: "alive",
+      sinceMs: this.nowMs,
+      fills: new FillHistory(),
+    });
     return member;
   }
 

@@ -12,6 +12,7 @@ import {
 } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import { machineOf, machineOfNode, workersWith } from "../machine-members.ts";
+import { presetIn } from "../settings/preset.ts";
 import type { FleetTrends, MemberUsage } from "./member-usage.ts";
 
 /** The combined usage of all members. It is immutable, so that plans can be cached by it. */
@@ -69,14 +70,21 @@ export function fleetUsage(
       workers: 1 + (siblings === undefined ? 0 : (siblings.workers ?? 1)),
     });
   }
-  const evicting = new Set<number>();
-  for (const [node, usage] of members)
-    if (machines.get(machineOfNode(map, node))?.evicts === true && isFull(usage))
-      for (const shard of usage.shards.keys()) evicting.add(shard);
-  const evictingBytes = [...evicting].reduce((sum, shard) => sum + (shards[shard]?.bytes ?? 0), 0);
-  const isCache = evictingBytes > CACHE_SHARE * shards.reduce(addUsage, NO_USAGE).bytes;
+  const holdMostData = (holders: readonly MemberUsage[]): boolean => {
+    const held = new Set(holders.flatMap((usage) => [...usage.shards.keys()]));
+    const bytes = [...held].reduce((sum, shard) => sum + (shards[shard]?.bytes ?? 0), 0);
+    return bytes > CACHE_SHARE * shards.reduce(addUsage, NO_USAGE).bytes;
+  };
+  const hasBeenFull = (usage: MemberUsage): boolean => usage.wasFull === true || isFull(usage);
+  const wasFull = holdMostData([...members.values()].filter(hasBeenFull));
+  const evicting = [...members].flatMap(([node, usage]) =>
+    machines.get(machineOfNode(map, node))?.evicts === true ? usage : [],
+  );
+  // Without the preset, machines may have been added in order to keep every key.
+  const hasPreset = presetIn(map.shared?.config)?.name === "cache";
+  const isCache = holdMostData(evicting.filter(hasPreset ? hasBeenFull : isFull));
   const trends = [...members.values()].find((usage) => usage.trends !== undefined)?.trends;
-  return { shards, machines, samples, members, isCache, trends };
+  return { shards, machines, samples, members, isCache, wasFull, trends };
 }
 
 /** Whether a member is at its limit. One more key is counted, because eviction always frees at least one. */

@@ -35,6 +35,8 @@ export interface MemberUsage {
   readonly machine?: MachineCapacity;
   /** Only the leader of the system group reports its trends, from release 0.7.0. */
   readonly trends?: FleetTrends | undefined;
+  /** Whether the member has been full, and the cluster's data has not shrunk since. Reported from release 0.8.0. */
+  readonly wasFull?: boolean | undefined;
 }
 
 const AMOUNT = wire.mapped(
@@ -78,6 +80,7 @@ export const MEMBER_USAGE = wire.mapped(
     fatalBytes: wire.optional(AMOUNT),
     evicts: wire.optional(wire.flag),
     trends: wire.nullable(TRENDS),
+    wasFull: wire.optional(wire.flag),
   }),
   // Releases before 0.7.0 do not report their policy, but they report no fatal size while they evict.
   ({
@@ -88,9 +91,22 @@ export const MEMBER_USAGE = wire.mapped(
     fatalBytes,
     evicts = !Number.isFinite(fatalBytes),
     trends,
+    wasFull,
   }): MemberUsage =>
     limit === undefined || reserved === undefined || fatalBytes === undefined
       ? { limit: own, shards }
-      : { limit: own, shards, machine: { limit, reserved, fatalBytes, evicts }, trends: trends ?? undefined },
-  ({ limit, shards, machine, trends = null }) => ({ own: limit, shards, ...machine, trends }),
+      : {
+          limit: own,
+          shards,
+          machine: { limit, reserved, fatalBytes, evicts },
+          trends: trends ?? undefined,
+          wasFull,
+        },
+  ({ limit, shards, machine, trends = null, wasFull }) => ({
+    own: limit,
+    shards,
+    ...machine,
+    trends,
+    ...(wasFull === true ? { wasFull } : {}),
+  }),
 );

@@ -1,6 +1,7 @@
 /** Reports what the replicas of this node hold and may hold, and how a split would divide the shards that it leads. */
 
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
+import { FillHistory } from "../../../fleet/cluster/capacity/fill-history.ts";
 import type { MemberUsage, ReplicaUsage } from "../../../fleet/cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
 import type { ShardSample } from "../../../fleet/placement/usage.ts";
@@ -32,6 +33,7 @@ export class OwnUsage {
   readonly #groups: MultiRaft;
   readonly #capacity: Capacity;
   readonly #hashModulo: HashModulo;
+  readonly #fills = new FillHistory();
   #samples = new Map<GroupId, KeptSample>();
 
   constructor(groups: MultiRaft, capacity: Capacity, hashModulo: HashModulo) {
@@ -64,7 +66,8 @@ export class OwnUsage {
       const sample = this.#samples.get(id)?.sample;
       shards.set(shardOfGroup(id), { bytes, entries, heapBytes, evictions, revision, sample });
     }
-    return { limit: this.#capacity.shardLimit, shards, machine: this.#capacity.ofMachine };
+    const { shardLimit: limit, ofMachine: machine } = this.#capacity;
+    return this.#fills.observe({ limit, shards, machine }, map);
   }
 
   #finestLayout(map: ClusterMap): ShardMap {

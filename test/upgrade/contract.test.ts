@@ -17,6 +17,7 @@ import * as third from "./release-0.3.0.ts";
 import * as fourth from "./release-0.4.0.ts";
 import * as fifth from "./release-0.5.0.ts";
 import * as sixth from "./release-0.6.0.ts";
+import * as seventh from "./release-0.7.0.ts";
 
 const RELEASES = [
   { release: "0.1.0", ...first },
@@ -25,6 +26,7 @@ const RELEASES = [
   { release: "0.4.0", ...fourth },
   { release: "0.5.0", ...fifth },
   { release: "0.6.0", ...sixth },
+  { release: "0.7.0", ...seventh },
 ];
 
 it.for(RELEASES)(

@@ -32,7 +32,10 @@ async function oldMachine(folder: string, release: string) {
   const scripts = new LuaScripts(() => shardId(0));
   if (release === "0.2.0") return new (await load("node/shard-machine.js")).ShardMachine(null, null, scripts);
   const { SHARD_COMMANDS } = await load("commands/command-table.js", "execution");
-  const { ShardMachine } = await load("replica/shard-machine.js", "storage");
+  const { ShardMachine } = await load(
+    "replica/shard-machine.js",
+    VERSION_OF[release] < 7 ? "storage" : "requests",
+  );
   return VERSION_OF[release] < 5
     ? new ShardMachine(null, null, scripts, SHARD_COMMANDS)
     : new ShardMachine({ scripts, commands: SHARD_COMMANDS });

@@ -64,6 +64,7 @@ it("a test lies in the folder of its module, or in one of the suites that span m
     "architecture",
     "bench",
     "conformance",
+    "drill",
     "ecosystem",
     "fuzz",
     "integration",

@@ -1,0 +1,122 @@
+/** One machine of the drill: the built `crema-node` in a memory cgroup of its own, with the environment of the shipped unit. */
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { promisify } from "node:util";
+import type { MemoryGroup } from "./memory-groups.ts";
+
+const UNIT = "examples/systemd/crema-node.service";
+
+export interface MachineOptions {
+  readonly name: string;
+  readonly memoryBytes: number;
+  readonly group: MemoryGroup;
+  /** The cluster port. The Redis and HTTP ports follow it. */
+  readonly port: number;
+  readonly flags: readonly string[];
+  readonly dataDir: string | null;
+  readonly logFile: string;
+  readonly fail: (reason: string) => void;
+}
+
+export class Machine {
+  readonly name: string;
+  readonly memoryBytes: number;
+  readonly address: string;
+  readonly respPort: number;
+  readonly #http: string;
+  readonly #child: ChildProcess;
+  readonly #exited: Promise<void>;
+  #expectedExit: 0 | "SIGKILL" | null = null;
+  #snapshotBytes = 0;
+
+  constructor({ name, memoryBytes, group, port, flags, dataDir, logFile, fail }: MachineOptions) {
+    this.name = name;
+    this.memoryBytes = memoryBytes;
+    this.address = `127.0.0.1:${port}`;
+    this.respPort = port + 1;
+    this.#http = `127.0.0.1:${port + 2}`;
+    const command = [
+      ...[process.execPath, "lib/crema-node.js", ...flags, "--name", name, "--machine", name],
+      ...["--port", `${port}`, "--resp-port", `${port + 1}`, "--http-port", `${port + 2}`],
+      ...(dataDir === null ? [] : ["--data-dir", dataDir]),
+    ];
+    const log = openSync(logFile, "w");
+    this.#child = spawn("sh", group.shellArguments(command), {
+      stdio: ["ignore", log, log],
+      env: unitEnvironment(),
+    });
+    closeSync(log);
+    this.#exited = once(this.#child, "exit").then(async ([code, signal]) => {
+      if (group.hasKilled()) fail(`${name} was killed for memory at ${memoryBytes / 2 ** 20} MiB`);
+      else if ((signal ?? code) !== this.#expectedExit) fail(`${name} exited with ${signal ?? code}`);
+      if (dataDir !== null) await rm(dataDir, { recursive: true, force: true });
+      group.remove();
+    });
+  }
+
+  get isRunning(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null;
+  }
+
+  /** Returns the body of a response. Rejects with the node's reason unless the status is 200. */
+  async get(path: string): Promise<string> {
+    const response = await fetch(`http://${this.#http}${path}`, { signal: AbortSignal.timeout(15_000) });
+    const body = await response.text();
+    if (!response.ok) throw new Error(`${path} of ${this.name}: ${body.trim()}`);
+    return body;
+  }
+
+  async metric(name: string): Promise<number> {
+    const value = new RegExp(`^${name} (\\S+)`, "m").exec(await this.get("/metrics"))?.[1];
+    if (value === undefined) throw new Error(`${this.name} has no metric ${name}`);
+    return Number(value);
+  }
+
+  /** Returns the bytes of snapshots received since the last call. */
+  async takeSnapshotBytes(): Promise<number> {
+    const before = this.#snapshotBytes;
+    this.#snapshotBytes = await this.metric("crema_snapshot_bytes_received_total");
+    // A node that rejoins under a new id counts from zero.
+    return this.#snapshotBytes - (this.#snapshotBytes < before ? 0 : before);
+  }
+
+  /** Returns the peak resident memory since the last call. The cgroup's own peak would include the page cache. */
+  takePeakBytes(): number {
+    if (!this.isRunning) return 0;
+    const folder = `/proc/${this.#child.pid}`;
+    try {
+      const kibibytes = /^VmHWM:\s*(\d+)/m.exec(readFileSync(`${folder}/status`, "latin1"))?.[1];
+      writeFileSync(`${folder}/clear_refs`, "5");
+      return Number(kibibytes ?? 0) * 1_024;
+    } catch (error) {
+      // The files of an exiting process belong to root.
+      if (error instanceof Error && "code" in error && error.code === "EACCES") return 0;
+      throw error;
+    }
+  }
+
+  signal(signal: "SIGSTOP" | "SIGCONT"): void {
+    this.#child.kill(signal);
+  }
+
+  /** Removes the node from its cluster with `crema leave`. */
+  async leave(signal: AbortSignal): Promise<void> {
+    this.#expectedExit = 0;
+    const command = ["lib/crema.js", "leave", "--wait", "5m", "--http", this.#http];
+    await promisify(execFile)(process.execPath, command, { env: unitEnvironment(), signal });
+  }
+
+  /** Resolves when the process, its data directory and its cgroup are gone. */
+  end(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    this.#expectedExit = signal === "SIGTERM" ? 0 : signal;
+    this.#child.kill(signal);
+    return this.#exited;
+  }
+}
+
+function unitEnvironment(): NodeJS.ProcessEnv {
+  const lines = [...readFileSync(UNIT, "utf8").matchAll(/^Environment=(\w+)=(.*)$/gm)];
+  return { PATH: process.env.PATH, ...Object.fromEntries(lines.map(([, name, value]) => [name, value])) };
+}

@@ -30,7 +30,7 @@ export interface Key {
   acknowledged: number;
   /** The versions whose writes failed, and may be applied at any time. */
   readonly uncertain: number[];
-  inFlight: Promise<void> | null;
+  isBusy: boolean;
 }
 
 export class Contents {
@@ -64,7 +64,7 @@ export class Contents {
       sent: ABSENT,
       acknowledged: ABSENT,
       uncertain: [],
-      inFlight: null,
+      isBusy: false,
     };
     this.keys.push(key);
     return key;

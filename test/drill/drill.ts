@@ -93,7 +93,7 @@ export class Drill {
     );
     this.#load.run(rate);
     for (const step of order.flatMap(([, sequence]) => sequence)) {
-      await this.#step(step, () => this.#load.verifyVersions());
+      await this.#step(step, () => this.#load.verifyVersions(rate));
       this.#checkHeld(filledBytes);
     }
     await this.#step({ name: "read copies", isPlanned: true, run: () => this.#verifyCopies() });

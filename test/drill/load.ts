@@ -6,6 +6,7 @@ import { Connection } from "./connection.ts";
 import type { Contents, Extent, Key } from "./contents.ts";
 
 const IN_FLIGHT_MAX = 256;
+const READ_BACK_IN_FLIGHT = 1_024;
 const TICK_MS = 10;
 const READ_SHARE = 0.1;
 /** One in this many keys is never overwritten, so that no later write hides its loss. */
@@ -72,7 +73,7 @@ export class Load {
   async fill(bytes: number): Promise<void> {
     const keys: Key[] = [];
     for (let added = 0; added < bytes; added += keys.at(-1)?.bytes ?? 0) keys.push(this.#contents.add());
-    await this.#forEach(keys, (key) => this.#write(key));
+    await this.#forEach(keys, IN_FLIGHT_MAX, (key) => this.#write(key));
   }
 
   /** Starts the traffic, or changes its rate, which may be Infinity. Delayed clients make up for at most one second. */
@@ -95,9 +96,12 @@ export class Load {
     this.#creditBytes = 0;
   }
 
-  /** Checks the version of every key that should exist, beside the traffic. */
-  verifyVersions(): Promise<void> {
-    return this.#verify("head", () => this.#connection(), false);
+  /** Checks the version of every key that should exist. The traffic pauses, because each read would wait behind its writes. */
+  async verifyVersions(bytesPerSecond: number): Promise<void> {
+    this.stop();
+    await this.replies();
+    await this.#verify("head", this.#connection(), false);
+    this.run(bytesPerSecond);
   }
 
   /** Checks every byte in the replicas of one node. The traffic must have stopped. */
@@ -106,7 +110,7 @@ export class Load {
     try {
       const reply = await connection.send(["READONLY"]);
       if (reply instanceof Error) throw reply;
-      await this.#verify("whole", () => connection, true);
+      await this.#verify("whole", connection, true);
     } finally {
       connection.close();
     }
@@ -117,28 +121,27 @@ export class Load {
     for (const { connection } of this.#targets.splice(0)) connection.close();
   }
 
-  #verify(extent: Extent, connection: () => Connection, mayLag: boolean): Promise<void> {
+  #verify(extent: Extent, connection: Connection, mayLag: boolean): Promise<void> {
     const read = async (key: Key): Promise<string | null> => {
-      const reply = await connection().send(this.#contents.readRequest(key, extent));
+      const reply = await connection.send(this.#contents.readRequest(key, extent));
       if (reply instanceof Error) return reply.message;
       const fault = this.#contents.check(key, extent, reply);
       if (fault !== null && !mayLag) this.#fail(fault);
       return fault;
     };
     const keys = this.#contents.keys.filter((key) => key.acknowledged > 0);
-    return this.#forEach(keys, (key) => waitUntil(`${key.name} is read back`, 10_000, () => read(key)));
+    return this.#forEach(keys, READ_BACK_IN_FLIGHT, (key) =>
+      waitUntil(`${key.name} is read back`, 10_000, () => read(key)),
+    );
   }
 
-  /** Runs a request for each key. Half of the window stays free for the traffic. */
-  async #forEach(keys: readonly Key[], request: (key: Key) => Promise<void>): Promise<void> {
+  /** Runs a request for each key. The traffic must have stopped. */
+  async #forEach(keys: readonly Key[], clients: number, request: (key: Key) => Promise<void>): Promise<void> {
     const remaining = keys.values();
     const client = async (): Promise<void> => {
-      for (const key of remaining) {
-        while (key.inFlight !== null) await key.inFlight;
-        await this.#track(key, request(key));
-      }
+      for (const key of remaining) await request(key);
     };
-    await Promise.all(Array.from({ length: IN_FLIGHT_MAX / 2 }, client));
+    await Promise.all(Array.from({ length: clients }, client));
   }
 
   #sendDue(): void {
@@ -146,24 +149,23 @@ export class Load {
     while (this.#creditBytes > 0 && this.#inFlight.size < IN_FLIGHT_MAX) {
       const at = this.#random.nextBelow(keys.length);
       const key = keys[at];
-      if (key?.inFlight !== null) continue;
-      if (this.#random.nextFloat() < READ_SHARE) void this.#track(key, this.#sample(key));
+      if (key === undefined || key.isBusy) continue;
+      if (this.#random.nextFloat() < READ_SHARE) this.#track(key, this.#sample(key));
       else if (at % COLD_EVERY !== 0) {
         this.#creditBytes -= key.bytes;
-        void this.#track(key, this.#write(key));
+        this.#track(key, this.#write(key));
       }
     }
   }
 
-  #track(key: Key, request: Promise<void>): Promise<void> {
+  #track(key: Key, request: Promise<void>): void {
     const tracked = request.then(() => {
-      key.inFlight = null;
+      key.isBusy = false;
       this.#inFlight.delete(tracked);
       this.#sendDue();
     });
-    key.inFlight = tracked;
+    key.isBusy = true;
     this.#inFlight.add(tracked);
-    return tracked;
   }
 
   async #write(key: Key): Promise<void> {

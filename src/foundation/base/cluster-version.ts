@@ -224,6 +224,8 @@ export const SINCE = Object.freeze({
   fencedOverwrites: 7,
   /** The size of a snapshot in its header, and the call that sends entries beside it. Used per connection. */
   snapshotBacklogs: 8,
+  /** The failure `paced` of a forwarded write. Used per connection. */
+  pacedWrites: 8,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -10,6 +10,8 @@ export type AttemptFailure =
   | "quarantined"
   /** The write was not appended, because an earlier write of its lane has failed here and must be resent first, or writers are slowed. */
   | "out-of-order"
+  /** The write was not appended, because it would outrun a copy of the shard. It should be resent gradually. */
+  | "paced"
   /** The request was executed, but its reply is too large to send. */
   | "too-large";
 

@@ -166,7 +166,7 @@ export class ShardService {
       return;
     }
     if (this.#outrunsCopy(group, command)) {
-      sink.dropped("out-of-order");
+      sink.dropped("paced");
       return;
     }
     if (group.mayNotGrow && machine instanceof ShardMachine && machine.cache.mayGrow(commandIn(command))) {

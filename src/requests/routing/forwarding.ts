@@ -68,6 +68,7 @@ const FAILURES: readonly AttemptFailure[] = [
   "capacity",
   "quarantined",
   "out-of-order",
+  "paced",
 ];
 
 /** Writes what a request asks, behind the header that is written here. */
@@ -520,12 +521,21 @@ class RemoteAnswer implements AttemptSink, Answer {
   }
 
   dropped(why: AttemptFailure): void {
+    if (why === "paced" && this.#channel.terms.protocol < SINCE.pacedWrites) {
+      this.dropped("out-of-order");
+      return;
+    }
     // An older release does not know this failure; `busy` also ends its request at once.
     const isUnknown = why === "quarantined" && this.#channel.terms.protocol < SINCE.skippedEntries;
     this.failure = isUnknown ? "busy" : why;
     // A release without rounds does not know this failure either, and sends its write again after `not-leader`.
     if (why === "out-of-order" && this.#round === NO_ROUND) this.failure = "not-leader";
-    const isRetried = this.#isResent || why === "not-leader" || why === "unknown" || why === "out-of-order";
+    const isRetried =
+      this.#isResent ||
+      why === "not-leader" ||
+      why === "unknown" ||
+      why === "out-of-order" ||
+      why === "paced";
     if (!this.isRead && isRetried) this.#forwarding.fences.fence(this.#channel, this.shard, this.#round);
     this.span?.ended(why);
     this.#forwarding.respond(this.#channel, this);

@@ -50,6 +50,7 @@ import {
 } from "./pending-request.ts";
 import { ReplicaReads } from "./replica-reads/replica-reads.ts";
 import { NO_ROUND } from "./round-fences.ts";
+import { SendWindow } from "./send-window.ts";
 import { SenderSession } from "./sender-session.ts";
 import { ZoneReads } from "./zone-reads.ts";
 
@@ -87,6 +88,10 @@ function attemptLocally(
   if (isLarge) freeBuffer(command.buffer);
 }
 
+function isWriteInFlight(batch: RequestBatch): boolean {
+  return batch.kind === "write" && batch.wasSent && batch.requests().some(({ inFlight }) => inFlight > 0);
+}
+
 /** A longer lane is not searched for the keys of its writes. */
 const SEARCHED_BATCHES_MAX = 128;
 
@@ -105,8 +110,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #opening: PendingRequest | null = null;
   readonly #pending = new BatchQueue();
   readonly #batches: OpenBatches;
+  readonly #window = new SendWindow();
   #stalled = false;
-  /** It stalled only because the link had no room: what was sent in this round is on its way. */
+  /** It stalled only because the link or the window had no room: what was sent in this round is on its way. */
   #lacksRoom = false;
   /** Counts how often everything unanswered was sent from the beginning. */
   #round: number;
@@ -272,7 +278,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   routeChanged(): void {
     if (this.#pending.size === 0 && this.#opening === null) return;
     const target = this.#search.route();
-    if (target === null || (target === this.#target && !this.#stalled)) return;
+    if (target === null || (target === this.#target && (!this.#stalled || this.#window.isLimited))) return;
     if (this.#search.mayHop()) this.#resume();
     else this.#stall();
   }
@@ -295,9 +301,11 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#search.onSilence(leader, first.commandAt(first.oldestAt), () => this.#askBeside(leader));
   }
 
-  /** One that was never sent because others filled the link has not missed a leader. */
+  /** One that was never sent because others filled the link, or that was paced, has not missed a leader. */
   #lateError(request: PendingRequest): CremaError {
-    return this.#lacksRoom && request.uncertain === 0 ? busyError(this.shard) : deadlineError(request);
+    return (this.#lacksRoom || this.#window.isLimited) && request.uncertain === 0
+      ? busyError(this.shard)
+      : deadlineError(request);
   }
 
   /**
@@ -401,6 +409,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#finish(request, null, capacityError(this.shard));
       return;
     }
+    if (why === "paced") this.#window.refused();
     this.#node.counters.retries++;
     this.#stall();
   }
@@ -422,8 +431,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Nobody to send to, and nobody can be elected: whoever asked is better told now than at the deadline. */
   #tryAgain(): void {
     const loss = this.#search.route() === null ? this.#node.quorumLoss(this.shard) : null;
-    if (loss === null) this.#resume();
-    else this.#refuseWithoutQuorum(noQuorumError(this.shard, loss));
+    if (loss !== null) this.#refuseWithoutQuorum(noQuorumError(this.shard, loss));
+    else if (this.#window.refill(() => this.#pending.some(isWriteInFlight))) this.#resume();
   }
 
   #refuseWithoutQuorum(error: CremaError): void {
@@ -464,6 +473,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.replicaReads.clear();
     this.#hasUnsent = false;
     const target = this.#search.route();
+    if (target !== this.#target) this.#window.lift();
     if (target === null) {
       this.#stall();
       this.#probe();
@@ -485,6 +495,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#sendBatch(batch, target, round);
     }
     this.#isSending = wasSending;
+    if (!this.#stalled) this.#window.lift();
     this.#sendUnsent();
   }
 
@@ -523,13 +534,13 @@ export class ShardLane implements BatchLane, RequestEncoder {
    */
   #sendBatch(batch: RequestBatch, target: NodeId, skippedRound: number): void {
     if (batch.writer !== null && !batch.wasSent && batch.unanswered === batch.count) {
-      if (!this.#sendBuffer(batch, target)) this.#stallForRoom();
+      if (!this.#window.take(batch.count) || !this.#sendBuffer(batch, target)) this.#stallForRoom();
       return;
     }
     for (const request of batch.requests()) {
       if (this.#stalled) return;
       if (request.finished || (request.inFlight > 0 && request.round === skippedRound)) continue;
-      if (!this.#send(request, target)) this.#stallForRoom();
+      if (!this.#window.take(1) || !this.#send(request, target)) this.#stallForRoom();
     }
   }
 

@@ -37,6 +37,7 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
     options,
     count,
     stored,
+    waitsForMajority: waitsForMajority(settings.node),
     start: (launch, listener) => forkWorker({ launch, logFormat, logLevel }, listener, log, machineLog),
     log: (level, message) => log[level](message),
     onReady: ({ nodeId, clusterId, address }, workers) => {

@@ -290,3 +290,31 @@ it("a worker that cannot start ends the whole node with the reason", async () =>
   expect(await machine.exited).toEqual({ code: 1, signal: null });
   expect(machine.lines.join("\n")).toMatch(new RegExp(`"worker":2.*cannot start.*${port + 1}`));
 });
+
+it("all workers serve while a majority needs one of them, also after a crash, and then stop cleanly", async () => {
+  const cluster = new TestCluster();
+  const durable = async () => ({ shards: "1", "dead-grace": "10m", "data-dir": await testFolder() });
+  const staying = cluster.launch(await durable());
+  await staying.untilReady();
+  const paused = await cluster.add(await durable());
+  // The shard and the system group cannot need all three workers.
+  const flags = { ...QUIET, workers: "3", "drain-timeout": "2s" };
+  const machine = cluster.launch({ ...(await durable()), ...flags, seed: staying.ready.cluster }, [
+    "--keep-majority",
+  ]);
+  await machine.untilReady();
+  await waitUntil("all groups have three voters", 30_000, async () => {
+    const { system, shards } = await staying.status();
+    for (const { voters, joint } of [system, ...shards]) expect([voters.length, joint]).toEqual([3, false]);
+  });
+  paused.signal("SIGSTOP");
+  machine.signal("SIGTERM");
+  const { worker: needed } = JSON.parse(await untilLogged(machine, "waiting with the stop"));
+  signalWorker(machine, needed);
+  await untilLogged(machine, "restarting it");
+  for (const number of [needed, 1, 2, 3]) await fill(await connectTo(machine, number), 10);
+  paused.signal("SIGCONT");
+  expect(await machine.exited).toMatchObject({ code: 0 });
+  expect(workerPids(machine)).toHaveLength(4);
+  expect(await kept(await connect(staying), 10)).toBe(10);
+});

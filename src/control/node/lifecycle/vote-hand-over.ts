@@ -54,37 +54,47 @@ interface Presence {
 
 /**
  * Resolves when no Raft group needs this node for its quorum, or when no other member stays, as in a stop of the whole cluster. Votes
- * move where that is possible, except to the only machine that stays while another is down.
+ * move where that is possible, except to the only machine that stays while another is down. A worker also waits until no group needs
+ * another worker of its machine, because they share their ports.
  */
 export async function keepMajority(node: StoppingMember, isCancelled: () => boolean): Promise<void> {
   const { control, lifecycle, standing } = node;
+  const consent = node.worker?.stopConsent;
   // A node whose disk does not work is no part of any quorum.
   const isOver = (): boolean =>
     lifecycle.isClosed ||
     isCancelled() ||
+    consent?.isUnanimous === true ||
     !control.isListed ||
     standing.diskStalled ||
     standing.storeFailure !== null;
-  for (let round = 1; !isOver(); round++) {
+  let roundsNeeded = 0;
+  while (!isOver()) {
     const { running, staying } = await presenceOf(node);
     const others = holdersIn(control.map).filter(({ nodeId }) => !membersLeavingWith(node).includes(nodeId));
     // One missed response must not end the wait, so a silent member counts as running until gossip gives it up.
     const silent = others
       .map(({ nodeId }) => nodeId)
       .filter((other) => !running.has(other) && !node.ending.has(other) && mayRun(node, other));
-    if (staying.size === 0 && silent.length === 0) return;
+    const isWholeStop = staying.size === 0 && silent.length === 0;
     // A member that has just returned cannot acknowledge writes before it has caught up.
-    const behind = await laggingVoters(node);
+    const behind = isWholeStop ? [] : await laggingVoters(node);
     const { length: atRisk } = groupsAtRisk(node, {
       running: new Set([...running, ...silent]),
       staying: new Set([...staying].filter((other) => !behind.includes(other))),
     });
-    if (atRisk === 0) return;
+    const mayStop = isWholeStop || atRisk === 0;
+    consent?.report(mayStop);
+    if (mayStop) {
+      if (consent === undefined) return;
+      await node.waitFor(isOver, WAITING_POLL_MS);
+      continue;
+    }
     const isAnyDown = others.some(({ nodeId }) => !running.has(nodeId));
     const mayMove = !isAnyDown || machineCount(others.filter(({ nodeId }) => staying.has(nodeId))) > 1;
     if (mayMove) await handOverVotes(node, Number.POSITIVE_INFINITY, isOver);
     // A hand-over usually ends the wait after the first round.
-    if (round === 2)
+    if (++roundsNeeded === 2)
       node.log(
         "warn",
         `waiting with the stop until another member has caught up or all stop, because ${atRisk} groups would lose their majority`,

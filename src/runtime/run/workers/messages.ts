@@ -54,7 +54,11 @@ export type ToParent =
   | { readonly type: "state"; readonly state: WorkerState }
   /** The worker has begun to leave the cluster, or (`left`) has handed over everything. */
   | { readonly type: "leaving" | "left" }
+  /** The worker has begun the steps of its stop that have a time limit. */
+  | { readonly type: "stopping" }
   | { readonly type: "files"; readonly files: AcceptedFiles }
+  /** Whether a stopping worker is dispensable for all majorities. @see StopConsent */
+  | { readonly type: "consent"; readonly mayStop: boolean }
   | { readonly type: "reached"; readonly step: ShutdownStep }
   | {
       readonly type: "ask";
@@ -70,6 +74,8 @@ export type ToWorker =
   | { readonly type: "machine"; readonly state: MachineState }
   /** A shutdown command. With `retire`, the worker hands over to the other workers, and leaves alone. */
   | { readonly type: "stop" | "leave" | "retire" }
+  /** No majority needs any worker of the machine. */
+  | { readonly type: "stop-agreed" }
   | { readonly type: "proceed"; readonly step: ShutdownStep }
   | { readonly type: "question"; readonly id: number; readonly name: string; readonly params: unknown }
   | { readonly type: "answers"; readonly id: number; readonly answers: WorkerAnswers<unknown> };

@@ -30,7 +30,7 @@ export class RunningWorker {
     link.drainTimeoutMs = running.node.options.drainTimeoutMs;
     link.onMachineState = () => this.#followMachine();
     running.events.add(({ type }) => {
-      if (type === "leaving") link.send({ type });
+      if (type === "leaving" || type === "stopping") link.send({ type });
       if (type === "ready" || type === "not-ready" || type === "map-changed") this.#report();
     });
     setInterval(() => this.#report(), POLL_MS).unref();

@@ -17,14 +17,19 @@ import { type Exit, type StartProcess, WorkerSlot } from "./worker-slot.ts";
 
 /** The maximum number of other workers that a worker is given as seeds. */
 const SEEDS_MAX = 3;
+const SHUTDOWN_STEPS: readonly ShutdownStep[] = ["clients-released", "backup-flushed"];
 const LOST_KEPT_MAX = 256;
 const WATCH_EVERY_MS = 1_000;
+/** The number of restarts while a stop waits. A worker that keeps failing helps no majority, and must not prevent the stop. */
+const WAITING_RESTARTS_MAX = 5;
 
 export interface SupervisorDeps {
   readonly options: Partial<NodeOptions>;
   readonly count: number;
   /** The further workers that have a folder in the data directory. */
   readonly stored: readonly number[];
+  /** Whether a stop waits while a majority needs one of the workers. Default: false. */
+  readonly waitsForMajority?: boolean;
   readonly start: StartProcess;
   readonly log: NodeLog;
   /** Called once, when all `workers` that can run are ready. */
@@ -40,7 +45,11 @@ export class Supervisor {
   readonly #watch = setInterval(() => this.#checkSilence(), WATCH_EVERY_MS);
   /** The worker slots, by ascending number. */
   #slots: readonly WorkerSlot[];
-  #phase: "starting" | "running" | "leaving" | "stopping" = "starting";
+  /** In `waiting`, a stop has been requested, and the workers serve until no majority needs any of them. */
+  #phase: "starting" | "running" | "waiting" | "leaving" | "stopping" = "starting";
+  /** The workers that have died in the phase `waiting`, and do not serve again yet. */
+  readonly #returning = new Set<WorkerSlot>();
+  #waitingRestarts = 0;
   #files: AcceptedFiles = {};
   readonly #runId = randomBytes(20).toString("hex");
   #machine: NodeId | null = null;
@@ -66,7 +75,8 @@ export class Supervisor {
 
   /** Stops all workers gracefully, as SIGTERM stops a node without workers. */
   stop(): void {
-    this.#phase = "stopping";
+    const waits = this.#deps.waitsForMajority === true && (!this.#isEnding || this.#phase === "waiting");
+    this.#phase = waits ? "waiting" : "stopping";
     this.#reconcile();
   }
 
@@ -90,12 +100,13 @@ export class Supervisor {
   }
 
   get #isEnding(): boolean {
-    return this.#phase === "leaving" || this.#phase === "stopping";
+    return this.#phase === "waiting" || this.#phase === "leaving" || this.#phase === "stopping";
   }
 
   /** Starts, retires or ends workers as the current state requires, and publishes that state. Runs after every event. */
   #reconcile(): void {
-    if (this.#isEnding) this.#endWorkers();
+    if (this.#phase === "waiting") this.#awaitConsent();
+    else if (this.#isEnding) this.#endWorkers();
     else for (const slot of this.#slots) if (this.#mayStart(slot)) this.#start(slot);
     const staying = this.#staying;
     const isComplete = staying.every(
@@ -176,7 +187,15 @@ export class Supervisor {
     const { log, count } = this.#deps;
     const how = exit.signal === null ? `exit code ${exit.code}` : `signal ${exit.signal}`;
     this.#relay.exited(slot);
-    if (this.#isEnding) {
+    const returns =
+      this.#phase === "waiting" &&
+      exit.code !== 0 &&
+      !slot.hasBegunToStop &&
+      slot.hasData &&
+      ++this.#waitingRestarts <= WAITING_RESTARTS_MAX;
+    if (returns) this.#returning.add(slot);
+    else this.#returning.delete(slot);
+    if (this.#isEnding && !returns) {
       if (exit.code !== 0) log("error", `worker ${slot.number} ended with ${how}`);
       if (exit.code !== 0) this.#exitCode ||= 1;
     } else if (slot.number > count && slot.hasLeft && exit.code === 0) {
@@ -213,12 +232,30 @@ export class Supervisor {
     this.#removals = Promise.all([this.#removals, removal]);
   }
 
+  /** Keeps the workers running until all of them may stop, and then ends them. */
+  #awaitConsent(): void {
+    for (const slot of this.#returning) {
+      const isBack = slot.isMember && (slot.state?.isListening === true || slot.number > this.#deps.count);
+      if (isBack) this.#returning.delete(slot);
+      else if (this.#mayStart(slot)) this.#start(slot);
+    }
+    for (const slot of this.#running) {
+      if (!this.#returning.has(slot)) slot.order("stop");
+      // A worker without replicas or without a working disk does not wait, and ends alone.
+      for (const step of SHUTDOWN_STEPS) if (slot.hasReached(step)) slot.proceed(step);
+    }
+    if (this.#returning.size > 0 || !this.#slots.every(({ mayStop }) => mayStop)) return;
+    this.#phase = "stopping";
+    this.#endWorkers();
+  }
+
   #endWorkers(): void {
     const running = this.#running;
     for (const slot of this.#slots) slot.cancelPause();
     for (const slot of running)
       slot.order(this.#phase === "leaving" && (slot.isMember || slot.isLeaving) ? "leave" : "stop");
-    for (const step of ["clients-released", "backup-flushed"] satisfies ShutdownStep[])
+    if (this.#deps.waitsForMajority === true) for (const slot of running) slot.order("stop-agreed");
+    for (const step of SHUTDOWN_STEPS)
       if (running.every((slot) => slot.hasReached(step))) for (const slot of running) slot.proceed(step);
     if (running.length > 0) return;
     clearInterval(this.#watch);

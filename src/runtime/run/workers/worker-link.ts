@@ -31,6 +31,10 @@ export class WorkerLink implements WorkerContext, OtherWorkers {
   onOrder: (order: Order) => void = () => {};
   /** The time that {@link together} waits beyond {@link CLOSE_MS}. */
   drainTimeoutMs = 0;
+  readonly stopConsent = {
+    isUnanimous: false,
+    report: (mayStop: boolean): void => this.send({ type: "consent", mayStop }),
+  };
   #machine: NodeId | null;
   /** The ports that wait for {@link openPorts}, or null once they are open. */
   #deferred: (() => Promise<unknown>)[] | null;
@@ -123,6 +127,9 @@ export class WorkerLink implements WorkerContext, OtherWorkers {
       case "machine":
         this.machineState = message.state;
         this.onMachineState();
+        return;
+      case "stop-agreed":
+        this.stopConsent.isUnanimous = true;
         return;
       case "proceed":
         this.#steps.get(message.step)?.();

@@ -41,6 +41,7 @@ interface Run {
   readonly sent: Set<string>;
   state: WorkerState | null;
   wasMember: boolean;
+  mayStop: boolean;
   told: string;
   /** Silence and age are counted by the parent's timer, so that a suspended machine does not look like a hanging worker. */
   silentMs: number;
@@ -56,6 +57,8 @@ export class WorkerSlot {
   lastState: WorkerState | null = null;
   /** Whether the worker has handed all its data over to the cluster. */
   hasLeft = false;
+  /** Whether the worker's stop is past its wait for the majority. */
+  hasBegunToStop = false;
   #run: Run | null = null;
   #pause: NodeJS.Timeout | null = null;
   readonly #backoff = new Backoff(RESTART_BACKOFF);
@@ -85,6 +88,11 @@ export class WorkerSlot {
     return this.#run?.sent.has("leave") === true;
   }
 
+  /** Whether the worker is down or stopping, or has reported that no majority needs it. */
+  get mayStop(): boolean {
+    return this.hasBegunToStop || (this.#run?.mayStop ?? true);
+  }
+
   /** Whether the worker was started to join other workers, and founds no cluster. */
   get joinsSiblings(): boolean {
     return this.#run?.launch.options.bootstrap === "never";
@@ -110,6 +118,7 @@ export class WorkerSlot {
       sent: new Set(),
       state: null,
       wasMember: false,
+      mayStop: false,
       told: "",
       silentMs: 0,
       ageMs: 0,
@@ -139,7 +148,7 @@ export class WorkerSlot {
   }
 
   /** Sends a shutdown command, at most once to each process. */
-  order(type: "stop" | "leave" | "retire"): void {
+  order(type: "stop" | "stop-agreed" | "leave" | "retire"): void {
     this.#sendOnce(type, { type });
   }
 
@@ -176,6 +185,8 @@ export class WorkerSlot {
   #note(run: Run, message: ToParent): void {
     run.silentMs = 0;
     if (message.type === "reached") run.reached.add(message.step);
+    if (message.type === "consent") run.mayStop = message.mayStop;
+    if (message.type === "stopping") this.hasBegunToStop = true;
     if (message.type === "left") this.hasLeft = true;
     if (message.type !== "state") return;
     run.state = message.state;

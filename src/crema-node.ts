@@ -356,9 +356,9 @@ export class CremaNode extends CremaCache {
   /**
    * Brings this node into one cluster with all nodes at `seeds` that respond. The list may include this node, and all nodes may call
    * this at the same time. A node that is alone in its cluster and has had no writes abandons it, and joins under a new id. With
-   * `force`, this node also discards its data.
+   * `force`, this node also discards its data and its preset.
    *
-   * Rejects with CREMA_CLUSTER_MISMATCH if two of the clusters have data or several members, with CREMA_TIMEOUT or CREMA_UNREACHABLE
+   * Rejects with CREMA_CLUSTER_MISMATCH if two of the clusters have data or several members or a preset would be lost, with CREMA_TIMEOUT or CREMA_UNREACHABLE
    * if no node responds, and with CREMA_CLOSED after `leave`. Nothing has changed then, unless the error is `ambiguous`.
    */
   async join(

@@ -17,12 +17,17 @@ import { lostSystemMajority } from "../../status/loss-advice.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
 import type { OwnAddress } from "../membership/own-address.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./cluster-switch.ts";
+import { choicesOf, type FoundingChoices } from "./founding-choices.ts";
 
 /** Asks whether a node would follow an invitation. The request says whether it should keep its cluster for {@link HOLD_MS}. */
 const JOIN_STATE = defineCall("cluster.join-state", {
   since: SINCE.checkedJoins,
   request: wire.flag,
-  response: wire.row({ followsInvitation: wire.nullable(wire.flag), obstacle: wire.nullable(wire.string) }),
+  response: wire.row({
+    followsInvitation: wire.nullable(wire.flag),
+    obstacle: wire.nullable(wire.string),
+    choices: wire.optional(wire.row({ preset: wire.nullable(wire.string), count: wire.natural })),
+  }),
 });
 /** Invites a node to join through the given address. */
 const INVITE = defineCall("cluster.invite", {
@@ -46,6 +51,8 @@ export interface NamedNode {
   readonly followsInvitation: boolean | null;
   /** The reason why the node cannot admit a member now, or null. */
   readonly obstacle: string | null;
+  /** The choices of the node's cluster. Releases before 0.8.0 neither send nor read them. */
+  readonly choices?: FoundingChoices | undefined;
   /** Whether the node runs an older release, which cannot answer this request. */
   readonly isOlder: boolean;
   /** Whether the node can be invited. A node of an old release that waits for a cluster tries only its own seeds. */
@@ -80,7 +87,7 @@ export class Invitations {
     node.calls.handle(WHO, () => node.nodeId);
     node.calls.handle(JOIN_STATE, (hold, from) => {
       const obstacle = this.obstacle ?? (hold ? this.#holdFor(from.node) : null);
-      return { followsInvitation: this.followsInvitation, obstacle };
+      return { followsInvitation: this.followsInvitation, obstacle, choices: choicesOf(node) };
     });
     node.calls.handle(INVITE, (address) => {
       const member = parseAddress(address);

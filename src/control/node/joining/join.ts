@@ -3,8 +3,10 @@
  * merge, so at most one of the clusters involved may have data or several members, and the others are discarded. Every round
  * first queries all nodes, so a join that cannot succeed is refused before anything changes.
  *
- * Nodes may call this in any order and at the same time. Among empty clusters that name each other, the one with the lowest id
- * survives. Before a node discards its cluster, it places a hold on the node that it will join. Two nodes therefore never discard
+ * Nodes may call this in any order and at the same time. Among empty clusters, the one with a preset or with more settings
+ * survives. If equal ones name each other, that is the one with the lowest id.
+ *
+ * Before a node discards its cluster, it places a hold on the node that it will join. Two nodes therefore never discard
  * their clusters to join each other.
  */
 
@@ -17,6 +19,7 @@ import type { ClusterNode } from "../cluster-node.ts";
 import type { NodeSupervisor } from "../lifecycle/node-supervisor.ts";
 import { waitFor } from "../wait-for.ts";
 import { isLoneAndEmpty, isWritten, mayGiveUp, refusalToGiveUp, wasAlwaysAlone } from "./cluster-switch.ts";
+import { choicesOf, compareChoices, type JoinedCluster, presetConflict } from "./founding-choices.ts";
 import type { NamedNode, SilentAddress } from "./invitations.ts";
 
 const ROUND_MS = 50;
@@ -89,7 +92,8 @@ class Join {
   /** Takes the next step. Returns whether the join is complete. */
   async #round(node: ClusterNode): Promise<boolean> {
     if (!node.control.isListed) {
-      if (this.#givenUp === null && node.clusterId === null)
+      // A node that is about to found a cluster with a preset does that first.
+      if (this.#givenUp === null && node.clusterId === null && choicesOf(node).preset === null)
         this.#withdrawSeeds ??= node.membership.addSeeds(this.#order.seeds);
       this.#waitingFor = node.membership.waitingFor;
       return false;
@@ -102,11 +106,14 @@ class Join {
     const others = named.filter(({ nodeId }) => nodeId !== node.nodeId);
     const unsettled = silent.find((each) => this.#isUnsettled(each));
     if (unsettled !== undefined) return this.#wait(unsettled.address, unsettled.reason);
+    const founder = others.find(({ clusterId, choices }) => clusterId === null && choices?.preset != null);
+    if (founder !== undefined) return this.#wait(founder.address, "it is founding a cluster with a preset");
     const foreign = others.filter(({ clusterId }) => clusterId !== null && clusterId !== node.clusterId);
     const undecided = foreign.find(({ followsInvitation }) => followsInvitation === null);
     if (undecided !== undefined) return this.#wait(undecided.address, "its shards have no leaders yet");
     if (foreign.length > 0 && wasAlwaysAlone(node) && isWritten(node) === null) return false;
     const target = await this.#targetAmong(node, foreign, others.length < named.length);
+    this.#refuseLostPreset(node, foreign, target);
     if (target !== null) return this.#moveTo(node, target);
     const missing = others.filter(
       ({ nodeId }) => node.control.map === null || !findMember(node.control.map, nodeId),
@@ -134,8 +141,10 @@ class Join {
     foreign: readonly NamedNode[],
     isSelfNamed: boolean,
   ): Promise<NamedNode | null> {
-    const byCluster = foreign.toSorted((left, right) =>
-      String(left.clusterId) < String(right.clusterId) ? -1 : 1,
+    const byCluster = foreign.toSorted(
+      (left, right) =>
+        compareChoices(left.choices, right.choices) ||
+        (String(left.clusterId) < String(right.clusterId) ? -1 : 1),
     );
     const fixed = byCluster.filter(({ followsInvitation }) => followsInvitation !== true);
     const other = fixed.find(({ clusterId }) => clusterId !== fixed[0]?.clusterId);
@@ -152,9 +161,27 @@ class Join {
     if (fixed.length > 0 && !mayStillCome) throw await this.#refusal(node);
     const [lowest] = byCluster;
     if (lowest === undefined || !mayMove) return null;
+    const own = choicesOf(node);
+    const theirPreset = lowest.choices?.preset ?? own.preset;
+    if (this.#order.force && own.preset !== null && theirPreset !== own.preset) return lowest;
+    const order = isLoneAndEmpty(node) ? compareChoices(own, lowest.choices) : 0;
+    if (order !== 0) return order < 0 ? null : lowest;
     const stays =
       node.invitations.followsInvitation !== true || String(node.clusterId) < String(lowest.clusterId);
     return isSelfNamed && stays ? null : lowest;
+  }
+
+  /** Throws if the join would discard a preset. `target` is null if this node keeps its cluster. Force covers only this node's preset. */
+  #refuseLostPreset(node: ClusterNode, foreign: readonly NamedNode[], target: NamedNode | null): void {
+    const clusterOf = ({ address, choices }: NamedNode): JoinedCluster => ({
+      label: formatAddress(address),
+      choices,
+    });
+    const own = { label: "this node", choices: choicesOf(node) };
+    const discarded = foreign.filter(({ clusterId }) => clusterId !== target?.clusterId).map(clusterOf);
+    if (!this.#order.force) discarded.push(own);
+    const conflict = presetConflict(target === null ? own : clusterOf(target), discarded);
+    if (conflict !== null) throw this.#error("CREMA_CLUSTER_MISMATCH", conflict);
   }
 
   async #moveTo(node: ClusterNode, { address, clusterId }: NamedNode): Promise<false> {

@@ -9,6 +9,8 @@
 # Replacing. The last command below returns when the node is ready, and only then may the next machine go. A group that waits only for
 # its warm-up time can replace all machines before one has the data. Give it a launch lifecycle hook whose default result is ABANDON,
 # and complete the hook at the end of runcmd if `systemctl is-active crema-node` succeeds.
+# Without a quorum that command waits indefinitely, and holds up cloud-final and `cloud-init status --wait`. Put your other commands
+# before it, and let the hook's timeout end the wait. Without a hook, add --no-block. Later boots do not wait for the node.
 #
 # Shrinking. Terminating a machine shuts it down in order, systemd sends SIGTERM, and the node hands over what it holds before the
 # network goes. One machine at a time; several at once are served one after the other, each within its own budget. A machine
@@ -74,6 +76,13 @@ write_files:
       Wants=network-online.target
       After=network-online.target nss-lookup.target
       StartLimitIntervalSec=0
+      # With the default dependencies, multi-user.target would wait for a node without a quorum, and so would cloud-final. The next lines
+      # restore the other default dependencies.
+      DefaultDependencies=no
+      Requires=sysinit.target
+      After=sysinit.target basic.target
+      Conflicts=shutdown.target
+      Before=shutdown.target
 
       [Service]
       Type=notify

@@ -220,7 +220,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-            # A process that hangs is of no use to a majority, and must not get the pod's long grace period.
+            # A failed probe must not wait for the pod's long grace period. The kubelet ends this probe when the pod is deleted.
             terminationGracePeriodSeconds: 75
           # A starting pod passes once it has its replicas, which paces rollouts. Unlike /readyz, it then passes while any shard serves.
           readinessProbe:

@@ -62,6 +62,14 @@ describe("the unit for systemd", () => {
     expect(valueIn(durable, "TimeoutStopSec")).toBe("infinity");
   });
 
+  it("does not hold up the boot, and is still stopped before a shutdown", () => {
+    expect(["DefaultDependencies", "Conflicts", "Before"].map((name) => valueIn(unit, name))).toEqual([
+      "no",
+      "shutdown.target",
+      "shutdown.target",
+    ]);
+  });
+
   it.for(["1", "2"])("is notified by a ready node with %s workers", async (workers) => {
     const folder = mkdtempSync(join(tmpdir(), "crema-notify-"));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

@@ -54,6 +54,8 @@ stop:
   # With persistence, a deleted pod keeps running while a majority needs it, for example during an upgrade while another pod is down.
   # Without, it keeps running while its last copies are taken over. Kubernetes needs a limit for this wait, after which it kills the
   # pod. 0 stands for a week with persistence, and five minutes without.
+  # A deleted pod that hangs, or whose machine does, takes all of this time. With Karpenter, keep the sum of both values well below the
+  # NodePool's terminationGracePeriod. See "Limits of a waiting stop" in docs/guides/deploying.md.
   waitSeconds: 0
   # The time for handing over its work. Without persistence that includes its data, which takes about 15 seconds for each gigabyte.
   drainSeconds: 60

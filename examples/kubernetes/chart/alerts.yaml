@@ -318,6 +318,33 @@ groups:
           summary: "A cluster with the preset store has neither disks nor backups{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
           description: "Give the nodes a --data-dir, or the cluster automatic backups with --backup-to."
 
+      - alert: CremaBackupsStopped
+        expr: max by (node) (crema_problems{job="crema",kind="backups-stopped"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A cluster that had automatic backups no longer writes them{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Give all nodes --backup-to. If backups are no longer wanted, run crema config unset backups-expected."
+
+      - alert: CremaNameShared
+        expr: max by (node) (crema_problems{job="crema",kind="name-shared"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node with --replace-namesake has the name of another running node{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Give each node its own --name."
+
+      - alert: CremaMemoryOvercommitted
+        expr: max by (node) (crema_problems{job="crema",kind="memory-overcommitted"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Several nodes have derived their limits from the same memory{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Give each of these nodes --max-memory, or a container with a memory limit."
+
       - alert: CremaFlagOverridden
         expr: max by (node) (crema_problems{job="crema",kind="flag-overridden"}) > 0
         for: 10m

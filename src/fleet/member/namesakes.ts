@@ -21,6 +21,18 @@ function namesakesOf({ control, nodeId, options, worker }: Member): readonly Map
   );
 }
 
+/** Describes the risk if another running node has the name of `node`, and otherwise returns null. */
+export function sharedNameProblem(node: Member): string | null {
+  const { options, gossip } = node;
+  if (!options.replaceNamesake) return null;
+  const isShared = namesakesOf(node).some(
+    ({ nodeId, state }) => state === "alive" && gossip.member(nodeId)?.state === "alive",
+  );
+  return isShared
+    ? `another running node has the name ${options.name}, so --replace-namesake would replace it without --dead-grace`
+    : null;
+}
+
 export class NamesakeWatch {
   readonly #node: Member;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;

@@ -226,6 +226,8 @@ export const SINCE = Object.freeze({
   snapshotBacklogs: 8,
   /** The failure `paced` of a forwarded write. Used per connection. */
   pacedWrites: 8,
+  /** The shard mode and its limits among the settings of automatic backups, and the cluster setting `backups-expected`. */
+  lastingChoices: 8,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -29,3 +29,11 @@ export interface Whereabouts {
     readonly problem: string | null;
   };
 }
+
+/** The memory from which a node has derived its limit. */
+export interface MemoryClaim {
+  /** An id of the machine or control group, which is equal for all processes that share its memory. */
+  readonly pool: string;
+  /** The part of the pool that the node needs when it is full, from 0 to 1. */
+  readonly share: number;
+}

@@ -1,5 +1,5 @@
 /** Limits of Linux control groups, v1 and v2. A limit on any ancestor applies too, but Node.js reads only the process's own group. */
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { posix } from "node:path";
 
 const ROOT = "/sys/fs/cgroup";
@@ -29,6 +29,17 @@ export function memoryLimit(read: ReadFile = readIfPresent, ownBytes = process.c
     /^hierarchical_memory_limit (\d+)$/m.exec(read(posix.join(folder, "memory.stat")) ?? "")?.[1],
   ]);
   return lowest([ownBytes, ...limits.map(Number)]);
+}
+
+/**
+ * Returns the inode of the outermost control group that limits memory to `bytes`, or null if the process cannot see that group. Its
+ * path would not identify the group, because every container sees its own as the root.
+ */
+export function groupWithLimit(bytes: number): number | null {
+  const folder = foldersOf("memory", readIfPresent).findLast((each) =>
+    MEMORY_FILES.some((name) => Number(readIfPresent(posix.join(each, name))) === bytes),
+  );
+  return folder === undefined ? null : (statSync(folder, { throwIfNoEntry: false })?.ino ?? null);
 }
 
 export const readIfPresent: ReadFile = (path) => {

@@ -4,10 +4,10 @@
  * Most data lies outside V8's heap, and is bounded by the memory of the container or machine. Large collections and eventual keyspaces lie on the
  * heap, of which V8 needs a tenth to collect garbage.
  */
-import { totalmem } from "node:os";
+import { hostname, totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import type { DataBounds } from "../../foundation/ports/machine.ts";
-import { memoryLimit } from "./control-groups.ts";
+import type { DataBounds, MemoryClaim } from "../../foundation/ports/machine.ts";
+import { groupWithLimit, memoryLimit, readIfPresent } from "./control-groups.ts";
 
 const MEBIBYTE = 1_024 ** 2;
 /** Of V8's limit, with its young generation of 48 MiB. */
@@ -68,6 +68,15 @@ export function derivedMemoryLimit(use: MemoryUse, limits: MemoryLimits = limits
   const byRule = Math.max((memory - OUTSIDE_RESERVE_BYTES * use.workers) / factor, memory * LIMIT_SHARE_MIN);
   const bytes = Math.min(byRule, boundsOfData(limits, use.workers).allBytes);
   return Math.max(1, mebibytes(use.isEmbedded ? bytes * EMBEDDED_SHARE : bytes)) * MEBIBYTE;
+}
+
+/** Returns the memory that {@link derivedMemoryLimit} counts on. A container whose control group is hidden is known by its host name. */
+export function derivedMemoryClaim(isEmbedded: boolean): MemoryClaim {
+  const limits = limitsOfProcess();
+  const bytes = availableBytes(limits);
+  const kernel = readIfPresent("/proc/sys/kernel/random/boot_id")?.trim() ?? hostname();
+  const group = bytes < limits.machine ? (groupWithLimit(bytes) ?? hostname()) : "";
+  return { pool: `${kernel}/${group}/${bytes}`, share: isEmbedded ? EMBEDDED_SHARE : 1 };
 }
 
 /**

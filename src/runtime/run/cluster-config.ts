@@ -3,6 +3,7 @@
  * the cluster overrides a flag of the node, a flag overrides the preset, and the preset overrides the default.
  */
 
+import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
 import { PRESET, type Preset, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import {
@@ -50,6 +51,7 @@ const SWITCH: ClusterParameter = {
 const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
   [SHARED_COMMANDS, SWITCH],
   [READ_LEASES, SWITCH],
+  [BACKUPS_EXPECTED, SWITCH],
   [
     PRESET,
     {

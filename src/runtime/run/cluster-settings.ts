@@ -11,10 +11,16 @@ import { needsUtf8Rules } from "../../execution/access/stored-rules.ts";
 import { DEFAULT_USER } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
 import { findMember } from "../../fleet/cluster/cluster-map.ts";
+import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
 import { PRESET, presetText } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
-import { awaitsRestoredSettings, RESTORING } from "../../fleet/cluster/settings/restore-state.ts";
+import {
+  awaitsRestoredSettings,
+  isRestoring,
+  RESTORING,
+} from "../../fleet/cluster/settings/restore-state.ts";
 import { SCRIPT_STEPS } from "../../fleet/cluster/settings/script-steps.ts";
+import { restoredShardMode } from "../../fleet/cluster/settings/shard-mode.ts";
 import {
   NO_SHARED_SETTINGS,
   type SettingChange,
@@ -63,6 +69,7 @@ const PARAMETER_VERSIONS: ReadonlyMap<string, number> = new Map([
   [READ_LEASES, SINCE.readLeases],
   ["cluster-enabled", SINCE.clusterEnabled],
   [PRESET, SINCE.presets],
+  [BACKUPS_EXPECTED, SINCE.lastingChoices],
 ]);
 
 /** The maximum wait for the cluster's settings. Joining takes milliseconds, but a node without a cluster must answer its operator. */
@@ -77,6 +84,8 @@ export interface ClusterSettingsDeps {
   readonly flags?: ReadonlyMap<string, GivenFlag>;
   /** The node's own preset. By default it has none, and the cluster's preset sets no memory limit. */
   readonly preset?: NodePreset;
+  /** Whether the node was started without `--shards`, so that a restored preset makes the shards automatic. */
+  readonly restoresShardMode?: boolean;
   readonly orders: OrderLog;
   readonly log: NodeLog;
 }
@@ -84,10 +93,12 @@ export interface ClusterSettingsDeps {
 export class ClusterSettings implements SettingsApi {
   /** Resolves when the node has the cluster's settings, or has waited {@link HOLD_MS} for a cluster or its backup. */
   readonly known: Promise<void>;
-  /** Resolves when a founder's present attempt to store its preset in the cluster has ended. */
+  /** Resolves when a founder's first attempt to store its preset in the cluster has ended. */
   presetStored: Promise<void> = Promise.resolve();
   /** The cluster in which this process has stored its preset, or found one. */
   #presetClusterId: ClusterId | null = null;
+  /** The cluster in which this process has recorded its `--backup-to`. */
+  #backupsClusterId: ClusterId | null = null;
   #becomeKnown = (): void => {};
   readonly #deps: ClusterSettingsDeps;
   #config: ClusterConfig;
@@ -149,6 +160,7 @@ export class ClusterSettings implements SettingsApi {
     this.#becomeKnown();
     this.#config.apply(shared.config);
     this.#storePreset();
+    this.#expectBackups();
     if (this.#users === null || (before !== null && sameEntries(before.user, shared.user))) return;
     const users = this.#users;
     const isOwn = shared.user.get(DEFAULT_USER) === this.#proposedDefault;
@@ -176,31 +188,53 @@ export class ClusterSettings implements SettingsApi {
    * its flag must not turn the data of a running cluster into a cache.
    */
   #storePreset(): void {
-    const { control, nodeId, options, clock, lifecycle } = this.#deps.current();
+    const { control, nodeId } = this.#deps.current();
     const { map } = control;
     const own = this.#deps.preset?.own ?? null;
     if (own === null || map === null || map.clusterId === this.#presetClusterId) return;
     if (findMember(map, nodeId)?.joinedAtVersion !== 1 || map.clusterVersion < SINCE.presets) return;
     this.#presetClusterId = map.clusterId;
-    if (map.shared?.config.has(PRESET) === true) return;
-    const change: SettingChange = { kind: "config", name: PRESET, value: presetText(own) };
-    const store = async (): Promise<void> => {
-      // The node is still handling the map, and may not have started its system group.
-      await sleep(clock, 0);
-      try {
-        await control.settings.change(
-          ({ config }) => (config.has(PRESET) ? [] : [change]),
-          options.requestTimeoutMs,
-        );
-      } catch (error) {
-        if (lifecycle.isClosed) return;
-        this.#deps.log("info", `the preset is not yet stored in the cluster, retrying: ${String(error)}`);
-        clock.setTimer(RETRY_MS.map, () => {
-          if (!lifecycle.isClosed) this.presetStored = store();
-        });
-      }
-    };
-    this.presetStored = store();
+    this.presetStored = this.#storeUnlessSet(PRESET, presetText(own));
+  }
+
+  /** Records in the cluster that one of its nodes has `--backup-to`. */
+  #expectBackups(): void {
+    const { control, options } = this.#deps.current();
+    const { map } = control;
+    if (!options.backupTo || map === null || map.clusterId === this.#backupsClusterId) return;
+    if (map.clusterVersion < SINCE.lastingChoices || isRestoring(map)) return;
+    this.#backupsClusterId = map.clusterId;
+    void this.#storeUnlessSet(BACKUPS_EXPECTED, "yes");
+  }
+
+  /** Sets a parameter that the cluster lacks. Resolves after the first attempt, and retries until this instance of the node closes. */
+  async #storeUnlessSet(name: string, value: string): Promise<void> {
+    const { control, options, clock, lifecycle } = this.#deps.current();
+    if (control.map?.shared?.config.has(name) === true) return;
+    // The node is still handling the map, and may not have started its system group.
+    await sleep(clock, 0);
+    try {
+      await control.settings.change(
+        ({ config }) => (config.has(name) ? [] : [{ kind: "config", name, value }]),
+        options.requestTimeoutMs,
+      );
+    } catch (error) {
+      if (lifecycle.isClosed) return;
+      this.#deps.log(
+        "info",
+        `the setting ${name} is not yet stored in the cluster, retrying: ${String(error)}`,
+      );
+      clock.setTimer(RETRY_MS.map, () => {
+        if (!lifecycle.isClosed) void this.#storeUnlessSet(name, value);
+      });
+    }
+  }
+
+  /** Whether the memory limit in force is the one that a preset has derived. */
+  get hasDerivedLimit(): boolean {
+    return (
+      this.#config.preset !== null && this.#deps.tuning.maxMemoryBytes === this.#deps.preset?.memoryBytes
+    );
   }
 
   /** Describes the risk if this node holds data of a `store` only in memory, and writes no backups. */
@@ -297,7 +331,7 @@ export class ClusterSettings implements SettingsApi {
     return { unconfirmed };
   }
 
-  /** Adds the users and configuration values of a backup in one change. */
+  /** Adds the users and configuration values of a backup in one change. The cluster's preset stays, so a store never becomes a cache. */
   async restore(
     entries: readonly SettingChange[],
     { overwrites, keptUser }: SettingsRestoreOptions,
@@ -310,11 +344,15 @@ export class ClusterSettings implements SettingsApi {
       existing = settings.user;
       different = entries.filter(({ kind, name, value }) => {
         const present = settings[kind].get(name);
+        if (kind === "config" && name === PRESET && present !== undefined) return false;
         return (
           (kind === "user" || kind === "config") && present !== value && (overwrites || present === undefined)
         );
       });
-      return different.filter((entry) => !isKept(entry));
+      const { map } = this.#deps.current().control;
+      const mode =
+        map !== null && this.#deps.restoresShardMode === true ? restoredShardMode(map, different) : [];
+      return [...different.filter((entry) => !isKept(entry)), ...mode];
     });
     const names = different.filter((each) => each.kind === "user" && !isKept(each)).map(({ name }) => name);
     const kept = different.find(isKept);

@@ -31,12 +31,13 @@ import { portToAdvertise } from "../../foundation/config/advertised-ports.ts";
 import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../../foundation/config/options.ts";
 import { misplacedOption } from "../../foundation/config/replica-options.ts";
+import type { MemoryClaim } from "../../foundation/ports/machine.ts";
 import { shardsOf } from "../../foundation/sharding/shard-map.ts";
 import { Lock } from "../../library/api/locks/lock.ts";
 import type { KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
 import { meteredKeyspaces } from "../../library/eventual-api/metered-keyspaces.ts";
 import type { ServiceRegistry } from "../../library/services/service-registry.ts";
-import { derivedMemoryLimit } from "../../network/net/data-memory.ts";
+import { derivedMemoryClaim, derivedMemoryLimit } from "../../network/net/data-memory.ts";
 import { refuseLoopbackHost } from "../../network/net/loopback-host.ts";
 import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
 import type { SkipOrder, SkipPlan } from "../../requests/contracts/quarantine.ts";
@@ -97,6 +98,7 @@ export class RunningNode {
   readonly #changes: ChangeTap;
   readonly #keyspaceEvents: KeyspaceEvents;
   readonly #tuning: NodeRuntimeConfig;
+  readonly #memoryClaim: MemoryClaim;
   readonly #lives: NodeSupervisor;
   /** The request to leave was made on this node, and is logged already. */
   #isToldToLeave = false;
@@ -167,6 +169,7 @@ export class RunningNode {
       hasDisk: world.directory !== null,
       isEmbedded: !ownsMachine,
     });
+    this.#memoryClaim = derivedMemoryClaim(!ownsMachine);
     this.#tuning = new NodeRuntimeConfig(first, memoryBytes);
     this.#history = new EventHistory(first);
     world.events.add((event) => this.#history.record(event));
@@ -177,6 +180,7 @@ export class RunningNode {
       slowLog: world.meter.slowLog,
       flags: givenFlags(given),
       preset: { own: givenPreset(given), memoryBytes },
+      restoresShardMode: given.shards === undefined,
       orders: this.#orders,
       log: world.log,
     });
@@ -349,6 +353,8 @@ export class RunningNode {
         ...findings("store-in-memory", [this.settings.storeRisk]),
       ],
       clientsRefused: () => this.servers.clientsRefused,
+      memoryClaim: () =>
+        this.settings.hasDerivedLimit && node.options.weight > 0 ? this.#memoryClaim : undefined,
     };
     node.settings.ofProcess = () => this.settings.own();
     node.hooks.onMap = () => {

@@ -168,7 +168,10 @@ export async function openWorld(
     clock,
     resolver,
     seedProviders,
-    backupStores: await openBackupStores(options, log, resources),
+    backupStores: {
+      ...(await openBackupStores(options, log, resources)),
+      restoresShardMode: given.shards === undefined,
+    },
     providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
     whereabouts,
     keyHash: await loadKeyHash(),

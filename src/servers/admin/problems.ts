@@ -287,6 +287,30 @@ const DEFINITIONS = {
     meaning: "A cluster with the preset store has neither disks nor backups",
     remedy: "Give the nodes a --data-dir, or the cluster automatic backups with --backup-to.",
   },
+  "backups-stopped": {
+    severity: "warning",
+    alert: "CremaBackupsStopped",
+    alertAfter: "5m",
+    meaning: "A cluster that had automatic backups no longer writes them",
+    remedy:
+      "Give all nodes --backup-to. If backups are no longer wanted, run crema config unset backups-expected.",
+  },
+  "name-shared": {
+    severity: "warning",
+    isNote: true,
+    alert: "CremaNameShared",
+    alertAfter: "5m",
+    meaning: "A node with --replace-namesake has the name of another running node",
+    remedy: "Give each node its own --name.",
+  },
+  "memory-overcommitted": {
+    severity: "warning",
+    isNote: true,
+    alert: "CremaMemoryOvercommitted",
+    alertAfter: "10m",
+    meaning: "Several nodes have derived their limits from the same memory",
+    remedy: "Give each of these nodes --max-memory, or a container with a memory limit.",
+  },
   "flag-overridden": {
     severity: "warning",
     isNote: true,

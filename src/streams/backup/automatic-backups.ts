@@ -187,7 +187,7 @@ export class AutomaticBackups {
     const { backupTo } = this.#stores;
     const work =
       restores || backupTo === null
-        ? new FoundingRestore(node, store)
+        ? new FoundingRestore(node, store, this.#stores.restoresShardMode)
         : new Archiver({
             node,
             store: backupTo,

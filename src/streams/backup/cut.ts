@@ -1,11 +1,15 @@
 /** Reads the history of a running cluster up to its first consistent state. */
 
 import { replyArray } from "../../execution/commands/replies/reply-forms.ts";
+import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
+import { isShardSetting } from "../../fleet/cluster/settings/shard-mode.ts";
 import {
   entriesOf,
   NO_SHARED_SETTINGS,
+  type SettingChange,
   type SettingKind,
 } from "../../fleet/cluster/settings/shared-settings.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { Router } from "../../requests/routing/router.ts";
@@ -68,9 +72,17 @@ export async function nextBatch({ clock }: BackupNode, stream: ChangeStream): Pr
   return batch;
 }
 
-export function settingsOf({ control }: BackupNode, kinds: readonly SettingKind[]): SettingsItem {
+/** Returns the settings of `kinds` that a backup keeps. Of the kind `restore`, those are the shard mode and its limits. */
+export function settingsOf({ control, router }: BackupNode, kinds: readonly SettingKind[]): SettingsItem {
   const entries = entriesOf(control.map?.shared ?? NO_SHARED_SETTINGS);
-  return { type: "settings", entries: entries.filter(({ kind }) => kinds.includes(kind)) };
+  const isKept = (entry: SettingChange): boolean =>
+    entry.kind === "restore"
+      ? isShardSetting(entry) && router.allows(SINCE.lastingChoices)
+      : entry.kind !== "config" || entry.name !== BACKUPS_EXPECTED;
+  return {
+    type: "settings",
+    entries: entries.filter((entry) => kinds.includes(entry.kind) && isKept(entry)),
+  };
 }
 
 async function highestRevision(node: BackupNode): Promise<number> {

@@ -2,6 +2,7 @@
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { repairChange, repairStateOf } from "../../fleet/cluster/settings/repair-state.ts";
 import { PENDING, RESTORED_AT, restoreSetting } from "../../fleet/cluster/settings/restore-state.ts";
+import { isShardSetting, restoredShardMode } from "../../fleet/cluster/settings/shard-mode.ts";
 import { entriesOf, type SettingChange } from "../../fleet/cluster/settings/shared-settings.ts";
 import { isSplitting, mayDouble } from "../../fleet/cluster/split-commands.ts";
 import type { KeyedRecord } from "../../keyspaces/eventual/replica.ts";
@@ -31,11 +32,13 @@ export class FoundingRestore {
   readonly #node: FoundingNode;
   readonly #store: ObjectStore;
   readonly #attempt: Attempt;
+  readonly #restoresShardMode: boolean;
   #limit = 0;
   /** The settings of the state that this attempt has loaded last. */
   #settings: readonly SettingChange[] = [];
 
-  constructor(node: FoundingNode, store: ObjectStore) {
+  constructor(node: FoundingNode, store: ObjectStore, restoresShardMode = false) {
+    this.#restoresShardMode = restoresShardMode;
     this.#node = node;
     this.#store = store;
     this.#attempt = new Attempt(node);
@@ -130,21 +133,25 @@ export class FoundingRestore {
   /** Reserves a range of revisions, and sets the backup's users before any key exists. An operator's changes since the founding stay. */
   async #reserve({ point }: ArchivedState): Promise<void> {
     const floor = await this.#attempt.versionFloor(point);
+    const restored = point.settings.filter((entry) => !isShardSetting(entry));
     await this.#attempt.change((settings) => {
       const reserved = settings.restore.get(PENDING);
       if (reserved === undefined) throw new Error("another node has completed the restore");
       this.#limit = nextLimit(Number(reserved), floor);
       const present = new Map(entriesOf(settings).map((entry) => [idOf(entry), entry.value]));
-      const wanted = new Set(point.settings.map(idOf));
+      const wanted = new Set(restored.map(idOf));
       const outdated = this.#settings.filter((entry) => present.get(idOf(entry)) === entry.value);
       for (const entry of outdated) present.delete(idOf(entry));
       return [
         ...outdated.filter((entry) => !wanted.has(idOf(entry))).map((entry) => ({ ...entry, value: null })),
-        ...point.settings.filter((entry) => !present.has(idOf(entry))),
+        ...restored.filter((entry) => !present.has(idOf(entry))),
+        ...(this.#restoresShardMode
+          ? restoredShardMode(this.#node.control.map as ClusterMap, point.settings)
+          : []),
         { kind: "restore", name: PENDING, value: String(this.#limit) },
       ];
     });
-    this.#settings = point.settings;
+    this.#settings = restored;
   }
 }
 

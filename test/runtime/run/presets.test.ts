@@ -134,7 +134,64 @@ describe("a preset", () => {
   });
 });
 
+describe("the founder's choices", () => {
+  it("survive its own call of join, and yield to another preset only by force", async () => {
+    const [store, plain, cache] = await Promise.all([
+      open({ preset: "store" }),
+      open(),
+      open({ preset: "cache" }),
+    ]);
+    await store.join([plain.clusterAddress]);
+    await expect(cache.join([store.clusterAddress])).rejects.toThrow("has the preset cache");
+    await cache.join([store.clusterAddress], 10_000, { force: true });
+    for (const node of [store, plain, cache])
+      expect((await parameters(node))["maxmemory-policy"]).toBe("noeviction (preset store)");
+  });
+
+  it.each([{ preset: "store" }, { shards: "auto" }])(
+    "of %o give a restored cluster automatic shards, unless it has --shards",
+    async (chosen) => {
+      const location = await testFolder();
+      const source = await open({ ...chosen, backupTo: location });
+      await waitUntil(
+        "the shards are automatic",
+        10_000,
+        async () => (await source.reshardStatus()).autoShards === true,
+      );
+      await source.put("key", "value");
+      await source.stop();
+      const fixed = await open({ restoreFrom: location, shards: 16 });
+      expect((await fixed.reshardStatus()).autoShards).not.toBe(true);
+      const restored = await open({ restoreFrom: location });
+      expect((await restored.reshardStatus()).autoShards).toBe(true);
+      expect(await restored.consistentGet("key")).toBe("value");
+      expect(await problems(restored, "backups-stopped")).toEqual([]);
+    },
+  );
+
+  it("include backups, whose end is a problem until an operator accepts it", async () => {
+    const founder = await open({ shards: 1, backupTo: await testFolder() });
+    const other = await joinTo(founder);
+    await founder.leave();
+    expect(await problems(other, "backups-stopped")).toMatchObject([{ failsCheck: true }]);
+    await other.config.set({ "backups-expected": null });
+    expect(await problems(other, "backups-stopped")).toEqual([]);
+  });
+});
+
 describe("the derived memory limit", () => {
+  it("is a note when the nodes of one machine count on more than its memory", async () => {
+    const founder = await open({ preset: "cache" });
+    await joinTo(founder);
+    expect(await problems(founder, "memory-overcommitted")).toEqual([]);
+    const owner = await joinTo(founder, {}, { ownsMachine: true });
+    expect(await problems(owner, "memory-overcommitted")).toMatchObject([
+      { failsCheck: false, nodes: { length: 3 } },
+    ]);
+    await owner.config.set({ maxmemory: "64mb" });
+    expect(await problems(owner, "memory-overcommitted")).toEqual([]);
+  });
+
   const use = { workers: 1, hasDisk: false, isEmbedded: false };
   it.each([
     ["follows the manual's rule", use, 896, 256],

@@ -8,6 +8,7 @@ import type { Member, StandingView } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
+import type { MemoryClaim } from "../../../foundation/ports/machine.ts";
 import { defineQuery } from "../../../network/transport/call.ts";
 import type { Relays } from "../../../network/transport/relay/relays.ts";
 import { type Finding, isProblemKind } from "../../../servers/admin/problems.ts";
@@ -33,6 +34,7 @@ const HEALTH = defineQuery("node.health", {
     linkProblems: wire.withDefault(wire.strings, []),
     relays: wire.strings,
     omitted: wire.withDefault(wire.strings, []),
+    memoryClaim: wire.optional(wire.row({ pool: wire.string, share: wire.amount })),
   }),
 });
 const POLL_MS = 1_000;
@@ -50,6 +52,8 @@ export interface HealthReport {
   readonly relays: readonly string[];
   /** The addresses of running members that this member's trusted seed provider omits. */
   readonly omitted: readonly string[];
+  /** Present if the member's memory limit is derived. Releases before 0.8.0 neither send nor read it. */
+  readonly memoryClaim?: MemoryClaim;
 }
 
 /** A member that watches its links. */
@@ -57,7 +61,10 @@ export interface LinkWatchingMember extends ServingMember {
   readonly membership: ServingMember["membership"] &
     WriteProbeDeps["membership"] & { readonly omittedMembers: readonly string[] };
   readonly relays: Relays;
-  readonly ownProblems: { list(): readonly Finding[] };
+  readonly ownProblems: {
+    list(): readonly Finding[];
+    readonly ofProcess: { memoryClaim?(): MemoryClaim | undefined };
+  };
   readonly figures: MemberMetrics;
 }
 
@@ -113,6 +120,7 @@ export class HealthReports {
 
   async #own(): Promise<HealthReport> {
     const { lifecycle, ownProblems, relays } = this.#node;
+    const memoryClaim = ownProblems.ofProcess.memoryClaim?.();
     return {
       unwritable: await this.#probe.obstacle(),
       unready: lifecycle.isEnding ? null : servingObstacle(this.#node),
@@ -120,6 +128,7 @@ export class HealthReports {
       findings: ownProblems.list(),
       relays: relays.inUse,
       omitted: this.#node.membership.omittedMembers,
+      ...(memoryClaim === undefined ? {} : { memoryClaim }),
     };
   }
 }

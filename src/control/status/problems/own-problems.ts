@@ -4,6 +4,9 @@
  */
 
 import type { SnapshotTransfer } from "../../../consensus/host/snapshot-transfer.ts";
+import { BACKUPS_EXPECTED } from "../../../fleet/cluster/settings/backups-expected.ts";
+import { sharedNameProblem } from "../../../fleet/member/namesakes.ts";
+import type { MemoryClaim } from "../../../foundation/ports/machine.ts";
 import type { TurnWatch } from "../../../foundation/scheduler/turn-watch.ts";
 import type { Relays } from "../../../network/transport/relay/relays.ts";
 import { type Capacity, NEAR_SHARE } from "../../../requests/replica/capacity/capacity.ts";
@@ -45,6 +48,8 @@ export interface ProcessProblems {
   findings(): readonly Finding[];
   /** Redis connections refused so far. */
   clientsRefused(): number;
+  /** Returns the memory that the node counts on, or undefined unless its limit is derived. */
+  memoryClaim?(): MemoryClaim | undefined;
 }
 
 /** Examines one member. Sends no messages. */
@@ -74,6 +79,8 @@ export class OwnProblems {
       ...findings("port-blocked", portWatch.problems()),
       ...findings("link-relayed", relays.problems()),
       ...findings("clock-skew", [clockSkew.problem]),
+      ...findings("name-shared", [sharedNameProblem(this.#node)]),
+      ...findings("backups-stopped", [this.#backupProblem()]),
       ...findings("not-ready", [this.#startProblem()]),
       ...catchUpFindings(this.#node.groups.groups()),
       ...(memory === null ? [] : [memory]),
@@ -108,6 +115,15 @@ export class OwnProblems {
     if (!control.isListed || startGate.isCopying || clock.nowMs() - this.#createdAtMs < START_MS_MAX)
       return null;
     return startGate.reason === null ? null : `not ready a minute after its start: ${startGate.reason}`;
+  }
+
+  /** Reports a system leader without `--backup-to` in a cluster that expects backups. Only that leader writes them. */
+  #backupProblem(): string | null {
+    const { control, options } = this.#node;
+    const isExpected = control.map?.shared?.config.get(BACKUPS_EXPECTED) === "yes";
+    return isExpected && control.system.isLeader && options.backupTo === ""
+      ? "automatic backups have stopped, because the leader of the system group has no --backup-to"
+      : null;
   }
 
   #readCounters(): void {

@@ -14,6 +14,7 @@ import type { HealthSurvey } from "../health/health-survey.ts";
 import { type ClusterState, isDown, stateProblems, TROUBLE_PROBLEMS } from "../health/status-problems.ts";
 import { omissionText } from "../loss-advice.ts";
 import { machinesIn } from "../machine-status.ts";
+import { overcommittedNodes } from "./shared-memory.ts";
 
 const NODES_NAMED_MAX = 5;
 
@@ -63,6 +64,13 @@ export function listProblems(facts: ProblemFacts): ListedProblems {
     ...(backup?.problem == null ? [] : [problem("backup-failing", backup.problem)]),
     ...exports.map((text) => problem("export-stalled", text)),
     ...memberObstacles(facts),
+    ...overcommittedNodes(facts.members, (member) => survey.health.get(member)?.memoryClaim).map((nodes) =>
+      problem(
+        "memory-overcommitted",
+        `${subjectOf(nodes)}: their derived limits together exceed the memory of the machine or container that they share; set --max-memory`,
+        nodes,
+      ),
+    ),
     ...(pause === null ? [] : [problem("clients-paused", pause)]),
     ...(capacity === null ? [] : capacityProblems(capacity, facts.shardCount)),
     ...(omitted.length === 0 ? [] : [problem("misconfigured", omissionText(omitted))]),

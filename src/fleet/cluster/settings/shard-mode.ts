@@ -1,6 +1,10 @@
 /** The shared settings that say whether the cluster chooses its number of shards, and within which limits. */
+
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { SHARD_OPTIONS } from "../../../foundation/config/shard-options.ts";
 import type { ShardLimits } from "../../placement/planner.ts";
 import type { ClusterMap } from "../cluster-map.ts";
+import { PRESET } from "./preset.ts";
 import { restoreSetting } from "./restore-state.ts";
 import type { SettingChange } from "./shared-settings.ts";
 
@@ -38,4 +42,27 @@ export function shardLimitsChanges(
   const { shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs } = limits;
   const value = [shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs].join();
   return map.shared?.restore.get(LIMITS_NAME) === value ? [] : [restoreSetting(LIMITS_NAME, value)];
+}
+
+/** Whether `entry` holds the mode or its limits. */
+export function isShardSetting({ kind, name }: SettingChange): boolean {
+  return kind === "restore" && (name === NAME || name === LIMITS_NAME);
+}
+
+/**
+ * Returns the changes that give a cluster the automatic shards of a backup with the settings `restored`. The result is empty if the
+ * cluster has a mode, or another number of shards than the default. In a backup without a mode, a preset stands for `auto`.
+ */
+export function restoredShardMode(
+  map: ClusterMap,
+  restored: readonly SettingChange[],
+): readonly SettingChange[] {
+  const isChosen = shardModeOf(map) !== undefined || map.shardCount !== SHARD_OPTIONS.shards.default;
+  if (isChosen || map.clusterVersion < SINCE.presets) return [];
+  const stored = restored.filter(isShardSetting);
+  const mode = stored.find(({ name }) => name === NAME)?.value;
+  if (mode !== undefined) return mode === "auto" ? stored : [];
+  return restored.some(({ kind, name }) => kind === "config" && name === PRESET)
+    ? [shardModeChange("auto")]
+    : [];
 }

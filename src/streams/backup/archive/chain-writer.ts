@@ -284,7 +284,7 @@ export class ChainWriter {
     const version = control.map?.shared?.version ?? 0;
     const hasNewSettings = version !== this.#settingsVersion;
     this.#settingsVersion = version;
-    if (hasNewSettings) await this.#add(settingsOf(this.#node, ["user", "config", "placement"]));
+    if (hasNewSettings) await this.#add(settingsOf(this.#node, ["user", "config", "restore", "placement"]));
     const hasChanges = batch.events.length > 0 || batch.parts !== undefined;
     return { batch, asOfMs, hasUpdates: hasChanges || changed.size > 0 || hasNewSettings };
   }

@@ -62,7 +62,7 @@ export class StateReader {
   async *pieces(detail: Detail = "whole"): AsyncGenerator<StatePiece> {
     const { point } = this;
     const rules = point.settings.filter(({ kind }) => kind === "placement");
-    const settings = point.settings.filter(({ kind }) => kind !== "placement");
+    const settings = point.settings.filter(({ kind }) => kind === "user" || kind === "config");
     if (rules.length > 0) yield { type: "settings", entries: rules };
     this.#marks ??= yield* this.#findMarks();
     const replay = new Replay(point, this.#marks, this.#hashModulo);

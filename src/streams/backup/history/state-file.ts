@@ -33,7 +33,7 @@ export async function* stateFile(
   const pack = () => encodeBackupBlock({ ...place(), continues: writer.continues, packed: writer.pack() });
 
   const begin = { clusterId, appliedIndex: 0, revision, takenAtMs: asOfMs };
-  const hasExtras = point.hasEventual || point.settings.length > 0;
+  const hasExtras = point.hasEventual || point.settings.some(({ kind }) => kind !== "restore");
   yield encodeBackupHeader({ clusterId, shardCount, createdAtMs: asOfMs, hasExtras });
   yield encodeBackupBegin({ ...begin, shard });
   for await (const piece of restoredState(history, point, hashModulo)) {

@@ -135,6 +135,18 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
     clock.wallMs = () => wallMs() + 120_000;
   },
   "store-in-memory": reportedByProcess("store-in-memory"),
+  "backups-stopped": ({ fleet, troubled }) =>
+    fleet.result(
+      troubled.control.settings.change(
+        () => [{ kind: "config", name: "backups-expected", value: "yes" }],
+        5_000,
+      ),
+    ),
+  "name-shared": ({ fleet, machines }) => fleet.add(2, machines, { name: "twin", replaceNamesake: true }),
+  "memory-overcommitted": ({ asked, troubled }) => {
+    for (const { ownProblems } of [asked, troubled])
+      ownProblems.ofProcess.memoryClaim = () => ({ pool: "host", share: 1 });
+  },
   "flag-overridden": reportedByProcess("flag-overridden"),
   "cannot-lose-machine": ({ fleet, machines }) => fleet.result(fleet.leave(machines[1].life)),
   "cannot-lose-zone": ({ fleet, machines }) => fleet.add(1, machines, { zone: "second" }),

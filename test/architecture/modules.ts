@@ -217,7 +217,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   member: deterministic("cluster host transport config scheduler ports base"),
   cluster: deterministic(
-    "placement host log-store raft transport swim-codec shard-codec config/presets.ts config/seed-provider.ts scheduler ports sharding encoding base",
+    "placement host log-store raft transport swim-codec shard-codec config/presets.ts config/seed-provider.ts config/shard-options.ts scheduler ports sharding encoding base",
   ),
   placement: pure("base"),
 

@@ -19,8 +19,11 @@ const HEAP_DATA_BYTES_MAX = 64 * MEBIBYTE;
 /** The number of unchanged samples before a collection, so that a rebalance causes one at its end and not one per shard. */
 const STEADY_SAMPLES_MIN = 4;
 const TIGHT_USED_RATIO_MIN = 0.75;
-/** Above this data size, the 50 MiB that a slower growth saves do not matter. */
-const TIGHT_BYTES_MAX = 1_024 * MEBIBYTE;
+/**
+ * Above this data size, the 50 MiB that a slower growth saves are not worth its price. A full node of 900 MiB with values of mixed sizes
+ * would spend half of its processor time on full collections.
+ */
+const TIGHT_BYTES_MAX = 512 * MEBIBYTE;
 /** The largest average entry size for slow heap growth. Large values need the fast growth. @see heap-growth.ts */
 const TIGHT_ENTRY_BYTES_MAX = 16 * 1_024;
 

@@ -9,8 +9,9 @@ const MEBIBYTE = 1_024 ** 2;
 const LOOK_INTERVAL_MS = 50;
 /** A collection is due when the memory outside the heap has grown by this much since its lowest point. */
 const GROWTH_BYTES_MAX = 32 * MEBIBYTE;
-/** Collections are left to V8 while the process exceeds its data by less. */
+/** Collections are left to V8 while the process exceeds its data by less than these bytes plus this share of the data. */
 const OVERHEAD_BYTES_MAX = 320 * MEBIBYTE;
+const OVERHEAD_SHARE_MAX = 0.4;
 
 export interface ProcessSizes {
   externalBytes(): number;
@@ -49,7 +50,7 @@ export class TransitGarbage {
     const bytes = this.#process.externalBytes();
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
     if (bytes - this.#lowestBytes < GROWTH_BYTES_MAX) return;
-    if (this.#process.residentBytes() - this.#dataBytes < OVERHEAD_BYTES_MAX) return;
+    if (this.#process.residentBytes() - (1 + OVERHEAD_SHARE_MAX) * this.#dataBytes < OVERHEAD_BYTES_MAX) return;
     this.#collect();
     this.#lowestBytes = this.#process.externalBytes();
   }

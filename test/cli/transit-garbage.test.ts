@@ -24,6 +24,9 @@ test("garbage of large requests is collected when it has grown, and the process 
   expect(collectsAt(320, 600)).toBe(0);
   expect(collectsAt(250, 600)).toBe(0);
   expect(collectsAt(290, 600)).toBe(1);
+  garbage.watch(900 * MIB);
+  expect(collectsAt(1_200, 1_500)).toBe(0);
+  expect(collectsAt(1_300, 1_600)).toBe(1);
   garbage.stop();
   expect(collectsAt(900, 1_000)).toBe(0);
 });

@@ -7,7 +7,7 @@ import { Fleet, type FleetOptions, MIB } from "./fleet.ts";
 import { Load, Tally } from "./load.ts";
 import { STEPS, type Step } from "./steps.ts";
 
-const STEP_MINUTES_MAX = 6;
+const STEP_MINUTES_MAX = 10;
 const MEASURE_MS = 12_000;
 const BYTES_PER_SECOND_MIN = 5 * MIB;
 const STORE_FULLNESS = 0.9;

@@ -28,7 +28,7 @@ export interface SnapshotReceiverDeps {
   readonly background: Background;
   /** Returns the replica of `group`, after opening it if the sender may fill it. null refuses the snapshot. */
   readonly admit: (group: GroupId, leaderTerm: number) => RaftGroup<unknown> | null;
-  /** Whether the copy for `receiver` is urgent: a group with these voters lacks one, or writers wait for it. null: this node receives. */
+  /** Whether the copy for `receiver` is urgent: a group with these voters lacks one, or memory is short. null: this node receives. */
   readonly isUrgent: (voters: readonly NodeId[], receiver: NodeId | null) => boolean;
 }
 
@@ -41,7 +41,8 @@ interface Arrival {
   readonly backlog: BacklogBuffer;
   /** The state that is being built and its checkpoint, or null once the snapshot is installed. */
   loading: { readonly restore: SnapshotSink; readonly writer: CheckpointWriter | null } | null;
-  isPressing: boolean;
+  /** The urgency that the sender has last reported. */
+  urgency: Urgency;
   expiry: Timer | null;
 }
 
@@ -75,21 +76,21 @@ export class SnapshotReceiver {
       expectedBytes,
       backlog: new BacklogBuffer(header.metadata.index),
       loading: { restore: replica.machine.beginRestore(), writer },
-      isPressing: false,
+      urgency: "ordinary",
       expiry: null,
     });
     return this.#sinkFor(header);
   }
 
   /** Handles a call of the leader's `BacklogSender`. */
-  onBacklog({ group, leaderTerm, snapshotIndex, isPressing, part }: BacklogRequest): BacklogState | null {
+  onBacklog({ group, leaderTerm, snapshotIndex, urgency, part }: BacklogRequest): BacklogState | null {
     const { groups } = this.#deps;
     const arrival = this.#arrivals.get(group);
     if (arrival?.header.leaderTerm !== leaderTerm || arrival.header.metadata.index !== snapshotIndex)
       return null;
     const { replica, backlog, from } = arrival;
     if (replica.closed) return null;
-    arrival.isPressing = isPressing;
+    arrival.urgency = urgency;
     if (part !== null) backlog.add(part, this.#freeBufferBytes());
     if (arrival.loading === null) {
       // A halted replica applies nothing, and may need a later entry to resume.
@@ -212,7 +213,8 @@ export class SnapshotReceiver {
   }
 
   #urgencyOf({ group, metadata }: SnapshotHeader): Urgency {
-    if (this.#arrivals.get(group)?.isPressing === true) return "pressing";
+    const reported = this.#arrivals.get(group)?.urgency ?? "ordinary";
+    if (reported !== "ordinary") return reported;
     return this.#deps.isUrgent(metadata.configuration.voters, null) ? "urgent" : "ordinary";
   }
 

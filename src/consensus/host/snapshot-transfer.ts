@@ -8,6 +8,7 @@
 import type { Address } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import type { Urgency } from "../../foundation/scheduler/background.ts";
 import type { Bulk } from "../../network/transport/bulk.ts";
 import type { BulkSource } from "../../network/transport/bulk-stream.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
@@ -100,9 +101,13 @@ export class SnapshotTransfer {
   ): Promise<void> {
     const { clock, calls, bulk, groups, isUrgent, takesBacklog } = this.#parts;
     const { raft } = replica;
+    const urgency = (): Urgency => {
+      if (catchUp.isPressing) return "pressing";
+      return isUrgent(raft.configuration.voters, node) ? "urgent" : "ordinary";
+    };
     const bytesMin = groups.options.logBytesMin;
     const backlog = takesBacklog(node)
-      ? new BacklogSender({ clock, calls, replica, node, catchUp, bytesMin })
+      ? new BacklogSender({ clock, calls, replica, node, catchUp, urgency, bytesMin })
       : null;
     const header = encodeHeader({
       group: replica.id,
@@ -112,10 +117,7 @@ export class SnapshotTransfer {
     });
     const cutter = new SliceCutter(source);
     const pieces: BulkSource = {
-      urgency: () => {
-        if (catchUp.isPressing) return "pressing";
-        return isUrgent(raft.configuration.voters, node) ? "urgent" : "ordinary";
-      },
+      urgency,
       next: (bytesMax) => {
         backlog?.pump();
         const piece = cutter.next(bytesMax);

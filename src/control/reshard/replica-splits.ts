@@ -20,7 +20,7 @@ const SLOW_TRANSACTION_MS = 500;
 export interface SplittingNode extends Member {
   readonly shards: ShardService;
   readonly background: Background;
-  readonly capacity: { readonly gate: { readonly isPaced: boolean } };
+  readonly capacity: { readonly gate: { readonly isPaced: boolean }; readonly needsRelief: boolean };
 }
 
 export class ReplicaSplits {
@@ -93,8 +93,7 @@ export class ReplicaSplits {
     if (this.#dividing.has(shard)) return;
     this.#dividing.add(shard);
     const { background, capacity } = this.#node;
-    // Writers are waiting for this split.
-    background[capacity.gate.isPaced ? "queueUrgent" : "queue"]("dividing a shard", () => {
+    background[capacity.needsRelief ? "queueUrgent" : "queue"]("dividing a shard", () => {
       this.#dividing.delete(shard);
       const splitter = this.#splitterOf(shard);
       const order = splitter && this.#orderFor(shard, splitter);

@@ -225,15 +225,14 @@ export class BulkSender {
     const channel = this.#channel;
     if (this.#state !== "sending" || this.#turn !== null || channel === null) return;
     if (this.#grantedBytes <= 0 || channel.bufferedBytes >= BUFFERED_BYTES_MAX) return;
-    const urgency = this.#source.urgency?.();
     this.#turn = this.#shared.limit.queue(() => {
       this.#turn = null;
       const bytes = this.#sendPiece(channel);
       // Without this flush, only two pieces leave in each turn, however long the turns of a busy node are.
-      if (urgency === "pressing") channel.flush();
+      if (channel.bufferedBytes >= BUFFERED_BYTES_MAX) channel.flush();
       this.#pump();
       return bytes;
-    }, urgency);
+    }, this.#source.urgency?.());
   }
 
   /** Answers how many bytes it sent. */

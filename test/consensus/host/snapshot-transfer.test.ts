@@ -77,7 +77,7 @@ function receiver(write: (slice: string) => void = () => {}, writer: CheckpointW
   const open = () => bulk.onIncoming(HEADER, { node: nodeId("00000000000000a1") } as never) as BulkSink;
   const backlog = (after = 0, last = 0, text = "") => {
     const part = text === "" ? null : { after, last, bytes: new TextEncoder().encode(text) };
-    return handle.mock.calls[0][1]({ group: 1, leaderTerm: 1, snapshotIndex: 7, isPressing: false, part });
+    return handle.mock.calls[0][1]({ group: 1, leaderTerm: 1, snapshotIndex: 7, urgency: "ordinary", part });
   };
   const parts = { clock, restored, buffers, replica, memory, discardState, stepped };
   return { ...parts, open, backlog, sink: open(), installed: () => installed };

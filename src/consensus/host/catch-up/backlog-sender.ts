@@ -12,6 +12,7 @@ import { type LogIndex, logIndex, type NodeId, type Term } from "../../../founda
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
+import type { Urgency } from "../../../foundation/scheduler/background.ts";
 import { defineCall, noResponse } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { encodeRaftMessage } from "../../raft-codec/raft-codec.ts";
@@ -27,8 +28,8 @@ export const BACKLOG = defineCall("raft.backlog", {
     group: wire.groupId,
     leaderTerm: wire.natural,
     snapshotIndex: wire.natural,
-    /** Whether the snapshot should be loaded without rests. */
-    isPressing: wire.boolean,
+    /** The urgency with which the snapshot is sent, and should be loaded. */
+    urgency: wire.oneOf<Urgency>(["ordinary", "urgent", "pressing"]),
     /** An encoded append request with the entries above `after`, up to `last`. */
     part: wire.nullable(wire.record({ after: wire.natural, last: wire.natural, bytes: wire.bytes })),
   }),
@@ -53,7 +54,8 @@ export interface BacklogSenderDeps {
   readonly replica: RaftGroup<unknown>;
   readonly node: NodeId;
   readonly catchUp: CatchUp;
-  /** A shorter backlog is not worth a call. */
+  readonly urgency: () => Urgency;
+  /** A shorter backlog, or the urgency of a shorter snapshot, is not worth a call. */
   readonly bytesMin: number;
 }
 
@@ -64,7 +66,7 @@ export class BacklogSender {
   /** The ends of the parts that the receiver has buffered and not replayed, oldest first. */
   readonly #buffered: { readonly index: number; readonly offset: number }[] = [];
   #isReceiverFull = false;
-  #wasPressing = false;
+  #sentUrgency: Urgency = "ordinary";
   /** The call that is in flight during the snapshot. */
   #call: Promise<unknown> | null = null;
 
@@ -76,12 +78,12 @@ export class BacklogSender {
 
   /** Sends what is due, unless a call is in flight. It is called with each piece of the snapshot. */
   pump(): void {
-    const { catchUp, clock, replica } = this.#deps;
+    const { catchUp, clock, replica, urgency, bytesMin } = this.#deps;
     // The catch-up of a deposed leader ends only with its next turn.
     if (!replica.isLeader) return;
     if (this.#call !== null || catchUp.phase !== "snapshot" || catchUp.signal.aborted) return;
     const part = this.#nextPart();
-    if (part === null && catchUp.isPressing === this.#wasPressing) return;
+    if (part === null && (catchUp.sentBytes <= bytesMin || urgency() === this.#sentUrgency)) return;
     this.#call = this.#send(part).then(async (state) => {
       if (state == null) await sleep(clock, RETRY_MS.link);
       this.#call = null;
@@ -129,11 +131,11 @@ export class BacklogSender {
   /** Makes one call, and records its response. Resolves with undefined if there is none. */
   async #send(part: BacklogPart | null): Promise<BacklogState | null | undefined> {
     const { calls, replica, node, catchUp } = this.#deps;
-    const { isPressing } = catchUp;
+    const urgency = this.#deps.urgency();
     const snapshot = { group: replica.id, leaderTerm: this.#leaderTerm, snapshotIndex: this.#snapshotIndex };
-    const state = await calls.call(node, BACKLOG, { ...snapshot, isPressing, part }).catch(noResponse);
+    const state = await calls.call(node, BACKLOG, { ...snapshot, urgency, part }).catch(noResponse);
     if (state == null || catchUp.signal.aborted) return state;
-    this.#wasPressing = isPressing;
+    this.#sentUrgency = urgency;
     this.#isReceiverFull = state.isFull;
     if (state.bufferedTo > catchUp.position) {
       catchUp.position = logIndex(state.bufferedTo);

@@ -103,7 +103,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
       return groups.get(group) ?? null;
     },
     isUrgent: (voters, receiver) =>
-      capacity.gate.isPaced || lacksCopy(node.control.map, voters, receiver ?? node.nodeId),
+      capacity.needsRelief || lacksCopy(node.control.map, voters, receiver ?? node.nodeId),
     onFailed: (group, peer, error) =>
       node.log("warn", `snapshot of group ${group} to ${peer} failed: ${String(error)}`),
     onPostponed: (group, peer, { message }) =>

@@ -223,6 +223,11 @@ export class Capacity {
     return Math.max(this.held.bytes / bytes, this.held.entries / entries, this.#memory.usedShare);
   }
 
+  /** Whether splits and moves are urgent, because writers wait for them or the node is near its limit. */
+  get needsRelief(): boolean {
+    return this.gate.isPaced || this.usedShare >= NEAR_SHARE;
+  }
+
   /** The used share of the nearest limit at which writes are refused. A limit that eviction keeps does not count. */
   get refusalShare(): number {
     return this.limits.refuses ? this.usedShare : this.#memory.usedShare;

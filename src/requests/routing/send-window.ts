@@ -2,12 +2,14 @@
  * Limits what a lane resends while a leader slows its writes. Without it, each sweep would send the whole queue again, at the cost of
  * the copy that the writes wait for. Admitted writes that are not answered yet would also enter the log twice.
  *
- * The window is a number of requests per sweep. It halves after a refusal, doubles after a sweep without one, and ends when the lane
+ * The window is a number of requests per sweep. It shrinks after a refusal, doubles after a sweep without one, and ends when the lane
  * has sent everything. @see docs/decisions/0079-catching-up.md
  */
 
 const FIRST_SIZE = 16;
 const SIZE_MAX = 2 ** 16;
+/** The window goes on doubling while a refusal is on its way, so halving it would not be enough. */
+const SHRINK_FACTOR = 8;
 /** The wait for earlier attempts is bounded, because one of them may need a write that is queued behind it. */
 const AWAITED_SWEEPS_MAX = 12;
 
@@ -33,7 +35,7 @@ export class SendWindow {
     if (!this.isLimited) return true;
     if (this.#awaitedSweeps === null) this.#size = Math.min(SIZE_MAX, 2 * this.#size);
     else if (this.#awaitedSweeps++ < AWAITED_SWEEPS_MAX && hasWritesInFlight()) return false;
-    else this.#size = Math.ceil(this.#size / 2);
+    else this.#size = Math.ceil(this.#size / SHRINK_FACTOR);
     this.#awaitedSweeps = null;
     this.#left = this.#size;
     return true;

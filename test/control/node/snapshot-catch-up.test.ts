@@ -1,6 +1,7 @@
 /** A new replica needs the entries that were written while its snapshot travelled, also after the snapshot has arrived. */
 import { expect, test, vi } from "vitest";
 import { groupOfShard } from "../../../src/foundation/base/ids.ts";
+import { SimulatedFleet } from "../../support/simulated-fleet.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 1, snapshotBytesPerSecondMax: 256 * 1_024 };
@@ -34,5 +35,40 @@ test.each([
     expect(raft.lastIndex - firstIndex > host.logEntriesMax || writtenBytes > host.logBytesMax).toBe(true);
     await write(200);
     expect(raft.logBytes).toBeLessThan(writtenBytes / 2);
+  },
+);
+
+test.each([
+  ["the leader", true],
+  ["another node", false],
+])(
+  "a pipeline that is paced through %s keeps its order, and is neither sent nor logged many times",
+  async (_, leads) => {
+    const fleet = new SimulatedFleet({ shards: 1 });
+    const nodes = (await fleet.add(3)).map(({ life }) => life.node);
+    fleet.network.setConditions({ delayMs: 15 });
+    const leader = nodes.find(({ shards }) => shards.group(0).isLeader);
+    const { cache, router } = nodes.find((node) => (node === leader) === leads);
+    const { raft, pacer } = leader.shards.group(0);
+    const [beganMs, firstBytes] = [fleet.nowMs, raft.bytesThrough(raft.lastIndex)];
+    pacer.add({
+      creditBytes: -1,
+      get earnedBytes() {
+        return 500 * (fleet.nowMs - beganMs);
+      },
+    });
+    const numbers = Array.from({ length: 200 }, (_, at) => at + 1);
+    const counts = numbers.map(async (at) => {
+      const [, count] = await Promise.all([
+        cache.put("last", `${at}`.padEnd(at % 2 ? 10 : 6_000)),
+        cache.increment("count"),
+      ]);
+      return count;
+    });
+    expect(await fleet.result(Promise.all(counts))).toEqual(numbers);
+    expect((await fleet.result(cache.consistentGet("last"))).trim()).toBe("200");
+    expect(fleet.nowMs - beganMs).toBeGreaterThan(1_000);
+    expect(raft.bytesThrough(raft.lastIndex) - firstBytes).toBeLessThan(1.1 * 600_000);
+    expect(router.counters.retries).toBeLessThan(3 * 400);
   },
 );

@@ -52,6 +52,8 @@ export class CatchUp implements PacedCopy {
   /** Whether writers have been slowed during this catch-up. */
   hasSlowed = false;
   ageMs = 0;
+  /** The time for which the member has not responded. */
+  silentMs = 0;
   readonly #start: CatchUpStart;
   readonly #startOffset: number;
   #replayedOffset: number;

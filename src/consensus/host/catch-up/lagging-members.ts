@@ -15,6 +15,8 @@ import type { WritePacer } from "./write-pacer.ts";
 
 /** A member that has slowed the writers counts as slow if it needs another snapshot within this time without having been silent. */
 const SLOW_MEMORY_MS = 600_000;
+/** After its snapshot, a member is waited for as long as the stream of the snapshot would be. */
+const SILENT_MS_MAX = 30_000;
 /** Each attempt slows the writers briefly, so repeated ones wait: one step more after each abandoned catch-up but the first. */
 const RETRY_DELAY_MS = Object.freeze({ step: 10_000, max: 30_000 });
 
@@ -46,6 +48,13 @@ export class LaggingMembers {
 
   get catchUps(): ReadonlyMap<NodeId, CatchUp> {
     return this.#catchUps;
+  }
+
+  /** Whether a member catches up with a shard that is larger than the log of any successor. A copy that has failed before does not count. */
+  get hasLongCopy(): boolean {
+    const { machine, options } = this.#deps;
+    if (this.#catchUps.size === 0 || machine.sizeBytes <= options.logBytesMax) return false;
+    return [...this.#catchUps.keys()].some((node) => !this.#abandoned.has(node));
   }
 
   /** Returns the index after which the log must be kept, or infinity. */
@@ -111,8 +120,7 @@ export class LaggingMembers {
       else this.#slowForMs.delete(node);
     }
     for (const [node, catchUp] of this.#catchUps) {
-      catchUp.ageMs += elapsedMs;
-      if (!this.#advance(node, catchUp, progress.get(node))) this.end(node);
+      if (!this.#advance(node, catchUp, progress.get(node), elapsedMs)) this.end(node);
     }
     for (const [node, member] of progress)
       if (!this.#catchUps.has(node) && this.#isFarBehind(member)) this.begin(node, member.match, null);
@@ -120,13 +128,19 @@ export class LaggingMembers {
   }
 
   /** Returns whether the catch-up continues. */
-  #advance(node: NodeId, catchUp: CatchUp, member: MemberProgress | undefined): boolean {
+  #advance(node: NodeId, catchUp: CatchUp, member: MemberProgress | undefined, elapsedMs: number): boolean {
     const { raft, pacer, onEvent } = this.#deps;
     if (member === undefined) return false;
+    catchUp.ageMs += elapsedMs;
     if (catchUp.phase === "log" && member.match >= catchUp.position) {
       catchUp.position = member.match;
       catchUp.replayedTo(offsetOf(raft, member.match));
       if (member.match >= this.#appliedBefore) return false;
+    }
+    catchUp.silentMs = member.recentActive ? 0 : catchUp.silentMs + elapsedMs;
+    if (catchUp.phase !== "snapshot" && catchUp.silentMs > SILENT_MS_MAX) {
+      raft.snapshotFinished(node, false, catchUp.position);
+      return false;
     }
     if (pacer.isSlowing && catchUp.isPressing) {
       if (!catchUp.hasSlowed) onEvent(node, "slowing");

@@ -108,6 +108,7 @@ export class ReplicaDriver {
       commit: status.commit,
       transferee: status.transferee,
       exiting: this.exits,
+      hasLongCopy: group.lagging.hasLongCopy,
       ...wish,
     });
     switch (step.type) {

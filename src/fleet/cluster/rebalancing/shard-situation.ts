@@ -26,6 +26,8 @@ export interface ShardSituation {
   readonly memberStates: Pick<ReadonlyMap<NodeId, ShardMemberState>, "get">;
   /** Draining members that cannot wait for their replacements. Default: none. */
   readonly exiting?: Pick<ReadonlySet<NodeId>, "has">;
+  /** Whether a replica is catching up, and would need a large snapshot from a new leader. Default false. */
+  readonly hasLongCopy?: boolean;
   /** Higher for a member that is slow or avoids leadership. `wanted` is sorted by it. Default: 0. */
   readonly leaderRank?: (node: NodeId) => number;
   /** Equal for the workers of one machine. Default: each member is a machine. */

@@ -51,7 +51,8 @@ export function nextShardStep(situation: ShardSituation): ShardStep {
     if (successor !== null) return { type: "transfer", to: successor };
   }
   const better = standing.successor(configuration.voters.filter((node) => standing.outranksLeader(node)));
-  if (better !== null) return { type: "transfer", to: better };
+  // Sending a copy can itself make a leader count as slow, and each successor would begin that copy again.
+  if (better !== null && situation.hasLongCopy !== true) return { type: "transfer", to: better };
   const step =
     learnerStep(situation, standing) ?? voterStep(situation, standing) ?? leaderStep(situation, standing);
   return step.type === "propose" ? step : (exitStep(situation, standing) ?? step);
@@ -214,6 +215,7 @@ function leaderStep(situation: ShardSituation, standing: ShardStanding): ShardSt
   const { self, configuration, wanted } = situation;
   const preferred = wanted[0];
   if (preferred !== undefined && preferred !== self && configuration.voters.includes(preferred)) {
+    if (situation.hasLongCopy === true) return wait("a replica is catching up");
     if (standing.canLead(preferred)) return { type: "transfer", to: preferred };
     if (standing.mayRecover(preferred)) return wait(`${preferred} is not ready to lead yet`);
   }

@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { openUnlinkedFile } from "../../src/streams/buckets/history-spool.ts";
+import { openUnlinkedFile } from "../../src/network/net/temporary-files.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupSink } from "./backup-sink.ts";
 

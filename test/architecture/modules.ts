@@ -73,7 +73,8 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      status/activity/activity-tables.ts status/events/event-subject.ts status/health/status-problems.ts status/machine-status.ts
      status/node-labels.ts admin/reshard-progress.ts admin/status.ts import buckets backup changes/format/change-frame.ts
      disk/worker-folders.ts net/secret/key-ring.ts net/server-trust.ts shard-codec/binary-text.ts shard/transactions/extra-time.ts
-     net/data-memory.ts http/packed-text.ts redis/process-memory.ts rdb/rdb-records.ts config sharding/key-hash.ts encoding base`,
+     net/data-memory.ts net/temporary-files.ts http/packed-text.ts redis/process-memory.ts rdb/rdb-records.ts config
+     sharding/key-hash.ts encoding base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
 
@@ -173,14 +174,14 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   // A client of Redis and of Crema's Redis port.
   import: system(
-    `net/server-trust.ts commands/command-facts.ts commands/command-table.ts resp/request-text.ts rdb
+    `net/server-trust.ts net/spill-files.ts commands/command-facts.ts commands/command-table.ts resp/request-text.ts rdb
      store/collections/register-text.ts store/memory-cost.ts base`,
     "node:* xxhash-wasm",
   ),
   buckets: system(
     `backup/archive/key-mismatch.ts backup/archive/layout.ts backup/archive/object-archived.ts backup/format/backup-codec.ts
      backup/history/history-item.ts backup/history/restore-point.ts backup/object-store.ts changes/format/change-frame.ts
-     discovery/aws-connection.ts discovery/aws-settings.ts discovery/load-package.ts config encoding base`,
+     discovery/aws-connection.ts discovery/aws-settings.ts discovery/load-package.ts net/temporary-files.ts config encoding base`,
     "node:* @aws-sdk/client-s3",
   ),
   backup: deterministic(
@@ -190,8 +191,8 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   changes: deterministic(
-    `routing cursor replica contracts pubsub member transport resp shard-codec shard rdb store config scheduler ports sharding encoding
-     base`,
+    `routing cursor replica contracts pubsub member host/catch-up/write-pacer.ts transport resp shard-codec shard rdb store config
+     scheduler ports sharding encoding base`,
     "node:buffer",
   ),
 

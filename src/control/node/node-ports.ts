@@ -19,6 +19,7 @@ import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { DataBounds, Machine, Whereabouts } from "../../foundation/ports/machine.ts";
 import type { NoteFile } from "../../foundation/ports/note-file.ts";
+import type { SpillQueue } from "../../foundation/ports/spill-queue.ts";
 import type { WorkerContext } from "../../foundation/ports/worker.ts";
 import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
@@ -65,6 +66,8 @@ export interface NodePorts {
   readonly store: LogStore;
   /** Their owner closes them. Default: none. */
   readonly backupStores?: BackupStores;
+  /** Opens a queue for the changes that wait during a copy. Default: one in memory. */
+  readonly openSpill?: () => SpillQueue;
   /** Shared by the successive instances of a node. Default: one that ends with this instance. */
   readonly notes?: NoteFile;
   /** What `store.load()` answered: this node is the one it tells of. Absent, or without a node in it: a new node. */

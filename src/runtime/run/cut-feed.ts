@@ -1,7 +1,7 @@
 /** The feed of `redis-cli --rdb`. No changes follow its file, so the file itself has to be one consistent cut. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../foundation/base/assert.ts";
-import { type BackupNode, HEARTBEAT_MS, readUntilConsistent } from "../../streams/backup/cut.ts";
+import { type BackupNode, readShards } from "../../streams/backup/cut.ts";
 import { encodeItem } from "../../streams/backup/history/history-item.ts";
 import { rdbState } from "../../streams/backup/history/rdb-state.ts";
 import { findRestorePoint } from "../../streams/backup/history/restore-point.ts";
@@ -43,18 +43,16 @@ export class CutFeed implements Feed {
   async *#pieces(): AsyncGenerator<string, void> {
     const node = this.#node;
     const spool = new (await import("../../streams/buckets/history-spool.ts")).HistorySpool();
-    const stream = node.changes.open({ heartbeatMs: HEARTBEAT_MS });
     try {
-      for await (const item of readUntilConsistent(node, stream)) {
+      // The rights of a replica do not include slowing the writers.
+      for await (const item of readShards(node, { pacesWriters: false })) {
         await spool.add(encodeItem(item));
         yield "";
       }
-      stream.close();
       const { point } = await findRestorePoint(() => spool.read());
       assert(point !== null, "a cut ends with a consistent batch");
       yield* rdbState(() => spool.read(), point, node.changes.hashModulo);
     } finally {
-      stream.close();
       await spool.close();
     }
   }

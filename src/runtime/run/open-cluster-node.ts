@@ -16,6 +16,7 @@ import { Random } from "../../foundation/base/random.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import { bindClusterAddress } from "../../network/net/cluster-address.ts";
 import { HostNames } from "../../network/net/host-names.ts";
+import { SpillFiles } from "../../network/net/spill-files.ts";
 import { CONNECTION_LIMIT_DEFAULT } from "../../network/net/streams.ts";
 import { UNCORRECTED_CLOCK } from "../../network/net/system-clock.ts";
 import { SYSTEM_MACHINE } from "../../network/net/system-machine.ts";
@@ -104,6 +105,7 @@ async function open(
       seedProviders: world.seedProviders,
       providedPort: world.providedPort,
       backupStores: world.backupStores,
+      openSpill: new SpillFiles().open,
       machine: SYSTEM_MACHINE,
       busyMs: () => performance.eventLoopUtilization().active,
       processorShare: processorShareMeter(),

@@ -52,6 +52,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "Consumers of the change stream that read from this node, including exports and Redis replicas.",
     changes_backlog_bytes:
       "Memory of the recent changes that this node keeps for consumers, up to --change-backlog.",
+    changes_spilled_bytes:
+      "Changes beyond the backlog that this node keeps in temporary files, for backups, replicas and other consumers that are copying a shard.",
     changes_sent_bytes_total: "Bytes of changes and snapshots that this node sent to consumers.",
     changes_snapshots_total: "Snapshots of a shard that this node began for consumers.",
     changes_misses_total:

@@ -39,6 +39,7 @@ import type { Scenario } from "./scenario.ts";
 import { foreignDisk, founderReturns } from "./second-clusters.ts";
 import { seedsDown } from "./seeds-down.ts";
 import { silentLeaver } from "./silent-leaver.ts";
+import { busyConsumer } from "./sized/busy-consumer.ts";
 import { busyCopy, fullFollowerReturns, hopelessCopy } from "./sized/catching-up.ts";
 import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
 import { unequalMachines } from "./sized/unequal-machines.ts";
@@ -113,6 +114,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   fleetFromBucket,
   faultyBucket,
   busyBackup,
+  busyConsumer,
   eventualKeyspaces,
   eventualClocks,
   workers,

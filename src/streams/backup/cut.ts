@@ -26,6 +26,8 @@ export interface BackupNode extends EventualPagesNode {
 
 /** A stream that delivers nothing for this long, not even a heartbeat, has a shard without a leader. */
 const STALL_MS = 15_000;
+/** A manual backup fails when a shard needs more snapshots than this, because each adds to its temporary file. */
+const SNAPSHOTS_MAX = 5;
 /** The heartbeat interval of a backup's stream. Consistency takes two rounds of barriers after the last snapshot. */
 export const HEARTBEAT_MS = 250;
 
@@ -35,9 +37,30 @@ export async function* readCut(node: BackupNode, kinds: readonly SettingKind[]):
   await highestRevision(node);
   yield settingsOf(node, kinds);
   yield* readEventual(node);
-  const stream = node.changes.open({ heartbeatMs: HEARTBEAT_MS });
+  yield* readShards(node, { pacesWriters: true });
+}
+
+/** Yields the history of all shards, from their snapshots to the first consistent batch. `pacesWriters` is as in `StreamOptions`. */
+export async function* readShards(
+  node: BackupNode,
+  { pacesWriters }: { readonly pacesWriters: boolean },
+): AsyncGenerator<HistoryItem> {
+  const stream = node.changes.open({ heartbeatMs: HEARTBEAT_MS, pacesWriters });
+  const counts: number[] = [];
   try {
-    yield* readUntilConsistent(node, stream);
+    for await (const item of readUntilConsistent(node, stream)) {
+      for (const event of item.type === "batch" ? item.batch.events : []) {
+        if (event.type !== "snapshot-begin") continue;
+        const count = (counts[event.shard] ?? 0) + 1;
+        counts[event.shard] = count;
+        if (count > SNAPSHOTS_MAX)
+          throw new CremaError(
+            "CREMA_WATCH_LAGGED",
+            `${SNAPSHOTS_MAX} copies of shard ${event.shard} were interrupted or fell behind its writes; see the log of its leader`,
+          );
+      }
+      yield item;
+    }
   } finally {
     stream.close();
   }

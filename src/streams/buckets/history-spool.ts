@@ -1,9 +1,8 @@
 /** Keeps the frames of a history for its two passes: the first ones in memory, the rest in a temporary file under a key that is never stored. */
 import { randomBytes } from "node:crypto";
-import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import type { FileHandle } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { openUnlinkedFile, temporaryDirectory } from "../../network/net/temporary-files.ts";
 import { decodeItem, type HistoryItem } from "../backup/history/history-item.ts";
 import type { Spool } from "../backup/object-store.ts";
 import { decryptObject, encryptObject } from "./encrypted-store.ts";
@@ -33,7 +32,7 @@ export class HistorySpool implements Spool {
       this.#file ??= await openUnlinkedFile();
       await this.#file.writeFile(bytes);
     } catch (cause) {
-      const message = `cannot buffer the backup in ${tmpdir()} (set TMPDIR to use another directory)`;
+      const message = `cannot buffer the backup in ${await temporaryDirectory()} (set TMPDIR to use another directory)`;
       throw new Error(`${message}: ${(cause as Error).message}`, { cause });
     }
     this.#frames.push(bytes.length);
@@ -57,15 +56,5 @@ export class HistorySpool implements Spool {
 
   async close(): Promise<void> {
     await this.#file?.close();
-  }
-}
-
-/** Opens an unlinked temporary file, which disappears however this process ends. */
-export async function openUnlinkedFile(): Promise<FileHandle> {
-  const folder = await mkdtemp(join(tmpdir(), "crema-backup-"));
-  try {
-    return await open(join(folder, "buffer"), "w+", 0o600);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
 }

@@ -204,6 +204,8 @@ export class Follower {
     this.census = new Census(0);
     this.#samples = [];
     this.#hasCopied = true;
+    // After a diskless sync, the source holds its writes until an acknowledgement. This one confirms none of them.
+    link.acknowledge(0);
     await writer.commit([], {
       phase: "copying",
       ...link.start,

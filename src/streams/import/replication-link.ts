@@ -1,9 +1,11 @@
 /**
  * A connection to Redis as its replica: the handshake, the RDB file of a full sync, and the stream of commands.
- * It stops reading while 1 MiB is unconsumed, so a slow target makes the source buffer and not this process.
+ * During a full sync it spills what the target has not taken yet, because Redis drops a replica whose output buffer is full. Otherwise it
+ * stops reading while 1 MiB is unconsumed, so that the source buffers.
  */
 import type { Socket } from "node:net";
 import { requestText } from "../../execution/resp/request-text.ts";
+import { SpillFiles } from "../../network/net/spill-files.ts";
 import { ImportFailed, quoted, Refused, Unavailable } from "./failures.ts";
 import type { Command } from "./resp/connection.ts";
 import { addressOf, checkedReply, type Endpoint, loginCommands, openSocket } from "./resp/endpoint.ts";
@@ -25,6 +27,8 @@ export interface StreamedCommand {
 export class ReplicationRefused extends ImportFailed {}
 
 const BUFFERED_BYTES_MAX = 1024 * 1024;
+/** After the file, the spilled commands may grow by this factor. A target that falls further behind would never catch up. */
+const SPILL_GROWTH_MAX = 2;
 const LINE_BYTES_MAX = 64 * 1024;
 const HEARTBEAT_MS = 1_000;
 /** Redis pings its replicas every 10 s by default, and gives up on them after this time. */
@@ -43,7 +47,11 @@ export class ReplicationLink {
   readonly #endpoint: Endpoint;
   readonly #socket: Socket;
   readonly #parser: ReplyParser;
+  /** The input in order: what a reader has put back, what was spilled, and the newest bytes. */
+  #unread = "";
+  readonly #spill = new SpillFiles().open();
   #buffered = "";
+  #spillBytesMax = 0;
   #failure: Unavailable | null = null;
   #wake = (): void => undefined;
   #heartbeat: NodeJS.Timeout | undefined;
@@ -56,11 +64,14 @@ export class ReplicationLink {
     this.#parser = new ReplyParser(address);
     socket.on("data", (chunk: string) => {
       this.#buffered += chunk;
-      if (this.#buffered.length >= BUFFERED_BYTES_MAX) socket.pause();
+      this.#applyBackpressure();
       this.#wake();
     });
     socket.on("error", ({ message }) => this.#fail(`lost the connection to ${address}: ${message.trim()}`));
-    socket.on("close", () => this.#fail(`${address} closed the replication link`));
+    socket.on("close", () => {
+      const { overflow } = this.#spill;
+      this.#fail(`${address} closed the replication link${overflow === null ? "" : `; ${overflow.message}`}`);
+    });
   }
 
   /** Connects as a replica, and requests a partial sync at `from`, or a full sync if that is null. */
@@ -88,7 +99,7 @@ export class ReplicationLink {
     this.snapshotBytes = Number(length);
     for (let left = this.snapshotBytes; left > 0; ) {
       const chunk = await this.#take();
-      this.#buffered = chunk.slice(left) + this.#buffered;
+      this.#unread = chunk.slice(left);
       yield chunk.slice(0, left);
       left -= chunk.length;
     }
@@ -97,6 +108,8 @@ export class ReplicationLink {
   /** Waits for input, and returns the commands that it completes. */
   async commands(): Promise<readonly StreamedCommand[]> {
     const parser = this.#parser;
+    if (this.#spill.bytes === 0 || this.#spillBytesMax === Number.POSITIVE_INFINITY)
+      this.#spillBytesMax = SPILL_GROWTH_MAX * this.#spill.bytes;
     parser.push(await this.#take());
     const commands: StreamedCommand[] = [];
     for (let args = parser.next(); args !== undefined; args = parser.next()) {
@@ -114,6 +127,10 @@ export class ReplicationLink {
   }
 
   close(): void {
+    this.#spillBytesMax = 0;
+    // The newest bytes must not be read without the spilled ones before them.
+    this.#spill.clear();
+    this.#buffered = "";
     this.#socket.destroy();
   }
 
@@ -135,7 +152,12 @@ export class ReplicationLink {
       replicationId: id ?? replicationId,
       offset: this.isFullSync ? Number(startOffset) : offset,
     };
-    if (this.#failure === null) this.#heartbeat = setInterval(() => this.#sendHeartbeat(), HEARTBEAT_MS);
+    if (this.isFullSync) this.#spillBytesMax = Number.POSITIVE_INFINITY;
+    if (this.#failure !== null) return;
+    this.#heartbeat = setInterval(() => {
+      this.#sendHeartbeat();
+      this.#applyBackpressure();
+    }, HEARTBEAT_MS);
   }
 
   #request(command: Command): Promise<string> {
@@ -151,7 +173,7 @@ export class ReplicationLink {
       text = (text + (await this.#take())).replace(/^\n+/, "");
     }
     const end = text.indexOf("\r\n");
-    this.#buffered = text.slice(end + 2) + this.#buffered;
+    this.#unread = text.slice(end + 2);
     if (command !== null && text.startsWith("-"))
       checkedReply(new ReplyError(text.slice(1, end)), command, this.#endpoint);
     return text.slice(0, end);
@@ -162,7 +184,7 @@ export class ReplicationLink {
       const text = held + (await this.#take());
       const end = text.indexOf(mark);
       if (end >= 0) {
-        this.#buffered = text.slice(end + EOF_MARK_BYTES) + this.#buffered;
+        this.#unread = text.slice(end + EOF_MARK_BYTES);
         yield text.slice(0, end);
         return;
       }
@@ -171,14 +193,38 @@ export class ReplicationLink {
     }
   }
 
-  /** Returns all buffered input, after waiting for at least one byte. */
+  /** Spills a full buffer, or pauses the socket if that is not possible. */
+  #applyBackpressure(): void {
+    const spill = this.#spill;
+    if (
+      this.#buffered.length >= BUFFERED_BYTES_MAX &&
+      spill.bytes < this.#spillBytesMax &&
+      spill.overflow === null
+    ) {
+      spill.push(Buffer.from(this.#buffered, "latin1"));
+      this.#buffered = "";
+    }
+    if (this.#buffered.length >= BUFFERED_BYTES_MAX) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  /** Returns the next input, after waiting for at least one byte. */
   async #take(): Promise<string> {
-    if (this.#buffered === "" && this.#failure === null) {
+    const unread = this.#unread;
+    this.#unread = "";
+    if (unread !== "") return unread;
+    if (this.#buffered === "" && this.#spill.bytes === 0 && this.#failure === null) {
       const timer = setTimeout(() => this.#fail(`${addressOf(this.#endpoint)} is silent`), SILENCE_MS_MAX);
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
       clearTimeout(timer);
+    }
+    if (this.#spill.bytes > 0) {
+      const { buffer, byteOffset, length } = await this.#spill.read(0);
+      this.#spill.shift();
+      this.#applyBackpressure();
+      return Buffer.from(buffer, byteOffset, length).toString("latin1");
     }
     const text = this.#buffered;
     if (text === "") throw this.#failure;

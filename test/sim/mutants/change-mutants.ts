@@ -42,4 +42,15 @@ export const CHANGE_MUTANTS: readonly Mutant[] = Object.freeze([
     "const id = this.merger.round + 1;",
     "const id = this.merger.round;",
   ),
+  {
+    ...mutant(
+      "copy-falls-out-of-the-backlog",
+      "Changes that leave the backlog during a snapshot are not kept, so the consumer of a busy shard gets snapshot after snapshot.",
+      "change-log.ts",
+      "this.#victim().trimOldest();",
+      "this.#victim().dropOldest();",
+    ),
+    world: "busy-consumer",
+    caughtBy: ["scenario"],
+  },
 ]);

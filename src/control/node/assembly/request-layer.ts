@@ -13,6 +13,7 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import { MemorySpillQueue } from "../../../foundation/ports/spill-queue.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { CacheApi } from "../../../library/api/cache-api.ts";
 import { directRoute, MessageApi } from "../../../library/api/message-api.ts";
@@ -73,7 +74,10 @@ export interface RequestLayerDeps {
   readonly node: Member &
     Pick<BaseLayer, "version" | "calls" | "bulk" | "background" | "turns"> &
     Pick<ConsensusLayer, "shards" | "knownLeaders">;
-  readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "meter" | "services" | "partBytesMax">;
+  readonly ports: Pick<
+    NodePorts,
+    "keyHash" | "listeners" | "meter" | "services" | "partBytesMax" | "openSpill"
+  >;
   readonly scripts: DataLayer["scripts"];
   readonly capacity: DataLayer["capacity"];
   readonly transit: DataLayer["transit"];
@@ -114,7 +118,8 @@ export function createRequestLayer({
     ),
   );
   const messageApi = resources.add(new MessageApi(directRoute(messages), version, clock));
-  const changeServer = resources.add(new ChangeServer(node));
+  const openSpill = ports.openSpill ?? (() => new MemorySpillQueue());
+  const changeServer = resources.add(new ChangeServer(node, openSpill));
   calls.handle(CHANGES, (request, _from, _timeoutMs, speaks, login) =>
     login === undefined
       ? changeServer.answer(request, null, speaks)
@@ -138,7 +143,7 @@ export function createRequestLayer({
       node.boot,
     ),
   );
-  const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background, changes));
+  const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background, changes, openSpill));
   const watches = resources.add(
     new Watches({
       self,

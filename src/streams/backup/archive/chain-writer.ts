@@ -97,6 +97,9 @@ export class ChainWriter {
   #settingsVersion = -1;
   #wantedCut = 0;
   #storedCut = 0;
+  /** The shards whose snapshots have begun in the full backup. */
+  readonly #begun = new Set<number>();
+  #isFollowing = false;
   #isClosed = false;
 
   /** `confirm` rejects if a later writer may have missed what was stored. */
@@ -176,8 +179,14 @@ export class ChainWriter {
       if (this.length === 0) this.#beginSpool();
       return this.length === 0;
     };
+    // Only a backup into the spool paces the writers, so that they never wait for the store.
+    mayGoOn(false);
+    const pacesWriters = this.#spooled !== null;
     for await (const item of this.#readSnapshots()) {
-      if (!mayGoOn(this.#isOutrun(item))) return false;
+      const hasLostPlace = this.#hasLostPlace(item);
+      // The next attempt may pace the writers.
+      if (hasLostPlace && !pacesWriters && !this.#uploads.hasSpoolFailed) return false;
+      if (!mayGoOn(this.#read.changesMs > this.#read.dataMs)) return false;
       await this.#add(item.type === "batch" ? unrestorable(item.batch) : item);
     }
     return mayGoOn(false);
@@ -218,6 +227,7 @@ export class ChainWriter {
   /** Stores changes as they arrive. Call after {@link complete} or {@link resume}. The promise only ever rejects. */
   async follow(): Promise<never> {
     const { clock, options } = this.#node;
+    this.#isFollowing = true;
     let storedAtMs = Number.NEGATIVE_INFINITY;
     for (;;) {
       const { batch, asOfMs, hasUpdates } = await this.#next();
@@ -262,6 +272,8 @@ export class ChainWriter {
     this.#throwIfClosed();
     this.#stream = this.#node.changes.open({
       from,
+      pacesWriters: this.#spooled !== null,
+      isCopying: () => !this.#isFollowing,
       takesLargeEntries: true,
       knownParts: this.#parts,
       heartbeatMs: HEARTBEAT_MS,
@@ -309,11 +321,15 @@ export class ChainWriter {
     yield* readUntilConsistent(this.#node, this.#open("snapshot"));
   }
 
-  /** Whether a full backup that continues with `item` consists mostly of changes, or has fallen out of the backlog. */
-  #isOutrun(item: HistoryItem): boolean {
+  /** Whether a full backup that continues with `item` copies a shard again. */
+  #hasLostPlace(item: HistoryItem): boolean {
     const events = item.type === "batch" ? item.batch.events : [];
-    const hasLostPlace = events.some((event) => "reason" in event && event.reason === "compacted");
-    return hasLostPlace || this.#read.changesMs > this.#read.dataMs;
+    for (const event of events) {
+      if (event.type !== "snapshot-begin") continue;
+      if (event.reason === "compacted" || this.#begun.has(event.shard)) return true;
+      this.#begun.add(event.shard);
+    }
+    return false;
   }
 
   async #add(item: HistoryItem): Promise<void> {

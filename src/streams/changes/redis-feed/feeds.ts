@@ -1,5 +1,6 @@
 /** Opens the feeds of the Redis replicas that are connected to this node. */
 import { CremaError } from "../../../foundation/base/errors.ts";
+import type { SpillQueue } from "../../../foundation/ports/spill-queue.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { type FeedingNode, LeaderFeeds } from "../legacy/leader-feeds.ts";
@@ -12,9 +13,17 @@ export class Feeds {
   readonly #node: FeedingNode;
   readonly #leaderFeeds: LeaderFeeds;
   readonly #changes: Changes;
+  readonly #openSpill: () => SpillQueue;
   #streamFeeds: readonly Feed[] = [];
 
-  constructor(node: FeedingNode, calls: Rpc, background: Background, changes: Changes) {
+  constructor(
+    node: FeedingNode,
+    calls: Rpc,
+    background: Background,
+    changes: Changes,
+    openSpill: () => SpillQueue,
+  ) {
+    this.#openSpill = openSpill;
     this.#changes = changes;
     this.#node = node;
     this.#leaderFeeds = new LeaderFeeds(node, calls, background);
@@ -28,7 +37,7 @@ export class Feeds {
       throw new CremaError("CREMA_BUSY", `node ${this.#node.nodeId} already feeds ${FEEDS_MAX} replicas`, {
         retryable: true,
       });
-    const feed = new StreamFeed(this.#changes, this.#node.clock, options);
+    const feed = new StreamFeed(this.#changes, this.#node.clock, this.#openSpill(), options);
     this.#streamFeeds = [...open, feed];
     return feed;
   }

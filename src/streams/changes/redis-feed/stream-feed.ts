@@ -5,6 +5,7 @@
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { SpillQueue } from "../../../foundation/ports/spill-queue.ts";
 import { Crc64 } from "../../../storage/rdb/crc64.ts";
 import { libraryText } from "../../../storage/rdb/libraries-dump.ts";
 import { RDB_EOF, RDB_HEADER, RdbKeys } from "../../../storage/rdb/rdb-file.ts";
@@ -29,6 +30,10 @@ import { redisCommandsOf } from "./redis-commands.ts";
 const READ_BYTES_MAX = 512 * 1024;
 /** A batch of this size takes a few milliseconds to convert. */
 const BATCH_BYTES_MAX = 128 * 1024;
+/** Commits that wait for the end of the file are spilled at this size. */
+const WAITING_BYTES_MAX = 2 * 1024 * 1024;
+/** Spilled commits may take this multiple of the keys that were sent and of {@link BACKLOG_BYTES_MAX}. */
+const SPILL_FACTOR = 4;
 const DEFERRED_BYTES_MAX = 256 * 1024 * 1024;
 /** Pages of a stream that are searched in about a millisecond. */
 const PAGES_PER_PIECE = 32;
@@ -41,18 +46,24 @@ export class StreamFeed implements Feed {
   readonly #options: FeedOptions;
   /** The commits that arrive while the file is sent, and later those of one batch. */
   readonly #backlog = new FeedBacklog();
+  /** The commands that precede those of {@link #backlog}. */
+  readonly #spill: SpillQueue;
+  /** Whether the replica lacks a part of the file, or of the commits that arrived meanwhile. */
+  #isCopying = true;
   readonly #keys: RdbKeys;
   /** For each shard whose snapshot has begun, its last key if that is a collection, which `more` records may continue. */
   readonly #collections = new Map<ShardId, SetRecord | null>();
   /** Whether the cluster has one shard after the last event. */
   #hasOneShard = false;
-  /** The size of the streams in the backlog that were left out of the file. */
+  /** The size of the streams that were left out of the file. */
   #deferredBytes = 0;
 
-  constructor(changes: Changes, clock: Clock, options: FeedOptions) {
+  constructor(changes: Changes, clock: Clock, spill: SpillQueue, options: FeedOptions) {
+    this.#spill = spill;
     this.#stream = changes.open({
       from: options.content === "effects" ? "now" : "snapshot",
       onGap: "fail",
+      isCopying: () => this.#isCopying,
       bytesMax: BATCH_BYTES_MAX,
     });
     this.#keys = new RdbKeys(options.content === "keys");
@@ -63,6 +74,7 @@ export class StreamFeed implements Feed {
   async *file(): AsyncGenerator<string, void> {
     const checksum = new Crc64();
     let text = RDB_HEADER;
+    let fileBytes = 0;
     try {
       let position = await this.#stream.opened;
       this.#hasOneShard = position.shards.length === 1;
@@ -75,12 +87,14 @@ export class StreamFeed implements Feed {
           for (const piece of this.#take(event)) {
             text += piece;
             checksum.add(text);
+            fileBytes += text.length;
             yield text;
             text = "";
             await this.#nextTurn();
           }
-        if (this.#backlog.bytes - this.#deferredBytes > BACKLOG_BYTES_MAX)
-          throw lagged(`the change backlog exceeded ${BACKLOG_BYTES_MAX} bytes`);
+        if (this.#backlog.bytes > WAITING_BYTES_MAX) await this.#spillBacklog();
+        if (this.#spill.bytes > SPILL_FACTOR * (fileBytes + this.#deferredBytes + BACKLOG_BYTES_MAX))
+          throw lagged("the replica takes its file much more slowly than clients write");
       }
       text += RDB_EOF;
       checksum.add(text);
@@ -97,12 +111,29 @@ export class StreamFeed implements Feed {
   close(): void {
     this.isOpen = false;
     this.#stream.close();
+    this.#spill.clear();
+  }
+
+  async #spillBacklog(): Promise<void> {
+    while (this.isOpen && !this.#backlog.isEmpty) {
+      const text = this.#backlog.read(READ_BYTES_MAX);
+      if (text !== "") this.#spill.push(bytesFromBinary(text));
+      const { overflow } = this.#spill;
+      if (overflow !== null) throw lagged(overflow.message);
+      await this.#nextTurn();
+    }
   }
 
   async *#commands(): AsyncGenerator<Uint8Array, void> {
     try {
+      while (this.#spill.bytes > 0) {
+        const [bytes] = await Promise.all([this.#spill.read(0), this.#nextTurn()]);
+        this.#spill.shift();
+        if (this.isOpen) yield bytes;
+      }
       while (this.isOpen) {
         if (this.#backlog.isEmpty) {
+          this.#isCopying = false;
           for (const event of (await this.#stream.next())?.events ?? [])
             if (event.type === "commit") this.#queue(event.records);
         } else await this.#nextTurn();

@@ -18,13 +18,16 @@ const FRAME_OVERHEAD_BYTES = 32;
 const LARGE_ENTRIES = Object.freeze({ countMin: 2, backlogs: 4 });
 
 /** Consecutive frames of one shard. */
-interface Segment {
-  readonly log: ChangeLog;
+export interface FrameRun {
   readonly bytes: Buffer;
   readonly sequences: number[];
   readonly checks: number[];
   /** The offset behind each frame. */
   readonly ends: number[];
+}
+
+interface Segment extends FrameRun {
+  readonly log: ChangeLog;
   /** If set, this is the only entry of the segment, and `bytes` is empty. */
   readonly large?: LargeEntry;
 }
@@ -36,6 +39,8 @@ export type MarkStatus = "held" | "ahead" | "compacted" | "forked";
 export class BacklogMemory {
   readonly bytesMax: number;
   bytes = 0;
+  /** Receives the frames after `after` that `log` drops for lack of memory. They are valid only during the call. */
+  onTrim: (log: ChangeLog, after: Mark, frames: FrameRun) => void = () => {};
   /** The segments of all logs, in order of creation. */
   readonly #segments = new Set<Segment>();
   #spare: Buffer | null = null;
@@ -93,17 +98,17 @@ export class BacklogMemory {
   }
 
   trim(): void {
-    while (this.bytes > this.bytesMax) this.#victim().dropOldest();
+    while (this.bytes > this.bytesMax) this.#victim().trimOldest();
   }
 
   /**
-   * Chooses the log to trim. Spares the frames that writers wait for, and a log that a consumer will need after its snapshot or
+   * Chooses the log to trim. Spares the frames that writers wait for, and a log that a consumer will need after a
    * large entry while it takes at most half of the limit.
    */
   #victim(): ChangeLog {
     for (const { log, sequences } of this.#segments) {
       const isHeld = log.heldAfter !== null && (sequences.at(-1) as number) > log.heldAfter;
-      const isNeeded = log.pins > 0 || this.#hasLargeReader(log);
+      const isNeeded = this.#hasLargeReader(log);
       if (!isHeld && (!isNeeded || 2 * log.bytes > this.bytesMax)) return log;
     }
     const [oldest] = this.#segments;
@@ -124,8 +129,6 @@ export class ChangeLog {
   #largeBase: Mark;
   head: Mark;
   bytes = 0;
-  /** The number of consumers that will need this log after a snapshot. Other logs are trimmed first. */
-  pins = 0;
   /** The lowest sequence that a consumer with `slowsWriters` has read up to, or null if there is no such consumer. */
   heldAfter: number | null = null;
   readonly #memory: BacklogMemory;
@@ -185,6 +188,13 @@ export class ChangeLog {
     this.base = mark;
     this.#largeBase = mark;
     this.head = mark;
+  }
+
+  /** Drops the oldest segment, after offering it to {@link BacklogMemory.onTrim}. */
+  trimOldest(): void {
+    const segment = this.#segments[0] as Segment;
+    if (segment.large === undefined) this.#memory.onTrim(this, this.#largeBase, segment);
+    this.dropOldest();
   }
 
   dropOldest(): void {

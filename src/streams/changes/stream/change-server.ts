@@ -9,6 +9,7 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { SpillQueue } from "../../../foundation/ports/spill-queue.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { Bulk } from "../../../network/transport/bulk.ts";
 import { atReadBarrier } from "../../../requests/replica/read-barrier.ts";
@@ -16,7 +17,9 @@ import type { ShardMachine } from "../../../requests/replica/shard-machine.ts";
 import type { ShardService } from "../../../requests/replica/shard-service.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { ReadRights } from "../change-feed.ts";
-import { BacklogMemory, type ChangeLog } from "./change-log.ts";
+import type { Mark } from "../format/entry-frame.ts";
+import { BacklogMemory, type ChangeLog, type FrameRun } from "./change-log.ts";
+import { CopyBudget } from "./copy-budget.ts";
 import { PART_BYTES } from "./large-entry.ts";
 import {
   type ChangeRequest,
@@ -30,6 +33,7 @@ import { filterFrames, type RecordFilter, recordFilter } from "./record-filter.t
 import { type ServedConsumer, ServedConsumers } from "./served-consumers.ts";
 import { ServedSnapshot } from "./served-snapshot.ts";
 import { ShardTap } from "./shard-tap.ts";
+import { SpilledFrames } from "./spilled-frames.ts";
 import { WriterBrake } from "./writer-brake.ts";
 
 /** A response must fit a remote call. */
@@ -40,7 +44,7 @@ const SNAPSHOT_RESPONSE_MS = 250;
 /** A busy node runs few background steps, so each encodes as many slices as fit into this time. */
 const SNAPSHOT_STEP = Object.freeze({ ms: 1, slicesMax: 8 });
 
-export interface ChangeServerDeps extends Pick<Member, "clock" | "leaderOf"> {
+export interface ChangeServerDeps extends Pick<Member, "clock" | "leaderOf" | "groups" | "log"> {
   readonly options: Pick<Member["options"], "backupTo" | "changeBacklogBytes" | "changeRetentionMs">;
   readonly shards: ShardService;
   readonly background: Background;
@@ -53,14 +57,30 @@ export class ChangeServer {
   readonly consumers: ServedConsumers;
   readonly #deps: ChangeServerDeps;
   readonly #brake: WriterBrake;
+  readonly #budget: CopyBudget;
+  readonly #openSpill: () => SpillQueue;
   /** Shards with a `record-changes` operation in flight. */
   readonly #renewals = new Map<ShardId, Promise<void>>();
   readonly #taps = new Map<ShardId, ShardTap>();
 
-  constructor(deps: ChangeServerDeps) {
+  constructor(deps: ChangeServerDeps, openSpill: () => SpillQueue) {
+    this.#openSpill = openSpill;
     this.#deps = deps;
     this.memory = new BacklogMemory(deps.options.changeBacklogBytes, deps.clock);
-    this.consumers = new ServedConsumers(deps.clock, (shard) => this.#brake.update(shard));
+    this.consumers = new ServedConsumers(
+      deps.clock,
+      (shard) => this.#brake.update(shard),
+      () => this.#budget.enforce(),
+    );
+    this.memory.onTrim = (log, after, frames) => this.#spill(log, after, frames);
+    this.#budget = new CopyBudget({
+      consumers: this.consumers,
+      memory: deps.groups.memory,
+      heldBytes: () =>
+        [...this.#taps.keys()].reduce((sum, shard) => sum + (deps.shards.machine(shard)?.sizeBytes ?? 0), 0),
+      backlogBytes: this.memory.bytesMax,
+      log: (level, message) => deps.log(level, message),
+    });
     this.#brake = new WriterBrake({
       consumers: this.consumers,
       backlogBytes: this.memory.bytesMax,
@@ -91,9 +111,12 @@ export class ChangeServer {
     return tap;
   }
 
-  /** The consumers that slow the writers of `parent` need all frames of the child that its entry at `sequence` has split off. */
+  /** The consumers that copy `parent` or slow its writers need all frames of the child that its entry at `sequence` has split off. */
   inheritHolds(parent: ShardId, child: ShardId, sequence: number): void {
-    for (const { holds } of this.consumers.values()) if (holds.has(parent)) holds.set(child, sequence);
+    for (const { holds, spills } of this.consumers.values()) {
+      if (holds.has(parent)) holds.set(child, sequence);
+      if (spills.has(parent)) spills.set(child, new SpilledFrames(this.#openSpill(), sequence));
+    }
     this.#brake.update(child);
   }
 
@@ -101,7 +124,10 @@ export class ChangeServer {
     this.#taps.get(shard)?.stop();
     this.#taps.delete(shard);
     // A later shard with this number must not wait for these consumers.
-    for (const { holds } of this.consumers.values()) holds.delete(shard);
+    for (const consumer of this.consumers.values()) {
+      consumer.holds.delete(shard);
+      consumer.closeSpill(shard);
+    }
     this.#deps.shards.slowed.delete(shard);
   }
 
@@ -144,14 +170,21 @@ export class ChangeServer {
     if (request.type === "begin-snapshot") {
       const filter = recordFilter(request.prefixes, rights);
       const begin = (tap: ShardTap, log: ChangeLog, cache: CacheMachine): void => {
-        const open = (): ServedSnapshot =>
-          new ServedSnapshot({
+        const { shard, pacesWriters } = request;
+        this.consumers.openSnapshot(consumer, shard, () => {
+          const snapshot = new ServedSnapshot({
             source: cache.beginSnapshot("plain"),
+            shardBytes: () => (this.#taps.get(shard) === tap ? cache.accountedBytes : null),
             head: tap.head(),
             epochMs: tap.wallMsOf(0),
             filter,
           });
-        this.consumers.openSnapshot(consumer, request.shard, log, open);
+          const pacer = pacesWriters === true ? this.#deps.shards.group(shard)?.pacer : undefined;
+          const pace = this.#budget.paceOf(snapshot);
+          pacer?.add(pace);
+          return { snapshot, onClosed: () => pacer?.remove(pace) };
+        });
+        consumer.spills.set(shard, new SpilledFrames(this.#openSpill(), log.head.sequence));
         this.counters.snapshots++;
         if (request.slowsWriters) this.#hold(consumer, request.shard, log.head.sequence);
       };
@@ -185,6 +218,7 @@ export class ChangeServer {
   gauges(): Record<string, number> {
     return {
       changes_backlog_bytes: this.memory.bytes,
+      changes_spilled_bytes: this.#budget.spilledBytes,
       changes_consumers: this.consumers.size,
       changes_slowed_shards: this.#deps.shards.slowed.size,
     };
@@ -207,7 +241,7 @@ export class ChangeServer {
       consumer.received.set(shard, sequence);
       consumer.askedAtMs.set(shard, consumer.readAtMs);
       if (request.slowsWriters) this.#hold(consumer, shard, sequence);
-      if (sequence >= (consumer.snapshots.get(shard)?.endedAt ?? Infinity)) consumer.closeSnapshot(shard);
+      this.#advanceCopy(consumer, shard, sequence, request.isCopying === true);
     }
     await new Promise<void>((resolve) => {
       // Never respond in the same turn, or a consumer in this process would starve the event loop.
@@ -227,14 +261,45 @@ export class ChangeServer {
       // A release without merges takes a snapshot instead, and then drops the child as after a forced recovery.
       const meetsMerge =
         !consumer.knowsMerges && read.sequence < (this.#taps.get(read.shard)?.mergeSequence ?? 0);
-      const response: ShardResponse = meetsMerge
-        ? { shard: read.shard, status: "forked" }
-        : this.#readShard(read, request, room, filter);
+      const spill = consumer.spills.get(read.shard);
+      let response: ShardResponse;
+      if (meetsMerge) response = { shard: read.shard, status: "forked" };
+      else if (read.witness === null && spill?.continues(read.sequence) === true) {
+        const runs = await spill.read(read, Math.min(request.bytesMax, room)).catch((error: Error) => {
+          this.#budget.abandon(consumer, read.shard, `cannot read its temporary file: ${error.message}`);
+          return null;
+        });
+        response =
+          runs === null ? this.#readShard(read, request, room, filter) : framesOf(read, runs, room, filter);
+      } else response = this.#readShard(read, request, room, filter);
       if (response.status === "frames") room -= response.bytes.length;
       responses.push(response);
     }
     this.counters.sentBytes += RESPONSE_BYTES_MAX - room;
     return responses;
+  }
+
+  /** Keeps the frames that leave `log` for the consumers that copy its shard. */
+  #spill(log: ChangeLog, after: Mark, frames: FrameRun): void {
+    for (const consumer of this.consumers.values())
+      for (const [shard, spill] of consumer.spills) {
+        if (this.#taps.get(shard)?.startedLog !== log) continue;
+        // Later frames are of no use after a gap, which a very large entry causes.
+        if (!spill.add(after, frames)) consumer.closeSpill(shard);
+        const overflow = spill.queue.bytes > 0 ? spill.queue.overflow : null;
+        if (overflow !== null) this.#budget.abandon(consumer, shard, overflow.message);
+      }
+  }
+
+  /** Drops the spilled frames up to `sequence`. The copy ends when the consumer is in the newer half of the backlog. */
+  #advanceCopy(consumer: ServedConsumer, shard: ShardId, sequence: number, isCopying: boolean): void {
+    const spill = consumer.spills.get(shard);
+    if (spill === undefined || consumer.snapshots.has(shard)) return;
+    consumer.copiedAtMs = consumer.readAtMs;
+    spill.advance(sequence);
+    const log = this.#logOf(shard);
+    if (!isCopying && spill.queue.bytes === 0 && log !== null && 2 * log.bytesAfter(sequence) <= log.bytes)
+      consumer.closeSpill(shard);
   }
 
   /** Whether this node leads the shard and the consumer has all its frames. */
@@ -269,10 +334,7 @@ export class ChangeServer {
       return bytes === null ? this.#elsewhere(shard) : { shard, status: "frames", bytes };
     }
     const runs = log.framesAfter(sequence, Math.min(Math.max(1, request.bytesMax), room));
-    const [first, ...others] = filter === null ? runs : runs.map((run) => filterFrames(run, filter));
-    const pieces = [(first as Uint8Array).subarray(skipBytes), ...others];
-    const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    return { shard, status: "frames", bytes: Buffer.concat(pieces, Math.min(length, room)) };
+    return framesOf(read, runs, room, filter);
   }
 
   /** Calls `begin` in the turn in which the barrier is passed, and responds with the mark of that moment. */
@@ -307,18 +369,21 @@ export class ChangeServer {
     if (open !== undefined) {
       const { snapshot } = open;
       open.readAtMs = clock.nowMs();
+      consumer.copiedAtMs = open.readAtMs;
+      // The snapshot stops resting once the writes have outrun the backlog.
+      const urgency = (consumer.spills.get(shard)?.queue.bytes ?? 0) > 0 ? "pressing" : "urgent";
       await new Promise<void>((resolve, reject) => {
         const step = (): void => {
           try {
             const isDue = clock.nowMs() - open.readAtMs > SNAPSHOT_RESPONSE_MS;
             if (snapshot.readyBytes >= SNAPSHOT_RESPONSE_BYTES || !advanceStep(snapshot, clock) || isDue)
               resolve();
-            else background.queueUrgent("snapshot for the change stream", step);
+            else background.queueAs(urgency, "snapshot for the change stream", step);
           } catch (error) {
             reject(error);
           }
         };
-        background.queueUrgent("snapshot for the change stream", step);
+        background.queueAs(urgency, "snapshot for the change stream", step);
       });
     }
     const bytesMax = await bulk.reserve(Math.min(RESPONSE_BYTES_MAX, open?.snapshot.readyBytes ?? 0));
@@ -327,7 +392,7 @@ export class ChangeServer {
         retryable: true,
       });
     const bytes = open.snapshot.take(bytesMax);
-    if (bytes === null) open.endedAt = open.log.head.sequence;
+    if (bytes === null) consumer.closeSnapshot(shard);
     this.counters.sentBytes += bytes?.length ?? 0;
     return bytes;
   }
@@ -358,6 +423,19 @@ export class ChangeServer {
   #elsewhere(shard: ShardId): ShardResponse {
     return { shard, status: "elsewhere", leader: this.#deps.leaderOf(groupOfShard(shard)) };
   }
+}
+
+/** Returns the response with up to `room` bytes of `runs`. */
+function framesOf(
+  { shard, skipBytes }: ShardRead,
+  runs: readonly Uint8Array[],
+  room: number,
+  filter: RecordFilter | null,
+): ShardResponse {
+  const [first, ...others] = filter === null ? runs : runs.map((run) => filterFrames(run, filter));
+  const pieces = [(first as Uint8Array).subarray(skipBytes), ...others];
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  return { shard, status: "frames", bytes: Buffer.concat(pieces, Math.min(length, room)) };
 }
 
 /** Encodes the slices of one background step. Returns false at the end of the snapshot. */

@@ -31,6 +31,8 @@ export interface ReadRequest {
   readonly slowsWriters: boolean;
   /** Whether the consumer accepts large entries. Releases before 0.6.0 ignore it. @see StreamOptions.takesLargeEntries */
   readonly takesLargeEntries?: true;
+  /** Whether the consumer is still busy with its copy, and may fall behind again. Releases before 0.8.0 ignore it. */
+  readonly isCopying?: true;
 }
 
 export type RequestBody =
@@ -47,6 +49,8 @@ export type RequestBody =
       readonly shard: ShardId;
       readonly prefixes: readonly string[] | null;
       readonly slowsWriters: boolean;
+      /** Releases before 0.8.0 ignore it. @see StreamOptions.pacesWriters */
+      readonly pacesWriters?: true;
     }
   /** Responds with the next bytes of the snapshot, or null at its end. */
   | { readonly type: "snapshot"; readonly shard: ShardId }
@@ -78,6 +82,7 @@ export type ShardResponse = { readonly shard: ShardId } & (
 /** Whether `request` can make writers wait. */
 export function slowsWriters(request: ChangeRequest): boolean {
   if (request.type === "barrier") return request.holds !== null;
+  if (request.type === "begin-snapshot" && request.pacesWriters === true) return true;
   return (request.type === "read" || request.type === "begin-snapshot") && request.slowsWriters;
 }
 
@@ -102,12 +107,13 @@ const REQUEST: wire.Codec<ChangeRequest> = wire.union(
       shards: wire.list(SHARD_READ, SHARDS_MAX),
       bytesMax: wire.natural,
       takesLargeEntries: wire.optional(wire.oneOf([true])),
+      isCopying: wire.optional(wire.oneOf([true])),
     },
     barrier: {
       shards: wire.list(wire.shardId, SHARDS_MAX),
       holds: wire.nullable(wire.list(wire.nullable(wire.natural), SHARDS_MAX)),
     },
-    "begin-snapshot": { ...SELECTION, shard: wire.shardId },
+    "begin-snapshot": { ...SELECTION, shard: wire.shardId, pacesWriters: wire.optional(wire.oneOf([true])) },
     snapshot: { shard: wire.shardId },
     wake: {},
     close: {},

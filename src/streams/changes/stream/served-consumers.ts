@@ -1,9 +1,9 @@
-/** The state that a node keeps for each consumer between requests: its long poll and its snapshots. Idle consumers are removed. */
+/** The state that a node keeps for each consumer between requests: its long poll, snapshots and spilled frames. Idle consumers are removed. */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
-import type { ChangeLog } from "./change-log.ts";
 import type { ServedSnapshot } from "./served-snapshot.ts";
+import type { SpilledFrames } from "./spilled-frames.ts";
 
 export const CONSUMERS_MAX = 256;
 /** The limit on a node's open snapshots. Each makes its shard keep the former values of changed keys. */
@@ -12,14 +12,14 @@ export const SNAPSHOTS_MAX = 16;
 const SILENT_MS_MAX = 15_000;
 /** A snapshot that is not read for this long is closed. */
 const SNAPSHOT_IDLE_MS_MAX = 60_000;
+/** Spilled frames are dropped after this long without a request that concerns a copy. Redis reads nothing while it loads its file. */
+const SPILL_IDLE_MS_MAX = 600_000;
 const SWEEP_MS = 1_000;
 
 interface OpenSnapshot {
   readonly snapshot: ServedSnapshot;
-  readonly log: ChangeLog;
+  readonly onClosed: () => void;
   readAtMs: number;
-  /** The head of the log when the snapshot was read to its end. The log stays pinned until the consumer is there. */
-  endedAt: number | null;
 }
 
 export class ServedConsumer {
@@ -37,24 +37,40 @@ export class ServedConsumer {
   /** For each shard, the sequence after which the consumer last requested entries. */
   readonly received = new Map<ShardId, number>();
   readonly snapshots = new Map<ShardId, OpenSnapshot>();
+  /** The shards that the consumer copies, from the start of their snapshots until it has caught up. */
+  readonly spills = new Map<ShardId, SpilledFrames>();
+  /** When the consumer last made a request that concerns a copy. */
+  copiedAtMs = 0;
 
   closeSnapshot(shard: ShardId): void {
     const open = this.snapshots.get(shard);
     if (open === undefined) return;
     this.snapshots.delete(shard);
     open.snapshot.close();
-    open.log.pins--;
+    open.onClosed();
+  }
+
+  closeSpill(shard: ShardId): void {
+    this.spills.get(shard)?.queue.clear();
+    this.spills.delete(shard);
+  }
+
+  endCopy(shard: ShardId): void {
+    this.closeSnapshot(shard);
+    this.closeSpill(shard);
   }
 }
 
 export class ServedConsumers {
   readonly #clock: Clock;
   readonly #onRelease: (shard: ShardId) => void;
+  readonly #onSweep: () => void;
   readonly #byName = new Map<string, ServedConsumer>();
   #timer: Timer | null = null;
 
-  /** `onRelease` is called for each shard on which a removed consumer had a hold. */
-  constructor(clock: Clock, onRelease: (shard: ShardId) => void) {
+  /** `onRelease` is called for each shard on which a removed consumer had a hold. `onSweep` is called every second while there are consumers. */
+  constructor(clock: Clock, onRelease: (shard: ShardId) => void, onSweep: () => void) {
+    this.#onSweep = onSweep;
     this.#onRelease = onRelease;
     this.#clock = clock;
   }
@@ -81,15 +97,14 @@ export class ServedConsumers {
   }
 
   /** Replaces the consumer's snapshot of `shard`. Throws `CREMA_BUSY` if the node serves too many. */
-  openSnapshot(consumer: ServedConsumer, shard: ShardId, log: ChangeLog, open: () => ServedSnapshot): void {
+  openSnapshot(consumer: ServedConsumer, shard: ShardId, open: () => Omit<OpenSnapshot, "readAtMs">): void {
     if (consumer.isForgotten) throw new CremaError("CREMA_CLOSED", "the consumer has gone");
-    consumer.closeSnapshot(shard);
+    consumer.endCopy(shard);
     let count = 0;
-    for (const { snapshots } of this.values())
-      for (const { endedAt } of snapshots.values()) if (endedAt === null) count++;
+    for (const { snapshots } of this.values()) count += snapshots.size;
     if (count >= SNAPSHOTS_MAX) throw busy(`${SNAPSHOTS_MAX} snapshots`);
-    consumer.snapshots.set(shard, { snapshot: open(), log, readAtMs: this.#clock.nowMs(), endedAt: null });
-    log.pins++;
+    consumer.copiedAtMs = this.#clock.nowMs();
+    consumer.snapshots.set(shard, { ...open(), readAtMs: consumer.copiedAtMs });
   }
 
   wake(shard: ShardId): void {
@@ -104,6 +119,7 @@ export class ServedConsumers {
     consumer.waiting?.wake();
     for (const shard of consumer.holds.keys()) this.#onRelease(shard);
     for (const shard of consumer.snapshots.keys()) consumer.closeSnapshot(shard);
+    for (const shard of consumer.spills.keys()) consumer.closeSpill(shard);
   }
 
   close(): void {
@@ -118,8 +134,11 @@ export class ServedConsumers {
       for (const [name, consumer] of this.#byName) {
         if (nowMs - consumer.heardAtMs > SILENT_MS_MAX) this.forget(name);
         for (const [shard, { readAtMs }] of consumer.snapshots)
-          if (nowMs - readAtMs > SNAPSHOT_IDLE_MS_MAX) consumer.closeSnapshot(shard);
+          if (nowMs - readAtMs > SNAPSHOT_IDLE_MS_MAX) consumer.endCopy(shard);
+        if (nowMs - consumer.copiedAtMs > SPILL_IDLE_MS_MAX)
+          for (const shard of consumer.spills.keys()) consumer.closeSpill(shard);
       }
+      this.#onSweep();
       if (this.size > 0) this.#sweepLater();
     });
   }

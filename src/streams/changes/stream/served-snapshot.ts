@@ -14,6 +14,8 @@ const SLICE_BYTES = 64 * 1024;
 export interface SnapshotDeps {
   /** The shard's snapshot, in the `plain` form. */
   readonly source: ShardSnapshotSource;
+  /** Returns the present accounted size of the replica, or null once it is closed. Only {@link ServedSnapshot.formerBytes} needs it. */
+  readonly shardBytes?: () => number | null;
   readonly head: EntryHead;
   /** Milliseconds since 1970 at machine time 0. */
   readonly epochMs: number;
@@ -21,7 +23,9 @@ export interface SnapshotDeps {
 }
 
 export class ServedSnapshot {
+  sentBytes = 0;
   readonly #deps: SnapshotDeps;
+  readonly #startBytes: number;
   readonly #writer = new ByteWriter();
   /** Libraries come before keys, and are sent as one record. null once that has happened. */
   #libraries: string[] | null = [];
@@ -30,6 +34,16 @@ export class ServedSnapshot {
 
   constructor(deps: SnapshotDeps) {
     this.#deps = deps;
+    this.#startBytes = deps.shardBytes?.() ?? 0;
+  }
+
+  /** The memory that the former values of changed keys add. Those of deleted keys take no more than they did before. */
+  get formerBytes(): number {
+    const { source, shardBytes } = this.#deps;
+    const bytes = shardBytes?.() ?? null;
+    // Only this snapshot keeps a closed replica in memory.
+    if (bytes === null) return source.copiedBytes + this.#startBytes;
+    return Math.max(0, source.copiedBytes - Math.max(0, this.#startBytes - bytes));
   }
 
   /** Bytes that are encoded and not taken yet. */
@@ -55,6 +69,7 @@ export class ServedSnapshot {
     if (this.#isComplete && this.readyBytes === 0) return null;
     const ready = this.#writer.take();
     this.#writer.raw(ready.subarray(bytesMax));
+    this.sentBytes += Math.min(ready.length, bytesMax);
     return ready.subarray(0, bytesMax);
   }
 

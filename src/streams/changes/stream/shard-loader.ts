@@ -18,6 +18,7 @@ export interface LoaderDeps {
   readonly merger: Merger;
   readonly prefixes: readonly string[] | null;
   readonly slowsWriters: boolean;
+  readonly pacesWriters: boolean;
   /** Called when a snapshot begins, before its notices are queued. */
   onBegun(shard: ShardId, reason: GapReason, barrier: Barrier): void;
   onRecords(): void;
@@ -83,7 +84,13 @@ export class ShardLoader {
     const { session, merger, prefixes, slowsWriters, onBegun, onLoaded } = this.#deps;
     const node = session.routes.leaderOf(shard);
     if (node === null) return false;
-    const result = await session.ask(node, { type: "begin-snapshot", shard, prefixes, slowsWriters });
+    const result = await session.ask(node, {
+      type: "begin-snapshot",
+      shard,
+      prefixes,
+      slowsWriters,
+      ...(this.#deps.pacesWriters && reason === "start" ? { pacesWriters: true } : {}),
+    });
     const [begun] = result === FAILED ? [] : readResponses(result);
     if (begun?.status !== "mark") {
       session.routes.refused(shard, node, begun?.status === "elsewhere" ? begun.leader : null);

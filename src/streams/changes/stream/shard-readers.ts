@@ -28,6 +28,8 @@ export interface ReaderDeps {
   readonly takesLargeEntries: boolean;
   /** The least time between two requests to a node that has sent little, so that a busy node is not asked in each of its turns. */
   readonly intervalMs: number;
+  /** @see ReadRequest.isCopying */
+  isCopying(): boolean;
   /** Whether the consumer has room for more parts of large entries. */
   wantsParts(): boolean;
   onPart(part: EntryPart): void;
@@ -164,6 +166,7 @@ export class ShardReaders {
       prefixes,
       slowsWriters,
       ...(takesLargeEntries ? { takesLargeEntries } : {}),
+      ...(this.#deps.isCopying() ? { isCopying: true } : {}),
     });
     const responses = new Map(
       result === FAILED ? [] : readResponses(result).map((each) => [each.shard, each]),

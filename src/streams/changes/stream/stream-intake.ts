@@ -59,6 +59,7 @@ export class StreamIntake {
       slowsWriters,
       takesLargeEntries: options.takesLargeEntries,
       intervalMs: Math.min(READ_INTERVAL_MS.max, Math.max(READ_INTERVAL_MS.min, options.delayMs / 2)),
+      isCopying: () => !this.cuts.isConsistent || options.isCopying?.() === true,
       wantsParts: () => this.partsBytes < options.bytesMax,
       onPart: (part) => this.#addPart(part),
       onEntries: () => {
@@ -72,6 +73,7 @@ export class StreamIntake {
       merger,
       prefixes,
       slowsWriters,
+      pacesWriters: options.pacesWriters === true,
       onBegun: (shard, reason, barrier) => this.#continueAt(shard, reason, barrier),
       onRecords: onInput,
       onLoaded: (shard, mark) => this.#attach(shard, mark),

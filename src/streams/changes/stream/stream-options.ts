@@ -12,6 +12,10 @@ export interface StreamOptions {
   readonly onGap: "snapshot" | "skip" | "fail";
   /** Whether writes wait while this consumer is about to fall out of the backlog. */
   readonly slowsWriters: boolean;
+  /** Whether the first snapshots slow the writers if they would otherwise be abandoned. Default false. @see copy-budget.ts */
+  readonly pacesWriters?: boolean;
+  /** Returns whether the consumer is still busy with its copy, although the stream is consistent. Nodes then keep all its changes. */
+  readonly isCopying?: () => boolean;
   /** Whether an entry that exceeds the backlog is received in parts, in place of a gap. @see entry-parts.ts */
   readonly takesLargeEntries: boolean;
   /** The parts that the consumer has received up to the position `from`. They are not delivered again. */

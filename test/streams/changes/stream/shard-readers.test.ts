@@ -41,6 +41,7 @@ async function read(serve) {
       return [];
     };
     const readers = new ShardReaders({
+      isCopying: () => false,
       session,
       merger: { wants: () => true, addEntry },
       intervalMs: 0,

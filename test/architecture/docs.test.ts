@@ -164,6 +164,8 @@ describe("a document", () => {
     ]);
     for (const extra of ["imports", "no-full", "http", "user", "server-ca", "server-name", "help", "version"])
       known.add(extra);
+    const drill = file === "CONTRIBUTING.md" ? readSource("test/drill/main.ts") : "";
+    for (const [, name = ""] of drill.matchAll(/\[--([a-z-]+)/g)) known.add(name);
     const named = [...readSource(file).matchAll(/`--([a-z][a-z-]+)/g)].map((match) => match[1] ?? "");
     expect(named.filter((name) => !known.has(name))).toEqual([]);
   });

@@ -47,6 +47,8 @@ const DOUBLING_COST = 1.3;
 const MERGE_MEMORY = 1.5;
 /** The data may grow by this factor after a merge before the shards split again. */
 const GROWTH_MARGIN = 2;
+/** The fill after a merge may exceed its prediction by this factor, because it depends on the order of the moves. */
+const PREDICTION_MARGIN = 1.1;
 /** The share of its time that the busiest member may be expected to work after a merge. */
 const BUSY_MAX = 0.7 * SATURATED;
 
@@ -185,6 +187,7 @@ function mergesOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readon
     if (layouts.doublingRelievesLoad(count)) concentration *= 2;
     if (concentration > 1 && concentration * busy > BUSY_MAX) break;
     if (!grown.suffice(count, policy) || !layouts.suffice(count, policy)) break;
+    if (layouts.isNearSplit(count)) break;
     const mayRecur = concentration > 1 || policy.hasRelapsed === true;
     merges.push({
       shards: count,
@@ -206,6 +209,9 @@ function sizeExcess(sizes: FleetSizes, count: number, { splitSizeBytes }: ShardL
 
 /** Whether a placement is judged as it is, or after the worst loss of one machine. */
 type When = "now" | "after-loss";
+
+/** The fills above which shards split. */
+const THRESHOLDS: Readonly<Record<When, number>> = Object.freeze({ now: SPLIT_FILL, "after-loss": FILL_MAX });
 
 /** The placements that the fleet would reach with other numbers of shards. Each is planned at most once. */
 class Layouts {
@@ -247,6 +253,22 @@ class Layouts {
   suffice(count: number, limits: ShardLimits): boolean {
     if (sizeExcess(this.#fleet.sizes, count, limits) > 1) return false;
     return this.countForMemory(count) === null && this.countForLoss(count) === null;
+  }
+
+  /**
+   * Whether `count` shards might split again for memory. The predicted gain of a split depends on the placement from which it starts,
+   * and a merge changes that placement. This test therefore assumes the greatest possible gain.
+   */
+  isNearSplit(count: number): boolean {
+    const isNear = (peak: number, when: When): boolean =>
+      peak * PREDICTION_MARGIN > Math.max(THRESHOLDS[when], this.lowestPeak(when) * GAIN_MIN);
+    if (isNear(severity(this.placement(count).fit), "now")) return true;
+    if (this.#alive.length <= this.#fleet.replicationFactor) return false;
+    // The cheap bound is checked first.
+    return (
+      isNear(this.#highestPeak(count, "after-loss"), "after-loss") &&
+      isNear(this.peakAfterLoss(count), "after-loss")
+    );
   }
 
   /**
@@ -317,7 +339,7 @@ class Layouts {
   #betterCount(count: number, when: When): number | null {
     const { machines } = this.#fleet.sizes;
     if (this.#alive.length === 0 || !this.#alive.every(({ id }) => machines.has(id))) return null;
-    const threshold = when === "now" ? SPLIT_FILL : FILL_MAX;
+    const threshold = THRESHOLDS[when];
     const peakOf = (shards: number): number =>
       when === "now" ? severity(this.placement(shards).fit) : this.peakAfterLoss(shards);
     const improves = (from: number, to: number): boolean =>

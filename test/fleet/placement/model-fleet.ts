@@ -55,6 +55,7 @@ export class ModelFleet {
   readonly #limits;
   #changedAtMs = 0;
   #started = 0;
+  #measured = null;
 
   /** `machines`: a memory limit for each, or `{ limit, zone, avoidsLeadership }`. `limits`: null for a fixed number of shards. */
   constructor(machines, shardCount, { limits = LIMITS, movesMax = 16, seed = 1, preset = null } = {}) {
@@ -96,7 +97,14 @@ export class ModelFleet {
     return held.reduce((sum, bytes) => sum + bytes, 0) / this.machines.get(node).limit;
   }
 
+  /** The same object is returned while nothing changes, because plans are cached by it. */
   get usage() {
+    const state = JSON.stringify([this.map.version, this.voters, this.data, this.evicts, [...this.machines]]);
+    if (this.#measured?.state !== state) this.#measured = { state, usage: this.#measure() };
+    return this.#measured.usage;
+  }
+
+  #measure() {
     const sizes = this.sizesAt();
     const reports = new Map();
     for (const { nodeId } of this.map.members)

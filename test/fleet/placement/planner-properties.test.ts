@@ -4,18 +4,21 @@ import { placementPlan } from "../../../src/fleet/cluster/rebalancing/placement-
 import { amount } from "../../support/amount.ts";
 import { LIMITS, ModelFleet } from "./model-fleet.ts";
 
-const limit = fc.constantFrom(1_000, 1_000, 1_000, 1_500, 2_000, 4_000);
+/** Machines of one type differ by a few percent. */
+const limit = fc
+  .tuple(fc.constantFrom(1_000, 1_000, 1_000, 1_500, 2_000, 4_000), fc.nat(3))
+  .map(([bytes, percent]) => (bytes * (100 - percent)) / 100);
 const fleets = fc.record({
   limits: fc.array(limit, { minLength: 3, maxLength: 24, size: "max" }),
   shards: fc.constantFrom("auto", "auto", 16, 64),
-  percent: fc.integer({ min: 50, max: 85 }),
+  percent: fc.integer({ min: 50, max: 90 }),
   /** Hash tags, each with its share of the data in percent. */
   tags: fc.array(fc.record({ position: fc.nat(4_095), percent: fc.integer({ min: 1, max: 9 }) }), {
     maxLength: 8,
   }),
   events: fc.array(
     fc.record({
-      kind: fc.constantFrom("join", "stop", "crash", "replace", "crash-loop"),
+      kind: fc.constantFrom("join", "stop", "crash", "replace", "replace-later", "crash-loop"),
       at: fc.nat(),
       limit,
     }),
@@ -37,6 +40,9 @@ function hasRoom(fleet, isAuto) {
     return machines.every(({ used, limit: most }) => used <= 0.85 * most);
   });
 }
+
+const hasAllCopies = (fleet) =>
+  fleet.voters.every((row) => row.filter((node) => fleet.isUp(node)).length === 3);
 
 /** The most data that the machines can hold three times, if none has two copies. */
 function capacityOf(limits) {
@@ -82,6 +88,18 @@ function checkFleet({ limits, shards, percent, tags, events, movesMax, seed }) {
   }
   for (const { kind, at, limit: bytes } of events) {
     const victim = fleet.running[at % fleet.running.length];
+    if (kind === "replace-later") {
+      const hadCopies = hasAllCopies(fleet) && fleet.running.every((node) => fleet.fillOf(node) <= 0.9);
+      // Fewer copies are the right outcome of the stop, so the properties apply only after the join.
+      const { onMove } = fleet;
+      fleet.onMove = () => {};
+      fleet.stop(victim);
+      fleet.settle().onMove = onMove;
+      fleet.join(0.97 * fleet.machines.get(victim).limit);
+      settle(kind);
+      if (hadCopies) expect(hasAllCopies(fleet), "a nearly equal machine restores all copies").toBe(true);
+      continue;
+    }
     if (kind === "crash-loop")
       for (let restart = 0; restart < 4; restart++) {
         const program = fleet.join(bytes);
@@ -110,3 +128,48 @@ test(
   },
   amount(120_000, 3_600_000),
 );
+
+test.each([
+  [
+    "as the data grows",
+    {
+      limits: [1000, 1000, 2000, 1500],
+      shards: "auto",
+      percent: 79,
+      tags: [
+        { position: 1114, percent: 1 },
+        { position: 3750, percent: 1 },
+        { position: 3024, percent: 6 },
+        { position: 4023, percent: 3 },
+        { position: 73, percent: 5 },
+        { position: 74, percent: 1 },
+        { position: 2, percent: 6 },
+        { position: 3976, percent: 7 },
+      ],
+      events: [
+        { kind: "stop", at: 324987805, limit: 2000 },
+        { kind: "crash-loop", at: 1495910078, limit: 1000 },
+        { kind: "stop", at: 1539813339, limit: 1000 },
+      ],
+      movesMax: 16,
+      seed: 757947676,
+    },
+  ],
+  [
+    "after a join",
+    {
+      limits: [3960, 2000, 4000, 4000, 1000],
+      shards: "auto",
+      percent: 54,
+      tags: [{ position: 3967, percent: 9 }],
+      events: [
+        { kind: "join", at: 2139706317, limit: 4000 },
+        { kind: "crash-loop", at: 1460355574, limit: 4000 },
+        { kind: "crash-loop", at: 1638273617, limit: 990 },
+        { kind: "crash", at: 863660528, limit: 1980 },
+      ],
+      movesMax: 16,
+      seed: 28,
+    },
+  ],
+])("shards do not split and merge in turn %s", (_, fleet) => checkFleet(fleet));

@@ -1,4 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { stopVerdict } from "../../../src/control/status/health/safe-to-stop.ts";
+import { FleetSnapshot } from "../../../src/fleet/cluster/fleet-snapshot.ts";
 import { LIMITS, ModelFleet } from "./model-fleet.ts";
 
 function filled(bytes, shards, { evicts = false, preset = null, limits = [1_000, 1_000, 1_000] } = {}) {
@@ -70,4 +72,22 @@ test.each([
     fleet.settle();
   }
   expect(fewestCopies(play(fleet, "stop"))).toBe(copies);
+});
+
+describe.each([1, 16])("a full cache of %i shards with a replacement of half the size", (shards) => {
+  const reasons = ({ map, usage, running }, isExpectedBack) =>
+    running.map((node) => stopVerdict(new FleetSnapshot({ map, usage }), node, isExpectedBack).reason);
+
+  test("may stop only that replacement while it has all copies", () => {
+    const fleet = play(filled(995, shards, { evicts: true }), "join settle", 500);
+    expect(reasons(fleet, false)).toEqual([...Array(3).fill(expect.stringMatching(/lack a copy/)), null]);
+  });
+
+  test.each([false, true])("may not go down to one copy, with disks: %s", (hasDisks) => {
+    const fleet = play(filled(995, shards, { evicts: true }), "stop settle join settle", 500);
+    expect(reasons(fleet, hasDisks)).toEqual([
+      ...Array(2).fill(expect.stringMatching(/left with one/)),
+      null,
+    ]);
+  });
 });

@@ -4,7 +4,7 @@
  * still has. The {@link DrainPolicy} decides how long it may exceed that timeout rather than take the last copy of some data with it.
  */
 
-import { findMember } from "../../../fleet/cluster/cluster-map.ts";
+import { type ClusterMap, findMember } from "../../../fleet/cluster/cluster-map.ts";
 import { type Loss, lossText } from "../../../fleet/cluster/loss.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -16,6 +16,7 @@ import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
 import type { Router } from "../../../requests/routing/router.ts";
 import type { StartingNodes } from "../membership/starting-nodes.ts";
 import { acceptsLoss, type DrainPolicy, shorterPolicy } from "./drain-policy.ts";
+import { fewerCopiesWarning, overrunWarning } from "./drain-warnings.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
 import { lossNow } from "./leave-check.ts";
 import {
@@ -58,6 +59,7 @@ export class Drain {
   #deadlineMs: number;
   #policy: DrainPolicy;
   #isLeaveGossiped = false;
+  #isOverrunLogged = false;
   #overtimeSinceMs: number | null = null;
   #noticeTimer: Timer | null = null;
   /** The cluster no longer needs the node, and other members have confirmed its eventual records. */
@@ -92,6 +94,7 @@ export class Drain {
       await node.waitFor(() => !node.control.isAdmitting || otherMembers(node).length > 0, this.#leftMs);
     // Its leave message is enough for the cluster to remove such a node.
     const isEmpty = holdsNothing(node);
+    const mapBefore = node.control.map;
     if (!isEmpty && isSurvivor(node)) await this.#awaitSuccessor();
     if (!isEmpty && node.control.isListed && otherMembers(node).length > 0) {
       // One early attempt moves the bulk, and leaves the last hand-over little to do.
@@ -103,6 +106,7 @@ export class Drain {
       });
       this.#giveUpVotesInTime();
       await this.#drain().finally(() => this.#noticeTimer?.cancel());
+      logFewerCopies(node, mapBefore);
     }
     this.takesClusterAlong = node.control.isListed && isWholeStop(node);
     if (!isEmpty) await logLoss(node);
@@ -175,9 +179,19 @@ export class Drain {
     this.#noticeTimer = clock.setTimer(EXIT_NOTICE_REPEAT_MS, () => {
       if (lifecycle.isClosed) return;
       // A node that can wait keeps its votes: fewer voters tolerate fewer failures.
-      if (acceptsLoss(this.#policy) && this.#leftMs <= EXIT_NOTICE_MS) control.driver.exits.send();
+      if (acceptsLoss(this.#policy) && this.#leftMs <= EXIT_NOTICE_MS) {
+        control.driver.exits.send();
+        this.#logOverrun();
+      }
       this.#giveUpVotesInTime();
     });
+  }
+
+  #logOverrun(): void {
+    const warning = this.#isOverrunLogged ? null : overrunWarning(this.#node);
+    if (warning === null) return;
+    this.#isOverrunLogged = true;
+    this.#node.log("warn", warning);
   }
 
   /** Moves the deadline if waiting can still prevent some of `loss`. Returns whether it did. */
@@ -235,6 +249,13 @@ async function hasData({ control, eventual }: DrainingMember): Promise<boolean> 
   if (!eventual.replica.isUnused) return true;
   const reports = await control.gatherReports();
   return [...reports.values()].some(({ group, stateBytes }) => group !== SYSTEM_GROUP && stateBytes > 0);
+}
+
+function logFewerCopies(node: DrainingMember, before: ClusterMap | null): void {
+  const { map, isListed } = node.control;
+  if (isListed || before === null || map === null) return;
+  const warning = fewerCopiesWarning(node.nodeId, before, map);
+  if (warning !== null) node.log("warn", warning);
 }
 
 /** A durable node loses nothing: its data stays on its disk. A final backup reports its own failure. */

@@ -84,11 +84,20 @@ function sharedMachineWarning(fleet: FleetSnapshot, node: NodeId): string | null
 
 /**
  * Whether the replicas of the machine of `node` fit on the others. A stop after which they would not is refused, with two exceptions
- * that get a warning instead: a cache that is full by design, and a node that `isExpectedBack` with its disk before anything is copied.
+ * that get a warning instead: a full cache that regains its copies by evicting, and a node that `isExpectedBack` with its disk before
+ * anything is copied. Neither may take the second copy of a shard whose third lacks memory.
  */
 function memoryVerdict(fleet: FleetSnapshot, node: NodeId, isExpectedBack: boolean): StopVerdict {
   const { map, plan } = fleet;
   if (findMember(map, node) === null || isWithoutData(map, node)) return { reason: null };
+  const stopping = workersWith(map, node);
+  const holdersOf = (shard: number): readonly NodeId[] => map.shards[shard]?.wanted ?? [];
+  const isHeld = (shard: number): boolean => holdersOf(shard).some((holder) => stopping.includes(holder));
+  const exposed = new Set(plan.fit.missing.filter((shard) => isHeld(shard) && holdersOf(shard).length <= 2));
+  if (exposed.size > 0 && fleet.unreported.length === 0)
+    return {
+      reason: `${exposed.size} of ${map.shardCount} shards have no memory for all their copies, and would be left with one; add a machine first, or raise the limits`,
+    };
   const [fit = plan.fit] = plan.fitsAfter([[machineOfNode(map, node)]], "leave");
   const excess = excessOf(fit);
   const cost = costText(fleet, fit);
@@ -103,7 +112,7 @@ function memoryVerdict(fleet: FleetSnapshot, node: NodeId, isExpectedBack: boole
     return { reason: null, warning: `unless the node returns within --dead-grace, ${cost}`, ...amount };
   const [silent] = fleet.unreported;
   if (silent !== undefined) return { reason: `node ${silent} has not reported its free memory` };
-  return fleet.isCache
+  return fleet.isCache && !fit.missing.some(isHeld)
     ? { reason: null, warning: cost, ...amount }
     : { reason: `${cost}; add a machine first, or raise their limits`, ...amount };
 }
@@ -113,7 +122,8 @@ function costText(fleet: FleetSnapshot, fit: Fit): string | null {
   const excess = excessOf(fit);
   const missing = fleet.describeCopies(fit.missing);
   const amountOf = ({ bytes, keys }: ExcessData): string => `${sizeText(bytes)} (about ${keys} keys)`;
-  if (excess !== null && fleet.isCache) return `the other machines would evict ${amountOf(excess)}`;
+  if (excess !== null && missing === null && fleet.isCache)
+    return `the other machines would evict ${amountOf(excess)}`;
   if (missing !== null)
     return `${missing.shards} of ${fleet.map.shardCount} shards would lack a copy, because the other machines have no memory for ${amountOf(missing)}`;
   return excess === null ? null : `the other machines would exceed their limits by ${amountOf(excess)}`;

@@ -41,6 +41,7 @@ import { seedsDown } from "./seeds-down.ts";
 import { silentLeaver } from "./silent-leaver.ts";
 import { busyConsumer } from "./sized/busy-consumer.ts";
 import { busyCopy, fullFollowerReturns, hopelessCopy } from "./sized/catching-up.ts";
+import { similarCache, similarStore } from "./sized/similar-machines.ts";
 import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
 import { unequalMachines } from "./sized/unequal-machines.ts";
 import { unequalShards } from "./sized/unequal-shards.ts";
@@ -79,6 +80,8 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   lastCopiesDrain,
   unequalMachines,
   unequalShards,
+  similarCache,
+  similarStore,
   scaleOutAndIn,
   growingFleet,
   loseSixOfNine,

@@ -260,7 +260,8 @@ export class ScenarioWorld {
   #watch(midway: boolean): void {
     const { clockDriftMax = 0, oneCluster: expectOne = true, losesHistory = false } = this.#scenario;
     const syncsLate = this.fsync.type !== "always";
-    this.judge.watch({ clockDriftMax, expectOne, midway, syncsLate, losesHistory }, (life) =>
+    const evictions = { expected: this.#scenario.evicts === true };
+    this.judge.watch({ clockDriftMax, expectOne, midway, syncsLate, losesHistory, evictions }, (life) =>
       this.workload.lifeEnded(life),
     );
   }

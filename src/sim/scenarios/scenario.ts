@@ -32,6 +32,8 @@ export interface Scenario {
   readonly oneCluster?: boolean;
   /** Whether shards may be recovered by force, which discards committed entries. Default false. */
   readonly losesHistory?: boolean;
+  /** Whether keys may be evicted. Default false. */
+  readonly evicts?: boolean;
   /** From the first machine to the last demand. What every run demands at its end, the runner demands after it. */
   run(world: ScenarioWorld): Promise<void>;
 }

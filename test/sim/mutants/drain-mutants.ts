@@ -48,4 +48,44 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "unequal-shards",
     caughtBy: ["scenario"],
   },
+  {
+    name: "smaller-machine-gets-no-copy",
+    what: "A node is filled beyond 90 % only if it is at least as large as another node of the shard.",
+    edits: [
+      {
+        file: "src/fleet/placement/limited-replicas.ts",
+        find: "[holder]) >= SIMILAR_RATIO",
+        replace: "[holder]) >= 1",
+      },
+    ],
+    world: "similar-store",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "cache-forgets-that-it-was-full",
+    what: "A full cache that has spread over a new machine keeps two copies when the old one leaves.",
+    edits: [
+      {
+        file: "src/fleet/cluster/capacity/fill-history.ts",
+        find: "wasFull: this.#full !== null",
+        replace: "wasFull: false",
+      },
+    ],
+    world: "similar-cache",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "cache-is-safe-down-to-one-copy",
+    what: "A node of a full cache is safe to stop although no machine can take its copies.",
+    edits: [
+      { file: "src/control/status/health/safe-to-stop.ts", find: "exposed.size > 0 &&", replace: "false &&" },
+      {
+        file: "src/control/status/health/safe-to-stop.ts",
+        find: " && !fit.missing.some(isHeld)",
+        replace: "",
+      },
+    ],
+    world: "similar-cache",
+    caughtBy: ["scenario"],
+  },
 ]);

@@ -461,6 +461,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "last-copies-drain": { patience: 1, scenario: "last-copies-drain", options: {} },
   "growing-fleet": { patience: 1, scenario: "growing-fleet", options: {} },
   "unequal-shards": { patience: 1, scenario: "unequal-shards", options: {} },
+  "similar-cache": { patience: 1, scenario: "similar-cache", options: {} },
+  "similar-store": { patience: 1, scenario: "similar-store", options: {} },
   "unequal-machines": { patience: 1, scenario: "unequal-machines", options: {} },
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },
   "eventual-clocks": { patience: 1, scenario: "eventual-clocks", options: {} },

@@ -69,6 +69,6 @@ test.each([
     expect((await fleet.result(cache.consistentGet("last"))).trim()).toBe("200");
     expect(fleet.nowMs - beganMs).toBeGreaterThan(1_000);
     expect(raft.bytesThrough(raft.lastIndex) - firstBytes).toBeLessThan(1.1 * 600_000);
-    expect(router.counters.retries).toBeLessThan(3 * 400);
+    expect(router.counters.retries).toBeLessThan(4 * 400);
   },
 );

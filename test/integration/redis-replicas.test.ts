@@ -295,6 +295,9 @@ it("a replica is closed where it would miss something, and writes go on", async 
     await client.flushall();
   });
   await closing(async (replica) => {
+    // The node keeps all changes for a replica until that has caught up.
+    await client.set("k", "first");
+    await replica.upTo("k");
     replica.socket.pause();
     for (let written = 0; written < 100; written++) await client.set("k", "x".repeat(2 ** 20));
     replica.socket.resume();

@@ -273,7 +273,7 @@ export class ChainWriter {
     this.#stream = this.#node.changes.open({
       from,
       pacesWriters: this.#spooled !== null,
-      isCopying: () => !this.#isFollowing,
+      isCopying: (isConsistent) => !isConsistent || !this.#isFollowing,
       takesLargeEntries: true,
       knownParts: this.#parts,
       heartbeatMs: HEARTBEAT_MS,

@@ -59,7 +59,7 @@ export class StreamIntake {
       slowsWriters,
       takesLargeEntries: options.takesLargeEntries,
       intervalMs: Math.min(READ_INTERVAL_MS.max, Math.max(READ_INTERVAL_MS.min, options.delayMs / 2)),
-      isCopying: () => !this.cuts.isConsistent || options.isCopying?.() === true,
+      isCopying: () => options.isCopying?.(this.cuts.isConsistent) ?? !this.cuts.isConsistent,
       wantsParts: () => this.partsBytes < options.bytesMax,
       onPart: (part) => this.#addPart(part),
       onEntries: () => {

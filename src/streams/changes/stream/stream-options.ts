@@ -14,8 +14,8 @@ export interface StreamOptions {
   readonly slowsWriters: boolean;
   /** Whether the first snapshots slow the writers if they would otherwise be abandoned. Default false. @see copy-budget.ts */
   readonly pacesWriters?: boolean;
-  /** Returns whether the consumer is still busy with its copy, although the stream is consistent. Nodes then keep all its changes. */
-  readonly isCopying?: () => boolean;
+  /** Returns whether the consumer is still busy with its copy, so that nodes keep all its changes. Default: while it is not consistent. */
+  readonly isCopying?: (isConsistent: boolean) => boolean;
   /** Whether an entry that exceeds the backlog is received in parts, in place of a gap. @see entry-parts.ts */
   readonly takesLargeEntries: boolean;
   /** The parts that the consumer has received up to the position `from`. They are not delivered again. */

@@ -7,8 +7,8 @@
  * The work never stops entirely: longer turns may hold more steps, and a rest is bounded.
  *
  * Urgent steps, which restore missing copies, rest only after turns that were long enough to delay requests. They take all the time of a node
- * that responds quickly, and about a tenth of a saturated one. Pressing steps never rest, because writers would otherwise have to wait
- * for them.
+ * that responds quickly, and about a tenth of a saturated one. Pressing steps never rest, and take up to half of a saturated node,
+ * because they race its writes.
  * @see docs/decisions/0022-background-throttling.md
  */
 import type { Clock } from "../ports/clock.ts";
@@ -28,18 +28,17 @@ const STEPS_PER_MS = 16;
 interface Pace {
   /** A turn earns a rest only for the time by which it exceeds this. */
   readonly freeTurnMs: number;
-  /** Steps may take this much of any turn. */
-  readonly budgetMsMin: number;
+  /** Returns how long steps may run at least, after a turn of `turnMs`. */
+  readonly budgetMsMin: (turnMs: number) => number;
   /** What steps may take in addition, as a share of the rest before them. */
   readonly shareOfRest: number;
 }
 
-const ORDINARY: Pace = Object.freeze({ freeTurnMs: 0, budgetMsMin: 0, shareOfRest: 0 });
-const URGENT: Pace = Object.freeze({ freeTurnMs: 1, budgetMsMin: 0.25, shareOfRest: SHARE_OF_TURN });
-
+const ORDINARY: Pace = Object.freeze({ freeTurnMs: 0, budgetMsMin: () => 0, shareOfRest: 0 });
+const URGENT: Pace = Object.freeze({ freeTurnMs: 1, budgetMsMin: () => 0.25, shareOfRest: SHARE_OF_TURN });
 const PRESSING: Pace = Object.freeze({
   freeTurnMs: Number.POSITIVE_INFINITY,
-  budgetMsMin: 4,
+  budgetMsMin: (turnMs: number) => Math.min(25, Math.max(4, turnMs / 2)),
   shareOfRest: 0,
 });
 
@@ -142,7 +141,10 @@ class StepQueue {
   #work(restedMs: number): void {
     if (this.#steps.size === 0) return;
     const { budgetMsMin, shareOfRest } = this.#pace;
-    const budgetMs = Math.max(budgetMsMin, this.#turnMs * SHARE_OF_TURN + restedMs * shareOfRest);
+    const budgetMs = Math.max(
+      budgetMsMin(this.#turnMs),
+      this.#turnMs * SHARE_OF_TURN + restedMs * shareOfRest,
+    );
     const beganAtMs = this.#clock.nowMs();
     this.#beganAtMs = beganAtMs;
     let steps = 0;

@@ -16,8 +16,10 @@ import type { PacedCopy } from "./write-pacer.ts";
 const ENTRY_HEAP_BYTES = 96;
 /** The share of the budget that may be written before the snapshot has made any progress. */
 const ADVANCE_SHARE = 1 / 4;
-/** The copy is sped up when less than this share of the budget is left as credit. */
-const PRESSING_SHARE = 3 / 16;
+/** Credit is low below this share of the budget. */
+const LOW_CREDIT_SHARE = 3 / 16;
+/** A snapshot is sped up while its backlog exceeds these shares of the budget and of the bytes that it has sent, together. */
+const PRESSING_BACKLOG = Object.freeze({ ofBudget: 1 / 64, ofSent: 1 / 16 });
 const CREDIT_PER_REPLAYED_BYTE = 1 / 2;
 /** A copy is abandoned at this multiple of its budget. Only writers that are no longer slowed get that far. */
 const OVERRUN_FACTOR = 3 / 2;
@@ -97,9 +99,16 @@ export class CatchUp implements PacedCopy {
     return leaderBytes < this.#start.budgetBytes ? 1 : Math.max(1, leaderBytes / (this.backlogBytes + 1));
   }
 
-  /** Whether writers will soon be slowed unless the copy speeds up. */
+  get isLowOnCredit(): boolean {
+    return this.creditBytes < LOW_CREDIT_SHARE * this.#start.budgetBytes;
+  }
+
+  /** Whether the snapshot should hurry. On a busy shard, each rest adds to the backlog and to the former values. */
   get isPressing(): boolean {
-    return this.creditBytes < PRESSING_SHARE * this.#start.budgetBytes;
+    const { ofBudget, ofSent } = PRESSING_BACKLOG;
+    return (
+      this.isLowOnCredit || this.backlogBytes > ofBudget * this.#start.budgetBytes + ofSent * this.sentBytes
+    );
   }
 
   get isOverrun(): boolean {

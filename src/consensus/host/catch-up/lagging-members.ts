@@ -142,7 +142,7 @@ export class LaggingMembers {
       raft.snapshotFinished(node, false, catchUp.position);
       return false;
     }
-    if (pacer.isSlowing && catchUp.isPressing) {
+    if (pacer.isSlowing && catchUp.isLowOnCredit) {
       if (!catchUp.hasSlowed) onEvent(node, "slowing");
       catchUp.hasSlowed = true;
       if (catchUp.phase !== "snapshot") this.#slowForMs.set(node, SLOW_MEMORY_MS);

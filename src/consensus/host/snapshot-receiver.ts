@@ -28,6 +28,8 @@ export interface SnapshotReceiverDeps {
   readonly background: Background;
   /** Returns the replica of `group`, after opening it if the sender may fill it. null refuses the snapshot. */
   readonly admit: (group: GroupId, leaderTerm: number) => RaftGroup<unknown> | null;
+  /** Called when a snapshot begins to arrive. */
+  readonly onArriving?: () => void;
   /** Whether the copy for `receiver` is urgent: a group with these voters lacks one, or memory is short. null: this node receives. */
   readonly isUrgent: (voters: readonly NodeId[], receiver: NodeId | null) => boolean;
 }
@@ -79,6 +81,7 @@ export class SnapshotReceiver {
       urgency: "ordinary",
       expiry: null,
     });
+    this.#deps.onArriving?.();
     return this.#sinkFor(header);
   }
 
@@ -101,6 +104,14 @@ export class SnapshotReceiver {
       this.#expireLater(arrival);
     }
     return backlog.state;
+  }
+
+  /** Returns the expected size of each snapshot that is being loaded. */
+  arriving(): ReadonlyMap<GroupId, number> {
+    const sizes = new Map<GroupId, number>();
+    for (const [group, { loading, expectedBytes }] of this.#arrivals)
+      if (loading !== null) sizes.set(group, expectedBytes);
+    return sizes;
   }
 
   close(): void {
@@ -219,10 +230,7 @@ export class SnapshotReceiver {
   }
 
   #arrivingBytes(): number {
-    let bytes = 0;
-    for (const { loading, expectedBytes } of this.#arrivals.values())
-      if (loading !== null) bytes += expectedBytes;
-    return bytes;
+    return [...this.arriving().values()].reduce((sum, bytes) => sum + bytes, 0);
   }
 
   #freeBufferBytes(): number {

@@ -54,6 +54,11 @@ export class SnapshotTransfer {
     parts.calls.handle(BACKLOG, (request) => this.#receiver.onBacklog(request));
   }
 
+  /** @see SnapshotReceiver.arriving */
+  arriving(): ReadonlyMap<GroupId, number> {
+    return this.#receiver.arriving();
+  }
+
   close(): void {
     this.#receiver.close();
   }

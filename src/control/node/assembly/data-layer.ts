@@ -19,6 +19,7 @@ import type { EventualMember } from "../../../keyspaces/eventual/owners.ts";
 import { Replica } from "../../../keyspaces/eventual/replica.ts";
 import { BlockedClientSweep } from "../../../requests/replica/blocked-client-sweep.ts";
 import { Capacity } from "../../../requests/replica/capacity/capacity.ts";
+import { expectedSizes } from "../../../requests/replica/capacity/expected-sizes.ts";
 import { splitRelief } from "../../../requests/replica/capacity/growth-pace.ts";
 import { OwnUsage } from "../../../requests/replica/capacity/own-usage.ts";
 import { workerShare } from "../../../requests/replica/capacity/worker-share.ts";
@@ -68,6 +69,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     relief: (replicas) => splitRelief(node.control.map, node.nodeId, replicas),
     limitScale: () => limitScaleOf(node.control.map?.shardCount ?? SHARDS_MAX),
     commands: SHARD_COMMANDS,
+    expectedSizes: () => expectedSizes(node.control.map, groups.groups(), transfers.arriving()),
     beside: eventual.replica,
     shards,
     calls,
@@ -87,8 +89,13 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
   shards.gate = capacity.gate;
   shards.reportsLocalReads = () => capacity.meter.isNeeded;
   shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);
-  groups.memory.usage = () => ({ heldBytes: capacity.held.bytes, limitBytes: capacity.shardLimit.bytes });
-  const transfers = new SnapshotTransfer({
+  groups.memory.usage = () => ({
+    heldBytes: capacity.counts
+      ? capacity.held.bytes
+      : [...groups.groups()].reduce((sum, { machine }) => sum + machine.sizeBytes, 0),
+    limitBytes: capacity.shardLimit.bytes,
+  });
+  const transfers: SnapshotTransfer = new SnapshotTransfer({
     clock,
     groups,
     bulk: node.bulk,
@@ -104,6 +111,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     },
     isUrgent: (voters, receiver) =>
       capacity.needsRelief || lacksCopy(node.control.map, voters, receiver ?? node.nodeId),
+    onArriving: () => tasks.wake(),
     onFailed: (group, peer, error) =>
       node.log("warn", `snapshot of group ${group} to ${peer} failed: ${String(error)}`),
     onPostponed: (group, peer, { message }) =>

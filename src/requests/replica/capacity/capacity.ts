@@ -29,6 +29,7 @@ import { ShardMachine } from "../shard-machine.ts";
 import type { ShardService } from "../shard-service.ts";
 import { CapacityLimits, type Holding } from "./capacity-limits.ts";
 import { KEYS_USED, MAKE_ROOM, type RoomRequest, type UsedKeys } from "./capacity-messages.ts";
+import { earlyTargets } from "./expected-sizes.ts";
 import { ExpiringKeys } from "./expiring-keys.ts";
 import { fairShare } from "./fair-share.ts";
 import { GrowthGate } from "./growth-gate.ts";
@@ -74,6 +75,8 @@ export interface CapacityDeps {
   limitScale?(): number;
   /** What lies in its memory beside the shards. */
   readonly beside: HeldBytes;
+  /** Returns the sizes of the replicas after the arriving snapshots. @see expected-sizes.ts */
+  readonly expectedSizes?: () => ReadonlyMap<ShardId, number>;
   readonly shards: ShardService;
   readonly calls: Rpc;
   readonly commands: ShardCommands;
@@ -274,7 +277,11 @@ export class Capacity {
       this.#keepLimit();
     }
     if (this.limits.idleTtlMs > 0) this.#idle.sweep(this.#node.groups());
-    const isShort = this.limits.isOver(this.held) || this.isFull || !this.#memory.takes(1);
+    const isShort =
+      this.limits.isOver(this.held) ||
+      this.#earlyTargets().length > 0 ||
+      this.isFull ||
+      !this.#memory.takes(1);
     if (isShort || this.gate.isPaced || this.#heldBack.size > 0 || this.limits.idleTtlMs > 0) return SOON;
     return this.#node.beside.bytes > 0 ? BESIDE_CHECK_MS : IDLE;
   }
@@ -323,9 +330,16 @@ export class Capacity {
     const over = this.limits.isOver(this.held);
     this.#tellCrossing(over || !this.#memory.takes(1));
     this.#warn();
-    if (over) this.#shrinkOwn();
-    this.#askOthers(over && this.#wasOver);
+    const willBeOver = this.#earlyTargets().length > 0;
+    if (over || willBeOver) this.#shrinkOwn();
+    this.#askOthers((over && this.#wasOver) || willBeOver);
     this.#wasOver = over;
+  }
+
+  /** A volatile policy cannot know which keys of a snapshot it may evict, and waits until that is installed. */
+  #earlyTargets(): readonly (readonly [ShardId, Holding])[] {
+    const sizes = this.#evicts && this.limits.volatile === null ? this.#node.expectedSizes?.() : undefined;
+    return sizes === undefined ? [] : earlyTargets(sizes, this.limits);
   }
 
   /** Replicas come and go without a word: count them all. */
@@ -468,6 +482,11 @@ export class Capacity {
         held[unit] > limit[unit] ? held[unit] - target[unit] : 0;
       if (this.limits.isOver(held))
         yield* this.#expiring.targets(held.all(), { bytes: excess("bytes"), entries: excess("entries") });
+      return;
+    }
+    const early = this.#earlyTargets();
+    if (early.length > 0 && held.entries <= limit.entries) {
+      yield* early;
       return;
     }
     // Tag records cannot be evicted, so the shards share what these leave of the limit.

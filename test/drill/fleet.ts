@@ -112,6 +112,14 @@ export class Fleet {
     });
   }
 
+  /** Waits until every machine holds a shard. The cluster seems settled between the end of a split and its first move. */
+  spread(): Promise<void> {
+    return this.#until(async () => {
+      const { size } = new Set((await this.status()).shards.flatMap(({ voters }) => voters));
+      if (size < this.machines.length) throw new Error(`only ${size} machines hold a shard`);
+    });
+  }
+
   /** Returns the bytes of snapshots that the machines have received since the last call. */
   async takeSnapshotBytes(): Promise<number> {
     let bytes = this.#snapshotBytes;

@@ -35,7 +35,10 @@ export const STEPS: Readonly<Record<string, readonly Step[]>> = {
   "pause-3": [fault("pause-3", (fleet) => fleet.pauseFollower(3))],
   "pause-30": [fault("pause-30", (fleet) => fleet.pauseFollower(30))],
   scale: [
-    planned("scale to 5", (fleet) => fleet.add(2)),
+    planned("scale to 5", async (fleet) => {
+      await fleet.add(2);
+      await fleet.spread();
+    }),
     planned("scale to 3", async (fleet, random) => {
       // The newest machine stays, so that data must move.
       for (const machine of random.shuffle(fleet.machines.slice(0, -1)).slice(0, 2))

@@ -38,7 +38,7 @@ export const busyCopy: Scenario = {
     world.workload.start();
     const leader = leaderOf(world);
     const { node } = world.bootNew(OPTIONS);
-    await world.until("the new replica gets its vote", LIMIT_MS, () => {
+    const tookMs = await world.until("the new replica gets its vote", LIMIT_MS, () => {
       const { raft, lagging } = replicaOf(leader);
       const isSending = lagging.catchUps.get(node.nodeId)?.phase === "snapshot";
       world.demand(
@@ -48,6 +48,7 @@ export const busyCopy: Scenario = {
       world.demand(node.bulk.counters.bytesReceived < 1.25 * DATA_BYTES, "one snapshot suffices");
       return raft.configuration.voters.includes(node.nodeId) ? null : "it is a learner";
     });
+    world.measure("copied after (ms)", tookMs);
     await writers.stop();
     await demandData(world, "every key is kept");
   },
@@ -68,7 +69,9 @@ export const hopelessCopy: Scenario = {
     world.demand(leader.node.groups.counters.catchUpsAbandoned > 0, "the backlog of the copy is bounded");
     await writers.stop();
     leader.node.bulk.bytesPerSecondMax = DATA_BYTES;
-    await world.whole("the copy is made once it can be", LIMIT_MS);
+    world.measure("copied after (ms)", await world.whole("the copy is made once it can be", LIMIT_MS));
+    world.workload.start();
+    await world.pass(1_000);
   },
 };
 
@@ -99,7 +102,7 @@ export const fullFollowerReturns: Scenario = {
     );
     // The last replica with data can then lead only with the vote of the emptied one.
     if (world.random.nextBelow(2) === 0) world.lose(leaderOf(world));
-    await untilLevel(world, follower);
+    world.measure("caught up after (ms)", await untilLevel(world, follower));
     world.workload.stop();
     if (world.fleet.lives.length < 3) world.bootNew(OPTIONS);
     await demandData(world, "every key is kept");

@@ -72,3 +72,28 @@ test.each([
     expect(router.counters.retries).toBeLessThan(4 * 400);
   },
 );
+
+test("a follower that was away for longer than the dead grace still catches up from the log", async () => {
+  const cluster = new VirtualCluster(1);
+  const host = { logBytesMax: 64 * 1_024, logBytesMin: 1_024 };
+  const start = (machine) => cluster.startDurable(machine, machine === 1 ? [] : [1], { shards: 1 }, { host });
+  for (const machine of [1, 2, 3]) await start(machine);
+  expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
+  await cluster.run(15_000);
+  const { node } = cluster.members.find((each) => each.node.shards.group(0).isLeader);
+  const write = async (count) => {
+    for (let key = 0; key < count; key++)
+      await cluster.settle(node.cache.put(`key:${key}`, "v".repeat(10_000)));
+  };
+  await write(200);
+  const away = cluster.members.find((each) => each.node !== node).node;
+  const others = cluster.members.map((each) => each.node.address).filter((each) => each !== away.address);
+  const receivedBytes = away.bulk.counters.bytesReceived;
+  for (const other of others) cluster.network.partition(away.address, other);
+  await cluster.run(40_000);
+  await write(40);
+  cluster.network.heal();
+  const { commit } = node.shards.group(0).raft;
+  expect(await cluster.until(() => away.shards.appliedIndex(0) >= commit, 60_000)).toBe(true);
+  expect(away.bulk.counters.bytesReceived - receivedBytes).toBeLessThan(100_000);
+});

@@ -48,7 +48,9 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npm run example/, "test/examples/examples.test.ts runs each"],
   [/^npm run (bench|drill|fuzz|sim:mutants)/, "takes minutes"],
   [/^npx vitest run /, "runs a part of this suite"],
-  [/^npm ci && npm/, "whoever runs this test has done it"],
+  [/^npm ci($| && npm)/, "whoever runs this test has done it"],
+  [/^npm pack$/, "test/packaging/installed.test.ts runs it"],
+  [/^npm install .*\.tgz$/, "needs a registry; test/packaging/installed.test.ts unpacks and uses the file"],
   [/^node --(cpu|perf-basic)-prof/, "runs until it is stopped, and only adds flags of Node.js"],
   [
     /^redis-server |^redis-cli .*--(rdb|replica)/,

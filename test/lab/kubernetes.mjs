@@ -90,8 +90,8 @@ async function oldRelease(password) {
   await step("Kubernetes: grow the volumes by the manual", async () => {
     const uids = async () => (await podsOf("shop")).map(({ metadata }) => metadata.uid);
     const before = await uids();
-    const manual = readFileSync(`${SOURCE}/docs/guides/deploying.md`, "utf8");
-    const [, procedure] = /### Growing the volumes\n[^#]*?```sh\n([^`]+)/.exec(manual);
+    const manual = readFileSync(`${SOURCE}/docs/guides/kubernetes.md`, "utf8");
+    const [, procedure] = /## Growing the volumes\n[^#]*?```sh\n([^`]+)/.exec(manual);
     await sh(`cd ${SOURCE}\n${procedure.replaceAll("crema", "shop")}`);
     await untilRolledOut("shop");
     const { items } = await get(`${CORE}/persistentvolumeclaims`);

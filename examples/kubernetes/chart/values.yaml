@@ -28,7 +28,7 @@ persistence:
   # and there is no backup. This cannot be changed after the installation.
   enabled: true
   # Allow three times max-memory plus 160 MiB, and min-free-disk on top. Helm alone cannot change the size later:
-  # see "Growing the volumes" in docs/guides/deploying.md.
+  # see "Growing the volumes" in docs/guides/kubernetes.md.
   size: 10Gi
   storageClass: ""
 
@@ -55,7 +55,7 @@ stop:
   # Without, it keeps running while its last copies are taken over. Kubernetes needs a limit for this wait, after which it kills the
   # pod. 0 stands for a week with persistence, and five minutes without.
   # A deleted pod that hangs, or whose machine does, takes all of this time. With Karpenter, keep the sum of both values well below the
-  # NodePool's terminationGracePeriod. See "Limits of a waiting stop" in docs/guides/deploying.md.
+  # NodePool's terminationGracePeriod. See "Limits of a waiting stop" in docs/guides/kubernetes.md.
   waitSeconds: 0
   # The time for handing over its work. Without persistence that includes its data, which takes about 15 seconds for each gigabyte.
   drainSeconds: 60

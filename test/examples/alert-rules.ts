@@ -1,4 +1,7 @@
-/** Generates examples/monitoring/alerts.yaml: one rule for each kind of problem, and those for what only a scraper can see. */
+/**
+ * Generates examples/monitoring/alerts.yaml and the manual's table of alerts: one rule for each kind of problem, and those for what only a
+ * scraper can see.
+ */
 import { PROBLEM_KINDS, type ProblemDefinition } from "../../src/servers/admin/problems.ts";
 
 const HEADER = `# Alerts for Prometheus, explained in docs/guides/monitoring.md under "Alerts". \`job\` is the name that prometheus.yaml gives to the nodes.
@@ -73,6 +76,28 @@ export function alertRules(): string {
     return { ...definition, expr: sign === undefined ? listed : `${sign} or on() ${listed}` };
   });
   return HEADER + [...ofProblems, ...SCRAPER_RULES].map(ruleText).join("\n");
+}
+
+/** Returns `page` with its table of alerts rewritten from the definitions. */
+export function withAlertTable(page: string): string {
+  const rows = [
+    "| alert | problem | meaning | what to do |\n|---|---|---|---|\n",
+    ...Object.entries(PROBLEM_KINDS).map(([kind, definition]) =>
+      tableRow(definition, `\`${kind}\`${definition.isNote ? " (note)" : ""}`),
+    ),
+    ...SCRAPER_RULES.map((rule) => tableRow(rule, "")),
+  ];
+  const table = /^\| alert \|.*\n(\|.*\n)+/m;
+  if (!table.test(page)) throw new Error("the page has no table of alerts");
+  return page.replace(table, () => rows.join(""));
+}
+
+/** Matches the commands, flags and routes in the plain text of a definition. */
+const CODE = /crema (config unset( [a-z-]+)?|[a-z]+( --[a-z-]+)?)|--[a-z-]+|\/readyz|CLIENT PAUSE/g;
+
+function tableRow({ alert, meaning, remedy }: ProblemDefinition, problem: string): string {
+  const explanation = `${meaning}. | ${remedy}`.replaceAll(CODE, "`$&`");
+  return `| \`${alert}\` | ${problem} | ${explanation} |\n`;
 }
 
 function ruleText({ alert, expr, alertAfter, severity, meaning, remedy }: Rule): string {

@@ -18,7 +18,7 @@ import { DOCUMENTS } from "../docs/markdown.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { lacksPrograms } from "../support/requirements.ts";
 import { newKey } from "../support/secret-file.ts";
-import { alertRules } from "./alert-rules.ts";
+import { alertRules, withAlertTable } from "./alert-rules.ts";
 import { settingsOf } from "./example-settings.ts";
 import { readYaml } from "./read-yaml.ts";
 
@@ -148,6 +148,11 @@ describe("the alerts", () => {
     expect(explained.flatMap(([, , kind = ""]) => kind.trim() || [])).toEqual(
       Object.entries(PROBLEM_KINDS).map(([kind, { isNote }]) => `\`${kind}\`${isNote ? " (note)" : ""}`),
     );
+  });
+
+  it("have their meaning and remedy in the manual", async () => {
+    const file = "docs/guides/monitoring.md";
+    await expect(withAlertTable(readSource(file))).toMatchFileSnapshot(ROOT + file);
   });
 
   it("fire when they should on the figures of a real fleet", ({ skip }) => {

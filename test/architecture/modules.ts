@@ -279,6 +279,7 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/requests/cursor/legacy/read-heads.ts": "src/requests/cursor/progress-checks.ts",
   "src/fleet/cluster/legacy/unsplit-map.ts": "src/fleet/cluster/client-map.ts",
   "src/keyspaces/eventual/legacy/lacking-records.ts": "src/keyspaces/eventual/answering.ts",
+  "src/keyspaces/eventual/legacy/optimistic-writes.ts": "src/keyspaces/eventual/answering.ts",
   "src/keyspaces/eventual/legacy/settling-records.ts": "src/keyspaces/eventual/hand-off.ts",
   "src/keyspaces/eventual/legacy/unconfirmed-offers.ts": "src/keyspaces/eventual/delivery.ts",
   "src/keyspaces/eventual/legacy/undated-tombstones.ts": "src/keyspaces/eventual/replica.ts",

@@ -29,6 +29,8 @@ const USAGE = `npm run bench -- release [options]
 const RAMP_UP_SECONDS = 0.2;
 /** Checkpoints and compactions come every few seconds. The median of shorter measurements would include them by chance. */
 const DURABLE_LENGTH_FACTOR = 5;
+/** Rows without a floor against one release. Release 0.7.0 saved a round trip in a way that could undo deletes. */
+const EXEMPT_AGAINST: Readonly<Record<string, string>> = { "eventual put(), quorum": "0.7.0" };
 const RELEASES = Object.keys(JSON.parse(readFileSync("test/upgrade/releases.json", "utf8")));
 
 const given = understood(readArguments, USAGE);
@@ -49,12 +51,9 @@ for (const [name, side] of given.rows) {
   console.error(name);
   try {
     const { oursUs, otherUs, ratio, isSlower } = await compare(side);
-    lines.push([
-      name,
-      ...[oursUs, otherUs, ratio].map((each) => each.toFixed(2)),
-      isSlower ? "SLOWER" : "ok",
-    ]);
-    if (isSlower) process.exitCode = 1;
+    const verdict = EXEMPT_AGAINST[name] === given.against ? "exempt" : isSlower ? "SLOWER" : "ok";
+    lines.push([name, ...[oursUs, otherUs, ratio].map((each) => each.toFixed(2)), verdict]);
+    if (verdict === "SLOWER") process.exitCode = 1;
   } catch (error) {
     console.error(error);
     lines.push([name, "", "", "", "FAILED"]);

@@ -210,7 +210,7 @@ export const SINCE = Object.freeze({
   machineNames: 7,
   /** The cluster setting `preset`, which older members would not obey. */
   presets: 7,
-  /** Eventual keyspaces: writes without an inquiry, whose confirmations report later values. */
+  /** Eventual keyspaces: writes without an inquiry, whose confirmations report later values. Only release 0.7.0 sends them. */
   optimisticWrites: 7,
   /** The parts of large entries in the segments of automatic backups, which older members would take for damage. */
   backupParts: 7,
@@ -226,6 +226,8 @@ export const SINCE = Object.freeze({
   snapshotBacklogs: 8,
   /** The failure `paced` of a forwarded write. Used per connection. */
   pacedWrites: 8,
+  /** Eventual keyspaces: the member's clock in the responses of a watch. Used per connection. */
+  keyspaceWatchTimes: 8,
   /** The shard mode and its limits among the settings of automatic backups, and the cluster setting `backups-expected`. */
   lastingChoices: 8,
 });

@@ -6,10 +6,10 @@ import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { branchOf, recordDigest } from "../crdt/range-digests.ts";
-import type { Stamp } from "../crdt/stamp.ts";
 import type { Collection } from "./collection.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { answerLacking } from "./legacy/lacking-records.ts";
+import { answerOptimisticWrite } from "./legacy/optimistic-writes.ts";
 import { ASK_TAKE } from "./offers.ts";
 import {
   ASK_BRANCHES,
@@ -63,16 +63,7 @@ export function serveReplica(
   });
 
   exchanges.handle(ASK_KEEP, (records) => receiving.confirm(receiving.hear(records), true));
-  exchanges.handle(ASK_WRITE, ({ id: reportOn, records }) => {
-    const collection = replica.collection(reportOn);
-    const conflicts = new Map<string, Stamp>();
-    const ids = receiving.hear(records, ({ id, key }) => {
-      const held = id === collection.id ? collection.map.get(key) : undefined;
-      if (held !== undefined) conflicts.set(key, held.stamp);
-    });
-    const { clockMs, horizonMs, latest } = timesOf(collection);
-    return receiving.confirm(ids, { clockMs, horizonMs, latest, writer: replica.clock.writer, conflicts });
-  });
+  exchanges.handle(ASK_WRITE, (request) => answerOptimisticWrite(receiving, replica, request, timesOf));
   exchanges.handle(ASK_TAKE, (offer) => receiving.take(offer));
   exchanges.handle(ASK_LACKING, ([id, [branch, digests]]) =>
     answerLacking(receiving, replica.collection(id), branch, digests),

@@ -17,12 +17,6 @@ export class CallQueue {
     return this.#keyspaces.size === 0 ? null : Promise.all([...this.#keyspaces.values()].flatMap(allOf));
   }
 
-  /** Whether a call on `group` would have to wait for an earlier one. */
-  isBusy(keyspace: string, group: string): boolean {
-    const waiting = this.#keyspaces.get(keyspace);
-    return waiting !== undefined && (waiting.whole !== null || waiting.groups.has(group));
-  }
-
   /**
    * Runs `call` after `ready`, which must not reject, and after the earlier calls on `groups` of `keyspace`. `groups` null stands for the
    * whole keyspace. `call` gets the value of `ready`, or null without one.

@@ -17,7 +17,6 @@ import { Farewell, type FarewellTerms } from "./farewell.ts";
 import { gather } from "./gathering.ts";
 import { needsOf } from "./needs.ts";
 import { Neighbourhood } from "./neighbourhood.ts";
-import { OptimisticWrites } from "./optimistic-writes.ts";
 import type { Place } from "./owners.ts";
 import { type Page, Pages } from "./pages.ts";
 import { ASK_READ, type Survey } from "./questions.ts";
@@ -49,7 +48,6 @@ export class Eventual {
   readonly #receiving: Receiving;
   readonly #farewell: Farewell;
   readonly #inquiries: StampInquiries;
-  readonly #optimistic: OptimisticWrites;
   readonly #queue = new CallQueue();
   readonly #reading = new Set<Quota>();
   readonly #surveyedBackAtMs = new Map<NodeId, number>();
@@ -81,10 +79,7 @@ export class Eventual {
       past: this.#past,
     };
     this.#inquiries = new StampInquiries(parts);
-    this.#spreading = new Spreading(node, this.#exchanges, this.#inquiries);
-    this.#optimistic = new OptimisticWrites(parts, this.#inquiries, (written, demand) =>
-      this.#replicate(written, written.key, demand, false),
-    );
+    this.#spreading = new Spreading(node, this.#exchanges);
     this.#repair = new Repair(parts, (peer, survey) => this.#inquiries.surveyed(peer, survey));
     this.#pages = new Pages(parts);
     this.#farewell = new Farewell(parts);
@@ -125,7 +120,7 @@ export class Eventual {
     groups: readonly string[] | null,
     call: () => Promise<Result>,
   ): Promise<Result> {
-    return this.#enqueue(this.replica.collection(id), groups, null, call);
+    return this.#queue.run(this.replica.collection(id).name, groups, null, call);
   }
 
   /** Like {@link Eventual.inOrder}, for a call that stamps records. It first asks their holders, where that is necessary. */
@@ -137,7 +132,7 @@ export class Eventual {
   ): Promise<Result> {
     const collection = this.replica.collection(id);
     const inquiry = this.#inquiries.begin(collection, groups, demand);
-    return this.#enqueue(collection, groups, inquiry, (findings) => call(findings ?? NO_FINDINGS));
+    return this.#queue.run(collection.name, groups, inquiry, (findings) => call(findings ?? NO_FINDINGS));
   }
 
   /**
@@ -158,30 +153,13 @@ export class Eventual {
     const latest = asked.map((each) => this.#inquiries.latestOf(each, everywhere, demand));
     const ready =
       settings === null && latest.length === 0 ? null : Promise.all([settings, Promise.all(latest)]);
-    return this.#enqueue(this.replica.collection(KINDS.values + keyspace), null, ready, (found) => {
+    return this.#queue.run(keyspace, null, ready, (found) => {
       const times = [...(found?.[1] ?? []), ...collections.map((each) => each.latest)];
       return call(found?.[0]?.above(keyspace) ?? null, Math.max(0, ...times.map(({ ms }) => ms)));
     });
   }
 
-  /** Whether the value of `key` can be written now, without an inquiry. Needs `SINCE.optimisticWrites`. @see OptimisticWrites */
-  allowsOptimisticWrite(id: string, key: string, { consistency }: Demand): boolean {
-    if (consistency === "none") return false;
-    const collection = this.replica.collection(id);
-    if (this.#optimistic.isPending(collection, key) || this.#queue.isBusy(collection.name, key)) return false;
-    const owners = this.#neighbourhood.refresh(collection);
-    const place = owners.at(owners.isUniform ? 0 : branchOf(key));
-    // The first write of a turn checks the clocks for the others.
-    return (
-      this.#spreading.hasUnsent(collection, place, consistency) ||
-      this.#inquiries.allowsOptimisticWrite(collection, place, consistency)
-    );
-  }
-
-  /**
-   * Stamps and applies a write at once. `findings` come from {@link Eventual.afterInquiry}, or are null if
-   * {@link Eventual.allowsOptimisticWrite} is true. @see Replica.write
-   */
+  /** Stamps and applies a write at once. `findings` come from {@link Eventual.afterInquiry}. @see Replica.write */
   write(
     id: string,
     key: string,
@@ -189,7 +167,7 @@ export class Eventual {
     expiresMs: number,
     group: string,
     demand: Demand,
-    findings: Findings | null = NO_FINDINGS,
+    findings = NO_FINDINGS,
   ): Promise<void> {
     const written = this.replica.write(
       id,
@@ -197,9 +175,8 @@ export class Eventual {
       value,
       expiresMs,
       this.#node.clock.wallMs(),
-      findings?.above(group),
+      findings.above(group),
     );
-    if (findings === null) return this.spread(written, group, demand, true);
     const { waitedMs, isComplete } = findings;
     const left = waitedMs < 1 ? demand : remainingDemand(demand, waitedMs);
     const confirmed = this.spread(written, group, left);
@@ -222,23 +199,15 @@ export class Eventual {
    * Tells the others of what was written here, in `group`. Rejects with {@link TooFewAnswersError} if fewer have it in time than demanded: the write
    * stays, and spreads all the same.
    */
-  spread(written: KeyedRecord, group: string, demand: Demand, isOptimistic = false): Promise<void> {
+  spread(written: KeyedRecord, group: string, demand: Demand): Promise<void> {
     this.#writes++;
-    return this.#replicate(written, group, demand, isOptimistic);
-  }
-
-  #replicate(written: KeyedRecord, group: string, demand: Demand, isOptimistic: boolean): Promise<void> {
     const collection = this.replica.collection(written.id);
     const place = this.placeOf(collection, group);
     this.#repair.start();
     if (!place.isOwn) this.#repair.misplaced();
     const needsDisk = demand.consistency !== "none" && collection.settings.storage === "disk";
     const settings = needsDisk ? this.replica.settingsOf(written.id) : null;
-    const sent = this.#spreading.tell(place, written, demand, settings, isOptimistic ? collection : null);
-    const confirmed =
-      isOptimistic && sent !== null
-        ? this.#optimistic.confirm(collection, place, written, sent)
-        : sent?.confirmed;
+    const confirmed = this.#spreading.tell(place, written, demand, settings);
     const stored = this.replica.keeping?.stored(written.id) ?? null;
     if (stored !== null) return Promise.all([stored, confirmed]).then(() => undefined);
     return confirmed ?? this.#pace();
@@ -249,7 +218,7 @@ export class Eventual {
     const place = this.placeOf(this.replica.collection(written.id), group);
     if (place.others.length === this.#neighbourhood.others.length) return;
     const everywhere = this.#neighbourhood.ownersOf(DEFAULT_SETTINGS).at(0);
-    this.#spreading.tell(everywhere, written, { consistency: "none", timeoutMs: 1 });
+    void this.#spreading.tell(everywhere, written, { consistency: "none", timeoutMs: 1 });
   }
 
   /** Whether a read of `group` that waits for nobody needs nobody. */
@@ -258,10 +227,15 @@ export class Eventual {
   }
 
   /**
-   * The records of `group` by key, as the newest that this node and those asked have, without what is deleted or has ended. Where this node should not hold them, one other is asked at
+   * The records of `group` by key, as the newest that this node and those asked have, without what is deleted or has ended unless `withDeleted` is set. Where this node should not hold them, one other is asked at
    * least. Rejects with {@link TooFewAnswersError}.
    */
-  async read(id: string, group: string, demand: Demand): Promise<ReadonlyMap<string, LwwRecord>> {
+  async read(
+    id: string,
+    group: string,
+    demand: Demand,
+    withDeleted = false,
+  ): Promise<ReadonlyMap<string, LwwRecord>> {
     const collection = this.replica.collection(id);
     const place = this.placeOf(collection, group);
     const found = new Map<string, LwwRecord>();
@@ -271,7 +245,7 @@ export class Eventual {
     }
     const demanded = needsOf(demand.consistency, place);
     const needs = demanded.length === 0 && !place.isOwn ? [{ count: 1, zone: null }] : demanded;
-    if (needs.length === 0) return this.#living(collection, found);
+    if (needs.length === 0) return withDeleted ? found : this.#living(collection, found);
     const quota = new Quota(place, needs);
     this.#reading.add(quota);
     const { clock } = this.#node;
@@ -287,7 +261,7 @@ export class Eventual {
     });
     this.#reading.delete(quota);
     if (!isEnough) throw new TooFewAnswersError("the value may be stale", quota.answered, quota.needed, true);
-    return this.#living(collection, found);
+    return withDeleted ? found : this.#living(collection, found);
   }
 
   /** @see Pages.read */
@@ -350,22 +324,6 @@ export class Eventual {
     this.#spreading.close();
     this.#exchanges.close();
     for (const quota of this.#reading) quota.end();
-  }
-
-  /** Queues `call` behind the earlier calls on `groups`, including optimistic writes whose stamps may still change. */
-  #enqueue<Ready, Result>(
-    collection: Collection,
-    groups: readonly string[] | null,
-    ready: Promise<Ready> | null,
-    call: (ready: Ready | null) => Promise<Result>,
-  ): Promise<Result> {
-    const final = this.#optimistic.whenFinal(collection, groups);
-    return this.#queue.run<Ready | null, Result>(
-      collection.name,
-      groups,
-      final?.then(() => ready) ?? ready,
-      call,
-    );
   }
 
   #living(collection: Collection, found: Map<string, LwwRecord>): ReadonlyMap<string, LwwRecord> {

@@ -117,18 +117,11 @@ export const ASK_STAMPS = defineRequest(
   { write: writeHeldStamps, read: (reader, [, groups]) => readHeldStamps(reader, groups.length) },
   SINCE.stampInquiries,
 );
-/** Stores records as {@link ASK_KEEP} does, and returns a {@link WriteReport} for the collection. */
+/** Stores records as {@link ASK_KEEP} does, and returns a {@link WriteReport} for the collection. Only release 0.7.0 sends it. */
 export const ASK_WRITE = defineRequest(
   11,
-  // This format is spelled out, to spare each write the indirect calls of `pair`.
-  {
-    write(writer, { id, records }: { readonly id: string; readonly records: Uint8Array }) {
-      writer.latin1(id);
-      writer.raw(records);
-    },
-    read: (reader) => ({ id: reader.latin1(ID_BYTES_MAX), records: reader }),
-  },
-  { write: writeReport, read: readReport },
+  pair(ID, RECORDS),
+  { write: writeReport, read: (reader) => reader.fail("unrequested write report") },
   SINCE.optimisticWrites,
 );
 
@@ -344,15 +337,6 @@ function writeReport(writer: ByteWriter, report: WriteReport): void {
     writer.latin1(key);
     writeStamp(writer, stamp);
   }
-}
-
-function readReport(reader: ByteReader): WriteReport {
-  const { clockMs, horizonMs, latest } = readReplicaTimes(reader);
-  const writer = reader.bootNonce();
-  const conflicts = new Map<string, Stamp>();
-  for (let left = reader.count(12); left > 0; left--)
-    conflicts.set(reader.latin1(RECORD_KEY_BYTES_MAX), readStamp(reader));
-  return { clockMs, horizonMs, latest, writer, conflicts };
 }
 
 function writeReplicaTimes(writer: ByteWriter, { clockMs, horizonMs, latest }: ReplicaTimes): void {

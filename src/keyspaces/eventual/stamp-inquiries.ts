@@ -1,7 +1,7 @@
 /**
  * Finds out which timestamps a write must exceed. The later stamp wins, so a write would be lost if a replica already held a value from
  * a clock that is ahead. Unless this node is sure to know that value, it asks the holders of the key before it stamps the write.
- * Most writes that wait for confirmations learn the same from those, and need no inquiry: see `OptimisticWrites`.
+ * The stamp never changes afterwards, because a second stamp could undo the write of a program that has seen the first.
  *
  * A holder that does not respond must not block writes. The write is then stamped above everything that the holder can have, as far as
  * this node knows the other clocks. This is the exception, because such stamps also extend the keyspace's TTL.
@@ -17,7 +17,7 @@ import { type Consistency, type Demand, TooFewAnswersError } from "./consistency
 import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
-import { ASK_STAMPS, type HeldStamps, type ReplicaTimes, type Survey } from "./questions.ts";
+import { ASK_STAMPS, type HeldStamps, type Survey } from "./questions.ts";
 import { Quota } from "./quota.ts";
 import type { RepairParts } from "./repair-parts.ts";
 
@@ -140,34 +140,6 @@ export class StampInquiries {
     for (const [id, time] of latest) this.#parts.replica.collection(id).noteStamp(time);
   }
 
-  /** Learns the clock and the latest stamp of `peer` from a response. */
-  reported(peer: NodeId, collection: Collection, { clockMs, latest }: ReplicaTimes): void {
-    this.#heard(peer, clockMs);
-    collection.noteStamp(latest);
-  }
-
-  /** Records that `peer` has not responded in time. */
-  markSilent(peer: NodeId): void {
-    this.#silent.add(peer);
-  }
-
-  /** Whether another member's clock, or a stamp in `collection`, is known to be ahead of this node's clock. */
-  knowsFastClock(collection: Collection): boolean {
-    const { replica, node } = this.#parts;
-    const limitMs = replica.clock.read(node.clock.wallMs()) + TOLERANCE_MS;
-    return collection.latest.ms > limitMs || this.#fastestClockMs() > limitMs;
-  }
-
-  /** Whether the confirmations of a write can replace its inquiry: it waits for some, they are likely to come, and the clocks agree. */
-  allowsOptimisticWrite(collection: Collection, place: Place, consistency: Consistency): boolean {
-    const needs = needsOf(consistency, place);
-    if (needs.length === 0 || !this.#isIntroduced(place) || this.knowsFastClock(collection)) return false;
-    if (this.#silent.size === 0) return true;
-    return new Quota(place, needs).isMetBy(
-      place.living.map(({ id }) => id).filter((id) => !this.#silent.has(id)),
-    );
-  }
-
   /** Starts inquiries for those `groups` that need one. Returns null if a write can be stamped at once. The promise never rejects. */
   begin(collection: Collection, groups: readonly string[], demand: Demand): Promise<Findings> | null {
     const owners = this.#parts.neighbourhood.refresh(collection);
@@ -218,6 +190,13 @@ export class StampInquiries {
     if (collection.latest.ms <= limitMs) return this.#fastestClockMs() > limitMs;
     if ((collection.map.get(group)?.stamp.ms ?? 0) > limitMs) return true;
     return this.#ceiling(collection, collection.isWhole(branchOf(group))) !== null;
+  }
+
+  /** Whether another member's clock, or a stamp in `collection`, is known to be ahead of this node's clock. */
+  #knowsFastClock(collection: Collection): boolean {
+    const { replica, node } = this.#parts;
+    const limitMs = replica.clock.read(node.clock.wallMs()) + TOLERANCE_MS;
+    return collection.latest.ms > limitMs || this.#fastestClockMs() > limitMs;
   }
 
   #isIntroduced(place: Place): boolean {
@@ -336,7 +315,8 @@ export class StampInquiries {
       this.#silent.add(peer);
       return;
     }
-    this.reported(peer, collection, held);
+    this.#heard(peer, held.clockMs);
+    collection.noteStamp(held.latest);
     inquiry.responded.push(peer);
     inquiry.take(held);
   }
@@ -348,7 +328,7 @@ export class StampInquiries {
   #hasEnough(inquiry: Inquiry): boolean {
     if (inquiry.reports === 0 || !inquiry.isMetBy(inquiry.responded)) return false;
     if (inquiry.isRecheck) return true;
-    return this.#isIntroduced(inquiry.place) && !this.knowsFastClock(inquiry.collection);
+    return this.#isIntroduced(inquiry.place) && !this.#knowsFastClock(inquiry.collection);
   }
 
   #findingsOf(inquiry: Inquiry, waitedMs: number): Findings {
@@ -378,7 +358,7 @@ export function lateReportError(place: Place, consistency: Consistency): TooFewA
 }
 
 /** Returns how long a write may wait for the stamps of its holders, in milliseconds. */
-export function waitOf({ timeoutMs }: Demand): number {
+function waitOf({ timeoutMs }: Demand): number {
   return Math.min(WAIT_MS_MAX, timeoutMs / 3);
 }
 

@@ -32,7 +32,7 @@ export const KEYSPACES = defineCall("keyspaces", {
 export const WATCH_KEYSPACE = defineCall("watch-keyspace", {
   since: SINCE.eventual,
   request: wire.row({ stream: wire.nullable(wire.number), keyspace: wire.string, prefix: wire.string }),
-  response: wire.unchecked<StreamItems>(),
+  response: wire.unchecked<WatchAnswer>(),
   isForClients: true,
 });
 
@@ -96,6 +96,12 @@ export interface KeyspaceAnswer {
   readonly time?: Stamp;
 }
 
+/** The next changes of a watch. */
+export type WatchAnswer = StreamItems & {
+  /** The member's hybrid clock after these changes. Present if both ends speak `SINCE.keyspaceWatchTimes`. */
+  readonly time?: Stamp;
+};
+
 /** A text of so many bytes can be sent, whatever is in it. */
 const FITS_BYTES = STRUCTURED_VALUE_BYTES_MAX / 4;
 /** A watch that hears nothing answers after so long, so that its client knows that it lives. */
@@ -105,11 +111,14 @@ const WATCH_WAIT_MS = 2_000;
 export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
   const api = new LocalKeyspaces(() => node);
   const streams = new ServedStreams(node.clock);
-  calls.handle(WATCH_KEYSPACE, ({ stream, keyspace, prefix }, from) => {
+  const now = (): Stamp => node.eventual.replica.clock.next(node.clock.wallMs(), null);
+  calls.handle(WATCH_KEYSPACE, async ({ stream, keyspace, prefix }, from, _timeoutMs, speaks) => {
     // The rights of a user are checked against the keyspace and prefix of each call.
     const owner = JSON.stringify([from.node, from.boot, keyspace, prefix]);
-    if (stream !== null) return streams.next(stream, WATCH_WAIT_MS, owner);
-    return streams.begin(api.watch(keyspace, prefix, null), WATCH_WAIT_MS, owner);
+    const items = await (stream === null
+      ? streams.begin(api.watch(keyspace, prefix, null), WATCH_WAIT_MS, owner)
+      : streams.next(stream, WATCH_WAIT_MS, owner));
+    return speaks < SINCE.keyspaceWatchTimes ? items : { ...items, time: now() };
   });
   calls.handle(KEYSPACES, async ([method, ...given], _from, timeoutMs, speaks) => {
     if (speaks < SINCE.eventualConfirmations) {
@@ -117,7 +126,7 @@ export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
       return await answerOf(api, method, given);
     }
     const answer = await answerOf(api, method, given);
-    return { ...answer, time: node.eventual.replica.clock.next(node.clock.wallMs(), null) };
+    return { ...answer, time: now() };
   });
 }
 

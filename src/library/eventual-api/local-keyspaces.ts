@@ -55,7 +55,7 @@ export class LocalKeyspaces implements KeyspaceApi {
     try {
       const source = this.#openForWrite();
       const id = this.#valuesOf(keyspace);
-      return stampingValue(source, id, key, wait, (demand, findings) => {
+      return stamping(source, id, [key], wait, (demand, findings) => {
         checkRoom(source, id, key, value);
         const expiresMs = ttlMs === 0 ? 0 : expiryOf(ttlMs, source.clock.wallMs());
         return source.eventual.write(id, key, value, expiresMs, key, demand, findings);
@@ -77,7 +77,7 @@ export class LocalKeyspaces implements KeyspaceApi {
   async delete(keyspace: string, key: string, wait: Wait): Promise<boolean> {
     const source = this.#openForWrite();
     const id = this.#valuesOf(keyspace);
-    return await stampingValue(source, id, key, wait, async (demand, findings) => {
+    return await stamping(source, id, [key], wait, async (demand, findings) => {
       const existed = exists(source, id, key, demand);
       await source.eventual.write(id, key, null, 0, key, demand, findings);
       return await existed;
@@ -307,20 +307,6 @@ function stamping<Result>(
     checkOpen(source);
     return write(demand, findings);
   });
-}
-
-/** Like {@link stamping}, for the value of one key. An optimistic write runs at once, and gets no findings. */
-function stampingValue<Result>(
-  source: EventualSource,
-  id: string,
-  key: string,
-  wait: Wait,
-  write: (demand: Demand, findings: Findings | null) => Promise<Result>,
-): Promise<Result> {
-  const demand = demandOf(source, id, wait);
-  if (source.version.allows(SINCE.optimisticWrites) && source.eventual.allowsOptimisticWrite(id, key, demand))
-    return write(demand, null);
-  return stamping(source, id, [key], demand, write);
 }
 
 /** Like {@link stamping}, for new settings. `given` null plans a drop. */

@@ -42,6 +42,11 @@ export class MemberCalls {
     return this.#seen;
   }
 
+  /** Records the time in a response, so that later writes exceed it on any member. */
+  observe(time: Stamp | undefined): void {
+    if (time !== undefined && (this.#seen === null || compareStamps(time, this.#seen) > 0)) this.#seen = time;
+  }
+
   /** Asks `members` one after the other. The error is ambiguous if any attempt may have changed something. */
   async ask(method: Method, given: readonly unknown[], members = this.#members()): Promise<unknown> {
     const { effect, needs } = METHODS[method];
@@ -91,7 +96,7 @@ export class MemberCalls {
       });
     this.#preferred = member;
     const { value, shortfall, time } = answer;
-    if (time !== undefined && (this.#seen === null || compareStamps(time, this.#seen) > 0)) this.#seen = time;
+    this.observe(time);
     if (shortfall === undefined) return value;
     const answered = shortfall.answered.map((id) => nodeId(id));
     // A member may have counted before it reports a failed read.

@@ -4,9 +4,8 @@
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { KINDS } from "../../keyspaces/eventual/collection.ts";
-import type { StreamItems } from "../../library/services/served-streams.ts";
 import type { KeyspaceApi, Wait } from "./keyspace-api.ts";
-import { type Method, WATCH_KEYSPACE } from "./keyspace-calls.ts";
+import { type Method, WATCH_KEYSPACE, type WatchAnswer } from "./keyspace-calls.ts";
 import type { BinaryChange } from "./keyspace-watch.ts";
 import { retryUnprepared } from "./legacy/unprepared-keyspace-writes.ts";
 import { MemberCalls, type RemoteKeyspaceDeps } from "./member-calls.ts";
@@ -71,7 +70,7 @@ export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
   };
 
   return {
-    watch: (keyspace, prefix, signal) => watchFrom(parts, keyspace, prefix, signal),
+    watch: (keyspace, prefix, signal) => watchFrom(parts, members, keyspace, prefix, signal),
     get: (keyspace, key, wait) => follow("get", keyspace, key, wait),
     count: (keyspace, counter, wait) => follow("count", keyspace, counter, wait),
     members: (keyspace, set, wait) => follow("members", keyspace, set, wait),
@@ -129,6 +128,7 @@ function orderKey([keyspace, key]: Given): string {
 /** Watches through the first member. The watch ends with that connection, because changes during a reconnection would be missed. */
 async function* watchFrom(
   { calls, members }: RemoteKeyspaceDeps,
+  memberCalls: MemberCalls,
   keyspace: string,
   prefix: string,
   signal: AbortSignalLike | null,
@@ -139,13 +139,14 @@ async function* watchFrom(
   let stream: number | null = null;
   while (signal?.aborted !== true) {
     const options = { timeoutMs: WATCH_TIMEOUT_MS };
-    const answer: StreamItems = await calls.call(
+    const answer: WatchAnswer = await calls.call(
       member,
       WATCH_KEYSPACE,
       { stream, keyspace, prefix },
       options,
     );
-    const items = answer as StreamItems & { readonly values: readonly BinaryChange[] };
+    memberCalls.observe(answer.time);
+    const items = answer as WatchAnswer & { readonly values: readonly BinaryChange[] };
     for (const change of items.values) yield change;
     if (items.isOver) return;
     stream = items.stream;

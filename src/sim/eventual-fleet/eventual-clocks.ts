@@ -2,6 +2,9 @@
  * In this scenario, one wall clock after another jumps, and its member writes eventual keyspaces that lie on some or all of five
  * members. Members and a client then replace or delete those keys, or drop the keyspace, at every consistency level. The writes
  * of a key never overlap, so the checker `eventual-order` requires that the last confirmed one stays, whatever the clocks say.
+ *
+ * Before that, members and the client replace or delete values as soon as they read or watch them, while the put may still wait for its
+ * confirmations. The checker `eventual-reactions` requires that the value does not return.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Consistency } from "../../keyspaces/eventual/consistency.ts";
@@ -22,12 +25,20 @@ const KEYS = 30;
 const REPLICAS = [1, 2, 3, 3, 3, "all"] as const;
 /** The clock errors lie both below and above the largest difference that a hybrid clock adopts from a peer. */
 const SKEWS_MS = [120_000, 120_000, -120_000, 20_000, 3_600_000];
-/** This error is too small to count as a fast clock, so only the confirmations of a write reveal a later value. */
+/** This error is too small to count as a fast clock, so only the inquiry of a write reveals a later value. */
 const SMALL_SKEW_MS = 90;
 const LEVELS: readonly Consistency[] = ["none", "none", "none", "one", "quorum", "each-quorum", "all"];
 /** What happens between the first and the second write of the keys. */
 const TWISTS = ["nothing", "clock corrected", "writer cut off", "keys move", "drop"] as const;
-type Twist = (typeof TWISTS)[number] | "small error";
+type Twist = (typeof TWISTS)[number] | "small error" | `reactions on ${number | "all"}`;
+/** The invariant of each checker. */
+const RULES = {
+  "eventual-order": "a confirmed write is not beaten by a value that its replicas already held",
+  "eventual-reactions": "a confirmed write is not undone by a value that its author had read or watched",
+} as const;
+/** The largest extra delay of a member's messages, which lets a reaction overtake the confirmations of a put. */
+const SLOW_MS_MAX = 40;
+const READ_PAUSE_MS = 5;
 const CALL_LIMIT_MS = 30_000;
 const WHOLE_LIMIT_MS = 120_000;
 
@@ -41,7 +52,9 @@ export const eventualClocks: Scenario = {
     await world.found(NODES, () => ({ deadGraceMs: 600_000 }));
     const client = clientProgram(world.fleet, world.livingSeeds()).source;
     await finish(world, client.connect(CALL_LIMIT_MS));
-    // This round comes first, because a hybrid clock stays ahead after a large error.
+    // These rounds come first, because a hybrid clock stays ahead after a large error.
+    for (const replicas of ["all", 3] as const)
+      await new Round(world, `reactions on ${replicas}`).runWithReactions(client.keyspaces, replicas);
     await new Round(world, "small error").runWithSmallError();
     // The linearizable workload shows that shards ignore the jump. One round is enough for that.
     world.workload.start();
@@ -94,7 +107,7 @@ class Round {
     wrong.process.wallSkewMs = 0;
     await world.whole("the cluster is healthy with wrong clocks", WHOLE_LIMIT_MS);
     await world.pass(2 * REPAIR_INTERVAL_MS);
-    await this.#check();
+    await this.#check("eventual-order");
   }
 
   /** Writes each key twice in quick succession. The keys take turns, so that a member does not learn the fast clock from another key. */
@@ -111,7 +124,55 @@ class Round {
     }
     wrong.process.wallSkewMs = 0;
     await world.pass(2 * REPAIR_INTERVAL_MS);
-    await this.#check();
+    await this.#check("eventual-order");
+  }
+
+  /** Puts each key once. One program for each key replaces or deletes the value when it sees it. */
+  async runWithReactions(client: KeyspaceApi, replicas: number | "all"): Promise<void> {
+    const world = this.#world;
+    const { lives, network } = world.fleet;
+    const programs = [client, ...lives.map(apiOf)];
+    const wrong = world.pick(lives);
+    await this.#configure(wrong, replicas);
+    const watchers = new Map<string, KeyspaceApi>();
+    const reactions: Promise<void>[] = [];
+    const react = (api: KeyspaceApi, key: string): void => {
+      watchers.delete(key);
+      reactions.push(this.#write(api, key, world.pick(["second", null]), world.pick(LEVELS)));
+    };
+    const stop = new AbortController();
+    const watches = programs.map(async (api) => {
+      for await (const [key] of api.watch(this.#twist, "", stop.signal))
+        if (watchers.get(key) === api) react(api, key);
+    });
+    await world.pass(REPAIR_INTERVAL_MS);
+
+    wrong.process.wallSkewMs = world.pick([0, SMALL_SKEW_MS]);
+    for (const key of this.#keys) {
+      const slow = world.pick(lives).address;
+      network.slowDown(slow, world.drawMs(SLOW_MS_MAX));
+      const reactor = world.pick(programs);
+      const isWatched = world.pick([true, false]);
+      if (isWatched) watchers.set(key, reactor);
+      const put = this.#write(world.pick(programs), key, "first", world.pick(LEVELS));
+      const read = isWatched ? null : this.#untilRead(reactor, key).then(() => react(reactor, key));
+      await finish(world, Promise.all([put, read]));
+      network.slowDown(slow, 0);
+    }
+    wrong.process.wallSkewMs = 0;
+    stop.abort();
+    await finish(world, Promise.all(watches));
+    await finish(world, Promise.all(reactions));
+    world.measure(this.#twist, reactions.length);
+    world.demand(reactions.length > 0, "programs see the values that are put");
+    await world.pass(2 * REPAIR_INTERVAL_MS);
+    await this.#check("eventual-reactions");
+  }
+
+  async #untilRead(api: KeyspaceApi, key: string): Promise<void> {
+    const wait = { consistency: this.#world.pick(LEVELS) };
+    while ((await api.get(this.#twist, key, wait)) === null)
+      await new Promise<void>((resolve) => this.#world.later(READ_PAUSE_MS, resolve));
   }
 
   async #configure(life: FleetLife, replicas: number | "all" = this.#world.pick(REPLICAS)): Promise<void> {
@@ -137,16 +198,15 @@ class Round {
     write.endedMs = this.#world.nowMs;
   }
 
-  async #check(): Promise<void> {
+  async #check(checker: keyof typeof RULES): Promise<void> {
     const world = this.#world;
     const confirmed = this.#books.all.filter(({ outcome }) => outcome === "confirmed").length;
     world.measure(`confirmed writes (${this.#twist})`, confirmed);
     for (const { name, node } of world.fleet.lives) {
       const lost = this.#books.lost(await finish(world, contentsOf(node, this.#twist)));
       if (lost === null) continue;
-      const rule = "a confirmed write is not beaten by a value that its replicas already held";
       const details = `keyspace "${this.#twist}" on ${name}: ${lost}`;
-      world.judge.fail("eventual-order", rule, details, world.judge.everybody());
+      world.judge.fail(checker, RULES[checker], details, world.judge.everybody());
     }
   }
 }

@@ -12,7 +12,6 @@ import { Replica } from "../../keyspaces/eventual/replica.ts";
 import type { Machine } from "../machine.ts";
 import type { ScenarioWorld } from "../scenarios/scenario-world.ts";
 import { ENTRY } from "../virtual-process.ts";
-import { MEMBER_VALUE_PREFIX } from "./keyspace-workload.ts";
 import { VirtualEventualDisk } from "./virtual-eventual-disk.ts";
 
 /** How the copies of a keyspace are checked. */
@@ -71,10 +70,8 @@ export class FleetReplicas {
     const first = this.#stamps.get(value) ?? stamp;
     this.#stamps.set(value, first);
     if (compareStamps(first, stamp) === 0) return;
-    // Only clients retry. A member stamps its own write again if a replica holds a later value.
-    if (value.startsWith(MEMBER_VALUE_PREFIX) && stamp.writer === first.writer) return;
     const details = `${key} = ${value} has ${JSON.stringify(first)} and ${JSON.stringify(stamp)}`;
-    this.#fail("eventual-once", "a retried write keeps its timestamp", details);
+    this.#fail("eventual-once", "a write keeps its timestamp", details);
   }
 
   #dropped(

@@ -1,4 +1,4 @@
-/** Records the writes to one eventual keyspace and their outcomes, to check its final contents. Each key and set member has one writer. */
+/** Records the writes to one eventual keyspace and their outcomes, to check its final contents. A write must win against the recorded writes of its key. */
 
 /** `confirmed`: resolved. `open`: unanswered or ambiguous. `refused`: failed with `ambiguous: false`. */
 export type Outcome = "confirmed" | "open" | "refused";

@@ -24,8 +24,6 @@ const LEVELS: readonly Consistency[] = ["none", "none", "none", "one", "quorum",
 const TIMEOUTS_MS = [200, 1_000, 5_000];
 const SET = "tags";
 const COUNTER = "hits";
-/** The prefix of the values that the programs of members write. */
-export const MEMBER_VALUE_PREFIX = "local";
 /** A client's connections are reset at most this long after a call has begun. */
 const RESET_WITHIN_MS = 40;
 
@@ -65,9 +63,8 @@ export class KeyspaceWorkload implements ProgramWorkload {
   /** Writes a new key, and may replace or delete it. The key is not used again, so no later write can hide an error. */
   async #value(program: Program, name: KeyspaceName, keyspace: EventualKeyspace): Promise<void> {
     const key = this.#unique("key");
-    const prefix = isClient(program) ? "value" : MEMBER_VALUE_PREFIX;
-    const then = this.#world.pick([[], [null], [this.#unique(prefix)]]);
-    for (const value of [this.#unique(prefix), ...then])
+    const then = this.#world.pick([[], [null], [this.#unique("value")]]);
+    for (const value of [this.#unique("value"), ...then])
       await this.#run(program, name, key, value, (options) =>
         value === null ? keyspace.delete(key, options) : keyspace.put(key, value, options),
       );

@@ -1,4 +1,5 @@
 /** Merges the records of a backup into the eventual keyspaces. Safe to repeat; a later write or deletion wins. */
+
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isNewer, type LwwRecord } from "../../keyspaces/crdt/lww-map.ts";
 import { type Collection, KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
@@ -24,17 +25,25 @@ async function restoreRecord(node: RestoringNode, { id, key, record }: KeyedReco
   const { eventual, clock, capacity, options } = node;
   const { replica } = eventual;
   const collection = replica.collection(id);
-  const known = collection.map.get(key);
   if (id !== SETTINGS_ID && !collection.isLiving(record, clock.wallMs())) return;
-  if (!capacity.hasMemoryFor(recordBytes(key, record.value ?? "")))
-    throw new CremaError("CREMA_CAPACITY", "the eventual keyspaces do not fit into this node's memory");
   const oldestMs = Math.floor(clock.wallMs() - replica.tombstonesKeptMs / 2);
   const isOld = id !== SETTINGS_ID && record.stamp.ms < oldestMs;
-  const own = known !== undefined && id !== SETTINGS_ID && isNewer(known, record) ? known : null;
+  const demand = { consistency: "quorum", timeoutMs: options.requestTimeoutMs } as const;
+  const group = collection.groupOf(key);
+  // An old record gets a later stamp below, which must not undo a change that only the holders know.
+  // Sets and counters are not checked, because a read returns all their records in one frame.
+  if (isOld && id.startsWith(KINDS.values) && !eventual.isHere(collection, group)) {
+    const current = (await eventual.read(id, group, demand, true)).get(key);
+    if (current !== undefined && !isNewer(record, current))
+      return await eventual.spread({ id, key, record: current }, group, demand);
+  }
+  if (!capacity.hasMemoryFor(recordBytes(key, record.value ?? "")))
+    throw new CremaError("CREMA_CAPACITY", "the eventual keyspaces do not fit into this node's memory");
+  const known = collection.map.get(key);
+  const own = known !== undefined && id !== SETTINGS_ID && !isNewer(record, known) ? known : null;
   const keyed = { id, key, record: own ?? (isOld ? withStampAt(collection, record, oldestMs) : record) };
   replica.merge(keyed, clock.wallMs());
-  const demand = { consistency: "quorum", timeoutMs: options.requestTimeoutMs } as const;
-  await eventual.spread(keyed, collection.groupOf(key), demand);
+  await eventual.spread(keyed, group, demand);
 }
 
 /** Moves a record's stamp to `ms` and keeps its expiry. Replicas treat an unknown record older than their tombstones as deleted. */

@@ -6,6 +6,8 @@ import { Replica, TOMBSTONES_KEPT_MS } from "../../../src/keyspaces/eventual/rep
 import { EventualKeyspace } from "../../../src/library/eventual-api/eventual-keyspace.ts";
 import { Keyspaces } from "../../../src/library/eventual-api/keyspaces.ts";
 import { LocalKeyspaces } from "../../../src/library/eventual-api/local-keyspaces.ts";
+import { remoteKeyspaces } from "../../../src/library/eventual-api/remote-keyspaces.ts";
+import { restoreEventual } from "../../../src/streams/backup/eventual-restore.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 import { writer } from "../crdt/stamps.ts";
@@ -82,7 +84,7 @@ describe("a write after one from a clock that is ahead", () => {
   });
 
   test("fails as ambiguous if its holders report that value too late for its inquiry", async () => {
-    await start(3, [0], 6);
+    await start(3);
     await create({ replicas: 2 });
     const { eventual } = member(2).node;
     const collection = eventual.replica.collection("vks");
@@ -134,7 +136,7 @@ describe("a write after one from a clock that is ahead", () => {
   });
 });
 
-describe("an optimistic write", () => {
+describe("a write that waits for confirmations", () => {
   const QUORUM = { consistency: "quorum", timeoutMs: 10_000 } as const;
   const values = () => members.map(({ node }) => node.eventual.replica.get("vks", "key")?.value ?? null);
 
@@ -153,7 +155,7 @@ describe("an optimistic write", () => {
         .map.merge("key", { value: "missed", stamp, expiresMs: 0 });
   }
 
-  test("takes one round trip", async () => {
+  test("takes two round trips", async () => {
     await start(3);
     await create({});
     cluster.network.setConditions({ delayMs: 10, jitterMs: 0 });
@@ -163,7 +165,7 @@ describe("an optimistic write", () => {
         .put(key, "v", QUORUM)
         .then(() => cluster.clock.nowMs()),
     );
-    expect(Math.round((Math.max(...endedMs) - beganMs) / 20)).toBe(1);
+    expect(Math.round((Math.max(...endedMs) - beganMs) / 20)).toBe(2);
   });
 
   test.each([
@@ -212,18 +214,32 @@ describe("an optimistic write", () => {
     expect(values()).toEqual([null, null, null]);
   });
 
-  test("does not undo a holder's reaction to it", async () => {
-    await start(3);
-    await create({});
-    cluster.network.stallStreams(member(2).address, member(0).address);
-    const written = space(2).put("key", "job", { consistency: "all" });
-    expect(await cluster.until(() => values()[1] === "job", 1_000)).toBe(true);
-    await cluster.settle(space(1).put("key", "done", { consistency: "all" }));
-    cluster.network.heal();
-    expect(await cluster.settle(written.then(values))).toEqual(["done", "done", "done"]);
-  });
+  test.each([
+    { stalls: "after", outcome: "confirmed" },
+    { stalls: "before", outcome: "ambiguous" },
+  ])(
+    "does not undo a holder's reaction, and is $outcome if a link stalls $stalls its inquiry",
+    async ({ stalls, outcome }) => {
+      await start(3);
+      await create({});
+      const stall = () => cluster.network.stallStreams(member(2).address, member(0).address);
+      if (stalls === "before") stall();
+      else void door(2).watch("ks", "", null).next().then(stall);
+      const written = space(2)
+        .put("key", "job", { consistency: "all" })
+        .then(
+          () => "confirmed",
+          (error) => (error.ambiguous ? "ambiguous" : error),
+        );
+      expect(await cluster.until(() => values()[1] === "job", 1_000)).toBe(true);
+      await cluster.settle(space(1).put("key", "done", { consistency: "all" }));
+      cluster.network.heal();
+      expect(await cluster.settle(written)).toBe(outcome);
+      expect(values()).toEqual(["done", "done", "done"]);
+    },
+  );
 
-  test("fails as ambiguous if it has lost and a later call has stopped waiting for it", async () => {
+  test("fails as ambiguous if it has lost while its holders were unreachable", async () => {
     await startWithMissedValue(TWO_MINUTES_MS);
     cutOff();
     const written = space(2).put("key", "1", QUORUM);
@@ -297,6 +313,48 @@ describe("a write that asks its holders first", () => {
     );
     expect(Math.max(...endedMs) - beganMs).toBeLessThan(5);
   });
+});
+
+test("a client's delete wins against a value that it has watched through another member", async () => {
+  await start(3);
+  await create({});
+  let serving = member(0);
+  const client = remoteKeyspaces({
+    calls: member(2).node.calls,
+    members: () => [serving.node.nodeId],
+    requestTimeoutMs: 5_000,
+  });
+  const seen = client.watch("ks", "", null)[Symbol.asyncIterator]().next();
+  await cluster.run(100);
+  serving = member(1);
+  cluster.network.stallStreams(member(0).address, member(1).address);
+  member(0).clock.wallSkewMs = 90;
+  await cluster.settle(
+    Promise.all([seen.then(() => client.delete("ks", "key0", {})), space(0).put("key0", "v")]),
+  );
+  cluster.network.heal();
+  expect(await finalValues()).toEqual([null]);
+});
+
+test("the restore of an old backup undoes no later delete of a value, also of keys that its node does not hold", async () => {
+  await start(3);
+  await create({ replicas: 1 });
+  const ks = space(0);
+  const ALL = { consistency: "all" } as const;
+  await each((key) => ks.put(key, "old", ALL));
+  const backup = members.flatMap(({ node }) =>
+    [...node.eventual.replica.collections].flatMap(([id, { map }]) =>
+      [...map.records()].map(([key, record]) => ({ id, key, record })),
+    ),
+  );
+  const stamp = { ms: Math.floor(cluster.clock.wallMs()) - TWO_DAYS_MS, count: 0, writer: writer(9) };
+  for (const key of KEYS)
+    backup.push({ id: "vks", key: `lost ${key}`, record: { value: "v", stamp, expiresMs: 0 } });
+  await each((key) => ks.delete(key, ALL));
+  for (const { clock } of members) clock.wallSkewMs = 0.75 * TOMBSTONES_KEPT_MS;
+  await cluster.settle(restoreEventual(member(1).node, backup));
+  expect(await finalValues()).toEqual([null]);
+  expect(await each((key) => ks.get(`lost ${key}`))).toEqual(KEYS.map(() => "v"));
 });
 
 describe("the only live member, with a clock two days ahead,", () => {

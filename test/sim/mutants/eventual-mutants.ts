@@ -123,16 +123,31 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "beaten-write-keeps-its-stamp",
-    what: "A write that was sent without an inquiry is acknowledged, although a holder has reported a later value.",
+    what: "A write that was sent without an inquiry is acknowledged, although a holder has a later value.",
     edits: [
       {
-        file: "src/keyspaces/eventual/optimistic-writes.ts",
-        find: "report.conflicts.get(key)",
-        replace: "undefined",
+        file: "src/keyspaces/eventual/stamp-inquiries.ts",
+        find: '(!place.isOwn || consistency !== "none")',
+        replace: '!place.isOwn && consistency === "none"',
       },
     ],
     world: "eventual-clocks",
     caughtBy: ["eventual-order"],
+  },
+  {
+    name: "seen-write-is-stamped-again",
+    what: "A confirmed write is stamped again if a holder has a later value, which may be a reaction to it.",
+    edits: [
+      {
+        file: "src/keyspaces/eventual/eventual.ts",
+        find: "return isComplete ? confirmed : confirmed.then(() => this.recheck(written, left));",
+        replace: `if (demand.consistency === "none") return confirmed;
+    const restamp = () => this.replica.write(id, key, value, expiresMs, this.#node.clock.wallMs());
+    return confirmed.then(() => this.recheck(written, left).catch(() => this.spread(restamp(), group, left)));`,
+      },
+    ],
+    world: "eventual-clocks",
+    caughtBy: ["eventual-reactions"],
   },
   {
     name: "silent-holder-holds-nothing",

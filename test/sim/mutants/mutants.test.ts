@@ -56,6 +56,7 @@ const OTHER_FINDERS = [
   "eventual-refusals",
   "eventual-history",
   "eventual-order",
+  "eventual-reactions",
   "crash",
   "one-answer",
   "scenario",

@@ -50,7 +50,8 @@ export class TransitGarbage {
     const bytes = this.#process.externalBytes();
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
     if (bytes - this.#lowestBytes < GROWTH_BYTES_MAX) return;
-    if (this.#process.residentBytes() - (1 + OVERHEAD_SHARE_MAX) * this.#dataBytes < OVERHEAD_BYTES_MAX) return;
+    if (this.#process.residentBytes() - (1 + OVERHEAD_SHARE_MAX) * this.#dataBytes < OVERHEAD_BYTES_MAX)
+      return;
     this.#collect();
     this.#lowestBytes = this.#process.externalBytes();
   }

@@ -56,7 +56,7 @@ const REFUSED_METHODS = words(`
   node.backup-shard node.client-command node.clocks node.cross-shard-prefixes node.delays
   node.events node.eventual-ids node.eventual-page node.export-problems node.feed node.figures node.find-client node.growth node.health
   node.hot-keys node.locks node.named-clients node.relayed-write node.sentinel node.set-expiring node.settings node.settle-pause
-  node.splits node.starting-nodes node.stop-step node.trouble node.usage node.who quarantine.copy quarantine.health quarantine.skip relay.echo relay.reaches service swim.exchange swim.ping
+  node.splits node.starting-nodes node.stop-step node.trouble node.usage node.who quarantine.copy quarantine.health quarantine.skip raft.backlog relay.echo relay.reaches service swim.exchange swim.ping
 `);
 
 const CONFIDENTIAL = "confidential value";

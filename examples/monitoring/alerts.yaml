@@ -240,7 +240,7 @@ groups:
 
       - alert: CremaCatchingUp
         expr: max by (node) (crema_problems{job="crema",kind="catching-up"}) > 0
-        for: 30m
+        for: 15m
         labels:
           severity: info
         annotations:

@@ -224,7 +224,7 @@ const DEFINITIONS = {
     severity: "info",
     isNote: true,
     alert: "CremaCatchingUp",
-    alertAfter: "30m",
+    alertAfter: "15m",
     meaning: "A replica receives a snapshot, or is far behind its leader",
     remedy:
       "Follow its progress in crema status. If that is slow, check its machine, the network and --snapshot-bandwidth.",

@@ -29,6 +29,7 @@ export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {
     case "disk-full":
     case "disk-stalled":
     case "node-slow":
+    case "replica-differs":
     case "shard-quarantined":
     case "shard-recovered":
     case "store-damaged":

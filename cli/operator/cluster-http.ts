@@ -20,6 +20,7 @@ import type {
   UpgradePlan,
 } from "../../src/index.ts";
 import type { ServerTrust } from "../../src/network/net/server-trust.ts";
+import type { ReplicaCheckReport } from "../../src/servers/admin/replica-check.ts";
 import type { StopVerdict } from "../../src/servers/admin/status.ts";
 import { extraTimeMs } from "../../src/storage/shard/transactions/extra-time.ts";
 import type { RestoreCapacity } from "../../src/streams/backup/restore/restore-api.ts";
@@ -251,6 +252,11 @@ export class ClusterHttp {
       (await this.#order("/admin/skip", { shard, index, step })).toString(),
     );
     return skipped;
+  }
+
+  /** Begins a comparison of replicas, or returns the progress of the comparison `id`. */
+  async checkReplicas(id: string | null): Promise<ReplicaCheckReport> {
+    return this.parse((await this.#order("/admin/check-replicas", { id })).toString());
   }
 
   /** What {@link upgrade} would do. */

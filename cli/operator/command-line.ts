@@ -9,6 +9,7 @@ import { importCommand } from "../import/import-command.ts";
 import { localCommand } from "../local/local-command.ts";
 import { didYouMean } from "../nearest-name.ts";
 import { packageVersion } from "../package-version.ts";
+import { checkReplicasCommand } from "../replica-check/check-replicas.ts";
 import { reshardCommand } from "../reshard/reshard-command.ts";
 import { demoCommand } from "../sim/demo-command.ts";
 import { runCommand } from "../sim/run-command.ts";
@@ -53,6 +54,7 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   leaveCommand,
   recoverCommand,
   promoteCommand,
+  checkReplicasCommand,
   upgradeCommand,
   secretCommand,
   passwordCommand,

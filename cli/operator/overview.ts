@@ -11,7 +11,7 @@ export const COMMAND_TOPICS: Readonly<Record<string, readonly string[]>> = Objec
   Membership: ["join", "leave", "rebalance", "upgrade"],
   Configuration: ["config", "reshard", "placement"],
   Security: ["secret", "password", "user"],
-  Recovery: ["backup", "restore", "recover", "promote"],
+  Recovery: ["backup", "restore", "recover", "promote", "check-replicas"],
   Development: ["local", "sim"],
 });
 

@@ -21,6 +21,7 @@ const WITHOUT_HISTORY = [
   "group-alive",
   "whole-entries",
   "no-data",
+  "no-false-alarm",
   "liveness",
   "split",
   "backups",
@@ -28,7 +29,7 @@ const WITHOUT_HISTORY = [
 ];
 
 /** The checks that hold although the fleet has several clusters, or several timelines of one. */
-const WITH_FORKS = ["one-history", "room", "group-alive", "liveness", "crash"];
+const WITH_FORKS = ["one-history", "room", "group-alive", "no-false-alarm", "liveness", "crash"];
 
 export class Judge {
   /** null: all checks count. */

@@ -76,6 +76,8 @@ const FOUNDING_LIMIT_MS = 60_000;
 /** Machines that start at the same time do so within this. */
 const STARTS_WITHIN_MS = 3_000;
 const SEEDS_MAX = 3;
+/** Replicas are compared often enough to meet every fault, and rarely enough for groups to become idle. */
+const CHECK_PAUSE_MS = 5_000;
 /** Under `tight-limits`, every collection that moves between shards is staged. */
 const TIGHT_PART_BYTES = 192;
 /** The feature mix has a random source of its own, so a run without features keeps its history. */
@@ -164,7 +166,7 @@ class Run {
       },
       ...(this.#enabled.includes("workers") ? { workerAt } : {}),
       ...(this.#enabled.includes("tight-limits") ? { partBytesMax: TIGHT_PART_BYTES } : {}),
-      host: drawHost(random),
+      host: { ...drawHost(random), checkPauseMsMin: CHECK_PAUSE_MS },
       ...(this.#memory === null ? {} : { memory: this.#memory }),
       zones: options.zones,
       durable: this.#durable,

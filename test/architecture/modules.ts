@@ -35,7 +35,7 @@ const system = (imports: string, external = "node:*"): Module => ({ purity: "sys
 export const AREAS: Readonly<Record<string, string>> = Object.freeze({
   sim: "",
   runtime: "run",
-  control: "node reshard status placement-rules",
+  control: "node replica-check reshard status placement-rules",
   servers: "http export redis client-access admin",
   library: "local adapters read-replica client eventual-api services api",
   streams: "import buckets backup changes",
@@ -71,7 +71,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     `index crema-node sim run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts
      status/activity/activity-tables.ts status/events/event-subject.ts status/health/status-problems.ts status/machine-status.ts
-     status/node-labels.ts admin/reshard-progress.ts admin/status.ts import buckets backup changes/format/change-frame.ts
+     status/node-labels.ts admin/replica-check.ts admin/reshard-progress.ts admin/status.ts import buckets backup changes/format/change-frame.ts
      disk/worker-folders.ts net/secret/key-ring.ts net/server-trust.ts shard-codec/binary-text.ts shard/transactions/extra-time.ts
      net/data-memory.ts net/temporary-files.ts http/packed-text.ts redis/process-memory.ts rdb/rdb-records.ts config
      sharding/key-hash.ts encoding base`,
@@ -106,9 +106,10 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      commands/command-table.ts access shard-codec config logging scheduler ports sharding encoding base`),
 
   // Only assembles the modules below it, and runs a node's lifecycle and membership.
-  node: deterministic(`reshard status placement-rules client-access admin eventual-api services api backup changes routing cursor replica traffic pubsub
+  node: deterministic(`replica-check reshard status placement-rules client-access admin eventual-api services api backup changes routing cursor replica traffic pubsub
      eventual member cluster placement host log-store raft transport swim scripts commands/command-table.ts shard config scheduler
      ports sharding encoding base`),
+  "replica-check": deterministic("admin replica member cluster host transport scheduler ports encoding base"),
   reshard:
     deterministic(`status/cluster-view.ts admin changes routing replica contracts member cluster placement host raft transport shard store config
      scheduler sharding encoding base`),

@@ -14,7 +14,7 @@ const code = readdirSync("src", { recursive: true })
   .join("\n");
 
 it("every command that a message names exists, and the embedding guide says how to follow it", () => {
-  const named = [...new Set(code.match(/(?<=(?:'|see |run |use |with )crema )[a-z]+/g))];
+  const named = [...new Set(code.match(/(?<=(?:'|see |run |use |with )crema )[a-z][a-z-]*/g))];
   expect(named).toContain("recover");
   expect(Object.values(COMMAND_TOPICS).flat()).toEqual(expect.arrayContaining(named));
   expect(

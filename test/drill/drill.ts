@@ -98,6 +98,9 @@ export class Drill {
     }
     await this.#step({ name: "read copies", isPlanned: true, run: () => this.#verifyCopies() });
     this.#checkHeld(filledBytes);
+    await this.#step({ name: "check idle", isPlanned: true, run: () => this.#checkReplicas() });
+    this.#load.run(rate);
+    await this.#step({ name: "check busy", isPlanned: true, run: () => this.#checkReplicas() });
   }
 
   /** Runs a step until the cluster has three copies, and prints its row. Returns the bytes written per second of `run`. */
@@ -170,6 +173,26 @@ export class Drill {
       this.#fleet.waitingFor = `the copy of ${name}`;
       await this.#load.verifyCopy(respPort);
     }
+  }
+
+  /** Runs `crema check-replicas`, and prints its duration, each node's processor time, and the time that it spent on digests. */
+  async #checkReplicas(): Promise<void> {
+    const { machines } = this.#fleet;
+    const measure = async (metric: string): Promise<() => Promise<string>> => {
+      const read = () => Promise.all(machines.map((machine) => machine.metric(metric)));
+      const before = await read();
+      return async () =>
+        (await read()).map((seconds, at) => (seconds - (before[at] ?? 0)).toFixed(1)).join(", ");
+    };
+    this.#fleet.waitingFor = "crema check-replicas";
+    const processor = await measure("crema_process_cpu_seconds_total");
+    const digests = await measure("crema_replica_digest_seconds_total");
+    const beganAtMs = performance.now();
+    await machines[0]?.checkReplicas(this.#ended.signal);
+    const seconds = ((performance.now() - beganAtMs) / 1_000).toFixed(1);
+    console.log(
+      `The check took ${seconds} s. Processor time of the nodes: ${await processor()} s. Time in digests: ${await digests()} s.`,
+    );
   }
 
   /** Returns the usage of the machine with the least free memory. */

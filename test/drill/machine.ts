@@ -108,6 +108,16 @@ export class Machine {
     await promisify(execFile)(process.execPath, command, { env: unitEnvironment(), signal });
   }
 
+  /** Runs `crema check-replicas`. Rejects with its output unless it exits with 0. */
+  async checkReplicas(signal: AbortSignal): Promise<void> {
+    const command = ["lib/crema.js", "check-replicas", "--http", this.#http];
+    await promisify(execFile)(process.execPath, command, { env: unitEnvironment(), signal }).catch(
+      ({ message, stdout = "" }: Error & { stdout?: string }) => {
+        throw new Error(`${message}${stdout}`);
+      },
+    );
+  }
+
   /** Resolves when the process, its data directory and its cgroup are gone. */
   end(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     this.#expectedExit = signal === "SIGTERM" ? 0 : signal;

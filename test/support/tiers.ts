@@ -46,6 +46,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       fleet/placement/planner-properties foundation/encoding/packed-values library/local/interruption library/local/store
       network/swim/partition network/transport/bulk requests/pubsub/logged-messages requests/replica/capacity/volatile-policies
       requests/replica/capacity/expected-sizes
+      storage/shard-codec/snapshot-digest
       requests/replica/expiry-sweep requests/routing/blocking/idle-crowds requests/routing/blocking/timed-out-pops
       requests/cursor/ requests/routing/job-round-trips
       requests/routing/leased-reads requests/routing/pipeline-round-trips requests/routing/resent-writes sim/eventual-fleet

@@ -83,6 +83,14 @@ groups:
           summary: "A replica cannot apply a log entry{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
           description: "Save the logs. If no healthy replica is available, use crema recover."
 
+      - alert: CremaReplicasDiffer
+        expr: max by (node) (crema_problems{job="crema",kind="replicas-differ"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The replicas of a shard differ, and no majority agrees{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Start any missing replicas and run crema check-replicas. If that finds no majority, choose the replica to keep."
+
       - alert: CremaWritesDiscarded
         expr: max by (node) (crema_problems{job="crema",kind="writes-discarded"}) > 0
         labels:

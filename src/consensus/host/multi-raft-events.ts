@@ -27,8 +27,8 @@ export interface MultiRaftEvents {
   onOverruled(group: GroupId, error: OverruledError): void;
   /** The replica belonged to a group that a merge has ended, and was destroyed. */
   onOutdated(group: GroupId): void;
-  /** The replica was destroyed to make room for its snapshot. */
-  onDiscarded(group: GroupId): void;
+  /** The replica was destroyed, and its leader will fill it again. */
+  onDiscarded(group: GroupId, reason: string): void;
   /** The catch-up of `node`, in a group that this node leads, slows the writers or was abandoned. */
   onCatchUp(group: GroupId, node: NodeId, event: CatchUpEvent): void;
   onCheckpoint(taken: TakenCheckpoint): void;

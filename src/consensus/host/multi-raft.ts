@@ -389,10 +389,10 @@ export class MultiRaft {
     this.#probe?.removed(group, tombstone);
   }
 
-  /** Destroys a replica to make room for its snapshot. Its successor votes by the tombstone, and cannot lead before it is filled. */
-  discardState(id: GroupId): void {
+  /** Destroys a replica that its leader will fill again. Its successor votes by the tombstone, and cannot lead before it is filled. */
+  discardState(id: GroupId, reason: string): void {
     this.remove(id);
-    this.#events.onDiscarded(id);
+    this.#events.onDiscarded(id, reason);
   }
 
   /** The newest generation of `id` that this node has met. @see base/generations.ts */

@@ -18,6 +18,8 @@ export interface HostOptions {
   readonly checkpointLogBytes: number;
   /** A checkpoint is due when the last one is so old, and there is any log behind it. Default 5 min. */
   readonly checkpointIntervalMs: number;
+  /** The shortest pause between two periodic comparisons of replicas. Default 10 min. */
+  readonly checkPauseMsMin: number;
   /** How long one turn may apply entries before it lets the event loop go on. Default 8 ms. */
   readonly applySliceMs: number;
   /** Bytes of commands waiting in one group for a leader that is not ready yet, before busy. Default 8 MiB. */
@@ -33,6 +35,7 @@ export const DEFAULT_HOST_OPTIONS: HostOptions = Object.freeze({
   crowdedLogBytes: 48 * 1024 * 1024,
   checkpointLogBytes: 16 * 1024 * 1024,
   checkpointIntervalMs: 300_000,
+  checkPauseMsMin: 600_000,
   applySliceMs: 8,
   heldBytesMax: 8 * 1024 * 1024,
 });

@@ -338,6 +338,7 @@ export class RaftGroup<Result> {
     this.#deadlineMs = deadlineMs;
     if (this.#copy !== null) this.#installCopy(this.#copy.sink, this.#copy.at);
     for (let entry = this.#applyQueue.first; entry !== undefined; entry = this.#applyQueue.first) {
+      if (this.guard.halt?.kind === "differs") break;
       const results = entry.kind === "data" ? this.guard.apply(entry, this.#isTimeUp) : null;
       if (entry.kind === "data" && results === null) break;
       this.#applyQueue.drop(1);
@@ -350,6 +351,12 @@ export class RaftGroup<Result> {
     if (last !== null) this.#advanceTo(last);
     const finished = this.#applyQueue.first === undefined || this.guard.isBlocked;
     return (this.machineClock.isHeld || this.#reads.serve(this.raft.applied, this.#isTimeUp)) && finished;
+  }
+
+  /** Halts a replica whose state differs from that of the majority, and ends the copies that it sends. @see Halt.distrusted */
+  haltAsDiffering(distrusted: readonly NodeId[]): void {
+    for (const node of this.lagging.catchUps.keys()) this.snapshotFinished(node, false);
+    this.guard.haltAsDiffering(distrusted);
   }
 
   /** Gives the halted machine the state of `rebuilt`. The halted entry is tried again in the next turn. */

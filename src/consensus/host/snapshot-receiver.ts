@@ -145,7 +145,7 @@ export class SnapshotReceiver {
     const { raft, machine } = replica;
     if (groups.memory.canKeep(machine.sizeBytes, this.#arrivingBytes() + expectedBytes)) return replica;
     if (metadata.index <= raft.commit || raft.termAt(metadata.index) === metadata.term) return replica;
-    groups.discardState(group);
+    groups.discardState(group, "its snapshot does not fit beside it");
     return admit(group, leaderTerm);
   }
 

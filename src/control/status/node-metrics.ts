@@ -32,6 +32,7 @@ import type { ShardMoves } from "./shard-moves.ts";
 export interface MeteredNode extends ReadinessView {
   readonly cacheCounters: CacheCounters;
   readonly quarantines: { readonly count: number };
+  readonly digests: { readonly counters: Readonly<Record<"digests" | "workMs" | "differences", number>> };
   readonly meter: RequestMeter;
   readonly router: Router;
   readonly crossShard: Pick<CrossShardExecutor, "counters">;
@@ -88,6 +89,9 @@ function counters(node: MeteredNode): Record<string, number> {
     raft_turns_total: groups.counters.turns,
     raft_log_writes_total: groups.counters.writes,
     raft_entries_appended_total: groups.counters.entriesAppended,
+    replica_digests_total: node.digests.counters.digests,
+    replica_digest_seconds_total: node.digests.counters.workMs / 1_000,
+    replica_differences_total: node.digests.counters.differences,
     checkpoints_total: groups.counters.checkpoints,
     checkpoints_failed_total: groups.counters.checkpointsFailed,
     checkpoint_bytes_total: groups.counters.checkpointBytes,

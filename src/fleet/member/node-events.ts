@@ -132,12 +132,19 @@ export type NodeEvent =
   | { readonly type: "node-slow"; readonly cause: SlowCause; readonly reason: string }
   /** This node has been fast for long enough, and takes its leaderships back. */
   | { readonly type: "node-responsive" }
-  /** The replica on this node cannot apply the log entry at `index`, and serves nothing. */
+  /** The replica on this node cannot apply the log entry at `index`, or differs from the majority. It serves nothing. */
   | {
       readonly type: "shard-quarantined";
       readonly shard: ShardId;
       readonly index: number;
       readonly reason: string;
+    }
+  /** The replica on this node differed from others at `index`. If a majority agreed, it is rebuilt. Otherwise it keeps serving. */
+  | {
+      readonly type: "replica-differs";
+      readonly shard: ShardId;
+      readonly index: number;
+      readonly hasMajority: boolean;
     }
   /** The quarantine at `index` is over on this node. */
   | { readonly type: "shard-resumed"; readonly shard: ShardId; readonly index: number }

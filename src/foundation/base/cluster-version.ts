@@ -226,6 +226,8 @@ export const SINCE = Object.freeze({
   snapshotBacklogs: 8,
   /** The failure `paced` of a forwarded write. Used per connection. */
   pacedWrites: 8,
+  /** The log operation `take-digest`, the digest itself, and the calls that compare replicas and repair one that differs. */
+  replicaChecks: 8,
   /** Eventual keyspaces: the member's clock in the responses of a watch. Used per connection. */
   keyspaceWatchTimes: 8,
   /** The shard mode and its limits among the settings of automatic backups, and the cluster setting `backups-expected`. */

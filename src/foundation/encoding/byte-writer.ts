@@ -133,9 +133,7 @@ export class ByteWriter {
   /** As `latin1`, for `length` bytes at `start` of `view`. */
   span(view: DataView, start: number, length: number): void {
     this.varint(length);
-    const at = this.#grow(length);
-    this.#dataView ??= new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
-    copyBytes(view, start, this.#dataView, at, length);
+    this.rawSpan(view, start, length);
   }
 
   /** Any text: varint length in bytes, then UTF-8. */
@@ -183,6 +181,19 @@ export class ByteWriter {
     this.varint(value.length);
     this.#lent.push({ at: this.#length, bytes: value });
     this.#lentBytes += value.length;
+  }
+
+  /** As `latin1`, without the length. */
+  rawLatin1(text: string): void {
+    const at = this.#grow(text.length);
+    writeLatin1(this.#buffer, at, text);
+  }
+
+  /** As `span`, without the length. */
+  rawSpan(view: DataView, start: number, length: number): void {
+    const at = this.#grow(length);
+    this.#dataView ??= new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
+    copyBytes(view, start, this.#dataView, at, length);
   }
 
   /** The bytes alone, copied, without their length. */

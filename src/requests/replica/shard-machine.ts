@@ -34,6 +34,7 @@ import type { ClockMarks } from "../../storage/store/clock-marks.ts";
 import type { HeatMeter } from "../../storage/store/heat.ts";
 import { LongPolls } from "./long-polls.ts";
 import { HeldChanges } from "./quarantine/held-changes.ts";
+import type { ReplicaDigest } from "./replica-digest.ts";
 
 const SLICE_BYTES_USUAL = 72 * 1024;
 /** The buffer of a longer slice is not used for the next ones. */
@@ -145,6 +146,8 @@ export class ShardMachine implements StateMachine<Reply> {
   /** The phase of the repair after a forced recovery, by the cluster map; null: none is pending. @see repair-gate.ts */
   repair: "closed" | "tags" | null = null;
   tap: EntryTap | null = null;
+  /** The latest digest of the present state, running or complete. */
+  digest: ReplicaDigest | null = null;
   /** @see StateMachine.foundingCheckpoint */
   foundingCheckpoint: KeptCheckpoint | null = null;
   /** Of nodes whose clients wait here. */
@@ -221,6 +224,7 @@ export class ShardMachine implements StateMachine<Reply> {
 
   prepare(index: LogIndex, data: Uint8Array, isTimeUp: () => boolean): boolean {
     this.#turns?.begins("apply", "");
+    if (this.digest?.keepUp(isTimeUp) === false) return false;
     if (this.#next === null || this.#nextIndex !== index) {
       if (data.length > DECODED_BYTES_PER_MS) this.#turns?.progress(data.length / DECODED_BYTES_PER_MS);
       this.#next = decodeBatch(data, this.#host.hasImmutableEntries);
@@ -242,6 +246,7 @@ export class ShardMachine implements StateMachine<Reply> {
         : decodeBatch(data, this.#host.hasImmutableEntries);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
+    if (this.digest !== null) this.digest.writtenBytes += data.length;
     if (data.length > 0) this.limitScale = batch.rules.limitScale;
     this.#host.onCommands(batch.commands);
     this.#appliedAfter ??= this.cache.sequence;
@@ -326,6 +331,8 @@ export class ShardMachine implements StateMachine<Reply> {
   }
 
   #replace(cache: CacheMachine): void {
+    this.digest?.close();
+    this.digest = null;
     this.tap?.stop();
     this.cache = cache;
     this.setAside = null;

@@ -471,6 +471,11 @@ export class ShardService {
     );
   }
 
+  /** Proposes the entry at which all replicas compute their digests. */
+  takeDigest(group: RaftGroup<Reply>, sink: OutcomeSink<Reply>): void {
+    this.#submit(group, { type: "take-digest" }, sink);
+  }
+
   /** Proposes what needs no session. */
   #submit(group: RaftGroup<Reply>, command: LogOp, sink: OutcomeSink<Reply>): void {
     const isRetired = group.machine instanceof ShardMachine && group.machine.cache.merger.state.isRetired;

@@ -19,6 +19,7 @@ export const ORDERS = Object.freeze({
   recover: (lost: readonly NodeId[]) => `recover without the nodes ${lost.join(", ")}`,
   acknowledge: () => "acknowledge discarded writes",
   skip: ({ shard, index, step }: SkipOrder) => `skip step ${step} of log entry ${index} of shard ${shard}`,
+  checkReplicas: () => "compare the replicas of all shards",
   upgrade: () => "finalize the cluster upgrade",
   reshard: (target: ReshardTarget) => reshardText(target),
   split: (paused: boolean) => `${paused ? "pause" : "resume"} the split or merge`,

@@ -517,6 +517,10 @@ export class RunningNode {
       recoveryPlan: async () => this.#joined().control.recovery.plan(),
       recover: (lost, by) => this.recover(lost, by),
       acknowledgeDiscarded: (by) => this.acknowledgeDiscarded(by),
+      checkReplicas: (id, by) => {
+        const request = () => this.node.replicaChecks.request(id);
+        return id === null ? this.#orders.follow(by, ORDERS.checkReplicas(), request) : request();
+      },
       skipPlan: () => this.node.quarantines.plan(),
       skipEntry: (order, by) => this.skipEntry(order, by),
       upgradePlan: () => Promise.resolve(this.node.control.upgrade.plan()),

@@ -23,6 +23,7 @@ import type { Feed, FeedOptions } from "../../streams/changes/redis-feed/feed.ts
 import type { MemberClientsApi } from "./member-clients-api.ts";
 import type { Finding, Problem } from "./problems.ts";
 import type { RecentEvents } from "./recorded-event.ts";
+import type { ReplicaCheckReport } from "./replica-check.ts";
 import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "./reshard-api.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus, StopVerdict } from "./status.ts";
 
@@ -105,6 +106,8 @@ export interface AdminApi {
   recover(lost: readonly NodeId[], by: string): Promise<RecoveryPlan>;
   /** Removes the reports of discarded writes from the status, and returns them. */
   acknowledgeDiscarded(by: string): Promise<readonly DiscardedWrites[]>;
+  /** Returns the report of the comparison of replicas `id`. Begins a new one if `id` is null or unknown. */
+  checkReplicas(id: string | null, by: string): Promise<ReplicaCheckReport>;
   /** What {@link skipEntry} would do to each quarantined shard. */
   skipPlan(): Promise<readonly SkipPlan[]>;
   /** Skips what keeps a shard in quarantine. @see Quarantines.skip */

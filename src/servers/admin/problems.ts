@@ -89,6 +89,13 @@ const DEFINITIONS = {
     meaning: "A replica cannot apply a log entry",
     remedy: "Save the logs. If no healthy replica is available, use crema recover.",
   },
+  "replicas-differ": {
+    severity: "critical",
+    alert: "CremaReplicasDiffer",
+    meaning: "The replicas of a shard differ, and no majority agrees",
+    remedy:
+      "Start any missing replicas and run crema check-replicas. If that finds no majority, choose the replica to keep.",
+  },
   "writes-discarded": {
     severity: "warning",
     alert: "CremaWritesDiscarded",

@@ -76,6 +76,10 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     groups_failed:
       "Local replicas stopped by a broken invariant or unreadable data. Always 0 on a healthy node; the log gives the cause.",
     shards_quarantined: "Local replicas that cannot apply a log entry and serve nothing.",
+    replica_digests_total: "Digests that local replicas have computed for comparisons with other replicas.",
+    replica_digest_seconds_total: "Time spent on computing those digests.",
+    replica_differences_total:
+      "Times that a local replica differed from the majority, or from others without a majority.",
     shards_without_leader:
       "Shards without a leader, as seen by this node. Briefly above 0 after a node fails.",
     shards_without_quorum:

@@ -17,6 +17,7 @@ import { LogMatching } from "./log-matching.ts";
 import { MachinePlacement } from "./machine-placement.ts";
 import { Monotonic } from "./monotonic.ts";
 import { NoData } from "./no-data.ts";
+import { NoFalseAlarm } from "./no-false-alarm.ts";
 import { OneCluster } from "./one-cluster.ts";
 import { OneOwner } from "./one-owner.ts";
 import { OneVotePerTerm } from "./one-vote-per-term.ts";
@@ -68,6 +69,7 @@ export function allCheckers(
       new GroupAlive(of("group-alive")),
       new WholeEntries(of("whole-entries")),
       new NoData(of("no-data")),
+      new NoFalseAlarm(of("no-false-alarm")),
     ];
   return [
     new ElectionSafety(of("election-safety")),
@@ -93,6 +95,7 @@ export function allCheckers(
     new Evictions(of("evictions"), { ...evictions, clockDriftMax }),
     new EntryLimitsKept(of("entry-limits")),
     new ReplicasEqual(of("replicas-equal"), { everyIndexes: digestEveryIndexes }),
+    new NoFalseAlarm(of("no-false-alarm")),
     new FreshReads(of("fresh-reads")),
     new GroupAlive(of("group-alive")),
     new WholeEntries(of("whole-entries")),

@@ -11,6 +11,7 @@ import { SystemMachine } from "../../fleet/cluster/system-machine.ts";
 import type { GroupId } from "../../foundation/base/ids.ts";
 import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { textChecksum } from "../checksum.ts";
+import { hasBadMemory, holdsFlippedBit } from "../flipped-bit.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";
@@ -99,6 +100,8 @@ export class ReplicasEqual implements Checker {
   }
 
   #sample(life: Life, group: RaftGroup<unknown>, { samples }: History, index: number): void {
+    const { machine } = group;
+    if (hasBadMemory(life.node) && machine instanceof ShardMachine && holdsFlippedBit(machine.cache)) return;
     const digest = digestOf(group);
     if (digest === null) return;
     const known = samples.get(index);

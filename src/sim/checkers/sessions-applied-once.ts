@@ -27,6 +27,7 @@ const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   "ask",
   "drop-waits",
   "record-changes",
+  "take-digest",
   "sweep-locks",
   "begin-token-era",
   "split",

@@ -21,7 +21,9 @@ export class WholeEntries implements Checker {
     this.#context = context;
   }
 
-  halted(life: Life, group: RaftGroup<unknown>, { entry, reason }: Halt): void {
+  halted(life: Life, group: RaftGroup<unknown>, { kind, entry, reason }: Halt): void {
+    // The checker `no-false-alarm` judges these halts.
+    if (kind === "differs") return;
     this.#hasHalted = true;
     this.#check(life, group);
     if (commandsIn(entry.data).some(({ command }) => isFailing(command))) return;

@@ -14,7 +14,6 @@ import { clonedDisk } from "./cloned-disk.ts";
 import { downtime } from "./downtime.ts";
 import { emptySeed } from "./empty-seed.ts";
 import { eventualKeyspaces } from "./eventual-keyspaces.ts";
-import { failingEntry } from "./failing-entry.ts";
 import { fieldExpiry } from "./field-expiry.ts";
 import { freshFleet } from "./fresh-fleet.ts";
 import { growingFleet } from "./growing-fleet.ts";
@@ -32,6 +31,8 @@ import { newcomerDies } from "./newcomer-dies.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
 import { onePowerCut, powerCut } from "./power-cut.ts";
 import { disjointLists, overlappingLists } from "./provider-lists.ts";
+import { badMemory } from "./quarantine/bad-memory.ts";
+import { failingEntry } from "./quarantine/failing-entry.ts";
 import { rebalancing } from "./rebalancing.ts";
 import { rollingReplacement, safeToStop } from "./rolling-replacement.ts";
 import { loseSixOfNine, scaleOutAndIn } from "./scaling.ts";
@@ -109,6 +110,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   onePowerCut,
   twoReleases,
   failingEntry,
+  badMemory,
   automaticRecovery,
   recoveryInPartition,
   majorityUnlisted,

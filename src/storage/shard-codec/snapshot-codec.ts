@@ -89,7 +89,8 @@ export function decodeSnapshotChunk(bytes: Uint8Array): SnapshotChunk {
   return { sequence, records };
 }
 
-function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
+/** Appends one record to `writer`. */
+export function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
   switch (record.type) {
     case "header":
       writer.u8(HEADER);

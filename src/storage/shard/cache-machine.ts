@@ -506,6 +506,16 @@ export class CacheMachine {
     return new ShardSnapshotSource(this.#shard, [], "plain", Number.POSITIVE_INFINITY);
   }
 
+  /** Starts the snapshot that a `SnapshotDigest` reads: the whole state, with each collection as one record. */
+  beginDigestSnapshot(): ShardSnapshotSource {
+    return new ShardSnapshotSource(
+      this.#shard,
+      this.#transactions.records(),
+      "blocks",
+      Number.POSITIVE_INFINITY,
+    );
+  }
+
   /**
    * Starts to receive a snapshot. Its `finish` replaces everything that this machine holds, including its
    * change history.

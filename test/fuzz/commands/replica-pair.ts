@@ -19,6 +19,7 @@ import type { Reply } from "../../../src/storage/shard/reply.ts";
 import { encodeClockMarks } from "../../../src/storage/shard-codec/clock-marks-codec.ts";
 import { encodeRules, encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 import type { ShardUnderTest } from "../../servers/redis/fake-door.ts";
+import { snapshotDigestOf } from "../../support/snapshot-digest.ts";
 
 /** Processor time that an entry may take: for each weighted step, for each of its bytes, and for compilation and garbage collection. */
 const STEP_NS = 40;
@@ -106,6 +107,11 @@ export class ReplicaPair implements ShardUnderTest {
   #compare(): string {
     const digest = this.machine.digest();
     equal(this.#second.cache.digest(), digest, "the replicas differ");
+    equal(
+      snapshotDigestOf(this.#second.cache),
+      snapshotDigestOf(this.machine),
+      "a check would raise a false alarm",
+    );
     return digest;
   }
 

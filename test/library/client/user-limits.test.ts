@@ -41,7 +41,7 @@ const REFUSED_OPS = words(`
   append ask begin-copy begin-token-era call-function change-libraries clear clear-all copy-batch discard-copy drop-waits evict fenced
   forget-scripts get-delete get-expire hold increment-float load-script merge persist publish put-value raise-counters
   record-changes relay-session remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
-  set-placement set-range split swap-databases sweep-locks
+  set-placement set-range split swap-databases sweep-locks take-digest
 `);
 const REFUSED_QUERIES = words(`
   copy-keys copy-piece copy-small-keys expiry expiry-counts foreign-key get-many get-range get-versioned-range held-listing key-counts key-sample keys
@@ -56,7 +56,8 @@ const REFUSED_METHODS = words(`
   node.backup-shard node.client-command node.clocks node.cross-shard-prefixes node.delays
   node.events node.eventual-ids node.eventual-page node.export-problems node.feed node.figures node.find-client node.growth node.health
   node.hot-keys node.locks node.named-clients node.relayed-write node.sentinel node.set-expiring node.settings node.settle-pause
-  node.splits node.starting-nodes node.stop-step node.trouble node.usage node.who quarantine.copy quarantine.health quarantine.skip raft.backlog relay.echo relay.reaches service swim.exchange swim.ping
+  node.splits node.starting-nodes node.stop-step node.trouble node.usage node.who quarantine.append quarantine.copy quarantine.health quarantine.skip raft.backlog relay.echo relay.reaches
+  replicas.begin replicas.check replicas.digest replicas.schedule replicas.verdict service swim.exchange swim.ping
 `);
 
 const CONFIDENTIAL = "confidential value";

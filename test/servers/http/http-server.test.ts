@@ -48,6 +48,7 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "POST /admin/recover/acknowledge",
       "GET /admin/skip",
       "POST /admin/skip",
+      "POST /admin/check-replicas",
       "GET /admin/upgrade",
       "POST /admin/upgrade",
       "GET /admin/reshard",

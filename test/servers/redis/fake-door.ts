@@ -597,6 +597,10 @@ export class FakeAdmin implements AdminApi {
 
   skips = [];
 
+  async checkReplicas(id) {
+    return { id: id ?? "new", outcome: id === null ? null : "equal", progress: 1, durationMs: 0, shards: [] };
+  }
+
   async skipPlan() {
     return this.skips;
   }

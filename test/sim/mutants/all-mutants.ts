@@ -32,6 +32,7 @@ import { READ_LEASE_MUTANTS } from "./read-lease-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REDIS_MUTANTS } from "./redis-mutants.ts";
 import { RELAY_MUTANTS } from "./relay-mutants.ts";
+import { REPLICA_CHECK_MUTANTS } from "./replica-check-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { REPLICA_READ_MUTANTS } from "./replica-read-mutants.ts";
 import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
@@ -75,6 +76,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...WORKER_MUTANTS,
   ...WITHOUT_DATA_MUTANTS,
   ...REDIS_MUTANTS,
+  ...REPLICA_CHECK_MUTANTS,
   ...CATCH_UP_MUTANTS,
   ...DRAIN_MUTANTS,
   ...PLANNER_MUTANTS,

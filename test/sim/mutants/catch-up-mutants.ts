@@ -73,7 +73,7 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/consensus/host/snapshot-receiver.ts",
-        find: "    groups.discardState(group);\n",
+        find: '    groups.discardState(group, "its snapshot does not fit beside it");\n',
         replace: "",
       },
     ],

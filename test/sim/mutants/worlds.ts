@@ -474,6 +474,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** A node returns from a partition and accuses the healthy leaders of idle groups. */
   "idle-partition": { patience: 1, scenario: "idle-partition", options: {} },
   /** A command fails on every replica, and an operator skips it. */
+  "bad-memory": { patience: 1, scenario: "bad-memory", options: {} },
   "failing-entry": { patience: 1, scenario: "failing-entry", options: {} },
   /** What `crema sim run` does by default, shorter and without the feature mix: for bugs that need a little of everything. They are rare. */
   everything: {

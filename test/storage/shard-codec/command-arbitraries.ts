@@ -157,6 +157,7 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
     op: fc.constant({ type: "clear-all" as const }),
   }),
   fc.record({ type: fc.constant("set-placement" as const), placement }),
+  fc.record({ type: fc.constant("take-digest" as const) }),
   fc.record({ type: fc.constant("record-changes" as const), forMs: whole }),
   fc.record({ type: fc.constant("close-session" as const), id: whole }),
   fc.record({

@@ -8,7 +8,7 @@
  *   obeyed has applied the entry after all: it has diverged, and its state is replaced.
  * @see docs/decisions/0042-quarantine.md
  */
-import type { GroupId, LogIndex } from "../../../foundation/base/ids.ts";
+import { type GroupId, type LogIndex, logIndex, type NodeId } from "../../../foundation/base/ids.ts";
 import type { LateResult } from "../../../foundation/base/late-result.ts";
 import { WHOLE_ENTRY } from "../../../storage/shard/entry-steps.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
@@ -25,14 +25,19 @@ type Results<Result> = readonly (Result | LateResult<Result>)[];
 
 /** The entry at which a state machine has halted, and the cause. */
 export interface Halt {
-  /** `failed`: the entry threw, or the process died. `diverged`: the entry is a skip record that was not obeyed. `salvaged`: one replica computes the state for all. */
-  readonly kind: "failed" | "diverged" | "salvaged";
+  /**
+   * `failed`: the entry threw, or the process died. `diverged`: the entry is a skip record that was not obeyed. `salvaged`: one replica
+   * computes the state for all. `differs`: the state is not that of the majority, and the entry is an empty stand-in for the next one.
+   */
+  readonly kind: "failed" | "diverged" | "salvaged" | "differs";
   readonly entry: DataEntry;
   readonly step: number;
   readonly failures: number;
   /** The number of skip records for the entry that were in force. */
   readonly skips: number;
   readonly reason: string;
+  /** The members whose state must not replace this one, because a check has not confirmed it. */
+  readonly distrusted?: readonly NodeId[];
 }
 
 export interface EntryGuardDeps<Result> {
@@ -130,6 +135,31 @@ export class EntryGuard<Result> {
       const halt = { entry, step: WHOLE_ENTRY, failures: 1, skips: 0, reason: reasonOf(error) };
       return this.#stop({ kind: "failed", ...halt }, error);
     }
+  }
+
+  /** Drops a state that differs from that of the majority, and halts before the next entry. */
+  haltAsDiffering(distrusted: readonly NodeId[]): void {
+    const { raft, machine } = this.#deps;
+    const entry: DataEntry = {
+      kind: "data",
+      index: logIndex(raft.applied + 1),
+      term: raft.term,
+      data: NO_COMMANDS,
+    };
+    const reason = "its state differs from that of the majority";
+    const halt: Halt = {
+      kind: "differs",
+      entry,
+      step: WHOLE_ENTRY,
+      failures: 0,
+      skips: 0,
+      reason,
+      distrusted,
+    };
+    this.isDamaged = true;
+    this.halt = halt;
+    machine.recovery?.setAside(false);
+    this.#stop(halt, null);
   }
 
   /** Clears the journal's mark when the host pauses applying. */

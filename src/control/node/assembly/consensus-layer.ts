@@ -267,11 +267,8 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps, leases
         base.log("info", `group ${group}: this replica was closed, because a merge has ended its shard`);
         above.listener.control.onReplicaClosed(group);
       },
-      onDiscarded: (group) => {
-        base.log(
-          "info",
-          `group ${group}: this outdated replica was discarded, because its snapshot does not fit beside it`,
-        );
+      onDiscarded: (group, reason) => {
+        base.log("info", `group ${group}: this replica was discarded, because ${reason}`);
         above.listener.control.onReplicaClosed(group);
       },
       onCatchUp: (group, peer, event) =>

@@ -29,6 +29,7 @@ import { LockSweep } from "../../../requests/replica/lock-sweep.ts";
 import { sweepPins } from "../../../requests/replica/pin-sweep.ts";
 import { Quarantines } from "../../../requests/replica/quarantine/quarantines.ts";
 import { limitScaleOf } from "../../../storage/shard/limit-scale.ts";
+import { OwnDigests } from "../../replica-check/own-digests.ts";
 import { membersLeavingWith } from "../lifecycle/going-together.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
@@ -42,6 +43,7 @@ export interface DataLayer {
   readonly transit: TransitBudget;
   readonly transfers: SnapshotTransfer;
   readonly quarantines: Quarantines;
+  readonly digests: OwnDigests;
   /** Whether the node has a part of the eventual keyspaces. */
   holdsKeyspaces(): boolean;
 }
@@ -128,6 +130,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     holdsKeyspaces: () =>
       options.weight > 0 || holdersIn(node.control.map).some(({ nodeId }) => nodeId === node.nodeId),
     quarantines: new Quarantines({ ...node, transfers }, ports.store, background),
+    digests: new OwnDigests(node),
   };
 }
 

@@ -18,6 +18,7 @@ import { Repairs } from "../../../streams/backup/restore/repairs.ts";
 import { RuleChanges } from "../../placement-rules/rule-changes.ts";
 import { RuleSuggestions } from "../../placement-rules/rule-suggestions.ts";
 import { RuleSweep } from "../../placement-rules/rule-sweep.ts";
+import { ReplicaChecks } from "../../replica-check/replica-checks.ts";
 import { AutoSplit } from "../../reshard/auto-split.ts";
 import { LoadMeter } from "../../reshard/load-meter.ts";
 import { Resharding } from "../../reshard/resharding.ts";
@@ -94,6 +95,7 @@ export interface MembershipLayer {
   readonly automaticBackups: AutomaticBackups;
   readonly exportProblems: ExportProblems;
   readonly ownProblems: OwnProblems;
+  readonly replicaChecks: ReplicaChecks;
 }
 
 export interface MembershipLayerDeps {
@@ -101,7 +103,14 @@ export interface MembershipLayerDeps {
     ConsensusLayer &
     Pick<
       DataLayer,
-      "holdsKeyspaces" | "transit" | "eventual" | "capacity" | "shardClocks" | "quarantines" | "transfers"
+      | "holdsKeyspaces"
+      | "transit"
+      | "eventual"
+      | "capacity"
+      | "shardClocks"
+      | "quarantines"
+      | "digests"
+      | "transfers"
     > &
     Pick<
       RequestLayer,
@@ -265,5 +274,6 @@ export function createMembershipLayer({
     automaticBackups,
     exportProblems,
     ownProblems,
+    replicaChecks: new ReplicaChecks(serving),
   };
 }

@@ -81,7 +81,10 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
     allowsKeyBlocks: () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks),
     allowsFollowerCommit: () => version.allows(SINCE.followerCommit),
     onCommands: (commands) => node.shards.sample?.noteCommands(commands),
-    onApplied: (entry, term) => node.router.onApplied(shard, entry, term),
+    onApplied: (entry, term) => {
+      node.digests.onApplied(shard, entry, term);
+      node.router.onApplied(shard, entry, term);
+    },
     onChange: (change) => watches.onLocalChange(shard, change),
     onNote: (key, note) => watches.onLocalNote(shard, key, note),
     onMessages: (messages, changesLayout) => {

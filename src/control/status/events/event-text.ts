@@ -83,6 +83,10 @@ export function describeEvent(event: NodeEvent): string {
         `shard ${event.shard} is quarantined on this node at log entry ${event.index}: ${event.reason}. ` +
         "It copies a healthy replica if there is one; otherwise see 'crema recover'"
       );
+    case "replica-differs":
+      return event.hasMajority
+        ? `the replica of shard ${event.shard} on this node differs from the majority at log entry ${event.index}; it is quarantined and will be rebuilt`
+        : `the replicas of shard ${event.shard} differ at log entry ${event.index}, and no majority agrees; nothing is discarded`;
     case "shard-resumed":
       return `shard ${event.shard} is no longer quarantined on this node at log entry ${event.index}`;
     case "shard-recovered":

@@ -31,6 +31,7 @@ export interface ExaminedMember extends ServingMember {
   readonly membership: ServingMember["membership"] & { readonly seedFindings: readonly Finding[] };
   readonly ownAddress: { readonly problem: string | null };
   readonly clockSkew: { readonly problem: string | null };
+  readonly digests: { readonly problem: string | null };
   readonly connectedClients: ConnectedClients;
   readonly router: Router;
   readonly meter: RequestMeter;
@@ -78,6 +79,7 @@ export class OwnProblems {
       ...findings("client-stalled", this.#node.connectedClients.stallProblems()),
       ...findings("port-blocked", portWatch.problems()),
       ...findings("link-relayed", relays.problems()),
+      ...findings("replicas-differ", [this.#node.digests.problem]),
       ...findings("clock-skew", [clockSkew.problem]),
       ...findings("name-shared", [sharedNameProblem(this.#node)]),
       ...findings("backups-stopped", [this.#backupProblem()]),

@@ -23,9 +23,10 @@ import {
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { sleep } from "../../../foundation/ports/clock.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
-import { defineCall, defineQuery } from "../../../network/transport/call.ts";
+import { defineCall, defineQuery, noResponse } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { QuarantinedReplica, SkipOrder, SkipPlan } from "../../../requests/contracts/quarantine.ts";
+import type { ShardService } from "../shard-service.ts";
 import { HaltedReplica } from "./halted-replica.ts";
 import { healthOf, REPLICA_HEALTH, type ReplicaHealth, STEP } from "./replica-health.ts";
 import { type PlannedSkip, planSkip } from "./skip-plan.ts";
@@ -38,6 +39,12 @@ const HEALTH = defineQuery("quarantine.health", {
 });
 const COPY = defineCall("quarantine.copy", {
   since: SINCE.skippedEntries,
+  request: wire.shardId,
+  timeoutMs: 800,
+});
+/** @see HaltedReplicaDeps.askForEntry */
+const APPEND = defineCall("quarantine.append", {
+  since: SINCE.replicaChecks,
   request: wire.shardId,
   timeoutMs: 800,
 });
@@ -58,6 +65,7 @@ const POLL_MS = 100;
 export interface QuarantineMember extends Member {
   readonly version: VersionGate;
   readonly calls: Rpc;
+  readonly shards: ShardService;
   readonly transfers: SnapshotTransfer;
 }
 
@@ -73,6 +81,7 @@ export class Quarantines {
     this.#background = background;
     node.calls.handle(HEALTH, ({ shard, hasDetails }) => this.#health(shard, hasDetails));
     node.calls.handle(COPY, (shard, from) => node.transfers.sendCopy(groupOfShard(shard), from.node));
+    node.calls.handle(APPEND, (shard) => this.#appendEmpty(shard));
     node.calls.handle(SKIP, ({ shard, ...skip }) => this.#propose(shard, skip));
   }
 
@@ -102,6 +111,7 @@ export class Quarantines {
             node.log("debug", `failed to copy shard ${shard} from ${from}: ${String(failure)}`),
           );
       },
+      askForEntry: (shard, leader) => void node.calls.call(leader, APPEND, shard).catch(noResponse),
       onOver: () => this.#halted.delete(group),
     });
     this.#halted.set(group, replica);
@@ -156,6 +166,13 @@ export class Quarantines {
     throw new CremaError("CREMA_TIMEOUT", message, { ambiguous: true });
   }
 
+  /** Proposes an entry that changes nothing. The halted replica asks again if it is lost. */
+  #appendEmpty(shard: ShardId): void {
+    const { shards } = this.#node;
+    const group = shards.group(shard);
+    if (group?.isReadyLeader === true) shards.removeExpired(group, [], { answered() {}, dropped() {} });
+  }
+
   #propose(shard: ShardId, skip: Skip): void {
     const { groups, version, log } = this.#node;
     const group = groups.get(groupOfShard(shard));
@@ -163,6 +180,8 @@ export class Quarantines {
       throw refused("the shard's leader has not seen 'crema upgrade' yet");
     if (group?.isLeader !== true || group.guard.halt?.entry.index !== skip.index)
       throw refused(`shard ${shard} has changed since the plan was made; try again`);
+    if (group.guard.halt.kind === "differs")
+      throw refused(`the leader of shard ${shard} waits for a copy, and no entry has failed`);
     const isSame = ({ index, step, source }: Skip) =>
       index === skip.index && step === skip.step && source === skip.source;
     if (group.guard.recordsAhead().some(isSame)) return;

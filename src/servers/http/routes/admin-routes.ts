@@ -48,6 +48,11 @@ export function adminRoutes({ admin }: HttpServices): readonly Route[] {
       run: async () => ({ body: { skips: await admin.skipPlan() } }),
     },
     order("/admin/skip", (given, by) => admin.skipEntry(skipIn(given), by)),
+    order("/admin/check-replicas", ({ id = null, ...others }, by) => {
+      if ((id !== null && typeof id !== "string") || Object.keys(others).length > 0)
+        throw badRequest("the body must be empty, or have only the id that an earlier request returned");
+      return admin.checkReplicas(id, by);
+    }),
     {
       method: "GET",
       path: "/admin/upgrade",

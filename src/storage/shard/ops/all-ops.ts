@@ -29,4 +29,5 @@ export { setManyExpiringOp } from "./set-many-expiring.ts";
 export { setPlacementOp } from "./set-placement.ts";
 export { setRangeOp } from "./set-range.ts";
 export { swapDatabasesOp } from "./swap-databases.ts";
+export { takeDigestOp } from "./take-digest.ts";
 export { takeTokensOp } from "./take-tokens.ts";

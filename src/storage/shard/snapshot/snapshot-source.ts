@@ -95,7 +95,7 @@ export class ShardSnapshotSource implements ShardObserver {
     const copy = form === "plain" ? null : shard.childCopy;
     this.#childCopy = copy && {
       progress: copy.progress,
-      source: new ShardSnapshotSource(copy.state, [], form),
+      source: new ShardSnapshotSource(copy.state, [], form, partBytes),
     };
     this.#locks = shard.locks.records();
     this.#entries = shard.keyspace.snapshot();

@@ -23,6 +23,7 @@ const UNROUTED: ReadonlySet<LogOp["type"]> = new Set([
   "forget",
   "merge",
   "open-session",
+  "take-digest",
 ]);
 
 /** Whether the sender has chosen the shard of `op` by the number of shards. */

@@ -13,7 +13,7 @@ import {
   type ValueWriter,
   writeValue,
 } from "../../../foundation/base/field-codec.ts";
-import type { TextHash } from "../text-hash.ts";
+import { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { MemberOrder } from "./member-order.ts";
 import {
@@ -40,6 +40,8 @@ const SCORES: TableShape = {
 };
 /** What a set takes besides its members. */
 const SET_BYTES = 160;
+/** The bytes of its table that one step of verifying the order covers. */
+const VERIFIED_PART_BYTES = 16 * 1024;
 
 /** What is told of a set, as it is stored: a large one with its members or some of them; a small one; some of the order of a large one, whose table follows; some of that table. */
 const MEMBERS = 0;
@@ -348,6 +350,29 @@ export class SortedSet {
       hash.text(name);
       hash.text(score);
     });
+  }
+
+  /** Returns whether the order of a large set has the members and scores of its table. The set must not change meanwhile. */
+  *hasIntactOrder(): Work<boolean> {
+    const table = this.#table;
+    if (table === null || this.#order === null) return true;
+    const hash = new TextHash();
+    let balance = 0;
+    const toggle: MemberVisitor = (name, score) => {
+      hash.text(name);
+      hash.text(score);
+      balance ^= hash.take()[0];
+    };
+    const order = this.#ordered();
+    let from = 0;
+    for (const part of table.split(VERIFIED_PART_BYTES)) {
+      if (part.size === 0) continue;
+      if (from > 0) yield;
+      this.#withTable(part).#each(toggle);
+      order.visit(from, from + part.size, toggle);
+      from += part.size;
+    }
+    return balance === 0;
   }
 
   write(writer: ValueWriter): void {

@@ -12,6 +12,7 @@ import { PROBLEM_KINDS, type ProblemKind } from "../../../../src/servers/admin/p
 import type { ClusterStatus } from "../../../../src/servers/admin/status.ts";
 import { problemMetricsText } from "../../../../src/servers/http/problem-metrics.ts";
 import { failingCommand, plantFailure } from "../../../../src/sim/failing-script.ts";
+import { FRAGILE_KEY, flipBit, INTACT_VALUE } from "../../../../src/sim/flipped-bit.ts";
 import { VirtualBucket } from "../../../../src/sim/virtual-bucket.ts";
 import { troubles } from "../../../../web/views/troubles.ts";
 import { waitUntil } from "../../../integration/wait-until.ts";
@@ -73,6 +74,12 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
       });
     const command = failingCommand(shardId(0), asked.router.shardMap.layout);
     asked.router.write(shardId(0), command, 30_000, { reply: () => {}, fail: () => {} });
+  },
+  "replicas-differ": async ({ fleet, machines, asked }) => {
+    await fleet.result(asked.cache.put(FRAGILE_KEY, INTACT_VALUE));
+    await fleet.clock.runFor(500);
+    for (const [bit, { life }] of machines.entries()) flipBit(life.node, bit);
+    await fleet.result(asked.replicaChecks.request(null));
   },
   "writes-discarded": ({ fleet, troubled: { control, clock, nodeId } }) => {
     const nowMs = clock.wallMs();

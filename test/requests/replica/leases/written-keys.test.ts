@@ -32,6 +32,7 @@ function operations(key, other, current) {
     { type: "increment", key, by: 1n },
     { type: "increment-float", key, by: 0.5 },
     { type: "persist", key },
+    { type: "take-digest" },
     { type: "remove-expired", items: [{ key, expiresAtMs }] },
     { type: "rename", from: key, to: other, onlyIfAbsent: false },
     { type: "set-bit", key, offset: 3, bit: 1 },

@@ -132,6 +132,13 @@ test("recover tells the plan, and does it only for members that were named", asy
   expect(fixture.admin.recovered).toEqual([lost]);
 });
 
+test("a check of replicas begins with an empty body, and is followed by its id alone", async () => {
+  const check = (body: string) => order("/admin/check-replicas", body);
+  expect(await check("{}")).toMatchObject({ status: 200, body: { id: "new", outcome: null } });
+  expect(await check('{"id":"new"}')).toMatchObject({ status: 200, body: { outcome: "equal" } });
+  for (const body of ['{"id":7}', '{"dryRun":true}']) expect((await check(body)).status).toBe(400);
+});
+
 test("upgrade tells the plan, and does it when it is ordered as JSON", async () => {
   const plan = await fixture.admin.upgradePlan();
   expect(await fixture.json("/admin/upgrade")).toEqual({ status: 200, body: plan });

@@ -3,12 +3,12 @@
  * again. The shard is quarantined and refuses at once, the others serve, and an operator skips the command. Machines are killed before and
  * after the skip, and one may be away all the while.
  */
-import { CremaError } from "../../foundation/base/errors.ts";
-import type { ShardId } from "../../foundation/base/ids.ts";
-import { FAILING_KEY, failingCommand, plantFailure } from "../failing-script.ts";
-import type { FleetLife, Machine } from "../machine.ts";
-import type { Scenario } from "./scenario.ts";
-import type { ScenarioWorld } from "./scenario-world.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import { FAILING_KEY, failingCommand, plantFailure } from "../../failing-script.ts";
+import type { FleetLife, Machine } from "../../machine.ts";
+import type { Scenario } from "../scenario.ts";
+import type { ScenarioWorld } from "../scenario-world.ts";
 
 const QUARANTINE_LIMIT_MS = 60_000;
 const REFUSAL_LIMIT_MS = 500;

@@ -72,19 +72,30 @@ export class PinnedStrings {
   /**
    * Drops the pins whose readers have gone, or have read from another replica. Runs ten times a second.
    *
-   * The pins of strings that have been overwritten take memory. The most recently used of them stay if they fit into `freeBytes`, and
+   * A pin takes memory for the pages that have changed since. The most recently used pins stay if they fit into `freeBytes`, and
    * the others are dropped, so that their readers begin again. Returns what is left of `freeBytes`.
    */
   sweep(freeBytes = Number.POSITIVE_INFINITY): number {
     if (this.#pins.size === 0) return freeBytes;
     let leftBytes = freeBytes;
+    const lastKept = new Map<string, PagedString>();
     for (const [name, pin] of [...this.#pins].reverse()) {
-      const isOutdated = !this.isStored(pin);
-      if (++pin.idleSweeps > IDLE_SWEEPS_MAX || (isOutdated && pin.value.length > leftBytes))
-        this.#pins.delete(name);
-      else if (isOutdated) leftBytes -= pin.value.length;
+      const bytes = this.#bytesOf(pin, lastKept.get(pin.key));
+      if (++pin.idleSweeps > IDLE_SWEEPS_MAX || bytes > Math.max(0, leftBytes)) this.#pins.delete(name);
+      else {
+        leftBytes -= bytes;
+        lastKept.set(pin.key, pin.value);
+      }
     }
     return leftBytes;
+  }
+
+  /** Returns the memory that `pin` takes beside the stored string, and beside another version that is `counted` already. */
+  #bytesOf(pin: Pin, counted: PagedString | undefined): number {
+    if (this.isStored(pin)) return 0;
+    const entry = this.#shard.keyspace.get(pin.key);
+    const others = [entry?.isString === true ? entry.value : undefined, counted];
+    return pin.value.bytesBeside(others.filter((other) => other instanceof PagedString));
   }
 
   #use(range: StringRange): Pin | undefined {

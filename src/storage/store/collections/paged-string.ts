@@ -180,6 +180,18 @@ export class PagedString {
       this.#pages.set(at, pages[at] as Page);
   }
 
+  /** Returns the bytes in the pages that this string shares with none of `others`, which are other versions of it. */
+  bytesBeside(others: readonly PagedString[]): number {
+    const shared = others.map((other) => other.#pages.items);
+    return this.#pages.items.reduce(
+      (sum, page, at) =>
+        shared.some((pages) => pages[at] === page)
+          ? sum
+          : sum + Math.min(page.bytes.length, this.#length - at * PAGE_BYTES),
+      0,
+    );
+  }
+
   /** A copy of all bytes. */
   toBytes(): Uint8Array {
     const all = new Uint8Array(this.#length);

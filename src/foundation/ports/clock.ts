@@ -14,6 +14,11 @@ export interface Clock {
   defer(callback: () => void): void;
 }
 
+/** Resolves once the event loop has served the I/O that is ready. Long work awaits it between its parts. */
+export function nextTurn(clock: Pick<Clock, "defer">): Promise<void> {
+  return new Promise((resolve) => clock.defer(resolve));
+}
+
 /** Resolves after `delayMs` on the given clock. */
 export function sleep(clock: Pick<Clock, "setTimer">, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.setTimer(delayMs, resolve));

@@ -10,7 +10,7 @@ import { type AbortSignalLike, addAbortListener } from "../../foundation/base/ab
 import { BACKOFF, Backoff } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
-import { sleep } from "../../foundation/ports/clock.ts";
+import { nextTurn, sleep } from "../../foundation/ports/clock.ts";
 import { CALL_OPTIONS, checkOptions } from "../../requests/contracts/call-options.ts";
 import { binaryFromBytes } from "../../storage/shard-codec/binary-text.ts";
 import type { WatchChange } from "../../streams/changes/watch-feed.ts";
@@ -61,6 +61,14 @@ export interface LiveMapDeps<Value> {
 interface Stored {
   readonly bytes: Uint8Array;
   readonly version: number;
+}
+
+/** A new state of one key, with all the work done that applying it needs. */
+interface Update<Value> {
+  readonly stored: Stored | null;
+  readonly isUnchanged: boolean;
+  readonly value?: Value;
+  readonly error?: CremaError;
 }
 
 type Listeners<Value> = {
@@ -199,7 +207,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
     await this.#watch.started;
     const found = await this.#readAll();
     for (const key of this.#stored.keys()) if (!found.has(key)) this.#set(key, null, notifies);
-    for (const [key, stored] of found) this.#set(key, stored, notifies);
+    for (const [key, update] of found) this.#commit(key, update, notifies);
     if (!this.#isClosed) this.#state = "live";
     if (this.#isOutdated) this.#liveChanged(false);
     return { first };
@@ -266,16 +274,21 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
     }
   }
 
-  async #readAll(): Promise<ReadonlyMap<string, Stored | null>> {
-    const found = new Map<string, Stored | null>();
+  async #readAll(): Promise<ReadonlyMap<string, Update<Value>>> {
+    const found = new Map<string, Update<Value>>();
     const batch: string[] = [];
     const readBatch = (): Promise<unknown> =>
-      Promise.all(batch.splice(0).map(async (key) => found.set(key, await this.#read(key))));
+      Promise.all(
+        batch.splice(0).map(async (key) => found.set(key, this.#prepare(key, await this.#read(key)))),
+      );
     this.#listedAt.clear();
     const onShard = (shard: ShardId, revision: number): void => void this.#listedAt.set(shard, revision);
     for await (const key of rememberedKeysUnder(this.#deps.source(), this.#deps.prefix, onShard)) {
       if (this.#isClosed) break;
-      if (batch.push(key) === READS_AT_ONCE) await readBatch();
+      if (batch.push(key) < READS_AT_ONCE) continue;
+      await readBatch();
+      // Under a lease the reads end at once.
+      await nextTurn(this.#deps.source().clock);
     }
     await readBatch();
     return found;
@@ -296,35 +309,37 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
   }
 
   #set(fullKey: string, stored: Stored | null, notifies = true): void {
-    if (this.#isClosed) return;
+    if (!this.#isClosed) this.#commit(fullKey, this.#prepare(fullKey, stored), notifies);
+  }
+
+  /** Compares and decodes a value. A load does that as its reads arrive, so that replacing the contents takes little time. */
+  #prepare(fullKey: string, stored: Stored | null): Update<Value> {
+    if (stored === null) return { stored, isUnchanged: false };
     const before = this.#stored.get(fullKey);
+    if (before !== undefined && binaryFromBytes(before.bytes) === binaryFromBytes(stored.bytes))
+      return { stored, isUnchanged: true };
+    try {
+      // A custom codec may return a view of its argument.
+      const value = this.#deps.decode(fullKey, stored.bytes.slice());
+      freezeDeeply(value);
+      return { stored, isUnchanged: false, value };
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      return { stored, isUnchanged: false, error };
+    }
+  }
+
+  #commit(fullKey: string, { stored, isUnchanged, value, error }: Update<Value>, notifies: boolean): void {
+    if (this.#isClosed) return;
     if (stored === null) this.#stored.delete(fullKey);
     else this.#stored.set(fullKey, stored);
-    if (
-      before !== undefined &&
-      stored !== null &&
-      binaryFromBytes(before.bytes) === binaryFromBytes(stored.bytes)
-    )
-      return;
+    if (isUnchanged) return;
+    if (error !== undefined) this.#emit("error", error);
     const key = fullKey.slice(this.#deps.hiddenLength);
     const previous = this.#values.get(key);
-    const value = stored === null ? undefined : this.#decode(fullKey, stored.bytes);
     if (value !== undefined) this.#values.set(key, value);
     else if (!this.#values.delete(key)) return;
     if (notifies) this.#emit("change", { key, value, previous });
-  }
-
-  #decode(key: string, bytes: Uint8Array): Value | undefined {
-    try {
-      // A custom codec may return a view of its argument.
-      const value = this.#deps.decode(key, bytes.slice());
-      freezeDeeply(value);
-      return value;
-    } catch (error) {
-      if (!(error instanceof CremaError)) throw error;
-      this.#emit("error", error);
-      return undefined;
-    }
   }
 
   /** Calls the listeners later in the turn, so that an exception cannot stop the map, and a listener added right after opening misses no event. */

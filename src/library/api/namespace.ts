@@ -4,6 +4,7 @@
 
 import { nameArgument, objectArgument } from "../../foundation/base/arguments.ts";
 import { afterWrites, allWrites } from "../../foundation/base/partial-writes.ts";
+import { nextTurn } from "../../foundation/ports/clock.ts";
 import {
   type CallOptions,
   checkOptions,
@@ -195,8 +196,11 @@ export class Namespace<Value, Input = Value> {
   async getMany(keys: readonly NamespaceKey[], options?: CallOptions): Promise<(Value | null)[]> {
     if (!Array.isArray(keys)) throw new TypeError("keys must be an array");
     const values: (Value | null)[] = [];
-    for (let at = 0; at < keys.length; at += AT_ONCE)
+    for (let at = 0; at < keys.length; at += AT_ONCE) {
+      // A local replica responds at once, so the loop would otherwise never yield.
+      if (at > 0) await nextTurn(this.#source().clock);
       values.push(...(await Promise.all(keys.slice(at, at + AT_ONCE).map((key) => this.get(key, options)))));
+    }
     return values;
   }
 
@@ -205,7 +209,11 @@ export class Namespace<Value, Input = Value> {
     // A wrong key, or a value that fails the schema, is refused before anything is written.
     const all = [...entries];
     for (const entry of all) nameArgument("a key", objectArgument("an entry", entry)[0]);
-    if (this.#hasSchema) for (const [, value] of all) this.#encode(value);
+    if (this.#hasSchema)
+      for (const [at, [, value]] of all.entries()) {
+        if (at > 0 && at % AT_ONCE === 0) await nextTurn(this.#source().clock);
+        this.#encode(value);
+      }
     for (let at = 0; at < all.length; at += AT_ONCE)
       await allWrites(
         all.slice(at, at + AT_ONCE).map(([key, value]) => this.put(key, value, options)),

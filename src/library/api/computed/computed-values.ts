@@ -6,6 +6,7 @@
  */
 
 import { isOutOfSpace } from "../../../foundation/base/errors.ts";
+import { nextTurn } from "../../../foundation/ports/clock.ts";
 import type { DataSource } from "../data-source.ts";
 import { ComputedCall, isOutage } from "./computed-call.ts";
 import { type LookupResult, look, lookUpNear, type Place, valueFor } from "./computed-lookup.ts";
@@ -15,6 +16,9 @@ import { LoadFlight, type Outcome } from "./load-flight.ts";
 import { LoadRequests } from "./load-requests.ts";
 import { LoadScope, selfWait } from "./load-scope.ts";
 import { gaveUp } from "./load-wait.ts";
+
+/** A call for more keys begins the others in later turns of the event loop. */
+const LOOKUPS_PER_TURN = 1_000;
 
 export type { Load, Place };
 
@@ -69,7 +73,13 @@ export class ComputedValues {
     const places = [...new Set(asked)].map(placeOf);
     const what = `${places.length} keys`;
     const call = this.#begin(places, load, options, what);
-    const entries = places.map(async (place) => [place.name, await this.#valueAt(call, place)] as const);
+    let turn: Promise<void> | null = null;
+    const entries = places.map(async (place, at) => {
+      if (at > 0 && at % LOOKUPS_PER_TURN === 0)
+        turn = Promise.resolve(turn).then(() => nextTurn(call.requests.source.clock));
+      if (turn !== null) await turn;
+      return [place.name, await this.#valueAt(call, place)] as const;
+    });
     try {
       const values = new Map(await call.bounded(Promise.all(entries), what));
       return asked.map((name) => values.get(name) ?? null);

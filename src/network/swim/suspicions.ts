@@ -38,6 +38,14 @@ export class Suspicions {
     return true;
   }
 
+  /** Lets the suspicion of `member`, if there is one, run from `nowMs`. */
+  restart(nowMs: number, member: NodeId): void {
+    const suspicion = this.#running.get(member);
+    if (suspicion === undefined) return;
+    suspicion.deadlineMs += nowMs - suspicion.startedAtMs;
+    suspicion.startedAtMs = nowMs;
+  }
+
   stop(member: NodeId): void {
     this.#running.delete(member);
     if (this.#running.size === 0) this.#nextMs = Number.POSITIVE_INFINITY;

@@ -206,7 +206,10 @@ export class Swim {
     this.#enter(nowMs);
     if (this.#isForeign(from, packet)) return;
     this.#counters.packetsReceived++;
-    if (packet.messages.length === 0) this.#prober.refuted(packet.sender);
+    if (packet.messages.length === 0) {
+      this.#prober.refuted(packet.sender);
+      this.#suspicions.restart(nowMs, packet.sender);
+    }
     // Claims come first, so that answers to the same packet take them into account: a suspect's ack carries
     // its refutation.
     for (const message of packet.messages) this.#hear(message, packet);
@@ -223,7 +226,7 @@ export class Swim {
     this.#send(address, [{ type: "ping", sequence: this.#sequences.next(), target }]);
   }
 
-  /** A packet without messages says that its sender is alive but cannot answer now. It ends the probes of that sender. */
+  /** A packet without messages says that its sender is alive but cannot answer now. It ends the probes of that sender, and renews its time to refute. */
   keepAlivePacket(): SwimPacket {
     return { ...this.#header(), messages: [] };
   }

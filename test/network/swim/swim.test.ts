@@ -462,3 +462,15 @@ function pingsIn(swim: Swim): number {
   return datagrams.flatMap((sent) => sent.packet.messages).filter((message) => message.type === "ping")
     .length;
 }
+
+it("a suspect is not declared dead while it sends keep-alives", () => {
+  const swim = knowing("suspect 2");
+  let nowMs = 0;
+  for (; nowMs < 60_000; nowMs += 100) {
+    swim.receive(nowMs, OTHER.address, { sender: OTHER.id, clusterId: null, messages: [] });
+    swim.advance(nowMs);
+  }
+  expect(swim.member(OTHER.id)?.state).toBe("suspect");
+  for (; nowMs < 120_000; nowMs += 100) swim.advance(nowMs);
+  expect(swim.member(OTHER.id)?.state).toBe("dead");
+});

@@ -199,7 +199,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   routing:
     deterministic(`replica contracts member cluster host raft transport swim shard-codec shard store/collections/paged-string.ts ports sharding
-     scheduler/tasks.ts encoding base`),
+     scheduler/tasks.ts scheduler/transit-budget.ts encoding base`),
   pubsub: deterministic("cursor transport scheduler ports sharding encoding base"),
   cursor: deterministic("replica contracts cluster raft transport ports encoding base"),
   replica:

@@ -48,7 +48,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       requests/replica/capacity/expected-sizes
       storage/shard-codec/snapshot-digest
       requests/replica/expiry-sweep requests/routing/blocking/idle-crowds requests/routing/blocking/timed-out-pops
-      requests/cursor/ requests/routing/job-round-trips
+      requests/cursor/ requests/routing/job-round-trips servers/redis/read-ahead
       requests/routing/leased-reads requests/routing/pipeline-round-trips requests/routing/resent-writes sim/eventual-fleet
       sim/linearizability/check-history sim/linearizability/search sim/mutants/mutants sim/seeds storage/rdb/dump-budget
       storage/rdb/rdb-records storage/shard-codec/log-op-codec storage/shard/eviction/eviction

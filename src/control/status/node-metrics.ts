@@ -12,6 +12,7 @@ import type { Relays } from "../../network/transport/relay/relays.ts";
 import type { PubSub } from "../../requests/pubsub/pubsub.ts";
 import type { Capacity } from "../../requests/replica/capacity/capacity.ts";
 import { ShardMachine } from "../../requests/replica/shard-machine.ts";
+import type { ShardService } from "../../requests/replica/shard-service.ts";
 import type { CrossShardExecutor } from "../../requests/routing/cross-shard/executor.ts";
 import type { Forwarding } from "../../requests/routing/forwarding.ts";
 import type { Router } from "../../requests/routing/router.ts";
@@ -43,6 +44,7 @@ export interface MeteredNode extends ReadinessView {
   readonly eventual: Eventual;
   readonly capacity: Capacity;
   readonly transit: TransitBudget;
+  readonly shards: Pick<ShardService, "longReads">;
   readonly bulk: Bulk;
   readonly transfers: SnapshotTransfer;
   readonly backups: Backups;
@@ -122,6 +124,8 @@ function counters(node: MeteredNode): Record<string, number> {
     long_turns_total: node.turns.count,
     ...prefixed("changes_", node.changeServer.counters),
     ...node.capacity.counters(),
+    long_reads_refused_total: node.shards.longReads.counters.refused,
+    long_reads_cancelled_total: node.shards.longReads.counters.cancelled,
     transit_waits_total: node.transit.counters.waits,
     transit_disconnects_total: node.transit.counters.disconnects,
     ...node.eventual.counters(),

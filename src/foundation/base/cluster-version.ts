@@ -228,6 +228,10 @@ export const SINCE = Object.freeze({
   pacedWrites: 8,
   /** The log operation `take-digest`, the digest itself, and the calls that compare replicas and repair one that differs. */
   replicaChecks: 8,
+  /** The response that a long read is queued, and the request frame with its remaining time. Used per connection. */
+  acceptedReads: 8,
+  /** A follower whose evictions lag asks leaders to pace its shards, and no longer to refuse their writes. */
+  pacedEviction: 8,
   /** Eventual keyspaces: the member's clock in the responses of a watch. Used per connection. */
   keyspaceWatchTimes: 8,
   /** The shard mode and its limits among the settings of automatic backups, and the cluster setting `backups-expected`. */

@@ -3,7 +3,8 @@
  *
  * The size of a request is known before its bytes arrive, so its connection claims that much, and stops reading until the claim is
  * granted. The size of a reply is known only once it exists, and it usually shares its bytes with the store. Replies are therefore not
- * delayed but counted, and the slowest readers are disconnected if they hold too much.
+ * delayed but counted, and the slowest readers are disconnected if they hold too much. Long reads, which build their replies, do not
+ * start meanwhile.
  * @see docs/reference/limits.md
  */
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -111,6 +112,11 @@ export class TransitBudget {
   /** The bytes that further replies may take before readers are disconnected. */
   get freeReplyBytes(): number {
     return Math.max(POOL.bytesMin, REPLY_SHARE * this.dataBytesMax()) - this.#replyBytes;
+  }
+
+  /** Whether the unsent replies are within their limit. If not, they soon will be, because the slowest readers are disconnected. */
+  get hasReplyRoom(): boolean {
+    return this.freeReplyBytes >= 0 || this.#excessReplyBytes <= 0;
   }
 
   /** The bytes that are granted to requests, or held by replies. */

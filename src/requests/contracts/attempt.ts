@@ -10,7 +10,7 @@ export type AttemptFailure =
   | "quarantined"
   /** The write was not appended, because an earlier write of its lane has failed here and must be resent first, or writers are slowed. */
   | "out-of-order"
-  /** The write was not appended, because it would outrun a copy of the shard. It should be resent gradually. */
+  /** The write was not appended, because it would outrun eviction or a copy of the shard. It should be resent gradually. */
   | "paced"
   /** The request was executed, but its reply is too large to send. */
   | "too-large";
@@ -19,6 +19,14 @@ export type AttemptFailure =
 export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
   /** Whether the requester can no longer receive the reply. Absent if that cannot happen. */
   readonly isGone?: boolean;
+  /** The monotonic time at which the requester stops waiting, if it is known. */
+  readonly deadlineMs?: number | undefined;
+  /** Whether so many replies wait for the requester's link that a further large one should not be computed yet. */
+  readonly isCongested?: boolean;
+  /** Whether this is a read whose caller no longer waits. */
+  isAbandoned?(): boolean;
+  /** Called when a read that takes long has been queued. Sending it again would only repeat the work. */
+  accepted?(): void;
 }
 
 /** Receives the outcomes of a batch of requests. Each call of a method concerns the next request, in order. */

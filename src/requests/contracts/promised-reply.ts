@@ -21,8 +21,8 @@ import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { ReplySink } from "../../storage/shard/shard-api.ts";
 
 /**
- * Calls `start` with a sink and resolves with its reply; faults and failures reject as `CremaError`. An abort stops the
- * waiting only: a write that was already sent may still be applied, and the error says so.
+ * Calls `start` with a sink and resolves with its reply; faults and failures reject as `CremaError`. An abort cancels a
+ * long read. A write that was already sent may still be applied, and the error says so.
  */
 export function promisedReply(start: (sink: ReplySink) => void, signal?: AbortSignalLike): Promise<Reply> {
   return promisedResult(start, asItIs, signal);
@@ -94,6 +94,10 @@ class AbortableSink implements ReplySink {
     this.#sink = sink;
     this.#signal = signal;
     addAbortListener(signal, this.#onAbort);
+  }
+
+  isAbandoned(): boolean {
+    return this.#signal.aborted;
   }
 
   reply(value: Reply): void {

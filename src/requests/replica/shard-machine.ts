@@ -40,7 +40,7 @@ const SLICE_BYTES_USUAL = 72 * 1024;
 /** The buffer of a longer slice is not used for the next ones. */
 const SLICE_BYTES_KEPT = 128 * 1024;
 /** For an entry of short commands. */
-const DECODED_BYTES_PER_MS = 16 * 1024;
+export const DECODED_BYTES_PER_MS = 16 * 1024;
 const TRAILER_BYTES_MAX = 32;
 
 /** The state of a machine that was set aside. Only a salvage may read it. */

@@ -51,7 +51,7 @@ import { LeasedReplica } from "./leases/leased-replica.ts";
 import type { MissedOwner } from "./long-polls.ts";
 import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
 import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
-import { ShardMachine } from "./shard-machine.ts";
+import { DECODED_BYTES_PER_MS, ShardMachine } from "./shard-machine.ts";
 
 /** What requests need of the replicas on their way. A client has none. */
 export type Replicas = Pick<
@@ -89,7 +89,7 @@ export class ShardService {
   readonly #version: VersionGate | null;
   readonly #turns: TurnNotes;
   readonly #writer = new ByteWriter(4_096);
-  readonly #longAnswers: IncrementalQueries;
+  readonly longReads: IncrementalQueries;
   readonly #leased = new WeakMap<RaftGroup<Reply>, LeasedReplica>();
   /** Who says whether a shard may grow. */
   gate: GrowthGate | null = null;
@@ -118,12 +118,12 @@ export class ShardService {
     this.#version = version;
     this.#groups = groups;
     this.#turns = turns;
-    this.#longAnswers = new IncrementalQueries(clock, turns);
+    this.longReads = new IncrementalQueries(clock, turns);
   }
 
   /** Gives up what it still works on. */
   close(): void {
-    this.#longAnswers.close();
+    this.longReads.close();
   }
 
   group(shard: ShardId): RaftGroup<Reply> | undefined {
@@ -158,11 +158,12 @@ export class ShardService {
       sink.dropped(refusalBy(group));
       return;
     }
+    if (command.length > DECODED_BYTES_PER_MS) this.#turns.progress(command.length / DECODED_BYTES_PER_MS);
     const { machine } = group;
     const isPaced =
       group.isLeader && machine instanceof ShardMachine && this.gate?.delays(shard, machine, command);
     if (isPaced === true || (this.slowed.has(shard) && group.isLeader)) {
-      sink.dropped("out-of-order");
+      sink.dropped(this.gate?.evictionLag.slowsWriters === true ? "paced" : "out-of-order");
       return;
     }
     if (this.#outrunsCopy(group, command)) {
@@ -335,7 +336,7 @@ export class ShardService {
     const nowMs = group.machineClock.nowMs();
     const long = cache.longAnswerAt(query, nowMs, this.#doubtedUntilMs(group, cache));
     if (long !== null) {
-      this.#longAnswers.add(long, sink);
+      this.longReads.add(long, sink);
       if (this.onLocalRead !== null) this.onLocalRead(shard, query);
       return;
     }
@@ -382,7 +383,7 @@ export class ShardService {
   answerSpecially(machine: ShardMachine, query: Query, nowMs: number | null, sink: AttemptSink): boolean {
     if (refusedAsMisplaced(machine.cache, query, sink)) return true;
     const answer = machine.cache.longAnswer(query, nowMs);
-    if (answer !== null) this.#longAnswers.add(answer, sink);
+    if (answer !== null) this.longReads.add(answer, sink);
     return answer !== null;
   }
 

@@ -14,6 +14,7 @@ import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { readShardId } from "../../foundation/encoding/id-codec.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import { shardCountIn } from "../../foundation/sharding/layout-version.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_REQUESTS, FRAME_RESPONSES } from "../../network/transport/format/frame-types.ts";
@@ -28,6 +29,7 @@ import type { AttemptFailure, AttemptSink, BatchSink, EncodedCommands } from "..
 import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
 import { commandBytes } from "../replica/request-limits.ts";
 import type { Replicas } from "../replica/shard-service.ts";
+import { ACCEPTED, AcceptedReads, TIME_LEFT } from "./accepted-reads.ts";
 import { BatchResponder } from "./batches/batch-responder.ts";
 import { BATCH_REQUESTS_MAX, RequestBatch } from "./batches/request-batch.ts";
 import { OutstandingRequests } from "./outstanding-requests.ts";
@@ -92,6 +94,9 @@ export class Forwarding {
   /** Of links that could not take all answers at once. */
   readonly #lines = new Map<Channel, ResponseQueue>();
   readonly fences = new RoundFences();
+  readonly acceptedReads: AcceptedReads;
+  /** The budget in which long lists count while they wait for a link. A client has none. */
+  transit: TransitBudget | null = null;
   readonly counters = { sent: 0, served: 0, redirected: 0 };
   /** Draws traces of what is served here; null: nobody does. */
   tracer: Tracer | null = null;
@@ -102,6 +107,7 @@ export class Forwarding {
     this.#shards = shards;
     this.#leaders = leaders;
     this.#clock = clock;
+    this.acceptedReads = new AcceptedReads(clock);
   }
 
   /** Answers that wait until the links to those who asked have room. */
@@ -109,6 +115,11 @@ export class Forwarding {
     let waiting = 0;
     for (const line of this.#lines.values()) waiting += line.size;
     return waiting;
+  }
+
+  /** @see AttemptSink.isCongested */
+  isCongested(channel: Channel): boolean {
+    return this.#lines.get(channel)?.isCongested === true;
   }
 
   /** Sends `request` over `channel`; false when the channel cannot take it now. A small one is taken for longer than a large one. */
@@ -162,6 +173,7 @@ export class Forwarding {
 
   /** The channel is gone: nobody will hear what became of what was sent over it. */
   channelClosed(channel: Channel): void {
+    this.#lines.get(channel)?.close();
     this.#lines.delete(channel);
     this.fences.channelClosed(channel);
     const outstanding = this.#outstanding.get(channel);
@@ -175,6 +187,10 @@ export class Forwarding {
     const reader = new ByteReader(body);
     const number = reader.varint();
     const tag = reader.u8();
+    if (tag === TIME_LEFT) {
+      this.acceptedReads.onTimeLeft(channel, number, reader.varint());
+      return;
+    }
     const kind = KINDS[tag % RESENT];
     if (kind === undefined) throw new WireError("unknown request kind", reader.offset);
     const context = tag >= TRACED ? reader.latin1(TRACE_BYTES_MAX) : null;
@@ -241,7 +257,13 @@ export class Forwarding {
     const outstanding = this.#outstanding.get(channel);
     if (outstanding === undefined) return;
     if (status === PART) {
-      outstanding.arriving.add(number, decodeReply(reader));
+      // A refusal may have overtaken this part.
+      if (outstanding.find(number) !== null) outstanding.arriving.add(number, decodeReply(reader));
+      return;
+    }
+    if (status === ACCEPTED) {
+      const sent = outstanding.find(number);
+      if (sent !== null) this.acceptedReads.onAccepted(channel, number, requestOf(sent, number));
       return;
     }
     if (status === REPLIES) {
@@ -271,6 +293,7 @@ export class Forwarding {
 
   /** Sends one answer, a large one when its turn has come. */
   respond(channel: Channel, answer: Answer): void {
+    if (answer.isAccepted === true) this.acceptedReads.forget(channel, answer.number);
     if (answer.bytes < LARGE_ANSWER_BYTES_MIN && this.#write(channel, answer)) return;
     let line = this.#lines.get(channel);
     if (line === undefined) {
@@ -285,6 +308,7 @@ export class Forwarding {
       this.#lines.set(channel, line);
     }
     for (const part of partsOf(answer)) line.add(part, this.#clock.nowMs());
+    if (answer.isAccepted === true && this.transit !== null) line.countIn(this.transit, answer);
   }
 
   /** `channel` has sent what it had. */
@@ -487,6 +511,8 @@ class RemoteAnswer implements AttemptSink, Answer {
   /** @see ShardService.read */
   acceptsFollower = false;
   readonly hasMore = false;
+  isAccepted = false;
+  deadlineMs: number | undefined = undefined;
   span: ServedSpan | null = null;
 
   constructor({ forwarding, channel, shard, round, isRead, isResent }: Origin, number: number) {
@@ -501,6 +527,16 @@ class RemoteAnswer implements AttemptSink, Answer {
 
   get isGone(): boolean {
     return !this.#channel.isOpen;
+  }
+
+  get isCongested(): boolean {
+    return this.#forwarding.isCongested(this.#channel);
+  }
+
+  accepted(): void {
+    this.isAccepted = true;
+    if (this.#channel.terms.protocol >= SINCE.acceptedReads)
+      this.#forwarding.acceptedReads.accept(this.#channel, this);
   }
 
   answered(reply: Reply, index: number): void {

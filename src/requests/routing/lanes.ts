@@ -199,6 +199,7 @@ export class Lanes {
       this.dropEnded();
       if (node.isClient) this.#sweepLateMs = nowMs - dueMs;
       for (const lane of this.#lanes.values()) lane.sweep(nowMs);
+      node.forwarding.acceptedReads.sweep();
       this.handover.sweep(nowMs, this.#sweepLateMs);
       this.#sweepLateMs = 0;
       if (this.outstanding > 0) this.#armSweep();

@@ -29,6 +29,14 @@ export class OutstandingRequests<Sent> {
     this.#next++;
   }
 
+  /** Returns the unanswered request that was sent under `number`, or null. */
+  find(number: number): Sent | null {
+    if (number >= this.#next) return null;
+    return (
+      (number >= this.#next - RING_SIZE ? this.#ring[number % RING_SIZE] : this.#late.get(number)) ?? null
+    );
+  }
+
   /** Takes out who was sent under `number`; null: nobody waits for it. */
   take(number: number): Sent | null {
     if (number >= this.#next) return null;

@@ -23,6 +23,8 @@ export type { CommandNumber };
 /** `zone-read`: one attempt of a local read at a replica in the own zone. It is never in a lane. */
 export type RequestKind = "write" | "read" | "local-read" | "zone-read" | "leased-read";
 
+export const THIS_NODE = Symbol("this node");
+
 /** A request before it enters a lane. Exactly one of `command` and `query` is set. */
 export interface RoutedRequest {
   readonly kind: RequestKind;
@@ -62,6 +64,8 @@ export class PendingRequest implements AttemptSink {
   uncertain = 0;
   /** Why the leader refused it while another attempt was still in flight. Only the lane sets it. */
   refusal: AttemptFailure | null = null;
+  /** The replica that has queued this read because it takes long, until that attempt ends. */
+  acceptedBy: NodeId | typeof THIS_NODE | null = null;
   finished = false;
   /** It keeps its order over a split, and follows its keys. False for a step of a transaction, which fails with CREMA_MISPLACED instead. */
   isOrdered = true;
@@ -128,9 +132,9 @@ export class PendingRequest implements AttemptSink {
     this.sink.overdue?.(deadlineError(this));
   }
 
-  /** What the node is asked that gets it. */
+  /** The kind of the next attempt. Beside an accepted one it only searches for the leader, so followers must not answer it. */
   get sentAs(): RequestKind {
-    return this.confirmedFrom === 0 ? this.kind : "read";
+    return this.confirmedFrom === 0 && this.acceptedBy === null ? this.kind : "read";
   }
 
   /**
@@ -153,12 +157,22 @@ export class PendingRequest implements AttemptSink {
     this.sink.onAttempt?.({ session: this.session, sequence: this.sequence });
   }
 
+  isAbandoned(): boolean {
+    return this.kind !== "write" && (this.finished || this.sink.isAbandoned?.() === true);
+  }
+
+  accepted(by: NodeId | typeof THIS_NODE = THIS_NODE): void {
+    this.acceptedBy = by;
+  }
+
   answered(reply: Reply, index: number): void {
+    this.acceptedBy = null;
     this.inFlight--;
     this.#owner.onReply(this, reply, index);
   }
 
   dropped(why: AttemptFailure, by?: NodeId): void {
+    if (by === undefined || by === this.acceptedBy) this.acceptedBy = null;
     this.inFlight--;
     if (why !== "unknown") this.uncertain--;
     this.#owner.onAttemptFailed(this, why, by);

@@ -7,7 +7,8 @@
  */
 import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
-import type { Reply } from "../../storage/shard/reply.ts";
+import type { HeldReply, TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
+import { type Reply, replyMemoryBytes } from "../../storage/shard/reply.ts";
 import type { AttemptFailure } from "../contracts/attempt.ts";
 
 /** An answer of so much waits for its turn; a smaller one goes ahead. */
@@ -16,6 +17,8 @@ export const LARGE_ANSWER_BYTES_MIN = 64 * 1024;
 const LINK_BYTES_MAX = 1024 * 1024;
 /** Answers to reads that wait for one peer. */
 const WAITING_BYTES_MAX = 256 * 1024 * 1024;
+/** No long read starts for a peer while the results of this many wait for it. */
+const WAITING_RESULTS_MAX = 2;
 /** Somewhat less than the time that a request has by default. */
 const WAIT_MS_MAX = 4_000;
 /** As many as one node may ask for. */
@@ -38,6 +41,13 @@ export interface Answer {
   readonly isDivisible: boolean;
   /** It is a part of a list, and others follow. */
   readonly hasMore: boolean;
+  /** Whether it is the result of a long read, which shares no memory with the store. */
+  readonly isAccepted?: boolean;
+}
+
+interface Waiting {
+  answer: Answer;
+  readonly sinceMs: number;
 }
 
 /** Where answers go. */
@@ -53,8 +63,10 @@ export interface ResponseLink {
 export class ResponseQueue {
   readonly #link: ResponseLink;
   /** Oldest first. */
-  readonly #waiting = new BoundedQueue<{ readonly answer: Answer; readonly sinceMs: number }>(ANSWERS_MAX);
+  readonly #waiting = new BoundedQueue<Waiting>(ANSWERS_MAX);
   #bytes = 0;
+  /** The results of long reads that count as replies in transit, by their last parts. */
+  readonly #held = new Map<Waiting, HeldReply<null>>();
 
   constructor(link: ResponseLink) {
     this.#link = link;
@@ -76,6 +88,40 @@ export class ResponseQueue {
     if (this.#waiting.push({ answer: waits, sinceMs: nowMs })) this.#bytes += waits.bytes;
   }
 
+  get isCongested(): boolean {
+    return this.#held.size >= WAITING_RESULTS_MAX;
+  }
+
+  /** Counts the read whose parts were added last against `transit`, for as long as they wait. It is refused if the budget runs out. */
+  countIn(transit: TransitBudget, { number, value }: Answer): void {
+    const last = this.size === 0 ? undefined : this.#waiting.at(this.size - 1);
+    if (last?.answer.number !== number) return;
+    this.#held.set(
+      last,
+      transit.holdReply(null, last, replyMemoryBytes(value), () => this.#refuse(last)),
+    );
+  }
+
+  /** Releases what counts as in transit, because the link has closed. */
+  close(): void {
+    for (const waiting of this.#held.keys()) this.#release(waiting);
+  }
+
+  #refuse(last: Waiting): void {
+    for (let at = 0; at < this.size; at++) {
+      const waiting = this.#waiting.at(at);
+      if (waiting?.answer.number !== last.answer.number) continue;
+      this.#bytes -= waiting.answer.bytes;
+      waiting.answer = refusalOf(waiting.answer);
+    }
+    this.#release(last);
+  }
+
+  #release(waiting: Waiting): void {
+    this.#held.get(waiting)?.release();
+    this.#held.delete(waiting);
+  }
+
   /** The link has sent what it had. */
   drained(nowMs: number): void {
     while (this.#link.bufferedBytes < LINK_BYTES_MAX) {
@@ -85,6 +131,7 @@ export class ResponseQueue {
       const isLate = answer.isRead && nowMs - sinceMs > WAIT_MS_MAX;
       if (!isLate && this.#link.admits?.(answer.bytes) === false) return;
       this.#waiting.shift();
+      this.#release(next);
       this.#bytes -= answer.bytes;
       // A link that takes nothing though nothing waits is closed, and its end answers them all.
       this.#link.write(isLate ? refusalOf(answer) : answer);

@@ -47,6 +47,7 @@ import {
   PendingRequest,
   type RequestOwner,
   resentError,
+  THIS_NODE,
 } from "./pending-request.ts";
 import { ReplicaReads } from "./replica-reads/replica-reads.ts";
 import { NO_ROUND } from "./round-fences.ts";
@@ -395,7 +396,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#opening = null;
       return;
     }
-    if (why === "busy" && request.uncertain === 0 && request !== this.#opening) {
+    if (why === "busy" && (request.uncertain === 0 || request.isAbandoned()) && request !== this.#opening) {
       this.#node.counters.busy++;
       this.#finish(request, null, busyError(this.shard));
       return;
@@ -540,6 +541,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     for (const request of batch.requests()) {
       if (this.#stalled) return;
       if (request.finished || (request.inFlight > 0 && request.round === skippedRound)) continue;
+      if (request.acceptedBy === target || request.acceptedBy === THIS_NODE) continue;
       if (!this.#window.take(1) || !this.#send(request, target)) this.#stallForRoom();
     }
   }

@@ -111,6 +111,7 @@ export class ZoneReads implements RequestOwner {
     const request = this.#attempts.get(attempt);
     if (request === undefined) return null;
     this.#attempts.delete(attempt);
+    attempt.finished = true;
     this.#silentSweeps = 0;
     request.inFlight--;
     request.uncertain--;

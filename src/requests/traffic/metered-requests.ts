@@ -192,6 +192,10 @@ class TimedRequest implements ReplySink {
     return this.#sink.isAuxiliary === true;
   }
 
+  isAbandoned(): boolean {
+    return this.#sink.isAbandoned?.() === true;
+  }
+
   reply(value: Reply): void {
     this.#record(value instanceof ErrorReply ? faultError(value) : null);
     this.#sink.reply(value);

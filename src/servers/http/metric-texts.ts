@@ -134,11 +134,14 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     transit_bytes: "Bytes of large requests and replies in transit.",
     transit_waits_total: "Times that a connection waited for memory for a large request or reply.",
     transit_disconnects_total: "Slow clients that were disconnected because they held that memory.",
+    long_reads_refused_total: "Reads of many members that were refused because too many waited before them.",
+    long_reads_cancelled_total:
+      "Reads of many members that were cancelled because nobody waited for them any more.",
     capacity_writes_refused_total:
       "Writes refused by local leaders because a replica's node is full. Any growth means that clients get errors.",
     capacity_removals_proposed_total: "Batches of evicted or idle keys whose removal local leaders proposed.",
     capacity_writes_delayed_total:
-      "Attempts of writes that local leaders delayed until an automatic split brings in memory.",
+      "Attempts of writes that local leaders delayed until eviction or an automatic split frees memory.",
     capacity_asks_total: "Requests to leaders on other nodes to evict keys or delay writes for this node.",
     capacity_calls_failed_total:
       "Eviction requests and key usage reports that got no response. They are retried.",

@@ -48,6 +48,8 @@ export interface ClientConnection extends PausedConnection, PushedConnection, Re
   /** Bytes of requests that wait for an answer, and of answers that wait for the client. */
   readonly pendingBytes: number;
   readonly outputBytes: number;
+  /** Whether the client has gone, so that its long reads may be cancelled. */
+  readonly isAbandoned: boolean;
   /** The protocol answers are written in. */
   setVersion(version: 2 | 3): void;
   /** Calls `step`, which is some more of `request`, in the next turn of the event loop. */

@@ -5,7 +5,7 @@
 
 import { LIST_FORMS, type ListForm, plainForm } from "../../execution/commands/replies/reply-forms.ts";
 import type { RespWriter } from "../../execution/resp/resp-writer.ts";
-import type { Reply } from "../../storage/shard/reply.ts";
+import { type Reply, replyMemoryBytes } from "../../storage/shard/reply.ts";
 import type { Request } from "./request.ts";
 
 /** Elements written in one turn: a millisecond or two. */
@@ -17,6 +17,7 @@ export class LongAnswer {
   readonly #elements: readonly Reply[];
   readonly #form: ListForm;
   #written = 0;
+  #memoryBytes: number | null = null;
 
   private constructor(head: readonly Reply[] | null, elements: readonly Reply[], form: ListForm) {
     this.#head = head;
@@ -33,6 +34,12 @@ export class LongAnswer {
     const last = value.at(-1);
     if (form !== plainForm || !Array.isArray(last) || last.length <= ELEMENTS_PER_TURN_MAX) return null;
     return new LongAnswer(value.slice(0, -1), last, listForm);
+  }
+
+  /** The memory that the elements take until the last one is written. */
+  get memoryBytes(): number {
+    this.#memoryBytes ??= replyMemoryBytes(this.#elements);
+    return this.#memoryBytes;
   }
 
   /** Writes the next elements, until `writer` holds `bytesMax`. Whether the answer is complete. */

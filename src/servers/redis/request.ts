@@ -245,6 +245,10 @@ export class Request extends CommandCall implements CommandContext {
       this.owner.reroute?.(this, "multi-step");
   }
 
+  isAbandoned(): boolean {
+    return !this.writes && this.client.connection.isAbandoned;
+  }
+
   onLateRead(): void {
     this.hasReadLate = true;
   }

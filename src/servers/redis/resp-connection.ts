@@ -1,6 +1,6 @@
 /**
  * One client's socket: bytes to requests, and replies to bytes. It applies backpressure: reading stops while too many
- * requests are pending or the client does not read its replies. The replies of one turn leave in one write.
+ * requests are pending or the client reads its replies slowly. The replies of one turn leave in one write.
  *
  * No input makes this code throw. A protocol error is answered and counted, and closes the connection.
  */
@@ -18,7 +18,7 @@ import {
   type TransitClaim,
   UNCLAIMED_BYTES_MAX,
 } from "../../foundation/scheduler/transit-budget.ts";
-import type { Reply } from "../../storage/shard/reply.ts";
+import { type Reply, replyMemoryBytes } from "../../storage/shard/reply.ts";
 import { isString } from "../../storage/store/value-table.ts";
 import { admit } from "./admission.ts";
 import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
@@ -29,6 +29,7 @@ import { lateMs, recordLateCommand } from "./late-commands.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
 import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
+import { ReadAhead, type ReadAheadOwner } from "./read-ahead.ts";
 import { Request } from "./request.ts";
 import type { RespLimits } from "./resp-options.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
@@ -38,6 +39,9 @@ import { holdValue, UnsentOutput } from "./unsent-output.ts";
 
 /** How long a client may keep its side open after this one has closed. */
 const LINGER_MS = 1_000;
+
+/** A client that ends its side this long after its last request has given up. One that still wants its replies ends it at once. */
+const GIVEN_UP_MS = 250;
 
 /** Reading stops while this many bytes wait behind a deferred request. */
 const DEFERRED_BYTES_MAX = 64 * 1024;
@@ -65,12 +69,15 @@ export interface ConnectionOwner {
 }
 
 /** A connection of the RESP door. Lives until its socket closes. */
-export class RespConnection implements RequestHandler, ClientConnection, BytePathOwner, Claimant {
+export class RespConnection
+  implements RequestHandler, ClientConnection, BytePathOwner, Claimant, ReadAheadOwner
+{
   readonly client: Client;
   readonly remoteAddress: string;
   readonly localAddress: string;
   /** Waiting for its flush; the owner's own mark. */
   flushPending = false;
+  isAbandoned = false;
   readonly #owner: ConnectionOwner;
   readonly #socket: ClientSocket;
   readonly #parser: RespRequestParser;
@@ -78,6 +85,9 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   readonly #bytePath: BytePath;
   readonly #writer = new RespWriter();
   readonly #unsent: UnsentOutput;
+  readonly #readAhead: ReadAhead;
+  /** Whether the client has ended its side behind the input that was read ahead. */
+  #isEndPending = false;
   /** The claim for the requests that are being read, wait for their replies, or are queued in a transaction. */
   readonly #claim: TransitClaim;
   /** Whether the claim has covered the request that is being read. */
@@ -86,11 +96,14 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   readonly #heldReplies = new Map<Request, HeldReply<Reply>>();
   /** What is written in part; nothing may be written behind it. */
   #longAnswer: LongAnswer | null = null;
+  /** Counts the long answer as a reply in transit while it waits for the client. */
+  #heldLongAnswer: HeldReply<null> | null = null;
   /** Who has more to write once the client has read. */
   #awaitingRoom: (() => void)[] = [];
   #pendingBytes = 0;
   #arrivedMs = 0;
   #reading = true;
+  #resumedMs = 0;
   /** `due`: the output has been withheld for as long as it may be. */
   #withholding: "none" | "timed" | "due" = "none";
   /** @see ClientConnection.awaitSubscriptions */
@@ -120,6 +133,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       },
     );
     this.#unsent = new UnsentOutput(socket, owner.services.transit, () => this.onTooSlow());
+    this.#readAhead = new ReadAhead(owner.services.clock, this);
     this.#claim = owner.services.transit.claim(this);
     this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
     this.client = new Client(id, owner.services, this);
@@ -183,6 +197,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     }
     if (this.#finishing) return;
     this.#finishing = true;
+    this.#readAhead.clear();
     this.#bytePath.handOver();
     this.client.waiting?.stop();
     this.#owner.flushSoon(this);
@@ -335,11 +350,18 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   /** Writes some more of the long answer. */
   #goOn(): void {
     const { outputHighWaterBytes } = this.#owner.limits;
+    this.#heldLongAnswer?.release();
+    this.#heldLongAnswer = null;
     if (this.#longAnswer?.writeSome(this.#writer, outputHighWaterBytes) === true) {
       this.#longAnswer = null;
       this.client.subscriber?.line.resume();
     }
     this.#owner.flushSoon(this);
+  }
+
+  #holdLongAnswer(answer: LongAnswer): void {
+    const { transit } = this.#owner.services;
+    this.#heldLongAnswer ??= transit.holdReply(null, answer, answer.memoryBytes, () => this.onTooSlow());
   }
 
   holdReply(request: Request): void {
@@ -349,7 +371,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     const onTooSlow = (): void => this.onTooSlow();
     const held = isString(value)
       ? holdValue(transit, value, onTooSlow)
-      : transit.holdReply(value, request, answerBytes, onTooSlow);
+      : transit.holdReply(value, request, Math.max(answerBytes, replyMemoryBytes(value)), onTooSlow);
     this.#heldReplies.get(request)?.release();
     this.#heldReplies.set(request, held);
     request.value = held.value;
@@ -370,7 +392,33 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#releaseTransit();
   }
 
+  get readAheadBytesMax(): number {
+    const { settings, transit } = this.#owner.services;
+    return this.#isUnauthenticated ? 0 : Math.min(settings.queryBytesMax, transit.requestBytesMax);
+  }
+
+  onOutputStalled(): void {
+    this.#applyBackpressure();
+  }
+
+  /** Drops the rest of the pipeline. The client can then finish sending, and finds the error behind the replies of the requests that ran. */
+  onDeadlock(): void {
+    if (this.#finishing) return;
+    const bytesMax = this.readAheadBytesMax;
+    this.#owner.services.stats.slowReaders++;
+    this.#owner.logger.warn(
+      { client: this.client.id, address: this.remoteAddress, bytesMax },
+      "closing a client that sends a pipeline beyond the limit without reading its replies",
+    );
+    this.finish();
+    const error = `ERR the pipeline is too long: more than ${bytesMax} bytes were sent without reading replies; this command and all later ones were not run`;
+    this.#push(new Request(this.client, PROTOCOL_ERROR, [error], this.#arrivedMs, this.#queue));
+  }
+
   #releaseTransit(): void {
+    this.#readAhead.clear();
+    this.#readAhead.endStall();
+    this.#heldLongAnswer?.release();
     this.#claim.release();
     this.#unsent.clear();
     for (const held of this.#heldReplies.values()) held.release();
@@ -398,9 +446,11 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#bytePath.deliver();
     if (this.#subscriptions === "new") this.#announceSubscriptions();
     if (this.#subscriptions === "known" && !this.#withholdOutput()) this.#send();
-    if (this.#longAnswer !== null && !this.#socketFull) this.#goOn();
+    if (this.#longAnswer !== null && this.#socketFull) this.#holdLongAnswer(this.#longAnswer);
+    else if (this.#longAnswer !== null) this.#goOn();
     if (!this.outputFull) this.#queue.beginTurn();
     if (this.#hasDeferred) this.#parse(NO_BYTES);
+    if (this.#readAhead.isActive) this.#parseReadAhead();
     if (this.#awaitingRoom.length > 0 && !this.#socketFull)
       for (const goOn of this.#awaitingRoom.splice(0)) goOn();
     this.#applyBackpressure();
@@ -465,8 +515,19 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     if (this.#finishing) return;
     this.#arrivedMs = services.clock.nowMs();
     this.client.lastRequestAtMs = services.shardApi.wallMs();
-    this.#parse(chunk);
+    if (this.#readAhead.isActive) this.#readAhead.push(chunk);
+    else this.#parse(chunk);
     this.#applyBackpressure();
+  }
+
+  /** Parses one slice per turn. It does not wait for the claim, because these bytes are in memory already. */
+  #parseReadAhead(): void {
+    const slice = this.#takesRequests ? this.#readAhead.shift() : null;
+    if (slice === null) return;
+    this.#arrivedMs = this.#owner.services.clock.nowMs();
+    this.#parse(slice);
+    if (this.#isEndPending) this.#onEnd();
+    this.#owner.flushSoon(this);
   }
 
   get #hasDeferred(): boolean {
@@ -494,18 +555,24 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   }
 
   #onDrain(): void {
+    this.#readAhead.endStall();
     this.#queue.advance();
     this.#owner.flushSoon(this);
   }
 
   /** The client sends nothing more. It may read the answers to what it has asked; but one that waits has most likely gone. */
   #onEnd(): void {
+    this.#isEndPending = this.#readAhead.bytes > 0;
+    if (this.#isEndPending) return;
+    const silentMs = this.#owner.services.clock.nowMs() - Math.max(this.#arrivedMs, this.#resumedMs);
+    this.isAbandoned ||= this.#reading && silentMs >= GIVEN_UP_MS;
     if (this.client.waiting === null) this.finish();
     else this.destroy();
   }
 
   #onClose(): void {
     this.#dead = true;
+    this.isAbandoned = true;
     this.#linger?.cancel();
     this.#bytePath.handOver();
     this.#queue.dropWaiting();
@@ -571,10 +638,10 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   #claimTransit(): boolean {
     const queuedBytes = this.client.transaction?.bytes ?? 0;
     const incompleteBytes = this.#finishing ? 0 : this.#parser.announcedBytes + queuedBytes;
-    const isNew = !this.#isRequestGranted && queuedBytes === 0;
+    const isNew = !this.#isRequestGranted && queuedBytes === 0 && !this.#readAhead.isActive;
     const awaitsClient = incompleteBytes > 0 || this.#socketFull || this.client.waiting !== null;
     const isGranted = this.#claim.set(
-      this.#pendingBytes + incompleteBytes,
+      this.#pendingBytes + incompleteBytes + this.#readAhead.bytes,
       awaitsClient,
       isNew ? incompleteBytes : 0,
     );
@@ -583,19 +650,27 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     return isGranted || this.#finishing;
   }
 
-  #applyBackpressure(): void {
-    if (this.#dead) return;
+  get #takesRequests(): boolean {
     const { limits } = this.#owner;
-    const wanted =
-      this.#claimTransit() &&
+    return (
       this.#queue.size < limits.pendingRequestsMax &&
       this.#pendingBytes < limits.pendingBytesMax &&
       this.#parser.deferredBytes < DEFERRED_BYTES_MAX &&
       !this.outputFull &&
       // A stranger has every answer before more is read.
-      (this.#queue.size === 0 || !this.#isUnauthenticated);
+      (this.#queue.size === 0 || !this.#isUnauthenticated)
+    );
+  }
+
+  #applyBackpressure(): void {
+    if (this.#dead) return;
+    const readAhead = this.#readAhead;
+    if (this.#socketFull) readAhead.awaitClient();
+    else readAhead.endStall();
+    const wanted = this.#claimTransit() && (readAhead.isActive ? readAhead.wantsInput : this.#takesRequests);
     if (wanted === this.#reading) return;
     this.#reading = wanted;
+    if (wanted) this.#resumedMs = this.#owner.services.clock.nowMs();
     if (wanted) this.#socket.resume();
     else this.#socket.pause();
   }

@@ -37,6 +37,8 @@ export interface ReplySink {
   readonly onAttempt?: ((number: CommandNumber) => void) | undefined;
   /** Called before the reply to a read across shards if a retry has found other values. Reads that were sent later may have older ones. */
   onLateRead?(): void;
+  /** Whether the caller no longer waits. A long read is then cancelled, and fails. */
+  isAbandoned?(): boolean;
   /**
    * For a linearizable read that the local replica is about to answer: lets the sink copy the values to its own output. If this returns true,
    * the query is not run, and `reply` follows at once with null.

@@ -3,7 +3,9 @@
  */
 import { beforeEach, expect, test } from "vitest";
 import { shardId } from "../../../src/foundation/base/ids.ts";
+import { TransitBudget } from "../../../src/foundation/scheduler/transit-budget.ts";
 import { type Answer, ResponseQueue } from "../../../src/requests/routing/response-queue.ts";
+import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 const MIB = 1024 * 1024;
 let sent: string[];
@@ -74,4 +76,22 @@ test("reads beyond 256 MiB are told at once, and there is room again when some h
   expect(drain(2)).toEqual(["2"]);
   line.add(answer(19, 16 * MIB), 0);
   expect(sent).toEqual([]);
+});
+
+test("the results of long reads count as in transit while they wait, and the oldest is refused beyond the budget", async () => {
+  const clock = new VirtualClock();
+  const transit = Object.assign(new TransitBudget(clock), { dataBytesMax: () => 0 });
+  bufferedBytes = MIB;
+  for (const number of [1, 2, 3]) {
+    const result = { ...answer(number, 20 * MIB), value: ["v".repeat(20 * MIB)] };
+    line.add(result, 0);
+    line.countIn(transit, result);
+  }
+  expect([line.isCongested, transit.hasReplyRoom]).toEqual([true, false]);
+  await clock.runFor(2_000);
+  expect(transit.hasReplyRoom).toBe(true);
+  expect(drain(2_000).map((text) => text.includes("busy"))).toEqual([true, false]);
+  expect(Math.round(transit.usedBytes / MIB)).toBe(20);
+  line.close();
+  expect(transit.usedBytes).toBe(0);
 });

@@ -81,6 +81,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
   });
   const transit = ports.transit ?? new TransitBudget(clock);
   transit.dataBytesMax = () => capacity.ofMachine.limit.bytes;
+  shards.longReads.hasReplyRoom = () => transit.hasReplyRoom;
   const expiry = new ExpirySweep(groups, shards, background);
   tasks.add(() => expiry.look());
   for (const sweep of [new BlockedClientSweep(groups, shards), new LockSweep(groups, shards)])

@@ -159,6 +159,7 @@ export function createRequestLayer({
     }),
   );
   const forwarding = new Forwarding(shards, leaders, clock);
+  forwarding.transit = transit;
   const router: Router = resources.add(
     new Router(
       {

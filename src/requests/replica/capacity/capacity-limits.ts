@@ -20,7 +20,7 @@ export interface Holding {
 /** Removals bring a node so far below its limit that the next write does not set them off again. */
 const SLACK_SHARE = 1 / 64;
 /**
- * Where writes are refused although keys are being removed: the leader cannot keep up. A quarter above the limit, but
+ * Where writes are refused if eviction is stuck. Otherwise they wait shortly below. A quarter above the limit, but
  * not within what a burst on a small limit may well reach in the time of one commit.
  */
 const CEILING_SHARE = 1 / 4;

@@ -190,8 +190,12 @@ export class Capacity {
     return !refuses && this.#expiring.count >= EXPIRING_SHARE_MIN * this.held.entries;
   }
 
-  /** There is no room for even the smallest key. */
+  /** There is no room for even the smallest key, and eviction is not about to make any. */
   get isFull(): boolean {
+    return this.#isAtCeiling && !this.gate.evictionLag.slowsWriters;
+  }
+
+  get #isAtCeiling(): boolean {
     const bytes = costsAt(this.#node.version.current).entryBytes;
     return this.#limits.isBeyondCeiling(this.held, { bytes, entries: 1 });
   }
@@ -432,7 +436,9 @@ export class Capacity {
 
   /** What is to be asked now of the other leaders. */
   #requests(tooMuch: boolean): ReadonlyMap<NodeId, RoomRequest> {
-    const full = this.isFull || !this.#memory.takes(1);
+    const { slowsWriters, headroom } = this.gate.evictionLag;
+    const paces = slowsWriters && this.#node.version.allows(SINCE.pacedEviction);
+    const full = (this.#isAtCeiling && !paces) || !this.#memory.takes(1);
     const requests = new Map<
       NodeId,
       Record<"shrink" | "pace", [ShardId, Holding][]> & Record<"hold" | "release", ShardId[]>
@@ -445,7 +451,12 @@ export class Capacity {
     if (tooMuch && this.#evicts)
       for (const [shard, target] of this.#tooLarge()) {
         const leader = this.#otherLeader(shard);
-        if (leader !== null) requestTo(leader).shrink.push([shard, target]);
+        if (leader === null) continue;
+        requestTo(leader).shrink.push([shard, target]);
+        const allowed = (unit: keyof Holding): number =>
+          target[unit] + headroom[unit] / this.held.replicaCount;
+        if (paces)
+          requestTo(leader).pace.push([shard, { bytes: allowed("bytes"), entries: allowed("entries") }]);
       }
     for (const [shard, allowed] of this.#paces()) {
       const leader = this.#otherLeader(shard);

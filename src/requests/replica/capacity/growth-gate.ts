@@ -1,6 +1,6 @@
 /**
  * Refuses writes that would make a shard grow when some node that holds it has no room and removes nothing: by its
- * policy, or because it cannot keep up. The leader refuses before it proposes, so a refused write is in no log. Reads,
+ * policy, or because eviction is stuck. The leader refuses before it proposes, so a refused write is in no log. Reads,
  * removals, and writes that add nothing go on.
  *
  * With the policy `none` what is proposed and not applied yet counts as held, so that the leader itself never goes
@@ -22,6 +22,7 @@ import type { Reply } from "../../../storage/shard/reply.ts";
 import { decodeSessionOp } from "../../../storage/shard-codec/log-op-codec.ts";
 import type { ShardMachine } from "../shard-machine.ts";
 import type { CapacityLimits, Holding } from "./capacity-limits.ts";
+import { EvictionLag } from "./eviction-lag.ts";
 import type { MemoryHeadroom } from "./memory-headroom.ts";
 import type { ShardHoldings } from "./shard-holdings.ts";
 
@@ -33,6 +34,8 @@ const TRIAL_BYTES_MIN = 32 * 1024 * 1024;
 /** A short key is accounted with several times the bytes that it has in the log. */
 const ACCOUNTED_PER_PENDING_BYTE = 4;
 
+/** A write of this size counts as pending even far from the ceiling, which a burst of such writes could pass before any is applied. */
+const COUNTED_BYTES_MIN = 32 * 1024;
 /** All pieces of a long string but its last are larger than this. */
 const PIECE_BYTES_MIN = 512 * 1024;
 
@@ -40,6 +43,7 @@ export type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 
 export class GrowthGate {
   limits: CapacityLimits;
+  readonly evictionLag: EvictionLag;
   readonly #held: ShardHoldings;
   readonly #memory: MemoryHeadroom;
   readonly #processMemory: MemoryHeadroom;
@@ -55,8 +59,7 @@ export class GrowthGate {
   /** By shard and session, the sequence number of a write that was delayed since the last sweep. */
   readonly #delayed = new Map<string, number>();
   /** Growth that was admitted and is not decided yet. */
-  #pendingBytes = 0;
-  #pendingEntries = 0;
+  readonly #pending = { bytes: 0, entries: 0 };
   readonly counters = { refusals: 0, delays: 0 };
   /** Writes wait while all replicas here together hold more. Unlike a pace, it covers the children of a split at once. */
   allowed: Holding | null = null;
@@ -76,6 +79,7 @@ export class GrowthGate {
     this.#processMemory = processMemory;
     this.limits = limits;
     this.#held = held;
+    this.evictionLag = new EvictionLag(this, held, this.#pending);
     this.#memory = memory;
     this.#nowMs = nowMs;
   }
@@ -111,30 +115,39 @@ export class GrowthGate {
   /** Forgets the paces that were not renewed. */
   sweep(): void {
     this.#delayed.clear();
+    this.evictionLag.sweep(this.#nowMs(), () =>
+      [...this.replicas()].reduce((sum, { statistics }) => sum + statistics.evictions, 0),
+    );
     for (const [shard, paces] of this.#paces) {
       for (const [node, { untilMs }] of paces) if (untilMs <= this.#nowMs()) paces.delete(node);
       if (paces.size === 0) this.#paces.delete(shard);
     }
   }
 
-  /** Whether `command` has to wait: because it would let `shard` outgrow its pace, or because it must not overtake such a command. */
+  /** Whether `command` has to wait: because it would let `shard` outgrow its pace or eviction, or because it must not overtake such a command. */
   delays(shard: ShardId, { cache }: ShardMachine, command: Uint8Array): boolean {
-    if (!this.isPaced) return false;
+    const { slowsWriters } = this.evictionLag;
+    if (!this.isPaced && !slowsWriters) {
+      if (this.#delayed.size > 0) this.#delayed.clear();
+      return false;
+    }
     const exceeds = ({ bytes, entries }: Holding, allowed: Holding): boolean =>
-      bytes + this.#pendingBytes > allowed.bytes || entries + this.#pendingEntries > allowed.entries;
+      bytes + this.#pending.bytes > allowed.bytes || entries + this.#pending.entries > allowed.entries;
     const size = { bytes: cache.accountedBytes, entries: cache.entryCount };
     const isAhead =
       (this.allowed !== null && exceeds(this.#held, this.allowed)) ||
       [...(this.#paces.get(shard)?.values() ?? [])].some(({ allowed }) => exceeds(size, allowed));
-    if (!isAhead && this.#delayed.size === 0) return false;
+    if (!isAhead && !slowsWriters && this.#delayed.size === 0) return false;
     const { session, sequence, command: op } = decodeSessionOp(new ByteReader(command));
     // Other shards hold key locks until these steps are applied. The growth of a transaction is paced when it prepares.
     if (op.type === "end" || op.type === "decide") return false;
     const lane = `${shard} ${session}`;
     const isBehindDelayed = sequence > (this.#delayed.get(lane) ?? sequence);
     if (!isBehindDelayed) {
-      const growth = isAhead && op.type !== "commit" ? cache.growthOf(op) : NO_GROWTH;
-      if (growth.bytes <= 0 && growth.entries <= 0) {
+      const exceedsPace = isAhead && op.type !== "commit";
+      const growth = exceedsPace || slowsWriters ? cache.growthOf(op) : NO_GROWTH;
+      const grows = growth.bytes > 0 || growth.entries > 0;
+      if (!grows || !(exceedsPace || this.evictionLag.delays(growth))) {
         this.#delayed.delete(lane);
         return false;
       }
@@ -157,7 +170,10 @@ export class GrowthGate {
       this.counters.refusals++;
       return null;
     }
-    if (this.admitsAll(shard)) return sink;
+    if (this.admitsAll(shard))
+      return command.length >= COUNTED_BYTES_MIN && this.limits.isLimited
+        ? this.#counted({ bytes: command.length, entries: 0 }, sink)
+        : sink;
     const onHold = this.#isOnHold(shard);
     const op = decodeSessionOp(new ByteReader(command)).command;
     const growth = machine.cache.growthOf(op);
@@ -217,7 +233,12 @@ export class GrowthGate {
   }
 
   get #countsPending(): boolean {
-    return (this.limits.refuses && this.limits.isLimited) || this.#memory.isNearlyFull || this.isPaced;
+    return (
+      (this.limits.refuses && this.limits.isLimited) ||
+      this.#memory.isNearlyFull ||
+      this.isPaced ||
+      this.evictionLag.slowsWriters
+    );
   }
 
   #isOnHold(shard: ShardId): boolean {
@@ -257,8 +278,8 @@ export class GrowthGate {
     if (usesReserve !== true) return false;
     const { bytesMax, keysMax } = withReserve(this.limitsOf(shard, cache, 0));
     return (
-      cache.accountedBytes + this.#pendingBytes + growth.bytes <= bytesMax &&
-      cache.entryCount + this.#pendingEntries + growth.entries <= keysMax
+      cache.accountedBytes + this.#pending.bytes + growth.bytes <= bytesMax &&
+      cache.entryCount + this.#pending.entries + growth.entries <= keysMax
     );
   }
 
@@ -279,19 +300,19 @@ export class GrowthGate {
 
   #hasRoom(growth: Growth): boolean {
     const withPending = {
-      bytes: this.#held.bytes + this.#pendingBytes,
-      entries: this.#held.entries + this.#pendingEntries,
+      bytes: this.#held.bytes + this.#pending.bytes,
+      entries: this.#held.entries + this.#pending.entries,
     };
     if (this.limits.isBeyondCeiling(withPending, growth)) return false;
-    return growth.bytes <= 0 || this.#memory.takes(this.#pendingBytes + growth.bytes);
+    return growth.bytes <= 0 || this.#memory.takes(this.#pending.bytes + growth.bytes);
   }
 
   #counted({ bytes, entries }: Growth, sink: AttemptSink): AttemptSink {
-    this.#pendingBytes += bytes;
-    this.#pendingEntries += entries;
+    this.#pending.bytes += bytes;
+    this.#pending.entries += entries;
     return whenDecided(sink, () => {
-      this.#pendingBytes -= bytes;
-      this.#pendingEntries -= entries;
+      this.#pending.bytes -= bytes;
+      this.#pending.entries -= entries;
     });
   }
 }

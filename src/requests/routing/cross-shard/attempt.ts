@@ -87,6 +87,11 @@ export class Attempt {
     return this.#baseDeadlineMs + this.extraMs;
   }
 
+  /** Sends a keep-alive if the next pass over the operations of the trial, which cannot pause, may take long. */
+  reportProgress(): void {
+    this.#deps.onProgress?.(this.trial.extraMs(0));
+  }
+
   /** Runs a task of the trial to its end. */
   async drive<Result>(task: Task<Result>): Promise<Result> {
     let next = task.next([]);
@@ -113,12 +118,14 @@ export class Attempt {
     const parts = holds?.takeOver(planned) ?? [...planned];
     if (this.#needsLongerLocks) await this.#extendHolds();
     for (const [at, part] of parts.entries()) {
+      this.reportProgress();
       const isStaged = this.#staging?.isNeeded(part) === true;
       const refused = limitError(wholeOf(isStaged ? { ...part, steps: [] } : part), commands, router);
       if (refused !== null) throw refused;
       if (isStaged) parts[at] = await this.#staging.stage(part, this.#deadlineMs);
     }
     this.#throwIfSplit();
+    this.reportProgress();
     const confirmed = this.#confirmAssumptions();
     const unwritten = parts.filter(({ conditions }) => conditions.some(({ version }) => version === 0));
     const onlyReads = parts.every(({ steps }) => steps.length === 0);

@@ -6,8 +6,9 @@
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { familyOf } from "../../../foundation/base/key-family.ts";
+import { nextTurn } from "../../../foundation/ports/clock.ts";
 import { Restart } from "../../../storage/shard/cross-shard/task.ts";
-import { declaredKeys, type Job } from "../../../storage/shard/cross-shard/trial.ts";
+import { declaredKeys, ITEMS_PER_TURN, type Job } from "../../../storage/shard/cross-shard/trial.ts";
 import { isSupported } from "../../../storage/shard/cross-shard/workspace.ts";
 import type { CommandInvocation } from "../../../storage/shard/execution/shard-context.ts";
 import { LimitExceeded } from "../../../storage/shard/metering/limit-replies.ts";
@@ -36,6 +37,7 @@ interface QueuedJob extends Job {
   readonly shardCount: number;
   /** Whether the job is a local read, whose copies need no check. */
   readonly mayBeStale: boolean;
+  readonly timeoutMs: number;
   readonly deadlineMs: number;
   readonly sink: ReplySink;
 }
@@ -69,7 +71,15 @@ export class CrossShardExecutor implements CrossShardApi {
     const { clock, router } = this.#deps;
     const shardCount = router.shardMap.count;
     const keys = declaredKeys(job, this.#deps);
-    const queued = { ...job, keys, shardCount, mayBeStale, deadlineMs: clock.nowMs() + timeoutMs, sink };
+    const queued = {
+      ...job,
+      keys,
+      shardCount,
+      mayBeStale,
+      timeoutMs,
+      deadlineMs: clock.nowMs() + timeoutMs,
+      sink,
+    };
     const family = familyOf(keys[0] ?? "");
     this.#queued++;
     const queue = this.#queues.get(family);
@@ -94,7 +104,14 @@ export class CrossShardExecutor implements CrossShardApi {
     const queue = this.#queues.get(family) as QueuedJob[];
     // After a batch has failed, its jobs run one by one, so that one job's error does not fail the others.
     let singles = 0;
+    const { clock } = this.#deps;
+    let beganMs = clock.nowMs();
     while (queue.length > 0) {
+      const nowMs = clock.nowMs();
+      const futile = queue.findIndex((job) => !isFutile(job, nowMs, nowMs - beganMs));
+      for (const { sink } of this.#take(queue, futile < 0 ? queue.length : futile)) sink.fail(timedOut());
+      if (queue.length === 0) break;
+      beganMs = nowMs;
       const jobsMax = singles > 0 ? 1 : BATCH_JOBS_MAX;
       const batch = nextBatch(queue, jobsMax);
       singles = Math.max(0, singles - 1);
@@ -166,6 +183,7 @@ export class CrossShardExecutor implements CrossShardApi {
         if (isOutdated()) continue;
         const replies = await this.#try(attempt, batch, [...keys]);
         if (isOutdated()) continue;
+        attempt.reportProgress();
         const parts = attempt.trial.parts();
         const needsNoCheck = batch.every((job) => job.mayBeStale);
         const committed = needsNoCheck || (await commit(attempt, parts, batch));
@@ -207,7 +225,13 @@ export class CrossShardExecutor implements CrossShardApi {
   async #try(attempt: Attempt, batch: QueuedJob[], keys: readonly string[]): Promise<Reply[]> {
     const { trial } = attempt;
     const { shardMap } = this.#deps.router;
-    await attempt.drive(trial.prefetch(keys));
+    // A local read is not checked afterwards, so it must copy its keys at one moment.
+    const perTurn = batch.every(onlyReads) ? keys.length : ITEMS_PER_TURN;
+    await attempt.drive(trial.prefetch(keys.slice(0, perTurn)));
+    for (let at = perTurn; at < keys.length; at += perTurn) {
+      await nextTurn(this.#deps.clock);
+      await attempt.drive(trial.prefetch(keys.slice(at, at + perTurn)));
+    }
     const replies: Reply[] = [];
     for (const queued of batch) {
       const plan = shardMap.hasChanged
@@ -326,6 +350,16 @@ async function answerLate(
     if (failure === null) sink.reply(replies[at] ?? null);
     else sink.fail(failure);
   }
+}
+
+function onlyReads({ steps }: Job): boolean {
+  return steps.every(({ command }) => command === null);
+}
+
+/** Whether a queued job is a read that nobody waits for, or that would time out if it took twice `batchMs`. */
+function isFutile(job: QueuedJob, nowMs: number, batchMs: number): boolean {
+  const neededMs = Math.min(2 * batchMs, job.timeoutMs / 2);
+  return (job.deadlineMs - nowMs < neededMs || job.sink.isAbandoned?.() === true) && onlyReads(job);
 }
 
 function asCremaError(cause: unknown): CremaError {

@@ -190,6 +190,7 @@ export function spreadStep(
     sink: {
       reply: (replies) => sink.reply(Array.isArray(replies) ? (replies[0] ?? null) : replies),
       fail: (error) => sink.fail(error),
+      isAbandoned: () => sink.isAbandoned?.() === true,
       ...overdueOf(sink),
     },
   };

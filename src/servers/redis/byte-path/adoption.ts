@@ -86,6 +86,7 @@ function withLongStrings({ services }: Client, sink: ReplySink, repeat: (() => v
         (services.shardApi.byBytes as ByteRequests).complete(value, services.requestTimeoutMs, sink, repeat);
     },
     fail: (error) => sink.fail(error),
+    isAbandoned: () => sink.isAbandoned?.() === true,
     onLateRead: () => sink.onLateRead?.(),
   };
 }

@@ -115,6 +115,10 @@ export class RingSlot implements ReplySink {
     this.successor?.fail(error);
   }
 
+  isAbandoned(): boolean {
+    return this.successor?.isAbandoned?.() === true;
+  }
+
   onLateRead(): void {
     if (this.successor === null) this.#ring.handOver();
     this.successor?.onLateRead?.();

@@ -42,6 +42,7 @@ export class Execution implements RequestOwner, ReplySink {
     this.#steps = steps;
     const nowMs = exec.client.services.clock.nowMs();
     this.#requests = commands.map(({ entry, args, longArguments, database }) => {
+      this.#countWork();
       const request = new Request(exec.client, entry, args, nowMs, this, longArguments);
       request.steps = steps;
       request.enter(database);

@@ -14,6 +14,8 @@ import { namedKeys, type PlannedPart, Workspace, type WorkspaceDeps } from "./wo
 
 /** A trial takes no further job after about 40 ms of work, or this many written bytes. */
 const STEPS_MAX = 2_000_000;
+/** A large job that writes pauses after this many of its keys or steps. Its commit detects what has changed meanwhile. */
+export const ITEMS_PER_TURN = 2_048;
 const WRITTEN_BYTES_MAX = 1024 * 1024;
 
 export interface Job {
@@ -82,6 +84,7 @@ export class Trial {
       } else replies.push(yield* workspace.run(shard, step, false));
       const reply = replies.at(-1) ?? null;
       if (mayWrite && isLimitReply(reply)) throw new LimitExceeded(reply as ErrorReply);
+      if (mayWrite && replies.length % ITEMS_PER_TURN === 0) yield [];
     }
     return replies;
   }

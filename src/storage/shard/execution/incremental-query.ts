@@ -9,7 +9,8 @@ import { dueFirst } from "../queries/key-listing.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { keyPositions } from "./command-metadata.ts";
-import { isLong } from "./effort.ts";
+import { effortOf } from "./effort.ts";
+import { EFFORT_AT_ONCE_MAX } from "./incremental.ts";
 import { ReadView } from "./read-view.ts";
 import { priceOf } from "./run-command.ts";
 import { ShardContext } from "./shard-context.ts";
@@ -17,18 +18,22 @@ import { ShardContext } from "./shard-context.ts";
 export class IncrementalQuery {
   /** Of the last entry that it shows. */
   readonly index: number;
+  /** @see ShardCommand.effort */
+  readonly effort: number;
   readonly #work: Work<Reply>;
   readonly #view: ReadView;
 
-  private constructor(index: number, work: Work<Reply>, view: ReadView) {
+  private constructor(index: number, effort: number, work: Work<Reply>, view: ReadView) {
     this.index = index;
+    this.effort = effort;
     this.#work = work;
     this.#view = view;
   }
 
   /** Begins to answer `query`; null when it takes little or too much, or a key has to expire first: then it is asked as any other. */
   static begin(shard: ShardState, query: CallQuery, nowMs: number | null): IncrementalQuery | null {
-    if (!isLong(shard, query)) return null;
+    const effort = effortOf(shard, query);
+    if (effort <= EFFORT_AT_ONCE_MAX) return null;
     const { args } = query;
     const spec = shard.commands.find(args[0] ?? "");
     if (spec?.work === undefined || !spec.flags.includes("readonly")) return null;
@@ -41,7 +46,7 @@ export class IncrementalQuery {
     const view = new ReadView(shard, keys, findsOthers);
     const call = new ShardContext(shard, query, false, charges);
     call.enter(view);
-    return new IncrementalQuery(shard.appliedIndex, spec.work(call), view);
+    return new IncrementalQuery(shard.appliedIndex, effort, spec.work(call), view);
   }
 
   /** Does the next piece; undefined when there are more. */

@@ -44,7 +44,7 @@ export const COMMAND = 1;
 const REPLAYED_COMMAND = 2;
 
 /** The work of a short command, which is not charged. */
-const TYPICAL_STEPS = 200;
+export const TYPICAL_STEPS = 200;
 
 /** Rolls a script back like a limit. No client sees it, because the script runs again. */
 const KEY_LOCKED = rolledBack("BUSY a transaction has locked a key of the script");
@@ -102,6 +102,7 @@ export function carryStep({ command, query }: Step, payload: Payload, commands: 
 
 /** By how much the shard would grow by the step. */
 export function growthOfStep(shard: ShardState, { command }: Step): Growth {
+  shard.entryMeter.noteWork(TYPICAL_STEPS);
   return command === null ? NO_GROWTH : ops.of(command).growth(shard, command);
 }
 

@@ -26,7 +26,7 @@ import { initialFoundKeys, lockedKeysOf, withFoundKey } from "./narrow-locks.ts"
 import { NO_PART_OPTIONS, type StagedRef } from "./part-options.ts";
 import { Prediction } from "./prediction.ts";
 import { StagedParts } from "./staged-parts.ts";
-import { keysOfSteps, runSteps, type Step } from "./step.ts";
+import { keysOfSteps, runSteps, type Step, TYPICAL_STEPS } from "./step.ts";
 import { conditionsHold, runCommittedPart } from "./transaction.ts";
 import { nameOfTransaction } from "./transaction-id.ts";
 import type { DecisionRecord, KeyLockRecord, StagedRecord } from "./transaction-records.ts";
@@ -321,6 +321,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   /** `VOTE.no` or the error of a limit; null if the part can be applied. */
   #refusalOf(command: PrepareOp | CommitOp, index: number): Reply {
     const { staged, checksLimits } = command.options ?? NO_PART_OPTIONS;
+    this.#shard.entryMeter.noteWork(command.conditions.length * TYPICAL_STEPS);
     if (staged !== null && !this.#staged.isComplete(staged)) return VOTE.no;
     if (!conditionsHold(this.#shard, command)) return VOTE.no;
     return exceededLimitOfPart(this.#shard, this.withValues(command).steps, checksLimits, index);

@@ -66,10 +66,10 @@ describe("the gate", () => {
     expect(world.admit(setCommand("new", "1"))).toBe(SINK);
   });
 
-  it("refuses growth beyond the ceiling although keys are being removed", () => {
+  it("refuses growth beyond the ceiling unless the write has waited for eviction", () => {
     const world = new World({ maxEntries: 100 });
     world.held.entries = 10_099;
-    expect(world.admit(setCommand("new", "1"))).toBe(SINK);
+    expect(world.admit(setCommand("new", "1"))).not.toBeNull();
     world.held.entries = 10_100;
     expect(world.admit(setCommand("new", "1"))).toBeNull();
     expect(world.admit(setCommand("known", "54321"))).toBe(SINK);

@@ -1,0 +1,184 @@
+/** Whole clusters under more load than they can serve at once, in virtual time. */
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
+import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
+import { IncrementalQueries } from "../../../src/requests/replica/incremental-queries.ts";
+import { ITEMS_PER_TURN } from "../../../src/storage/shard/cross-shard/trial.ts";
+import { Workspace } from "../../../src/storage/shard/cross-shard/workspace.ts";
+import { connectTo } from "../../support/simulated-redis.ts";
+import { connected } from "../../support/virtual-client.ts";
+import { fleet } from "../reshard/split-fleet.ts";
+
+const range = (length) => Array.from({ length }, (_, at) => at);
+
+async function oneShard(options = {}) {
+  const { cluster } = await fleet(1, { options: { shards: 1, ...options } });
+  expect(await cluster.until(() => cluster.settledWith(3), 60_000)).toBe(true);
+  const leads = ({ node }) => node.shards.group(0).isLeader;
+  return {
+    cluster,
+    leader: cluster.members.find(leads),
+    follower: cluster.members.find((each) => !leads(each)),
+  };
+}
+
+describe("a long read that waits in the queue", () => {
+  /** Returns a cluster with a large set, in which no long read starts before `release`. */
+  async function blocked() {
+    const { cluster, leader, follower } = await oneShard();
+    await cluster.settle(
+      connectTo(cluster, leader).ask(["SADD", "set", ...range(9_000).map((at) => `m${at}`)]),
+    );
+    const queues = cluster.members.map(({ node }) => node.shards.longReads);
+    const hasReplyRoom = vi.fn(() => false);
+    for (const queue of queues) queue.hasReplyRoom = hasReplyRoom;
+    const callers = { leader: leader.node, follower: follower.node, client: await connected(cluster, 9) };
+    const query = { type: "call", args: ["smembers", "set"] };
+    return {
+      cluster,
+      leader,
+      follower,
+      release: () => hasReplyRoom.mockReturnValue(true),
+      cancelled: () => queues.reduce((sum, { counters }) => sum + counters.cancelled, 0),
+      read: (caller, consistency, timeoutMs, signal) =>
+        promisedReply(
+          (sink) => callers[caller].cache.requests.read(0, query, consistency, timeoutMs, sink),
+          signal,
+        ).then(
+          ({ length }) => length,
+          ({ code }) => code,
+        ),
+    };
+  }
+  const PATHS = ["leader", "follower", "client"].flatMap((caller) => [
+    [caller, "linearizable"],
+    [caller, "local"],
+  ]);
+
+  test.for(PATHS)("is queued once, for as long as its timeout allows: %s, %s", async (path) => {
+    const { cluster, read, release } = await blocked();
+    const add = vi.spyOn(IncrementalQueries.prototype, "add");
+    onTestFinished(() => add.mockRestore());
+    const replies = Promise.all([read(...path, 20_000), read(...path, 1_000)]);
+    await cluster.run(8_000);
+    release();
+    expect(await cluster.settle(replies)).toEqual([9_000, "CREMA_BUSY"]);
+    expect(add.mock.calls.length).toBe(2);
+  });
+
+  test("is cancelled by an abort, on every path", async () => {
+    const { cluster, read, cancelled } = await blocked();
+    const controller = new AbortController();
+    for (const path of PATHS) void read(...path, 20_000, controller.signal);
+    await cluster.run(200);
+    controller.abort();
+    await cluster.run(200);
+    expect(cancelled()).toBe(PATHS.length);
+  });
+
+  test("is cancelled when its Redis connection closes", async () => {
+    const { cluster, leader, follower, cancelled } = await blocked();
+    const connections = [leader, follower].map((member) => connectTo(cluster, member));
+    for (const connection of connections) void connection.ask("SMEMBERS set");
+    await cluster.run(200);
+    for (const connection of connections) connection.reset();
+    await cluster.run(200);
+    expect(cancelled()).toBe(2);
+  });
+
+  test("lets small requests pass, and does not see their writes", async () => {
+    const { cluster, follower, read, release } = await blocked();
+    const reply = read("follower", "linearizable", 20_000);
+    await cluster.run(100);
+    const small = connectTo(cluster, follower).ask("SADD set new", "SCARD set");
+    expect(await cluster.settle(small, 500)).toEqual([1, 9_001]);
+    release();
+    expect(await cluster.settle(reply)).toBe(9_000);
+  });
+
+  test("moves to the next leader", async () => {
+    const { cluster, leader, read, release } = await blocked();
+    const replies = Promise.all(PATHS.slice(2).map((path) => read(...path, 6_000)));
+    await cluster.run(200);
+    leader.clock.halt();
+    release();
+    expect(await cluster.settle(replies)).toEqual([9_000, 9_000, 9_000, 9_000]);
+  });
+});
+
+describe("writers that outrun eviction", () => {
+  const LIMITED = { maxMemoryBytes: 0, maxEntries: 1_000, evictionPolicy: "lru" };
+
+  /** Writes 40,000 keys in commands of 4,000, each of which takes four entries to evict. Returns the replies. */
+  async function warm(cluster, member, pauseMs = 0) {
+    const connection = connectTo(cluster, member);
+    const replies = [];
+    for (const round of range(10)) {
+      const command = ["MSET", ...range(4_000).flatMap((at) => [`${round}:${at}`, "v"])];
+      replies.push(...(await cluster.settle(connection.ask(command))));
+      await cluster.run(pauseMs);
+    }
+    return replies;
+  }
+
+  /** Delays each eviction that `node` proposes. */
+  function slowEviction(cluster, { shards }, delayMs) {
+    const evict = shards.evict.bind(shards);
+    shards.evict = (...args) => cluster.clock.setTimer(delayMs, () => evict(...args));
+  }
+
+  test.for(["leader", "follower"])("wait instead of being refused, if the %s is full", async (role) => {
+    const { cluster, ...members } = await oneShard();
+    const { leader, follower } = members;
+    await cluster.settle(members[role].node.capacity.changeLimits(LIMITED));
+    slowEviction(cluster, leader.node, 100);
+    expect(await warm(cluster, follower, 100)).toEqual(Array(10).fill("OK"));
+    expect(leader.node.shards.machine(0).cache.entryCount).toBeLessThan(16_000);
+  });
+
+  test("are refused if eviction removes nothing", async () => {
+    const { cluster, leader } = await oneShard(LIMITED);
+    slowEviction(cluster, leader.node, 600_000);
+    expect(JSON.stringify((await warm(cluster, leader)).at(-1), ["message", "text", "error"])).toContain(
+      "OOM",
+    );
+  });
+});
+
+describe("cross-shard execution", () => {
+  test("prepares a large transaction over several turns", async () => {
+    const { cluster } = await fleet(1, { machines: 1 });
+    const perTurn = [0];
+    const { run } = Workspace.prototype;
+    const spy = vi.spyOn(Workspace.prototype, "run").mockImplementation(function (...args) {
+      if (perTurn[0]++ === 0) cluster.clock.defer(() => perTurn.unshift(0));
+      return run.apply(this, args);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const writes = range(5_000).map((at) => `SET ${at} v`);
+    const sent = connectTo(cluster, cluster.members[0]).ask(
+      "MULTI",
+      ["EVAL", "return 1", "0"],
+      ...writes,
+      "EXEC",
+    );
+    expect((await cluster.settle(sent)).at(-1)).toEqual([1, ...writes.map(() => "OK")]);
+    expect(Math.max(...perTurn)).toBe(ITEMS_PER_TURN);
+  });
+
+  test("does not start a read whose caller has given up", async () => {
+    const { cluster, node } = await fleet(1, { machines: 1 });
+    const sinks = [true, false].map((hasLeft) => ({
+      isAbandoned: () => hasLeft,
+      reply: vi.fn(),
+      fail: vi.fn(),
+    }));
+    for (const sink of sinks)
+      node.router.read(ANY_SHARD, { type: "call", args: ["sunion", "a", "b"] }, "linearizable", 5_000, sink);
+    await cluster.run(100);
+    expect(sinks.map(({ reply, fail }) => [reply.mock.calls.length, fail.mock.calls.length])).toEqual([
+      [0, 1],
+      [1, 0],
+    ]);
+  });
+});

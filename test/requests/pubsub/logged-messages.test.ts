@@ -130,6 +130,10 @@ test("a subscriber gets no message that its node is still reading for another on
 test.each([
   ["script", [saying("n", 2)]],
   ["script whose command is an argument", [["EVAL", "redis.call(ARGV[1], 'room', 2)", "1", "n", "publish"]]],
+  [
+    "script whose command is inside an argument",
+    [["EVAL", "redis.call(unpack(cjson.decode(ARGV[1])))", "1", "n", '["PUBLISH","room","2"]']],
+  ],
   ["transaction", ["MULTI", "INCR n", "PUBLISH room 2", "EXEC"]],
 ])("the message of a %s does not overtake a PUBLISH of another connection", async (_, commands) => {
   const { cluster, others, connect, ask, subscribe } = await open();
@@ -144,6 +148,50 @@ test.each([
   await cluster.run(50);
   expect(heard()).toEqual([1, 2]);
 });
+
+test.each([
+  ["a script", (key, id) => [saying(key, id)]],
+  [
+    "a script across shards",
+    (key, id) => [["EVAL", `redis.call('PUBLISH', 'room', ARGV[1]) ${SPREAD}`, "1", key, `${id}`]],
+  ],
+  ["a transaction", (key, id) => ["MULTI", `INCR ${key}`, `PUBLISH room ${id}`, "EXEC"]],
+  [
+    "a transaction across shards",
+    (key, id) => ["MULTI", `INCR ${key}`, `PUBLISH room ${id}`, "MSET a 1 b 1 c 1", "EXEC"],
+  ],
+  [
+    "a script in a transaction across shards",
+    (key, id) => ["MULTI", saying(key, id), "MSET a 1 b 1 c 1", "EXEC"],
+  ],
+])(
+  "%s and PUBLISH alternate in order, whichever node publishes, subscribes or leads",
+  async (_, commandsOf) => {
+    const { cluster, members, connect, subscribe } = await open();
+    const { router } = members[0].node;
+    const keys = new Map(upTo(40).map((at) => [router.shardOf(`key${at}`), `key${at}`]));
+    expect(new Set([...keys.keys()].map((shard) => cluster.leaderOf(groupOfShard(shard)))).size).toBe(3);
+    // Uneven delays let a reply overtake the news of its commit.
+    cluster.network.setConditions({ delayMs: 0, jitterMs: 0.01, tailRate: 0.3, tailDelayMs: 1 });
+    for (const subscriber of members) {
+      const { heard, connection } = await subscribe(subscriber);
+      let count = 0;
+      for (const publisher of members) {
+        const [direct, logged] = [connect(publisher), connect(publisher)];
+        const alternate = async () => {
+          for (const key of upTo(4).flatMap(() => [...keys.values()])) {
+            await logged.ask(...commandsOf(key, ++count));
+            await direct.ask(`PUBLISH room ${++count}`);
+          }
+        };
+        await cluster.settle(alternate());
+        await cluster.run(50);
+      }
+      expect(heard()).toEqual(upTo(count));
+      void connection.ask("UNSUBSCRIBE");
+    }
+  },
+);
 
 test("direct and logged messages of one connection keep their order while the subscriber's node stalls", async () => {
   const { cluster, others, connect, subscribe } = await open();

@@ -275,6 +275,11 @@ function shardLogsOf(
       const isChanging = map.split?.isDoubling === true || map.split?.mergePhase === "halving";
       return { layoutVersion: servingVersion(map), isChanging };
     },
+    confirmHead(shard, done) {
+      const group = shards.group(shard);
+      if (group === undefined) done(false);
+      else group.read({ granted: () => done(true), dropped: () => done(false) });
+    },
     replicaOf(shard) {
       const [group, machine] = [shards.group(shard), shards.machine(shard)];
       if (group === undefined || machine === undefined || !shards.canReadLocally(shard)) return null;

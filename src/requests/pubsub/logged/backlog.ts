@@ -35,6 +35,14 @@ export interface ReplicaState extends LogPosition {
   readonly isLeader: boolean;
 }
 
+/** The replicas of this node. */
+export interface BacklogReplicas {
+  /** Returns null unless this node has a working replica of `shard`. */
+  replicaOf(shard: ShardId): ReplicaState | null;
+  /** Calls `done` with true once this leader has applied every entry that was committed before, or with false if it no longer leads. */
+  confirmHead(shard: ShardId, done: (isConfirmed: boolean) => void): void;
+}
+
 /** A message with the sequence of its entry. */
 export type SequencedMessage = readonly [message: Message, sequence: number];
 
@@ -50,6 +58,8 @@ interface HeldRead {
   /** The time after which the read is answered even without messages, if the shard has advanced past {@link askedAfter}. */
   progressAtMs: number;
   readonly askedAfter: number;
+  /** Whether the leader has applied all that was committed before a poll. It is null until that matters. */
+  head: "pending" | "confirmed" | "refused" | null;
 }
 
 interface ShardBacklog {
@@ -70,16 +80,16 @@ interface KeptEntry {
 
 export class MessageBacklog {
   readonly #clock: Clock;
-  readonly #replicaOf: (shard: ShardId) => ReplicaState | null;
+  readonly #replicas: BacklogReplicas;
   readonly #shards = new Map<ShardId, ShardBacklog>();
   /** The entries of all shards, oldest first. The queues need no length limit, because their total size in bytes is limited. */
   readonly #kept = new BoundedQueue<KeptEntry>(Number.POSITIVE_INFINITY);
   readonly #changed = new Set<ShardId>();
   #bytes = 0;
 
-  constructor(clock: Clock, replicaOf: (shard: ShardId) => ReplicaState | null) {
+  constructor(clock: Clock, replicas: BacklogReplicas) {
     this.#clock = clock;
-    this.#replicaOf = replicaOf;
+    this.#replicas = replicas;
   }
 
   /** Records an entry that the replica of `shard` has just applied. */
@@ -105,12 +115,17 @@ export class MessageBacklog {
 
   /** Serves `read`, which replaces the reader's earlier read of the shard. */
   read(reader: BacklogReader, read: LogRead): void {
-    const held = { read, askedAfter: read.after, progressAtMs: this.#clock.nowMs() + PROGRESS_MS };
+    const held = {
+      read,
+      askedAfter: read.after,
+      progressAtMs: this.#clock.nowMs() + PROGRESS_MS,
+      head: null,
+    };
     this.#of(read.shard).held.set(reader, held);
     this.#serve(reader, held);
   }
 
-  /** Answers the held read of `reader` now. */
+  /** Turns the held read of `reader` into a poll. */
   hurry(reader: BacklogReader, shard: ShardId): void {
     const held = this.#shards.get(shard)?.held.get(reader);
     if (held !== undefined) this.read(reader, { ...held.read, mode: "poll" });
@@ -147,7 +162,7 @@ export class MessageBacklog {
   #serve(reader: BacklogReader, held: HeldRead): void {
     const { read } = held;
     const backlog = this.#of(read.shard);
-    const replica = this.#replicaOf(read.shard);
+    const replica = held.head === "refused" ? null : this.#replicas.replicaOf(read.shard);
     const failure = replica === null ? null : failureOf(read, replica, backlog);
     if (replica === null || failure !== null) {
       backlog.held.delete(reader);
@@ -158,7 +173,12 @@ export class MessageBacklog {
     const after = read.mode === "start" ? replica.sequence : read.after;
     const { messages, last, hasSkipped } = collect(backlog.entries, after, reader);
     const isDue = nowMs >= held.progressAtMs && replica.sequence > held.askedAfter;
-    if (read.mode === "wait" && replica.isLeader && messages.length === 0 && last === null && !isDue) {
+    const isAtEnd = replica.isLeader && messages.length === 0 && last === null;
+    if (read.mode === "poll" && isAtEnd && held.head !== "confirmed") {
+      if (held.head === null) this.#confirmHead(held);
+      return;
+    }
+    if (read.mode === "wait" && isAtEnd && !isDue) {
       held.read = { ...read, after: replica.sequence };
       // The reader is told its new position soon. After a failover, a reader with an old position would give the skipped messages
       // to later subscribers.
@@ -177,6 +197,18 @@ export class MessageBacklog {
       layoutVersion,
       era: replica.era,
       quietMs,
+    });
+  }
+
+  /**
+   * A leader's empty response to a poll tells the reader that it has all acknowledged messages. A follower may have committed and
+   * acknowledged an entry before the leader, so that response is a linearizable read.
+   */
+  #confirmHead(held: HeldRead): void {
+    held.head = "pending";
+    this.#replicas.confirmHead(held.read.shard, (isConfirmed) => {
+      held.head = isConfirmed ? "confirmed" : "refused";
+      this.serveSoon(held.read.shard);
     });
   }
 

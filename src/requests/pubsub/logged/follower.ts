@@ -261,6 +261,7 @@ export class LogFollower {
     for (const message of messages) this.#deps.deliver(message);
     const changesLayout = response.layoutVersion > cursor.layoutVersion;
     if (changesLayout) this.#followLayout(cursor, response.layoutVersion);
+    // A read that was sent after a waiter came is a poll, for which the leader confirms its head.
     const isAtEnd = response.outcome === "leader" && messages.length === 0 && !changesLayout;
     const isRetired = !this.#cursors.has(cursor);
     this.#release(

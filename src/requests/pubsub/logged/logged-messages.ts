@@ -29,21 +29,21 @@ import {
   readMessage,
 } from "../message-frames.ts";
 import type { SubscriptionStart } from "../subscription-start.ts";
-import { type BacklogReader, MessageBacklog, type ReplicaState } from "./backlog.ts";
+import { type BacklogReader, type BacklogReplicas, MessageBacklog } from "./backlog.ts";
 import { type FollowerDeps, LogFollower } from "./follower.ts";
 import { type LogRead, readLogRead, readLogResponse, readShard, writeLogRead } from "./protocol.ts";
 import { Receipts } from "./receipts.ts";
 import { Starts } from "./starts.ts";
 
 /** What logged messages need of their node. */
-export interface ShardLogs extends Pick<FollowerDeps, "clock" | "shards" | "leaderOf" | "replicas"> {
+export interface ShardLogs
+  extends BacklogReplicas,
+    Pick<FollowerDeps, "clock" | "shards" | "leaderOf" | "replicas"> {
   readonly self: NodeId;
   readonly tasks: Tasks;
   readonly version: VersionGate;
   readonly heads: HeadSource;
   readonly progress: ProgressChecks;
-  /** Returns null unless this node has a working replica of `shard`. */
-  replicaOf(shard: ShardId): ReplicaState | null;
   /** Returns the newest log index of `shard` that was acknowledged to this node. */
   acknowledgedIndex(shard: ShardId): number;
   warn(text: string): void;
@@ -74,7 +74,7 @@ export class LoggedMessages {
     this.#node = node;
     this.#subscriptions = subscriptions;
     node.tasks.add(() => this.#sweep());
-    this.backlog = new MessageBacklog(node.clock, node.replicaOf);
+    this.backlog = new MessageBacklog(node.clock, node);
     this.#ownReceipts = new Receipts(node.clock);
     this.#starts = new Starts(node.clock, node.heads, () => listeners.releaseHeld());
     this.#follower = new LogFollower({

@@ -18,7 +18,7 @@ export interface LogPosition {
   readonly layoutVersion: number;
 }
 
-/** `start` asks the leader for its position. `poll` is answered at once. `wait` is held by a leader until it has something to report. */
+/** `start` asks the leader for its position. `poll` waits for no later entry. `wait` is held by a leader until it has something to report. */
 const READ_MODES = ["start", "poll", "wait"] as const;
 
 export interface LogRead {

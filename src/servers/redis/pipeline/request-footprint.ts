@@ -102,7 +102,7 @@ function scriptFootprint(
 /** Returns false for a script whose source and arguments do not name PUBLISH. It need not wait for the messages of other connections. */
 function mayPublish({ services }: Client, command: string, args: readonly string[]): boolean {
   if (!command.startsWith("eval")) return true;
-  const namesIt = (arg: string): boolean => arg.length <= "spublish".length && /publish/i.test(arg);
+  const namesIt = (arg: string): boolean => /publish(?![a-z])/i.test(arg);
   return services.scripts.namesPublish(args[1] ?? "", command.startsWith("evalsha")) || args.some(namesIt);
 }
 

@@ -33,6 +33,13 @@ export interface Place {
   following: { readonly change: WatchChange; readonly place: Place; readonly confirmedAtMs: number } | null;
 }
 
+/** The revision of `parent` after which `child` has taken over some of its keys. */
+export interface ChildStart {
+  readonly parent: ShardId;
+  readonly child: ShardId;
+  readonly revision: number;
+}
+
 /** Who reads a feed, from its own place. */
 export interface FeedReader {
   /** How far it has read. */
@@ -41,6 +48,8 @@ export interface FeedReader {
   readOn(): void;
   /** Is called when the feed has become live, or is no longer live. */
   liveChanged(isLive: boolean): void;
+  /** Is called with the children of a split, or with null after a merge. */
+  resharded(children: readonly ChildStart[] | null): void;
   /** Ends the watch with `error`. */
   fail(error: CremaError): void;
   /** Ends the watch behind what is there. */

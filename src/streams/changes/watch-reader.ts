@@ -8,8 +8,9 @@ import { rejectionForCaller, withCallerStack } from "../../foundation/base/calle
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { STALE_MS_MAX } from "../../requests/cursor/log-cursor.ts";
-import type { Place, WatchChange, WatchFeed } from "./watch-feed.ts";
+import type { ChildStart, Place, WatchChange, WatchFeed } from "./watch-feed.ts";
 import type { PacedReader, WatchPace } from "./watch-pace.ts";
+import { WatchProgress } from "./watch-progress.ts";
 import type { Revisions } from "./watch-topic.ts";
 
 interface Waiting {
@@ -61,8 +62,7 @@ export class WatchReader implements Watch, PacedReader {
   readonly started: Promise<void>;
   readonly #feed: WatchFeed;
   readonly #owner: WatchOwner;
-  /** The revision of each shard up to which all changes were yielded or precede the watch; null while they are unknown. */
-  #revisions: Record<number, number> | null;
+  readonly #progress: WatchProgress;
   #isStarted = false;
   /** Null once it has ended, lest it keep what is not read. */
   #place: Place | null;
@@ -78,10 +78,10 @@ export class WatchReader implements Watch, PacedReader {
       this.#resolveStarted = resolve;
     });
     const { clusterId: _, ...revisions } = owner.from;
-    this.#revisions = Object.keys(revisions).length > 0 ? revisions : null;
+    this.#progress = new WatchProgress(revisions);
     void feed.started.then(() => {
       this.#isStarted = true;
-      if (this.#place !== null) this.#revisions ??= owner.reached();
+      if (this.#progress.revisions === null) this.#catchUp();
       this.#resolveStarted();
     });
     this.#feed = feed;
@@ -99,14 +99,20 @@ export class WatchReader implements Watch, PacedReader {
 
   get position(): WatchPosition | undefined {
     this.#catchUp();
-    if (this.#revisions === null) return undefined;
-    return { ...this.#revisions, clusterId: this.#owner.from.clusterId ?? this.#feed.clusterId };
+    const { revisions } = this.#progress;
+    if (revisions === null) return undefined;
+    return { ...revisions, clusterId: this.#owner.from.clusterId ?? this.#feed.clusterId };
   }
 
   /** Calls the program later in the turn, so that an exception cannot stop the flow. */
   liveChanged(isLive: boolean): void {
     const { clock, onLiveChange } = this.#owner;
     if (onLiveChange) clock.defer(() => this.#place !== null && onLiveChange(isLive));
+  }
+
+  resharded(children: readonly ChildStart[] | null): void {
+    if (children === null) this.#progress.merged(this.#feed.end);
+    else this.#progress.split(children);
   }
 
   /** How far it has read. */
@@ -117,6 +123,8 @@ export class WatchReader implements Watch, PacedReader {
   /** Ends the watch with `error`, at once: what is not read is not delivered any more. One that is finishing has nothing to miss. */
   fail(error: CremaError): void {
     if (this.#place === null || this.#finishing) return;
+    // A watcher that has lagged must read the data again, and examining its unread changes would delay the others.
+    if (error.code !== "CREMA_WATCH_LAGGED") this.#catchUp();
     if (this.#waiting === null) this.#error = error;
     else this.#waiting.resolve(rejectionForCaller(error));
     this.#waiting = null;
@@ -125,6 +133,7 @@ export class WatchReader implements Watch, PacedReader {
 
   /** Ends the watch behind what has come so far. */
   finish(): void {
+    this.#catchUp();
     this.#finishing = true;
     this.#resolveStarted();
     this.readOn();
@@ -158,7 +167,7 @@ export class WatchReader implements Watch, PacedReader {
       const { resolve } = this.#waiting;
       this.#waiting = null;
       this.#place = following.place;
-      if (this.#revisions !== null) this.#revisions[following.change.shard] = following.change.revision;
+      this.#progress.yielded(following.change, following.place);
       resolve({ done: false, value: following.change });
     }
   }
@@ -180,16 +189,18 @@ export class WatchReader implements Watch, PacedReader {
     await this.return();
   }
 
-  /** Skips the changes of other keys if nothing is unread. An older position would soon lie before the history of a busy shard. */
+  /** Skips the changes of other keys. */
   #catchUp(): void {
-    if (this.#isStarted && this.#place?.following === null)
-      this.#revisions = this.#owner.reached() ?? this.#revisions;
+    if (!this.#isStarted || this.#place === null) return;
+    const reached = this.#owner.reached();
+    if (reached !== null) this.#progress.advance(this.#place, reached);
   }
 
   #end(): void {
     if (this.#place === null) return;
     this.#place = null;
     this.#resolveStarted();
+    this.#progress.close();
     this.#feed.leave(this);
     this.#owner.onEnd();
   }

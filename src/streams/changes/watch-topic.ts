@@ -8,7 +8,7 @@ import type { Change } from "../../storage/shard/change.ts";
 import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
 import { childOf, type PastSplit } from "../../storage/shard/split/split-state.ts";
 import { bytesFromBinary, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
-import type { WatchChange } from "./watch-feed.ts";
+import type { ChildStart, WatchChange } from "./watch-feed.ts";
 import type { SourceState } from "./watch-frames.ts";
 
 /** The source of a shard's changes: this node's replica (without delay), a remote replica, or currently none (they arrive later). */
@@ -21,8 +21,8 @@ export interface ChangeSink {
   noted?(key: string, note: string): void;
   /** Called when the source of the changes of `shard` has changed. */
   sourceChanged?(shard: ShardId, source: FlowSource): void;
-  /** Called when `shard` has split, or has absorbed its child. Changes of their keys continue to arrive. */
-  resharded?(shard: ShardId): void;
+  /** Called with the children of a split, or with null when a shard has absorbed its child. Changes of their keys continue to arrive. */
+  resharded?(children: readonly ChildStart[] | null): void;
   /** Is called when some shard has become live, or is no longer live. @see LogCursor */
   liveChanged?(): void;
   /** Called when the watch fails. Changes may have been missed, and no more follow. */
@@ -77,6 +77,8 @@ export class Follower extends ShardCursor {
   isUnstarted: boolean;
   /** The halving number of the latest merge that a source has reported. */
   halvings = 0;
+  /** The splits among the changes that a remote source has yet to replay. */
+  splitsAhead: readonly PastSplit[] = [];
 
   /** If `seen` is null, the follower begins with the next change. */
   constructor(topic: Topic, shard: ShardId, seen: number | null, isUnstarted: boolean) {

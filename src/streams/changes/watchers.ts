@@ -200,6 +200,10 @@ export class Watchers {
     if (provider === null) return;
     const sink: ChangeSink = {
       changed: (change, shard) => deliver(group.index, change, shard),
+      resharded: (children) => {
+        for (const { readers } of group.feeds.keys())
+          for (const reader of readers) reader.resharded(children);
+      },
       liveChanged: () => followFlow(group),
       ended: (error) => this.#interrupt(group, error),
     };

@@ -629,19 +629,27 @@ export class Watches implements FlowProvider {
 
   /** `follower` has had everything up to the revision of `state`. It hands the keys that its shard has split off by then to new followers. */
   #reach(follower: Follower, state: SourceState): void {
-    const { topic, shard } = follower;
     const { revision, splits } = state;
     this.#learnMerges(follower, state);
     follower.seen = Math.max(follower.seen ?? 0, revision);
+    this.#followChildren(follower, revision, splits);
+    if (state.halvings > 0) follower.topic.followers.completeMerges();
+  }
+
+  #followChildren(follower: Follower, revision: number, splits: SourceState["splits"]): void {
+    const { topic, shard: parent } = follower;
+    follower.splitsAhead = splits.filter((split) => split.revision > revision);
     topic.followers.inOrder(follower, revision, () => {
       const children = newChildren(follower, revision, splits).map(([child, seen]) =>
         topic.followers.add(new Follower(topic, child, seen, follower.isUnstarted), follower),
       );
       startAt(follower, revision);
-      if (children.length > 0) topic.sink.resharded?.(shard);
+      const starts = children.flatMap(({ shard: child, from }) =>
+        from === null ? [] : { parent, child, revision: from },
+      );
+      if (children.length > 0) topic.sink.resharded?.(starts);
       for (const child of children) topic.followers.connect(child);
     });
-    if (state.halvings > 0) topic.followers.completeMerges();
   }
 
   #learnMerges(follower: Follower, { revision, merges }: SourceState): void {
@@ -666,7 +674,7 @@ export class Watches implements FlowProvider {
       return false;
     }
     this.#dropChild(parent, merge);
-    topic.sink.resharded?.(parent.shard);
+    topic.sink.resharded?.(null);
     return true;
   }
 
@@ -685,6 +693,9 @@ export class Watches implements FlowProvider {
   #deliver(follower: Follower, change: Change): void {
     const { topic, shard } = follower;
     if (!markDelivered(follower, change) || topic.isEnded) return;
+    // A position beyond a split must include the child, also in the middle of a replay.
+    if (follower.splitsAhead.length > 0 && follower.source !== "local")
+      this.#followChildren(follower, change.revision - 1, follower.splitsAhead);
     const matches =
       topic.prefix === null ? this.prefixes.matches(change.key) : change.key.startsWith(topic.prefix);
     if (matches || change.type === "clear")

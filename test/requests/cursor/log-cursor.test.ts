@@ -256,3 +256,114 @@ test("a position keeps up with the writes of other keys, which shorten the histo
   await cluster.run(10_000);
   expect((await cluster.settle(resumed.next())).value.value).toBe("off");
 });
+
+/** Reads the next `count` changes of `watch`. */
+async function take(cluster, watch, count) {
+  const changes = [];
+  while (changes.length < count) changes.push((await cluster.settle(watch.next())).value);
+  return changes;
+}
+
+const FLAGS = Array.from({ length: 16 }, (_, at) => `flag:${at}`);
+
+/** Checks that a watch from `position` yields exactly `rest`, in order for each key. */
+async function expectResumes(cluster, cache, position, rest) {
+  const resumed = cache.watch("flag:", { from: position });
+  const byKey = (changes) => changes.toSorted((one, other) => one.key.localeCompare(other.key));
+  expect(byKey(await take(cluster, resumed, rest.length))).toEqual(byKey(rest));
+  await resumed.return();
+}
+
+test("a position between changes that arrived together resumes in a busy cluster", async () => {
+  const { cluster, members, writer, client, embedded } = await open();
+  const watches = [client.watch("flag:"), embedded.watch("flag:")];
+  const closing = embedded.watch("flag:");
+  await cluster.settle(Promise.all(watches.map(({ started }) => started)));
+  await cluster.settle(Promise.all(Array.from({ length: 5_000 }, (_, at) => writer.put("other", `${at}`))));
+  await cluster.run(2_000);
+  const { router } = members[0].node;
+  const quiet = FLAGS.find((key) => router.shardOf(key) !== router.shardOf("other"));
+  for (const key of [quiet, ...FLAGS]) await cluster.settle(writer.put(key, "1"));
+  await cluster.run(100);
+  const expectAllResume = async (watch) => {
+    const [changes, positions] = [[], []];
+    while (changes.length <= FLAGS.length) {
+      changes.push(...(await take(cluster, watch, 1)));
+      positions.push(watch.position);
+    }
+    for (const [at, position] of positions.entries())
+      await expectResumes(cluster, client, position, changes.slice(at + 1));
+  };
+  for (const watch of watches) await expectAllResume(watch);
+  members[2].node.watches.finish();
+  await expectAllResume(closing);
+});
+
+test.each(["client", "embedded"])(
+  "every position of %s resumes while a split lies among the unread changes",
+  async (kind) => {
+    const { cluster, members, writer, [kind]: cache } = await open();
+    const behind = cache.watch("flag:");
+    await cluster.settle(behind.started);
+    const from = behind.position;
+    for (const key of FLAGS) await cluster.settle(writer.put(key, "before"));
+    await cluster.settle(members[0].node.resharding.run({ shards: 8 }), 120_000);
+    for (const key of FLAGS) await cluster.settle(writer.put(key, "after"));
+    await cluster.run(2_000);
+    for (const watch of [behind, cache.watch("flag:", { from })]) {
+      const [changes, positions] = [[], []];
+      while (changes.length < 2 * FLAGS.length) {
+        changes.push(...(await take(cluster, watch, 1)));
+        positions.push(watch.position);
+      }
+      for (const [at, position] of positions.entries())
+        await expectResumes(cluster, cache, position, changes.slice(at + 1));
+    }
+  },
+);
+
+test("a position before a merge skips no change, and one after it resumes", async () => {
+  const { cluster, members, writer, client } = await open();
+  const watch = client.watch("flag:");
+  await cluster.settle(watch.started);
+  for (const key of FLAGS) await cluster.settle(writer.put(key, "before"));
+  await cluster.settle(members[0].node.resharding.run({ shards: 2 }), 120_000);
+  for (const key of FLAGS) await cluster.settle(writer.put(key, "after"));
+  await cluster.run(60_000);
+  const early = client.watch("flag:", { from: watch.position });
+  await expect(take(cluster, early, 2 * FLAGS.length)).rejects.toMatchObject({ code: "CREMA_WATCH_LAGGED" });
+  await take(cluster, watch, FLAGS.length + 1);
+  await expectResumes(cluster, client, watch.position, await take(cluster, watch, FLAGS.length - 1));
+});
+
+test("a position from before the replacement of all machines fails unless nothing has changed, and a new watch recovers", async () => {
+  const { cluster, members, writer, client } = await open();
+  const watch = client.watch("flag:");
+  await cluster.settle(watch.started);
+  // The log must be compacted, or the new replicas would rebuild the history from it.
+  for (let round = 0; round < 80; round++) await cluster.settle(writer.put("flag:a", "x".repeat(100_000)));
+  await cluster.settle(writer.put("flag:a", "off"));
+  await take(cluster, watch, 80);
+  const recent = watch.position;
+  await take(cluster, watch, 1);
+  await watch.return();
+  for (const [at, old] of members.entries()) {
+    cluster.start(4 + at, [3], { zone: `z${at + 1}` });
+    expect(await cluster.until(() => cluster.ready, 60_000)).toBe(true);
+    // The client's only seed is an old member, so it must learn of the new ones in time.
+    await cluster.run(10_000);
+    await cluster.settle(
+      old.node.leave(async () => {}),
+      120_000,
+    );
+    cluster.kill(old);
+  }
+  await expect(take(cluster, client.watch("flag:", { from: recent }), 1)).rejects.toMatchObject({
+    code: "CREMA_WATCH_LAGGED",
+  });
+  const [resumed, fresh] = [client.watch("flag:", { from: watch.position }), client.watch("flag:")];
+  await cluster.settle(fresh.started);
+  expect(await cluster.settle(client.consistentGet("flag:a"))).toBe("off");
+  await cluster.settle(client.put("flag:a", "on"));
+  for (const each of [resumed, fresh]) expect(await take(cluster, each, 1)).toMatchObject([{ value: "on" }]);
+});

@@ -169,7 +169,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   services: deterministic("contracts member transport shard-codec ports encoding base"),
   api: deterministic(
     `changes routing replica/request-limits.ts contracts pubsub commands/command-table.ts shard-codec shard
-     store/collections/paged-string.ts store/value-table.ts ports sharding encoding base`,
+     store/collections/paged-string.ts store/value-table.ts scheduler/read-pace.ts ports sharding encoding base`,
     "lru-cache node:async_hooks",
   ),
 
@@ -213,7 +213,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   "eventual-disk": system("eventual disk base", "node:* level lmdb"),
   eventual: deterministic(
-    "crdt placement transport store/memory-cost.ts scheduler/pending-calls.ts ports encoding base",
+    "crdt placement transport store/memory-cost.ts scheduler/pending-calls.ts scheduler/read-pace.ts ports encoding base",
   ),
   crdt: pure("base"),
 

@@ -6,6 +6,8 @@
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { allWrites, mayHaveChanged } from "../../foundation/base/partial-writes.ts";
 import { packValue, unpackValue } from "../../foundation/encoding/packed-values.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { ReadPace } from "../../foundation/scheduler/read-pace.ts";
 import {
   CALL_OPTIONS,
   CAS_OPTIONS,
@@ -83,6 +85,7 @@ export class CacheApi {
   /** Are told which key a caller is about to hear of that it was written; null: all of them. Keys are binary. */
   readonly writeListeners = new Set<(key: string | null) => void>();
   readonly collections: CollectionCommands;
+  readonly pace: ReadPace;
   readonly #shardApi: EmbeddedApi;
   /** Of a call that names none. */
   readonly requestTimeoutMs: number;
@@ -93,9 +96,16 @@ export class CacheApi {
   constructor(
     shardApi: EmbeddedApi,
     defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
+    clock: Pick<Clock, "defer">,
   ) {
+    this.pace = new ReadPace(clock);
     this.#shardApi = shardApi;
-    this.collections = new CollectionCommands(shardApi, defaults.requestTimeoutMs, () => this.connecting);
+    this.collections = new CollectionCommands(
+      shardApi,
+      defaults.requestTimeoutMs,
+      () => this.connecting,
+      this.pace,
+    );
     this.requestTimeoutMs = defaults.requestTimeoutMs;
     this.defaultTtlMs = defaults.defaultTtlMs;
   }
@@ -142,13 +152,15 @@ export class CacheApi {
   async get(key: string, options: CallOptions = NO_OPTIONS): Promise<string | null> {
     checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
     const here = options.signal?.aborted ? undefined : this.#peek(key);
-    return textOrNull(here === undefined ? await this.#readLocal(key, options) : here);
+    if (here !== undefined) return this.pace.pass(textOrNull(here));
+    return textOrNull(await this.#readLocal(key, options));
   }
 
   async getBytes(key: string, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | null> {
     checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
     const here = options.signal?.aborted ? undefined : this.#peek(key);
-    return bytesOrNull(here === undefined ? await this.#readLocal(key, options) : here);
+    if (here !== undefined) return this.pace.pass(bytesOrNull(here));
+    return bytesOrNull(await this.#readLocal(key, options));
   }
 
   /**
@@ -170,14 +182,14 @@ export class CacheApi {
   async consistentGet(key: string, options: CallOptions = NO_OPTIONS): Promise<string | null> {
     const binaryKey = binaryFromText(key);
     const here = this.#getLeased(binaryKey, options);
-    if (here !== undefined) return textOrNull(here);
+    if (here !== undefined) return this.pace.pass(textOrNull(here));
     return textOrNull(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
   }
 
   async consistentGetBytes(key: string, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | null> {
     const binaryKey = binaryFromText(key);
     const here = this.#getLeased(binaryKey, options);
-    if (here !== undefined) return bytesOrNull(here);
+    if (here !== undefined) return this.pace.pass(bytesOrNull(here));
     return bytesOrNull(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
   }
 
@@ -421,10 +433,11 @@ export class CacheApi {
       );
     const shard = this.#shardOf(key);
     const timeoutMs = this.#timeoutMs(options);
-    return promisedReply(
+    const reading = promisedReply(
       (sink) => readUnordered(this.#shardApi, shard, query, consistency, timeoutMs, sink),
       options.signal,
     );
+    return this.pace.after(reading);
   }
 
   /** A GET under a read lease, which needs no promise. Returns undefined if the read has to wait. */

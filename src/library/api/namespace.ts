@@ -129,7 +129,9 @@ export class Namespace<Value, Input = Value> {
   /** Returns the value, or null. It may be stale, but is never older than a write through the same node or client. */
   get(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
     const kept = options === undefined && typeof key === "string" ? this.#near?.look(key) : undefined;
-    return kept === undefined ? this.#get(key, options) : Promise.resolve(kept.value);
+    return kept === undefined
+      ? this.#get(key, options)
+      : Promise.resolve(this.#source().cache.pace.pass(kept.value));
   }
 
   /**
@@ -146,7 +148,10 @@ export class Namespace<Value, Input = Value> {
   }
 
   async #get(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
-    if (this.#near !== null) return (await this.#near.read(nameArgument("a key", key), options)).value;
+    if (this.#near !== null)
+      return this.#source().cache.pace.pass(
+        (await this.#near.read(nameArgument("a key", key), options)).value,
+      );
     const at = this.keyOf(key);
     const bytes = await this.#source().cache.getBytes(at, options);
     return bytes === null ? null : this.#codec.decode(at, bytes);

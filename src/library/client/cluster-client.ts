@@ -255,6 +255,7 @@ export class ClusterClient {
     this.cache = new CacheApi(
       new MeteredRequests(new UploadOrder(this.router, clock), this.#reporter, clock),
       settings,
+      clock,
     );
     const keyspaces = remoteKeyspaces({
       calls: this.#calls,

@@ -40,6 +40,7 @@ export function replicaSource(
     cache: new CacheApi(
       new MeteredRequests(replica.requests, meter.recorder("embedded", OWN_PROGRAM), clock),
       options,
+      clock,
     ),
     clock,
     router: Object.assign(replica.requests, { locks, tracer: null }),

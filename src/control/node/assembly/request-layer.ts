@@ -231,7 +231,7 @@ export function createRequestLayer({
     meter.recorder("embedded", OWN_PROGRAM),
     clock,
   );
-  const cache = new CacheApi(requests, node.options);
+  const cache = new CacheApi(requests, node.options, clock);
   const services = ports.services ?? new ServiceRegistry(clock);
   return {
     forwarding,

@@ -8,6 +8,7 @@ import { addAbortListener, removeAbortListener } from "../../../foundation/base/
 import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { ReadPace } from "../../../foundation/scheduler/read-pace.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
@@ -33,8 +34,15 @@ export class CollectionCommands {
   readonly #shardApi: RequestApi;
   readonly #defaultTimeoutMs: number;
   readonly #connecting: () => Connecting | null;
+  readonly #pace: ReadPace;
 
-  constructor(shardApi: RequestApi, defaultTimeoutMs: number, connecting: () => Connecting | null) {
+  constructor(
+    shardApi: RequestApi,
+    defaultTimeoutMs: number,
+    connecting: () => Connecting | null,
+    pace: ReadPace,
+  ) {
+    this.#pace = pace;
     this.#connecting = connecting;
     this.#shardApi = shardApi;
     this.#defaultTimeoutMs = defaultTimeoutMs;
@@ -53,11 +61,12 @@ export class CollectionCommands {
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
     const waitsMs = spec.waits?.forMs(call.args) ?? null;
     if (waitsMs !== null) return this.#wait(shard, call, mayWait ? waitsMs : NO_WAIT, { timeoutMs, signal });
-    return promisedReply((sink) => {
-      if (spec.flags.includes("write"))
-        this.#shardApi.write(shard, { type: "call", ...call }, timeoutMs, sink);
+    const writes = spec.flags.includes("write");
+    const reply = promisedReply((sink) => {
+      if (writes) this.#shardApi.write(shard, { type: "call", ...call }, timeoutMs, sink);
       else readUnordered(this.#shardApi, shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
     }, signal);
+    return writes ? reply : this.#pace.after(reply);
   }
 
   /** Applies write commands as one transaction. Rejects with the first error reply. */

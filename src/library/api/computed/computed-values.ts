@@ -145,18 +145,18 @@ export class ComputedValues {
   }
 
   async #look<Value>(call: ComputedCall<Value>, place: Place<Value>): Promise<LookupResult<Value>> {
-    const { connecting } = call.requests.source.cache;
+    const { connecting, pace } = call.requests.source.cache;
     const { unreachableAfterMs: timeoutMs, signal } = call.terms;
     if (connecting !== null) await connecting.run({ timeoutMs, signal }, () => {});
     const near = place.near ? await lookUpNear(call, place.near, place.name) : null;
-    if (near !== null) return near;
+    if (near !== null) return pace.pass(near);
     const flight = this.#flights.get(place.key);
     const held = flight?.guardVersion ?? 0;
     const seen = await look(call, place, call.terms.consistency, held !== 0);
     // A load that has lost its guard will not be stored, so waiting for it is of no use.
     const isOvertaken = held !== 0 && seen.found === null && seen.guardVersion !== held;
     if (isOvertaken && this.#flights.get(place.key) === flight) this.#flights.delete(place.key);
-    return seen;
+    return pace.pass(seen);
   }
 
   /** The flight under way for `place`, or a new one that `call` owns. `seen` is null when the cluster is unreachable or full. */

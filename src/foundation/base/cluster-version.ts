@@ -234,6 +234,8 @@ export const SINCE = Object.freeze({
   pacedEviction: 8,
   /** Eventual keyspaces: the member's clock in the responses of a watch. Used per connection. */
   keyspaceWatchTimes: 8,
+  /** Eventual keyspaces: the request for one record of a set or counter. */
+  recordReads: 8,
   /** The shard mode and its limits among the settings of automatic backups, and the cluster setting `backups-expected`. */
   lastingChoices: 8,
 });

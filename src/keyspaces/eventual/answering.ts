@@ -17,6 +17,7 @@ import {
   ASK_LACKING,
   ASK_LEAVES,
   ASK_READ,
+  ASK_RECORD,
   ASK_RECORDS,
   ASK_STAMPS,
   ASK_SURVEY,
@@ -77,6 +78,10 @@ export function serveReplica(
   exchanges.handle(ASK_READ, ([id, group]) => {
     const collection = refreshed(id);
     return collection === undefined ? [] : recordsOf(collection, collection.keysOfGroup(group));
+  });
+  exchanges.handle(ASK_RECORD, ([id, key]) => {
+    const record = refreshed(id)?.map.get(key);
+    return record === undefined ? [] : [{ id, key, record }];
   });
   exchanges.handle(ASK_STAMPS, ([id, groups]) => {
     const collection = refreshed(id);

@@ -2,7 +2,9 @@
  * The eventual keyspaces of one node: beside the strong path, and without a leader. A write gets a stamp above what its replicas hold, and is done as soon as it is in
  * this node's memory. The other replicas are told at once, and fetch later what they have missed.
  */
+
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { ReadPace } from "../../foundation/scheduler/read-pace.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import type { HybridTime } from "../crdt/hybrid-clock.ts";
 import { isNewer, type LwwRecord } from "../crdt/lww-map.ts";
@@ -19,7 +21,7 @@ import { needsOf } from "./needs.ts";
 import { Neighbourhood } from "./neighbourhood.ts";
 import type { Place } from "./owners.ts";
 import { type Page, Pages } from "./pages.ts";
-import { ASK_READ, type Survey } from "./questions.ts";
+import { ASK_READ, ASK_RECORD, type Survey } from "./questions.ts";
 import { Quota } from "./quota.ts";
 import { Receiving } from "./receiving.ts";
 import { Repair } from "./repair.ts";
@@ -48,6 +50,7 @@ export class Eventual {
   readonly #receiving: Receiving;
   readonly #farewell: Farewell;
   readonly #inquiries: StampInquiries;
+  readonly #readPace: ReadPace;
   readonly #queue = new CallQueue();
   readonly #reading = new Set<Quota>();
   readonly #surveyedBackAtMs = new Map<NodeId, number>();
@@ -59,6 +62,7 @@ export class Eventual {
   constructor(node: EventualPeers, replica: Replica) {
     this.#node = node;
     this.replica = replica;
+    this.#readPace = new ReadPace(node.clock);
     this.#neighbourhood = new Neighbourhood(node);
     const latestMs = [...replica.collections.values()].reduce((ms, { latest }) => Math.max(ms, latest.ms), 0);
     this.#past = new CommonPast(() => this.#neighbourhood.living, latestMs, node.clock.nowMs());
@@ -120,7 +124,7 @@ export class Eventual {
     groups: readonly string[] | null,
     call: () => Promise<Result>,
   ): Promise<Result> {
-    return this.#queue.run(this.replica.collection(id).name, groups, null, call);
+    return this.#readPace.after(this.#queue.run(this.replica.collection(id).name, groups, null, call));
   }
 
   /** Like {@link Eventual.inOrder}, for a call that stamps records. It first asks their holders, where that is necessary. */
@@ -227,19 +231,29 @@ export class Eventual {
   }
 
   /**
-   * The records of `group` by key, as the newest that this node and those asked have, without what is deleted or has ended unless `withDeleted` is set. Where this node should not hold them, one other is asked at
+   * The records of `group` by key, as the newest that this node and those asked have, without what is deleted or has ended. Where this node should not hold them, one other is asked at
    * least. Rejects with {@link TooFewAnswersError}.
    */
-  async read(
+  read(id: string, group: string, demand: Demand): Promise<ReadonlyMap<string, LwwRecord>> {
+    return this.#read(id, group, null, demand);
+  }
+
+  /** Like {@link Eventual.read} for one record, which may be deleted or have ended. For a set or counter, it needs `SINCE.recordReads`. */
+  async readRecord(id: string, key: string, demand: Demand): Promise<LwwRecord | undefined> {
+    return (await this.#read(id, this.replica.collection(id).groupOf(key), key, demand)).get(key);
+  }
+
+  async #read(
     id: string,
     group: string,
+    onlyKey: string | null,
     demand: Demand,
-    withDeleted = false,
   ): Promise<ReadonlyMap<string, LwwRecord>> {
     const collection = this.replica.collection(id);
+    const withDeleted = onlyKey !== null;
     const place = this.placeOf(collection, group);
     const found = new Map<string, LwwRecord>();
-    for (const key of collection.keysOfGroup(group)) {
+    for (const key of onlyKey === null ? collection.keysOfGroup(group) : [onlyKey]) {
       const record = collection.map.get(key);
       if (record !== undefined) found.set(key, record);
     }
@@ -249,7 +263,9 @@ export class Eventual {
     const quota = new Quota(place, needs);
     this.#reading.add(quota);
     const { clock } = this.#node;
-    const ask = (peer: NodeId): Promise<boolean> => this.#readFrom(peer, id, group, found, place);
+    const spec = onlyKey !== null && collection.isGrouped ? ASK_RECORD : ASK_READ;
+    const ask = (peer: NodeId): Promise<boolean> =>
+      this.#readFrom(peer, spec, [id, onlyKey ?? group], found, place);
     const preferred = quota.isMetBy(place.near) ? place.near : place.others;
     const isEnough = await gather({
       clock,
@@ -346,12 +362,12 @@ export class Eventual {
 
   async #readFrom(
     peer: NodeId,
-    id: string,
-    group: string,
+    spec: typeof ASK_READ,
+    request: readonly [id: string, name: string],
     found: Map<string, LwwRecord>,
     place: Place,
   ): Promise<boolean> {
-    const answer = await this.#exchanges.ask(peer, ASK_READ, [id, group], {
+    const answer = await this.#exchanges.ask(peer, spec, request, {
       use: (records) => {
         for (const keyed of records) {
           const known = found.get(keyed.key);

@@ -124,6 +124,13 @@ export const ASK_WRITE = defineRequest(
   { write: writeReport, read: (reader) => reader.fail("unrequested write report") },
   SINCE.optimisticWrites,
 );
+/** Returns the record of one key, if there is one. The group of a large set would not fit into a frame. */
+export const ASK_RECORD = defineRequest(
+  12,
+  pair(ID, text(RECORD_KEY_BYTES_MAX)),
+  { write: writeRecords, read: readRecords },
+  SINCE.recordReads,
+);
 
 function text(bytesMax: number): Format<string> {
   return { write: (writer, value) => writer.latin1(value), read: (reader) => reader.latin1(bytesMax) };

@@ -2,10 +2,11 @@
  * What one machine holds of the eventual keyspaces. It takes writes at any time, and what other replicas tell it. It stays when its node comes back under a
  * new id: what was written while the node was cut off is not lost with the node.
  */
-import type { BootNonce } from "../../foundation/base/ids.ts";
+import { type BootNonce, bootNonce } from "../../foundation/base/ids.ts";
 import { entryBytes, HEAP_COSTS, heapBytesOf } from "../../storage/store/memory-cost.ts";
 import { after, HybridClock, type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
+import { RecordHash } from "../crdt/record-hash.ts";
 import type { Stamp } from "../crdt/stamp.ts";
 import { Collection, SETTINGS_ID } from "./collection.ts";
 import { dated } from "./legacy/undated-tombstones.ts";
@@ -278,9 +279,7 @@ export class Replica {
     if (typeof winner?.value !== "string" || typeof loser?.value !== "string") return isNews;
     const value = winner.value === loser.value ? null : withMarksOf(winner.value, loser.value);
     if (value === null) return isNews;
-    const stamp = { ...after(winner.stamp), writer: this.clock.writer };
-    this.clock.observe(stamp, this.clock.read(0));
-    return map.adopt(name, { value, stamp, expiresMs: 0 });
+    return map.adopt(name, { value, stamp: amendedStamp(winner.stamp, value), expiresMs: 0 });
   }
 
   /** Returns the accounted bytes of one collection. */
@@ -327,4 +326,19 @@ export function recordsOf({ id, map }: Collection, keys: Iterable<string>): read
     if (record !== undefined) records.push({ id, key, record });
   }
   return records;
+}
+
+/**
+ * Returns the stamp for `value`, which amends the write at `stamp`. Only the writer rises, so every later write still wins. It rises by a
+ * hash of the value, because repair takes records with equal stamps to be equal.
+ */
+function amendedStamp(stamp: Stamp, value: string): Stamp {
+  const hash = new RecordHash();
+  hash.key(value);
+  const sum = BigInt(`0x${stamp.writer}`) + BigInt(hash.lane + 1);
+  const writer = BigInt.asUintN(64, sum);
+  return {
+    ...(writer === sum ? stamp : after(stamp)),
+    writer: bootNonce(writer.toString(16).padStart(16, "0")),
+  };
 }

@@ -1,5 +1,6 @@
 /** Merges the records of a backup into the eventual keyspaces. Safe to repeat; a later write or deletion wins. */
 
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isNewer, type LwwRecord } from "../../keyspaces/crdt/lww-map.ts";
 import { type Collection, KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
@@ -30,10 +31,9 @@ async function restoreRecord(node: RestoringNode, { id, key, record }: KeyedReco
   const isOld = id !== SETTINGS_ID && record.stamp.ms < oldestMs;
   const demand = { consistency: "quorum", timeoutMs: options.requestTimeoutMs } as const;
   const group = collection.groupOf(key);
-  // An old record gets a later stamp below, which must not undo a change that only the holders know.
-  // Sets and counters are not checked, because a read returns all their records in one frame.
-  if (isOld && id.startsWith(KINDS.values) && !eventual.isHere(collection, group)) {
-    const current = (await eventual.read(id, group, demand, true)).get(key);
+  // An old record gets a later stamp below, which must not undo a change that only other holders know.
+  if (isOld && (!collection.isGrouped || node.router.allows(SINCE.recordReads))) {
+    const current = await eventual.readRecord(id, key, demand);
     if (current !== undefined && !isNewer(record, current))
       return await eventual.spread({ id, key, record: current }, group, demand);
   }

@@ -357,6 +357,44 @@ test("the restore of an old backup undoes no later delete of a value, also of ke
   expect(await each((key) => ks.get(`lost ${key}`))).toEqual(KEYS.map(() => "v"));
 });
 
+test("the restore of an old backup undoes no later change of a set or counter that its node does not hold", async () => {
+  await start(3);
+  await create({ replicas: 1, consistency: "all" });
+  const ks = space(0);
+  await each((key) => Promise.all([ks.set(key).add(["ann", "bob"]), ks.counter(key).add(1)]));
+  const backup = members.flatMap(({ node }) =>
+    [...node.eventual.replica.collections].flatMap(([id, { map }]) =>
+      [...map.records()].map(([key, record]) => ({ id, key, record })),
+    ),
+  );
+  await each((key) => Promise.all([ks.set(key).delete("bob"), ks.counter(key).add(2)]));
+  for (const { clock } of members) clock.wallSkewMs = 0.75 * TOMBSTONES_KEPT_MS;
+  await cluster.settle(restoreEventual(member(1).node, backup));
+  await cluster.run(3 * REPAIR_INTERVAL_MS);
+  expect(await each((key) => Promise.all([ks.set(key).members(), ks.counter(key).value()]))).toEqual(
+    KEYS.map(() => [["ann"], 3]),
+  );
+});
+
+test.each([
+  ["the same member", 9],
+  ["another member", 2],
+])("settings that take over a concurrent drop lose to the next change by %s", (_, next) => {
+  const change = (ms: number, count: number, by: number, value: object) => ({
+    id: "k",
+    key: "ks",
+    record: { value: JSON.stringify(value), stamp: { ms, count, writer: writer(by) }, expiresMs: 0 },
+  });
+  const [merging, other] = [new Replica(writer(9)), new Replica(writer(2))];
+  merging.merge(change(900, 0, 3, { erasedMs: 901 }), 1_000);
+  merging.merge(change(1_000, 0, 1, { settings: { replicas: 1 }, erasedMs: 0 }), 1_000);
+  other.merge(change(1_000, 1, next, { settings: { replicas: 2 }, erasedMs: 0 }), 1_000);
+  merging.merge(other.settingsOf("vks"), 1_000);
+  other.merge(merging.settingsOf("vks"), 1_000);
+  expect(merging.keyspace("ks")).toMatchObject({ settings: { replicas: 2 }, erasedMs: 901 });
+  expect(other.settingsOf("vks")).toEqual(merging.settingsOf("vks"));
+});
+
 describe("the only live member, with a clock two days ahead,", () => {
   test.each(["from its start", "after a jump"])(
     "keeps the keys that a member brings along (%s)",

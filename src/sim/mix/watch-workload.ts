@@ -49,7 +49,7 @@ export class WatchWorkload implements CheckedWorkload {
 
   async #watch(program: Program, prefix: string, keys: readonly string[], pauseMs: number): Promise<void> {
     const { cache, process } = program;
-    const watch = cache.watch(prefix);
+    let watch = cache.watch(prefix);
     await watch.started;
     const acknowledged = new Set<string>();
     for (const key of keys) {
@@ -60,20 +60,29 @@ export class WatchWorkload implements CheckedWorkload {
       await sleep(process, pauseMs);
     }
     this.#waiting.set(prefix, program);
-    if (acknowledged.size > 0) await outcomeOf(this.#read(watch, acknowledged));
+    const counts = new Map<string, number>();
+    // Every other watch is resumed at its position after half of the changes.
+    const left = keys.length % 2 === 0 ? Math.floor(acknowledged.size / 2) : 0;
+    const outcome = await outcomeOf(this.#read(watch, counts, acknowledged, left));
+    const from = watch.position;
+    if (left > 0 && from !== undefined && !(outcome instanceof CremaError)) {
+      watch = cache.watch(prefix, { from });
+      await outcomeOf(this.#read(watch, counts, acknowledged, 0));
+    }
     this.#waiting.delete(prefix);
     await watch.return?.();
   }
 
-  async #read(watch: Watch, awaited: Set<string>): Promise<void> {
-    const counts = new Map<string, number>();
+  /** Reads until only `left` of the `awaited` changes remain. */
+  async #read(watch: Watch, counts: Map<string, number>, awaited: Set<string>, left: number): Promise<void> {
+    if (awaited.size === left) return;
     for await (const { type, key, value } of watch) {
       const before = counts.get(key) ?? 0;
       if (type !== "evict" && Number(value) !== before + 1)
         this.#violation ??= `a watch reported ${type} ${key} ${value} after the count ${before}`;
       counts.set(key, Number(value));
       awaited.delete(`${key} ${value}`);
-      if (awaited.size === 0) return;
+      if (awaited.size === left) return;
     }
   }
 }

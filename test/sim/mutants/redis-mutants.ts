@@ -243,4 +243,15 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
     "watches",
   ),
+  mutant(
+    "watch-position-passes-unread-changes",
+    "The position of a watch includes the first unread change of each shard, which a resumed watch then skips.",
+    "watches",
+    {
+      file: "src/streams/changes/watch-progress.ts",
+      find: "revisions[shard] = first - 1;",
+      replace: "revisions[shard] = first;",
+    },
+    "watches",
+  ),
 ]);

@@ -23,6 +23,8 @@ const SAMPLE_REQUESTS = 128;
 const SAMPLE_MS_MAX = 5_000;
 /** Only one in this many requests is sampled, because consecutive requests tend to come from one connection. */
 const STRIDE = 16;
+/** A request is judged by this many of its keys, so that a large transaction does not block its leader for longer. */
+const HASHED_KEYS_MAX = 1_024;
 /** A split divides the load only if no resulting shard gets more than this fraction of the busiest shard's requests. */
 const LARGER_HALF_MAX = 0.75;
 /** A split may turn at most this fraction of the requests into cross-shard requests, which cost several times as much. */
@@ -141,8 +143,11 @@ export class RequestSample implements RequestListener {
 
   #note(carry: (payload: Payload) => void): void {
     const shards = new Set<ShardId>();
+    let keys = 0;
     carry({
-      key: (key) => void (fitsKeyLimit(key) && shards.add(this.#doubled.shardOf(key))),
+      key: (key) => {
+        if (keys++ < HASHED_KEYS_MAX && fitsKeyLimit(key)) shards.add(this.#doubled.shardOf(key));
+      },
       value: () => {},
     });
     const [shard] = shards;

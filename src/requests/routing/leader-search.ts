@@ -71,5 +71,9 @@ export class LeaderSearch {
 function slowdownFor(command: LogOp | null): number {
   if (command === null) return 1;
   const steps = "steps" in command ? command.steps.length : 0;
-  return 1 + Math.floor(commandBytes(command) / SLOWDOWN.bytes + steps / SLOWDOWN.steps);
+  // The commit of a staged transaction has no steps of its own, but a condition for each of their keys.
+  const conditions = "conditions" in command ? command.conditions.length : 0;
+  return (
+    1 + Math.floor(commandBytes(command) / SLOWDOWN.bytes + Math.max(steps, conditions) / SLOWDOWN.steps)
+  );
 }

@@ -37,6 +37,7 @@ const READ_LIMIT_MS = 60_000;
 const CLOCK_ERROR_MS_MAX = 500;
 /** Keys per keyspace that are older than any tombstone. */
 const OLD_KEYS = 20;
+const LATE_KEYS = 50;
 const DISK_DELAY_MS_MAX = 4_000;
 const DISK_TROUBLE_MS = { typical: 3_000, longest: 10_000 };
 
@@ -107,6 +108,7 @@ export const eventualKeyspaces: Scenario = {
           : books.lost(contents);
       report(world, "eventual-history", "a confirmed write, delete or drop stays", name, wrong);
     }
+    await failAllDisks(world, replicas);
     const writes = KEYSPACES.flatMap((name) => workload.books[name].all);
     for (const outcome of ["confirmed", "open", "refused"])
       world.measure(`${outcome} writes`, writes.filter((write) => write.outcome === outcome).length);
@@ -173,6 +175,25 @@ function drawFaults(world: ScenarioWorld, replicas: FleetReplicas, crashes: bool
     diskTrouble("slow-disk"),
     diskTrouble("broken-disk"),
   ];
+}
+
+/** Writes while every disk fails, which the storm rarely does. The records must be stored once the disks work again. */
+async function failAllDisks(world: ScenarioWorld, replicas: FleetReplicas): Promise<void> {
+  const { node } = world.reader();
+  const disks = world.fleet.members.map(({ host }) => replicas.diskOf(host));
+  const id = `${KINDS.values}disk`;
+  const keys = Array.from({ length: LATE_KEYS }, (_, at) => `late${at}`);
+  const { replica } = node.eventual;
+  for (const disk of disks) disk.isFailing = true;
+  for (const key of keys) {
+    const stamp = replica.clock.next(node.clock.wallMs(), null);
+    replica.merge({ id, key, record: { value: key, stamp, expiresMs: 0 } }, node.clock.wallMs());
+  }
+  await world.pass(DISK_TROUBLE_MS.typical);
+  for (const disk of disks) disk.isFailing = false;
+  await world.pass(DISK_TROUBLE_MS.typical);
+  const lost = keys.find((key) => disks.every((disk) => disk.get(id, key) === undefined));
+  report(world, "eventual-copies", "a record that a disk has refused is stored later", "disk", lost ?? null);
 }
 
 /** Waits until every member reads the same, and returns that. */

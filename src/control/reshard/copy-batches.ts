@@ -189,6 +189,7 @@ function bytesOf(record: ChangeRecord): number {
 
 function sideBytesOf(record: SideRecord): number {
   if (record.type === "script") return RECORD_BYTES + record.source.length;
+  if (record.type === "absence") return RECORD_BYTES + record.key.length;
   if (record.type === "wait") return RECORD_BYTES + lengthOf(record.args) + replyBytes(record.answer);
   return (
     RECORD_BYTES +

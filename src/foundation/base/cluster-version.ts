@@ -238,6 +238,8 @@ export const SINCE = Object.freeze({
   recordReads: 8,
   /** The shard mode and its limits among the settings of automatic backups, and the cluster setting `backups-expected`. */
   lastingChoices: 8,
+  /** Marks on missing keys for WATCH: their operation, query and condition, and their records in snapshots and merges. */
+  absenceMarks: 8,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -147,7 +147,12 @@ export class ReplicaRequests implements EmbeddedApi {
     sink: ReplySink,
   ): void {
     const steps = given.flatMap((step) => this.#readOnlyStep(step) ?? []);
-    const checks = conditions.map(({ key }): Query => ({ type: "versions", keys: [key], withExpiry: true }));
+    const checks = conditions.map(
+      ({ key, mark }): Query =>
+        mark === undefined
+          ? { type: "versions", keys: [key], withExpiry: true }
+          : { type: "absence-marks", keys: [key] },
+    );
     const refused =
       steps.length < given.length
         ? readOnlyError()
@@ -157,10 +162,10 @@ export class ReplicaRequests implements EmbeddedApi {
       return;
     }
     const nowMs = this.#nowMs;
-    const holds = conditions.every(({ key, version, expiresAtMs }, at) => {
+    const holds = conditions.every(({ key, version, expiresAtMs, mark }, at) => {
       // The shard may have split since the key was watched.
       const found = this.#answer(this.shardOf(key), checks[at] as Query, nowMs) as readonly Reply[];
-      return found[0] === version && (expiresAtMs === undefined || found[1] === expiresAtMs);
+      return found[0] === (mark ?? version) && (expiresAtMs === undefined || found[1] === expiresAtMs);
     });
     let replies: Reply = null;
     try {
@@ -263,10 +268,11 @@ export class ReplicaRequests implements EmbeddedApi {
     });
   }
 
-  /** Returns the read-only form of a step, or null if it writes. Changes of the script cache are allowed, because it is local. */
+  /** Returns the read-only form of a step, or null if it writes. The script cache and absence marks are local, and may change. */
   #readOnlyStep(step: TransactionStep): TransactionStep | null {
     const { command } = step;
     if (command === null || command.type === "load-script" || command.type === "forget-scripts") return step;
+    if (command.type === "mark-absent") return step;
     if (command.type !== "run-script" && command.type !== "call-function") return null;
     const onCopy = { ...this.#scriptRules, shardMap: this.shardMap };
     return { ...step, command: { ...command, order: { ...command.order, onCopy } } };

@@ -149,7 +149,11 @@ export class PrivateKeys {
   #drawWatch(key: string, other: string): Operation[] {
     let isWatching = false;
     let isChanged = false;
+    let mayLoseMark = false;
     const watch = (): Reply => {
+      // A placement rule may give a missing key to a shard that lacks its absence mark.
+      mayLoseMark =
+        this.#enabled.includes("placement-rules") && this.#model.run(["EXISTS", key, other]) !== 2;
       isWatching = true;
       return "OK";
     };
@@ -162,11 +166,20 @@ export class PrivateKeys {
     const check: Operation["check"] = (reply) => {
       if (isChanged) return mismatch(reply, null);
       // A WATCH that failed aborts the transaction, which would otherwise run unguarded.
-      return reply === null && !isWatching ? null : exec.check(reply);
+      return reply === null && (!isWatching || mayLoseMark) ? null : exec.check(reply);
     };
+    const remove = (): Reply => {
+      const removed = this.#model.run(["DEL", key]);
+      isChanged ||= isWatching && removed === 1;
+      return removed;
+    };
+    const changes = [
+      { ...append, apply: change },
+      { command: ["DEL", key], apply: remove },
+    ];
     return [
       alone({ command: ["WATCH", key, other], apply: watch }),
-      ...(this.#random.nextBelow(2) === 0 ? [alone({ ...append, apply: change })] : []),
+      ...changes.slice(0, this.#random.nextBelow(3)).map(alone),
       { ...exec, check },
     ];
   }

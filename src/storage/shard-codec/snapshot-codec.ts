@@ -33,6 +33,7 @@ import { readSplitState, writeSplitState } from "../../storage/shard/split/split
 import { stageOp } from "../../storage/shard/transactions/stage-op.ts";
 import type { DecisionRecord, KeyLockRecord } from "../../storage/shard/transactions/transaction-records.ts";
 import { kindOf, kindOfTag } from "../../storage/store/value-table.ts";
+import { readAbsenceRecord, writeAbsenceRecord } from "../shard/transactions/absence-marks.ts";
 import { decodeClockMarks, encodeClockMarks } from "./clock-marks-codec.ts";
 import { decodeSessionOp, encodeSessionOp } from "./log-op-codec.ts";
 
@@ -56,6 +57,7 @@ const SPLITS = 160;
 const SPLIT_SESSION = 161;
 const MERGES = 170;
 const CHILD_COPY = 171;
+const ABSENCE = 190;
 const LOCK = 80;
 const TOKENS = 81;
 const SCRIPT = 120;
@@ -118,6 +120,10 @@ export function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
     case "child-copy":
       writer.u8(CHILD_COPY);
       writeCopyProgress(writer, record.progress);
+      return;
+    case "absence":
+      writer.u8(ABSENCE);
+      writeAbsenceRecord(writer, record);
       return;
     case "recording":
       writer.u8(RECORDING);
@@ -218,6 +224,8 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       return { type: "clock", marks: decodeClockMarks(reader) };
     case PLACEMENT:
       return { type: "placement", placement: readPlacement(reader) };
+    case ABSENCE:
+      return readAbsenceRecord(reader);
     case RECORDING:
       return { type: "recording", untilMs: readTime(reader) };
     case MOMENT: {

@@ -117,9 +117,10 @@ export class OpenKey {
       if (entry?.isString === false) return false;
       const name = this.#name;
       const value = new ValueBytes(set.data, set.valueStart, set.valueBytes);
-      if (entry === undefined)
+      if (entry === undefined) {
+        shard.absences.end(name);
         entry = keyspace.insert(name, value, version, version, shard.heatOfNewKey(name));
-      else keyspace.replace(name, entry, value, version);
+      } else keyspace.replace(name, entry, value, version);
       keyspace.setExpiry(name, entry, expiresAtMs, momentMs);
     }
     shard.history.recordPut(view, set.keyStart, set.keyBytes, set.valueStart, set.valueBytes);

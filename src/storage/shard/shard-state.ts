@@ -34,6 +34,7 @@ import { ScriptStore } from "./scripts/script-store.ts";
 import { WINDOW_SCALE } from "./sessions/session.ts";
 import { SessionTable } from "./sessions/session-table.ts";
 import { NO_SPLITS, type SplitState } from "./split/split-state.ts";
+import { AbsenceMarks } from "./transactions/absence-marks.ts";
 
 /** Keys that undecided transactions claim, or that somebody waits for behind them. What leaders remove by themselves leaves those alone. */
 interface LockedKeys {
@@ -119,6 +120,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   readonly scriptCosts = new ScriptCosts();
   sessions: SessionTable;
   locks: LockTable = new LockTable(this);
+  absences = new AbsenceMarks();
   scripts = new ScriptStore();
   libraries = new LibraryStore();
   /** Runs them. */
@@ -311,6 +313,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   insert(key: string, value: StoredValue, event?: string, isLocal = false): Entry {
     if (!isLocal) this.rebase(value);
     this.observers.beforeInsert(key);
+    this.absences.end(key);
     if (event !== UNTOLD) this.note(key, "new");
     const revision = this.#recordValue(key, value, event);
     return this.keyspace.insert(key, value, revision, revision, this.heatOfNewKey(key));
@@ -490,6 +493,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
       changeHistoryBytesMax,
       Math.max(floor, versionFloor(this.revision)),
     );
+    this.absences = new AbsenceMarks();
     this.observers.historyLost();
   }
 

@@ -39,12 +39,12 @@ const words = (text: string): string[] => text.trim().split(/\s+/);
 /** A new operation, query or method belongs either here or in the rules of `src/servers/client-access`. */
 const REFUSED_OPS = words(`
   append ask begin-copy begin-token-era call-function change-libraries clear clear-all copy-batch discard-copy drop-waits evict fenced
-  forget-scripts get-delete get-expire hold increment-float load-script merge persist publish put-value raise-counters
+  forget-scripts get-delete get-expire hold increment-float load-script mark-absent merge persist publish put-value raise-counters
   record-changes relay-session remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
   set-placement set-range split swap-databases sweep-locks take-digest
 `);
 const REFUSED_QUERIES = words(`
-  copy-keys copy-piece copy-small-keys expiry expiry-counts foreign-key get-many get-range get-versioned-range held-listing key-counts key-sample keys
+  absence-marks copy-keys copy-piece copy-small-keys expiry expiry-counts foreign-key get-many get-range get-versioned-range held-listing key-counts key-sample keys
   known-scripts length libraries marked-exists marked-get-many object of-database random-key script-source
   session-owner try-calls ttl type-of versions
 `);

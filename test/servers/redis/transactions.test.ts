@@ -180,6 +180,7 @@ describe("WATCH", () => {
   test("asks each shard once for the versions of its keys, and sees changes on all of them", async () => {
     const keys = use.spread("k", 4);
     const client = await use.connect();
+    for (const key of keys) await use.ask(`SET ${key} v`);
     for (const changed of keys) {
       use.door.asked.length = 0;
       expect(await client.ask("WATCH", ...keys, changed)).toEqual(OK);

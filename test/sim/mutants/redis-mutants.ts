@@ -17,6 +17,12 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant(
+    "watch-misses-a-brief-key",
+    "Creating a key leaves its absence mark, so EXEC succeeds once the key has been deleted again.",
+    "redis",
+    { file: "src/storage/shard/shard-state.ts", find: "    this.absences.end(key);\n", replace: "" },
+  ),
+  mutant(
     "retried-transaction-overtakes",
     "A transaction that a split has interrupted begins again at once, so DEL overtakes the SETs before it.",
     "redis-split",

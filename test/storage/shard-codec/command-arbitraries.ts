@@ -97,6 +97,7 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
     condition: fc.constantFrom("always", "if-none", "if-some", "if-later", "if-earlier" as const),
   }),
   fc.record({ type: fc.constant("persist" as const), key }),
+  fc.record({ type: fc.constant("mark-absent" as const), keys: fc.array(key, { maxLength: 5 }) }),
   fc.record({
     type: fc.constant("increment" as const),
     key,
@@ -179,7 +180,11 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
 const transaction: fc.Arbitrary<LogOp> = fc.record({
   type: fc.constant("transaction" as const),
   conditions: fc.array(
-    fc.oneof(fc.record({ key, version: whole }), fc.record({ key, version: whole, expiresAtMs: whole })),
+    fc.oneof(
+      fc.record({ key, version: whole }),
+      fc.record({ key, version: whole, expiresAtMs: whole }),
+      fc.record({ key, version: whole, mark: whole }),
+    ),
     { maxLength: 3 },
   ),
   steps: fc.array(

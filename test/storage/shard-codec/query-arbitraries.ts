@@ -40,7 +40,10 @@ export const query: fc.Arbitrary<Query> = fc.oneof(
   }),
   fc.record({ type: fc.constant("call" as const), args: fc.array(key, { maxLength: 5 }) }),
   fc.record({ type: fc.constant("call" as const), args: fc.array(key), atMs: fc.integer({ min: 1 }) }),
-  fc.record({ type: fc.constant("versions" as const), keys: fc.array(key, { maxLength: 5 }) }),
+  fc.record({
+    type: fc.constantFrom("versions", "absence-marks" as const),
+    keys: fc.array(key, { maxLength: 5 }),
+  }),
   fc.record({
     type: fc.constant("versions" as const),
     keys: fc.array(key, { maxLength: 5 }),

@@ -129,7 +129,8 @@ export class Attempt {
     const confirmed = this.#confirmAssumptions();
     const unwritten = parts.filter(({ conditions }) => conditions.some(({ version }) => version === 0));
     const onlyReads = parts.every(({ steps }) => steps.length === 0);
-    if (onlyReads && unwritten.length <= 1)
+    const hasMarks = unwritten.some(({ conditions }) => conditions.some(({ mark }) => mark !== undefined));
+    if (onlyReads && unwritten.length <= 1 && !hasMarks)
       return (await this.#validate(parts, unwritten[0])) && (confirmed ?? true);
     const [first, second] = parts as [ShardPart, ShardPart?];
     if (second === undefined && confirmed !== null) {

@@ -79,8 +79,9 @@ export function replan<Request extends Addressed>(
   map: ShardMap,
   commands: ShardCommands,
 ): Plan<Request> {
-  // The copies of cross-shard execution have versions of their own.
-  const divided = request.query?.type === "versions" ? divide(request, formerCount, map) : null;
+  // The copies of cross-shard execution have versions and absence marks of their own.
+  const isOfWatch = request.query?.type === "versions" || request.command?.type === "mark-absent";
+  const divided = isOfWatch ? divide(request, formerCount, map) : null;
   if (divided !== null) return divided;
   const merge = mergeOf(request);
   if (merge === undefined)
@@ -125,8 +126,8 @@ function divide<Request extends Addressed>(
     return inRuns(query.keys, query.type === "exists" ? sum : concat, (...range) => ({
       query: { ...query, keys: query.keys.slice(...range) },
     }));
-  if (command?.type === "delete")
-    return inRuns(command.keys, sum, (...range) => ({
+  if (command?.type === "delete" || command?.type === "mark-absent")
+    return inRuns(command.keys, command.type === "delete" ? sum : concat, (...range) => ({
       command: { ...command, keys: command.keys.slice(...range) },
     }));
   if (command?.type !== "set-many" || command.onlyIfAllAbsent) return null;

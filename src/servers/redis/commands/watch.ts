@@ -6,6 +6,8 @@ import { replyArray, replyNumber } from "../../../execution/commands/replies/rep
 import { SEE_TRANSACTIONS } from "../../../execution/commands/shared/differences.ts";
 import { gatherByKey } from "../../../execution/commands/shared/scatter-gather.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { NO_MARK } from "../../../storage/shard/transactions/absence-marks.ts";
 import type { Request } from "../request.ts";
 
 /** No key has it. */
@@ -40,6 +42,7 @@ export const WATCH = defineCommand<Request>({
     }
     // While its version is not known, a key counts as changed: the client may send on without looking at a failure.
     for (const key of added) watched.set(key, { shard: shardApi.shardOf(key), key, version: NO_VERSION });
+    const missing = new Set<string>();
     gatherByKey(
       request,
       keysOf(request.spec, args),
@@ -53,13 +56,43 @@ export const WATCH = defineCommand<Request>({
         const told = replyArray(versions);
         for (const [at, key] of keys.entries()) {
           const [version, expiresAtMs] = [replyNumber(told[at * 2]), replyNumber(told[at * 2 + 1])];
-          if (added.has(key)) watched.set(key, { shard, key, version, expiresAtMs });
+          if (!added.has(key)) continue;
+          if (version === 0 && shardApi.allows(SINCE.absenceMarks)) missing.add(key);
+          else watched.set(key, { shard, key, version, expiresAtMs });
         }
       },
-      () => request.ok(),
+      () => (missing.size === 0 ? request.ok() : markMissing(request, [...missing])),
     );
   },
 });
+
+/** Watches keys that have no version by their absence marks. A key that has been created meanwhile counts as changed. */
+function markMissing(request: Request, missing: readonly string[]): void {
+  const { client, shardApi, timeoutMs } = request;
+  gatherByKey(
+    request,
+    { count: missing.length, keyAt: (at) => missing[at] as string },
+    {
+      ask: ({ shard, keys }, sink) =>
+        shardApi.write(shard, { type: "mark-absent", keys }, timeoutMs, {
+          reply: (marks) => sink.reply(marks),
+          // A mark changes no key, so the failure is never ambiguous to the client.
+          fail: (error) =>
+            sink.fail(
+              error.ambiguous ? new CremaError(error.code, error.message, { retryable: true }) : error,
+            ),
+        }),
+      askAll: null,
+    },
+    (marks, { shard, keys }) => {
+      for (const [at, key] of keys.entries()) {
+        const mark = replyNumber(replyArray(marks)[at]);
+        if (mark !== NO_MARK) client.watched.set(key, { shard, key, version: 0, mark });
+      }
+    },
+    () => request.ok(),
+  );
+}
 
 export const UNWATCH = defineCommand<Request>({
   name: "unwatch",

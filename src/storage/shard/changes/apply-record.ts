@@ -117,8 +117,11 @@ function addMembers(shard: ShardState, record: MoreRecord): void {
 
 function remove(shard: ShardState, { key, reason }: DeleteRecord): void {
   const entry = shard.keyspace.get(key);
-  // A command can create a key and remove it again.
-  if (entry === undefined) return;
+  if (entry === undefined) {
+    // A command can create a key and remove it again. That takes a revision, so that the key's next mark differs.
+    if (shard.absences.end(key)) shard.raiseRevision(shard.revision + 1, true);
+    return;
+  }
   if (reason === "expired") shard.expire(key, entry);
   else if (reason === "evicted") shard.evict(key, entry, "memory");
   else shard.remove(key, entry);

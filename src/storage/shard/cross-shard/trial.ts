@@ -71,6 +71,7 @@ export class Trial {
       if (copied?.version !== version || (expiresAtMs ?? copied.expiresAtMs) !== copied.expiresAtMs)
         return null;
     }
+    if (!(yield* workspace.copies.requireMarks(conditions))) return null;
     const mayWrite = workspace.deps.growthBytesMax > 0 && steps.some(({ command }) => command !== null);
     const replies: Reply[] = [];
     workspace.growthLimit.beginJob();

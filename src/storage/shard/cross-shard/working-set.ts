@@ -16,6 +16,7 @@ import { UNTOLD } from "../change.ts";
 import type { SeededCall } from "../queries/key-copies.ts";
 import { ErrorReply, type Reply, replyBytes } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
+import type { Condition } from "../transactions/transaction.ts";
 import { type KeyCopy, unpackCopy } from "./key-copy.ts";
 import { alignFields, loadCopy } from "./scratch.ts";
 import { type KeySource, Restart, type ShardRequest, type Task } from "./task.ts";
@@ -35,6 +36,8 @@ export interface CopiedKey {
   readonly kind: string | null;
   /** Whether the result depends on this key, so that the transaction must check that it has not changed. */
   isUsed: boolean;
+  /** The absence mark that the key must still have at the commit, if it is watched. */
+  mark?: number;
   /** Set while the scratch state has a placeholder. `spentBytes` is the cost of the key's queries so far, in copied bytes. */
   remote: { readonly bytes: number; readonly writes: SeededCall[]; spentBytes: number } | null;
 }
@@ -79,6 +82,24 @@ export class WorkingSet {
     yield [];
     const missing = this.#copyLocal(keys);
     if (missing.length > 0 && this.receivedBytes < COMMAND_MEMORY_BYTES_MAX / 2) yield* this.#fetch(missing);
+  }
+
+  /** Returns whether the used keys of `conditions` still have their absence marks. If so, the commit requires these marks too. */
+  *requireMarks(conditions: readonly Condition[]): Task<boolean> {
+    const marks = new Map(conditions.flatMap(({ key, mark }) => (mark === undefined ? [] : [[key, mark]])));
+    if (marks.size === 0) return true;
+    const byShard = new Map<ShardId, Set<string>>();
+    for (const key of marks.keys()) setOf(byShard, this.#source.shardMap.shardOf(key)).add(key);
+    const asked = Array.from(
+      byShard,
+      ([shard, keys]) =>
+        ({ shard, query: { type: "absence-marks", keys: [...keys] }, isFinal: true }) as const,
+    );
+    const found = (yield asked).flatMap((answer) => this.#received(answer));
+    if (asked.flatMap(({ query }) => query.keys).some((key, at) => found[at] !== marks.get(key)))
+      return false;
+    for (const [key, mark] of marks) (this.keys.get(key) as CopiedKey).mark = mark;
+    return true;
   }
 
   isRemote(key: string): boolean {

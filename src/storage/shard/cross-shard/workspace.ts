@@ -168,10 +168,10 @@ export class Workspace {
   parts(): PlannedPart[] {
     const parts = new Map<ShardId, PlannedPart>();
     for (const [shard, { steps }] of this.#writes) parts.set(shard, { shard, steps, conditions: [] });
-    for (const [key, { shard, version, expiresAtMs, isUsed }] of this.copies.keys) {
+    for (const [key, { shard, version, expiresAtMs, mark, isUsed }] of this.copies.keys) {
       if (!isUsed) continue;
       const part = parts.get(shard) ?? { shard, steps: [], conditions: [] };
-      part.conditions.push({ key, version, expiresAtMs });
+      part.conditions.push(mark === undefined ? { key, version, expiresAtMs } : { key, version, mark });
       parts.set(shard, part);
     }
     return [...parts.values()].sort((one, other) => one.shard - other.shard);

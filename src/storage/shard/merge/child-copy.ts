@@ -11,14 +11,16 @@ import type { ChangeRecord } from "../changes/change-record.ts";
 import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
 import { NO_COMPONENTS, ShardState } from "../shard-state.ts";
+import type { AbsenceRecord } from "../transactions/absence-marks.ts";
 
 /**
- * A part of a child's state other than its keys: a lock, a blocked client or a script. These records are sent last, after the
+ * A part of a child's state other than its keys: a lock, a blocked client, an absence mark or a script. These records are sent last, after the
  * child has retired.
  */
 export type SideRecord =
   | LockTableRecord
   | WaitRecord
+  | AbsenceRecord
   | { readonly type: "script"; readonly name: string; readonly source: string };
 
 export interface CopyBatch {
@@ -91,6 +93,7 @@ function addSideRecords(copy: ShardState, records: readonly SideRecord[], offset
   for (const record of records) {
     if (record.type === "script") copy.scripts.add(record.name, record.source, LIMIT_SCALE_MAX);
     else if (record.type === "wait") waits.push({ ...record, sinceMs: record.sinceMs + offsetMs });
+    else if (record.type === "absence") copy.absences.set(record.key, record.mark);
     else if (record.type === "tokens") copy.locks.restore(record);
     else {
       const tickets = record.tickets.map((ticket) => ({ ...ticket, atMs: ticket.atMs + offsetMs }));

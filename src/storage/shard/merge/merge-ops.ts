@@ -13,6 +13,7 @@ import { neverGrows } from "../growth.ts";
 import { readLockRecord, writeLockRecord } from "../locks/lock-records.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { readPlacement, type ShardPlacement, writePlacement } from "../placement/shard-placement.ts";
+import { readAbsenceRecord, writeAbsenceRecord } from "../transactions/absence-marks.ts";
 import { addToCopy, type CopyBatch, createCopyState, type SideRecord } from "./child-copy.ts";
 import {
   type CopyPosition,
@@ -81,7 +82,7 @@ const MERGE = 167;
  */
 const REVISION_GAP = 2 ** 26;
 /** The index of a type in this list is its encoding, so new types must be added at the end. */
-const SIDE_TYPES = ["tokens", "lock", "wait", "script"] as const;
+const SIDE_TYPES = ["tokens", "lock", "wait", "script", "absence"] as const;
 const COPIED_TYPES: ReadonlySet<string> = new Set(["set", "more", "command", "expire", "delete", "clear"]);
 
 const KEYLESS = {
@@ -231,6 +232,7 @@ function writeSideRecord(writer: FieldWriter, record: SideRecord): void {
   writer.u8(SIDE_TYPES.indexOf(record.type));
   if (record.type === "lock") writeLockRecord(writer, record);
   else if (record.type === "wait") writeWaitRecord(writer, record);
+  else if (record.type === "absence") writeAbsenceRecord(writer, record);
   else if (record.type === "script") for (const text of [record.name, record.source]) writer.latin1(text);
   else for (const number of [record.era, record.lastToken]) writer.varint(number);
 }
@@ -238,6 +240,7 @@ function writeSideRecord(writer: FieldWriter, record: SideRecord): void {
 function readSideRecord(reader: FieldReader): SideRecord {
   const type = SIDE_TYPES[reader.u8()] ?? reader.fail("unknown record in the copy of a shard");
   if (type === "script") return { type, name: reader.latin1(), source: reader.latin1(SCRIPT_BYTES_MAX) };
+  if (type === "absence") return readAbsenceRecord(reader);
   if (type === "tokens") return { type, era: reader.varint(), lastToken: reader.varint() };
   return reader.reading(() => (type === "lock" ? readLockRecord(reader) : readWaitRecord(reader)));
 }

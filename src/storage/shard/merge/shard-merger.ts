@@ -79,11 +79,11 @@ export class ShardMerger {
     return { revision, sequence: appliedIndex + merge.sequenceOffset, lastSessionId };
   }
 
-  /** Returns the shard's state other than its keys: locks, blocked clients and scripts. */
+  /** Returns the shard's state other than its keys: locks, blocked clients, scripts and absence marks. */
   sideRecords(): readonly SideRecord[] {
-    const { locks, scripts } = this.#shard;
+    const { locks, scripts, absences } = this.#shard;
     const sources = scripts.entries().map(([name, source]) => ({ type: "script", name, source }) as const);
-    return [...locks.records(), ...this.#waits.records(), ...sources];
+    return [...locks.records(), ...this.#waits.records(), ...sources, ...absences.records()];
   }
 
   /** Whether the keys of the last child are in the shard's own keyspace. */
@@ -145,7 +145,8 @@ export class ShardMerger {
     const { to, revision } = (this.#prepared as { readonly keys: Renumbering }).keys;
     this.#prepared = null;
     this.#join(to);
-    this.#shard.raiseRevision(revision);
+    this.#takeAbsences(child.#shard);
+    this.#shard.raiseRevision(Math.max(revision, child.#shard.revision));
     this.#shard.place(placement);
   }
 
@@ -161,6 +162,7 @@ export class ShardMerger {
     if (copy !== null) {
       highest = Math.max(highest, this.#takeKeys(copy.state, copy.progress.baseRevision));
       this.#takeSideState(copy.state);
+      this.#takeAbsences(copy.state);
     }
     if (role === "absorb") shard.raiseRevision(highest, true);
     else {
@@ -207,6 +209,11 @@ export class ShardMerger {
     for (const record of locks.records()) shard.locks.absorb(record);
     for (const [name, source] of scripts.entries()) shard.scripts.add(name, source, LIMIT_SCALE_MAX);
     this.#waits.absorb(waits.records());
+  }
+
+  #takeAbsences({ absences }: ShardState): void {
+    for (const { key, mark } of absences.records()) this.#shard.absences.set(key, mark);
+    this.#shard.absences.trim();
   }
 
   /** Makes the keys of `younger` part of the shard. All of them must have higher creation revisions than the shard's own keys. */

@@ -13,6 +13,7 @@ export { fencedOp } from "./fenced.ts";
 export { callFunctionOp, changeLibrariesOp } from "./functions.ts";
 export { holdOp } from "./hold.ts";
 export { incrementFloatOp, incrementOp } from "./increment.ts";
+export { markAbsentOp } from "./mark-absent.ts";
 export { publishOp } from "./publish.ts";
 export { putValueOp } from "./put-value.ts";
 export { recordChangesOp } from "./record-changes.ts";

@@ -34,6 +34,7 @@ export const setPlacementOp: LogOpSpec<SetPlacementOp> = {
     // Only a split or a merge changes the number of shards.
     const { epoch, rules, next, movedRevision } = placement;
     shard.place({ ...(own ?? placement), epoch, rules, next, movedRevision });
+    shard.absences.takeLeaving((key) => shard.fence?.admits(key) === false);
     // The versions of a key keep rising on its new shard.
     shard.raiseRevision(placement.movedRevision);
     return null;

@@ -1,4 +1,6 @@
 /** All queries, one per line. `query-table.ts` derives the type `Query` and the look-ups from it. */
+
+export { absenceMarksQuery } from "./absence-marks.ts";
 export { callQuery } from "./call.ts";
 export { copyPieceQuery } from "./copy-piece.ts";
 export { expiryCountsQuery } from "./expiry-counts.ts";

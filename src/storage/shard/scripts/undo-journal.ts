@@ -10,6 +10,7 @@ import { kindOf, type StoredValue } from "../../store/value-table.ts";
 import { blankChange } from "../change.ts";
 import type { ShardObserver } from "../observers/shard-observer.ts";
 import type { ShardState } from "../shard-state.ts";
+import { NO_MARK } from "../transactions/absence-marks.ts";
 
 const STEPS_PER_REMOVED_KEY = 2;
 
@@ -33,6 +34,8 @@ export class UndoJournal implements ShardObserver {
   readonly #rollBackObservers: () => void;
   /** The former state of each changed key, or null if the key was absent. */
   readonly #before = new Map<string, PreImage | null>();
+  /** The absence marks that created keys have ended. A transaction that runs again across shards needs its own. */
+  readonly #endedMarks: [key: string, mark: number][] = [];
   #removals = 0;
   /** The creation revision at which the last walk over the keys ended. */
   #walkedTo = 0;
@@ -49,6 +52,8 @@ export class UndoJournal implements ShardObserver {
   }
 
   beforeInsert(key: string): void {
+    const mark = this.#shard.absences.get(key);
+    if (mark !== NO_MARK) this.#endedMarks.push([key, mark]);
     if (this.#shard.keyspace === this.#keyspace && !this.#before.has(key)) this.#before.set(key, null);
   }
 
@@ -93,6 +98,7 @@ export class UndoJournal implements ShardObserver {
     shard.libraries = this.#libraries;
     shard.scripts = this.#scripts;
     for (const [key, before] of this.#before) restore(shard.keyspace, key, before);
+    for (const [key, mark] of this.#endedMarks) shard.absences.set(key, mark);
     this.#rollBackObservers();
     for (let revision = this.#revision + 1; revision <= shard.revision; revision++) {
       const blank = blankChange(revision);

@@ -1,6 +1,6 @@
 /**
  * The records of a shard's snapshot, as data; `shard-codec/snapshot-codec` turns them into bytes. Their order:
- * header; clock marks; recording; placement; splits; merges; the copy of a child, with all records of a snapshot; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
+ * header; clock marks; recording; placement; splits; merges; the copy of a child, with all records of a snapshot; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; absence marks; entries (ascending creation
  * revisions, which is the order of the map), singly or in blocks, a large collection followed by the rest of it; end.
  */
 
@@ -14,6 +14,7 @@ import type { CopyProgress, MergeState } from "../merge/merge-state.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
 import type { Reply } from "../reply.ts";
 import type { SplitState } from "../split/split-state.ts";
+import type { AbsenceRecord } from "../transactions/absence-marks.ts";
 import type { DecisionRecord, KeyLockRecord, StagedRecord } from "../transactions/transaction-records.ts";
 
 export interface SnapshotHeader {
@@ -137,6 +138,7 @@ export type SnapshotRecord =
   | TransactionRecord
   | WaitRecord
   | LockTableRecord
+  | AbsenceRecord
   | SnapshotScript
   | SnapshotLibrary
   | SnapshotEntry

@@ -25,6 +25,7 @@ import { Session, WINDOW_SCALE } from "../sessions/session.ts";
 import { SessionTable } from "../sessions/session-table.ts";
 import type { ChildCopy, ShardState } from "../shard-state.ts";
 import { NO_SPLITS, type SplitState } from "../split/split-state.ts";
+import { AbsenceMarks } from "../transactions/absence-marks.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import type {
   SnapshotBlock,
@@ -52,6 +53,7 @@ export class ShardSnapshotSink {
   readonly #underWay: TransactionRecord[] = [];
   readonly #waits: WaitRecord[] = [];
   readonly #locks: LockTable;
+  readonly #absences = new AbsenceMarks();
   readonly #scripts = new ScriptStore();
   readonly #libraries: Library[] = [];
   #chunks = 0;
@@ -101,6 +103,7 @@ export class ShardSnapshotSink {
     shard.sessions = this.#sessions;
     this.#transactions.restore(this.#underWay);
     shard.locks = this.#locks;
+    shard.absences = this.#absences;
     shard.scripts = this.#scripts;
     shard.libraries = new LibraryStore(this.#libraries);
     shard.machineTimeMs = header.machineTimeMs;
@@ -174,6 +177,9 @@ export class ShardSnapshotSink {
       case "tokens":
       case "lock":
         this.#locks.restore(record);
+        return;
+      case "absence":
+        this.#absences.set(record.key, record.mark);
         return;
       case "entry":
         this.#takeEntry(record);

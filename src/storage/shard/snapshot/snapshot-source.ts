@@ -15,6 +15,7 @@ import type { Library } from "../scripts/script-runner.ts";
 import type { Session } from "../sessions/session.ts";
 import type { ShardState } from "../shard-state.ts";
 import { NO_SPLITS, type SplitState } from "../split/split-state.ts";
+import type { AbsenceRecord } from "../transactions/absence-marks.ts";
 import { payloadBytes } from "../transactions/keys-of.ts";
 import type {
   SnapshotChunk,
@@ -59,6 +60,7 @@ export class ShardSnapshotSource implements ShardObserver {
   readonly #transactions: readonly TransactionRecord[];
   readonly #waits: readonly WaitRecord[];
   readonly #locks: readonly LockTableRecord[];
+  readonly #absences: readonly AbsenceRecord[];
   readonly #scripts: readonly (readonly [name: string, source: string])[];
   readonly #libraries: readonly Library[];
   readonly #form: SnapshotForm;
@@ -98,6 +100,7 @@ export class ShardSnapshotSource implements ShardObserver {
       source: new ShardSnapshotSource(copy.state, [], form, partBytes),
     };
     this.#locks = shard.locks.records();
+    this.#absences = form === "plain" ? [] : shard.absences.records();
     this.#entries = shard.keyspace.snapshot();
     this.#scripts = shard.scripts.entries();
     this.#libraries = shard.libraries.all();
@@ -177,6 +180,7 @@ export class ShardSnapshotSource implements ShardObserver {
     for (const record of this.#transactions) if (this.#add(record)) yield;
     for (const record of this.#waits) if (this.#add(record)) yield;
     for (const record of this.#locks) if (this.#add(record)) yield;
+    for (const record of this.#absences) if (this.#add(record)) yield;
     let entries = 0;
     for (;;) {
       const block = this.#form === "blocks" ? this.#entries.nextBlock(this.#room) : null;
@@ -272,6 +276,7 @@ function recordBytes(record: SnapshotRecord): number {
   if (record.type === "reply") return RECORD_BYTES + replyBytes(record.reply);
   if (record.type === "wait") return RECORD_BYTES + replyBytes(record.args) + replyBytes(record.answer);
   if (record.type === "lock") return record.name.length + record.tickets.length * TICKET_RECORD_BYTES;
+  if (record.type === "absence") return RECORD_BYTES + record.key.length;
   if (record.type === "claim" || record.type === "staged") return RECORD_BYTES + payloadBytes(record.command);
   return RECORD_BYTES;
 }

@@ -75,6 +75,11 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hash.text(JSON.stringify(record));
     sums.add(hash);
   }
+  for (const [at, { key, mark }] of shard.absences.records().entries()) {
+    for (const number of [at, mark]) hash.number(number);
+    hash.text(key);
+    sums.add(hash);
+  }
   for (const cursor = shard.keyspace.cursor(); cursor.next(); ) {
     const { key, entry } = cursor;
     const { value } = entry;

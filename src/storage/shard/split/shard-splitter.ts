@@ -21,6 +21,7 @@ import { NO_MERGES } from "../merge/merge-state.ts";
 import type { ShardMerger } from "../merge/shard-merger.ts";
 import { type ShardPlacement, withNewestRules } from "../placement/shard-placement.ts";
 import type { ShardState } from "../shard-state.ts";
+import { AbsenceMarks, type AbsenceRecord } from "../transactions/absence-marks.ts";
 import { ownerAfterSplit } from "./split-routing.ts";
 import { childOf, NO_SPLITS, type SplitOrder, type SplitState } from "./split-state.ts";
 
@@ -35,6 +36,7 @@ export interface ChildShardState {
   readonly keyspace: Keyspace;
   readonly locks: readonly LockTableRecord[];
   readonly waits: readonly WaitRecord[];
+  readonly absences: readonly AbsenceRecord[];
 }
 
 interface Division {
@@ -109,6 +111,7 @@ export class ShardSplitter {
     const { keyspace, leaves } = this.#divisionFor(placement);
     shard.entryMeter.beginCommand();
     const waits = this.#waits.takeLeaving(leaves);
+    const absences = shard.absences.takeLeaving(leaves);
     shard.removeDroppedGuards();
     shard.raiseRevision(placement.movedRevision);
     while (!keyspace.isDivided) keyspace.advance(STEP_BYTES);
@@ -131,6 +134,7 @@ export class ShardSplitter {
       keyspace: keyspace.leaving,
       locks: locks.filter((record) => record.type === "tokens" || lockLeaves(record)),
       waits,
+      absences,
     };
   }
 
@@ -150,7 +154,7 @@ export class ShardSplitter {
   }
 
   /** Makes an empty shard the child of a split. It continues at its parent's log index, revision and machine time. */
-  adopt({ placement, parent, keyspace, locks, waits }: ChildShardState): void {
+  adopt({ placement, parent, keyspace, locks, waits, absences }: ChildShardState): void {
     const shard = this.#shard;
     const { changeHistoryMax, changeHistoryBytesMax } = shard.options;
     shard.keyspace = keyspace;
@@ -166,6 +170,7 @@ export class ShardSplitter {
     shard.marksCompleteSinceMs = parent.marksCompleteSinceMs;
     shard.usage.epoch = parent.usage.epoch;
     shard.libraries = parent.libraries;
+    shard.absences = new AbsenceMarks(absences);
     // After a forced recovery this child may replace a lost one, whose session ids routers still use.
     shard.sessions.raiseLastId(parent.sessions.lastId);
     for (const [name, source] of parent.scripts.entries()) shard.scripts.add(name, source, LIMIT_SCALE_MAX);

@@ -32,7 +32,14 @@ export interface Condition {
   readonly version: number;
   /** It still expires at this machine time, or never (0). Absent: whenever it does. */
   readonly expiresAtMs?: number;
+  /** For an absent key, in place of `expiresAtMs`: it has not been created since it got this mark. @see absence-marks.ts */
+  readonly mark?: number;
 }
+
+/** The field that follows the version of an encoded condition. */
+const NOTHING_MORE = 0;
+const WITH_EXPIRY = 1;
+const WITH_MARK = 2;
 
 /** What a transaction does on one shard. */
 export interface Part {
@@ -121,20 +128,26 @@ export function runCommittedPart(shard: ShardState, part: Part, index: number, i
 }
 
 export function conditionsHold(shard: ShardState, { conditions }: Part): boolean {
-  return conditions.every(({ key, version, expiresAtMs }) => {
+  return conditions.every(({ key, version, expiresAtMs, mark }) => {
     const entry = shard.live(key);
     if ((entry?.version ?? 0) !== version) return false;
+    if (mark !== undefined) return shard.absences.get(key) === mark;
     return expiresAtMs === undefined || watchedExpiryOf(shard.keyspace, entry) === expiresAtMs;
   });
 }
 
 export function writePart(writer: FieldWriter, { steps, conditions }: Part): void {
   writer.varint(conditions.length);
-  for (const { key, version, expiresAtMs } of conditions) {
+  for (const { key, version, expiresAtMs, mark } of conditions) {
     writeKey(writer, key);
     writer.varint(version);
-    writer.bool(expiresAtMs !== undefined);
-    if (expiresAtMs !== undefined) writer.f64(expiresAtMs);
+    if (mark !== undefined) {
+      writer.u8(WITH_MARK);
+      writer.varint(mark);
+    } else if (expiresAtMs !== undefined) {
+      writer.u8(WITH_EXPIRY);
+      writer.f64(expiresAtMs);
+    } else writer.u8(NOTHING_MORE);
   }
   writer.varint(steps.length);
   for (const step of steps) writeStep(writer, step);
@@ -148,7 +161,10 @@ export function readPart(reader: FieldReader, readOne: (reader: FieldReader) => 
 function readCondition(reader: FieldReader): Condition {
   const key = readKey(reader);
   const version = reader.varint();
-  return reader.bool() ? { key, version, expiresAtMs: reader.f64() } : { key, version };
+  const form = reader.u8();
+  if (form === WITH_MARK) return { key, version, mark: reader.varint() };
+  if (form === WITH_EXPIRY) return { key, version, expiresAtMs: reader.f64() };
+  return form === NOTHING_MORE ? { key, version } : reader.fail(`unknown form ${form} of a condition`);
 }
 
 export function carryPart({ steps, conditions }: Part, payload: Payload, commands: ShardCommands): void {

@@ -42,6 +42,7 @@ function operations(key, other, current) {
     { type: "set-range", key, offset: 1, value: "1" },
     { type: "take-tokens", key, way: "window", count: 1, limit: 5, periodMs: 90_000, burst: 0 },
     { type: "acquire-lock", ...TICKET, name: `lock:${key}`, permits: 1, ttlMs: 9_000, place: 0, waits: true },
+    { type: "mark-absent", keys: [key] },
     { type: "renew-lock", ...TICKET },
     { type: "release-lock", ...TICKET },
   ];

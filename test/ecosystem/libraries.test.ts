@@ -9,14 +9,15 @@ import { ROOT } from "../architecture/imports.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { lacks } from "../support/requirements.ts";
-import { GO_LIBRARIES, PYTHON } from "../support/tool-cache.ts";
+import { ARQ_PYTHON, GO_LIBRARIES, PYTHON } from "../support/tool-cache.ts";
 import { LIBRARIES, type Library, PROGRAMS } from "./libraries.ts";
 
 const isGo = ({ program }: Library): boolean => program.endsWith(".go");
 
 /** What runs the program of a library; null where that is not installed. */
 function runnerOf({ name, program }: Library): string | null {
-  if (program.endsWith(".py")) return existsSync(PYTHON) ? PYTHON : null;
+  const python = name === "arq" ? ARQ_PYTHON : PYTHON;
+  if (program.endsWith(".py")) return existsSync(python) ? python : null;
   if (program.endsWith(".go")) return existsSync(GO_LIBRARIES) ? GO_LIBRARIES : null;
   const folders = [ROOT, PROGRAMS, dirname(join(PROGRAMS, program))];
   return folders.some((folder) => existsSync(join(folder, "node_modules", name))) ? process.execPath : null;

@@ -24,6 +24,7 @@ export const LIBRARIES: readonly Library[] = Object.freeze([
   { name: "node-resque", program: "node-resque.mjs", needs: NOTHING },
   { name: "rq", program: "python/rq_jobs.py", needs: NOTHING },
   { name: "celery", program: "python/celery_tasks.py", needs: NOTHING },
+  { name: "arq", program: "python/arq_jobs.py", needs: NOTHING },
   { name: "keyv", program: "keyv.mjs", needs: NOTHING },
   { name: "cache-manager", program: "cache-manager.mjs", needs: NOTHING },
   { name: "cacheable", program: "cacheable.mjs", needs: NOTHING },

@@ -6,6 +6,8 @@ export const TOOL_CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), ".c
 
 /** Has the Python libraries of `test/ecosystem`. */
 export const PYTHON = join(TOOL_CACHE, "python/bin/python");
+/** The interpreter with arq and the older redis-py that it requires. */
+export const ARQ_PYTHON = join(TOOL_CACHE, "python-arq/bin/python");
 
 /** The program in `test/ecosystem/programs/go`. */
 export const GO_LIBRARIES = join(TOOL_CACHE, "go-libraries/libraries");

@@ -378,7 +378,8 @@ export class CremaNode extends CremaCache {
    * Idempotent: concurrent calls wait for the same departure.
    *
    * If data or a majority would be lost, rejects with CREMA_LEAVE_REFUSED and keeps running, unless `force` is set. A
-   * program that must exit in any case calls `stop` or `close`.
+   * program that must exit in any case calls `stop` or `close`. The only node of a cluster is never refused, nor are nodes that all
+   * leave together. Data that they hold only in memory is then discarded.
    */
   leave(options?: LeaveOptions): Promise<void> {
     return this.#running.leave(readOptions(options ?? {}, FORCE_OPTION));

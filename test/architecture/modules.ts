@@ -170,7 +170,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   api: deterministic(
     `changes routing replica/request-limits.ts contracts pubsub commands/command-table.ts shard-codec shard
      store/collections/paged-string.ts store/value-table.ts scheduler/read-pace.ts ports sharding encoding base`,
-    "lru-cache node:async_hooks",
+    "lru-cache node:async_hooks node:util",
   ),
 
   // A client of Redis and of Crema's Redis port.

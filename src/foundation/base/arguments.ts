@@ -29,11 +29,17 @@ export function flagArgument(name: string, value: unknown): boolean {
  * `TypeError` for values that would collide with others: undefined, null, NaN, functions and plain objects.
  */
 export function nameArgument(name: string, value: unknown): string {
+  const text = nameOrNull(value);
+  if (text === null) throw new TypeError(`${name} must be a string, got ${describe(value)}`);
+  return text;
+}
+
+/** Like {@link nameArgument}, for a lookup, in which an invalid key finds nothing. */
+export function nameOrNull(value: unknown): string | null {
   if (typeof value === "string") return value;
   const isMissing = value === undefined || value === null || Number.isNaN(value);
-  if (isMissing || typeof value === "function" || AMBIGUOUS_TEXT.test(`${value}`))
-    throw new TypeError(`${name} must be a string, got ${describe(value)}`);
-  return `${value}`;
+  if (isMissing || typeof value === "function" || typeof value === "symbol") return null;
+  return AMBIGUOUS_TEXT.test(`${value}`) ? null : `${value}`;
 }
 
 /** Throws `TypeError` unless `value` is an object. A string in its place would be read as a list of characters. */

@@ -3,6 +3,7 @@
  * both.
  */
 
+import { isBytes } from "../../foundation/base/arguments.ts";
 import { withCallerStack } from "../../foundation/base/caller-stack.ts";
 import {
   CALL_OPTIONS,
@@ -28,6 +29,7 @@ import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import { ComputedValues, type Load, type Place } from "./computed/computed-values.ts";
 import { invalidateTag } from "./computed/tags.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
+import { KeyUpdates, type UpdateOptions, type Updater } from "./key-updates.ts";
 import { LiveMap, type LiveMapOptions } from "./live-map.ts";
 import { Election, type ElectionOptions } from "./locks/election.ts";
 import { Lock, type LockOptions, type TryLockOptions } from "./locks/lock.ts";
@@ -49,6 +51,7 @@ export interface CacheSource extends DataSource {
 export abstract class CremaCache {
   readonly #source: () => CacheSource;
   readonly #computed: ComputedValues;
+  readonly #updates: KeyUpdates;
   readonly #near: NearCaches;
   #tracer: Tracer | null = null;
 
@@ -60,6 +63,7 @@ export abstract class CremaCache {
       return current;
     };
     this.#computed = new ComputedValues(this.#source);
+    this.#updates = new KeyUpdates(this.#source);
     this.#near = new NearCaches(this.#source);
   }
 
@@ -145,6 +149,15 @@ export abstract class CremaCache {
     options?: CallOptions & { readonly ttlMs?: number | undefined },
   ): Promise<{ version: number } | null> {
     return this.#source().cache.cas(key, expectedVersion, value, options);
+  }
+
+  /**
+   * Atomically replaces the text at `key` by the result of `change`, and returns it. After a conflict it calls `change` again, until
+   * `timeoutMs` ends the call with CREMA_TIMEOUT. An error of `change` leaves the key unchanged. A write that fails is never repeated.
+   */
+  async update(key: string, change: Updater<string>, options?: UpdateOptions): Promise<string> {
+    const target = { key, decode: decodeText, encode: (text: string) => text };
+    return decodeText(key, await this.#updates.run(target, change, options));
   }
 
   /** Adds `by` (default 1) to an integer; a missing key counts as 0. Returns the sum, as a bigint beyond 2^53. */
@@ -245,7 +258,7 @@ export abstract class CremaCache {
   /** Returns a view of the keys that begin with `name:`, with values of one type. */
   namespace<Value>(name: string, options?: NamespaceOptions<Value>): Namespace<Value>;
   namespace<Value>(name: string, options?: NamespaceOptions<Value>): Namespace<Value> {
-    return new Namespace(name, this.#source, this.#computed, this.#near, options);
+    return new Namespace(name, this.#source, this.#computed, this.#updates, this.#near, options);
   }
 
   /** Returns the hash at `key`. It exists as long as it has a field. */
@@ -260,6 +273,8 @@ export abstract class CremaCache {
 
   /** Returns the set at `key`. It exists as long as it has a member. */
   set<Value = string>(key: string, options?: CollectionOptions<Value>): ValueSet<Value> {
+    if (typeof options === "string" || typeof options === "number" || isBytes(options))
+      throw new TypeError("set(key) returns a set of values; use put(key, value) to store a value");
     return new ValueSet(this.#source, key, options);
   }
 

@@ -7,6 +7,7 @@
  */
 
 import { type AbortSignalLike, addAbortListener } from "../../foundation/base/abort-signal.ts";
+import { nameOrNull } from "../../foundation/base/arguments.ts";
 import { BACKOFF, Backoff } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
@@ -131,13 +132,15 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
   }
 
   /** Returns the value of `key`, or undefined. */
-  get(key: string): Value | undefined {
-    return this.#values.get(key);
+  get(key: string | number | bigint): Value | undefined {
+    const name = nameOrNull(key);
+    return name === null ? undefined : this.#values.get(name);
   }
 
   /** Returns whether `key` has a value. */
-  has(key: string): boolean {
-    return this.#values.has(key);
+  has(key: string | number | bigint): boolean {
+    const name = nameOrNull(key);
+    return name !== null && this.#values.has(name);
   }
 
   /** Returns the keys, in no particular order. */

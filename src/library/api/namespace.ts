@@ -2,7 +2,7 @@
  * Keys with a common beginning whose values are of one type. `namespace<User>("users")` keeps the user 17 at the key `users:17`.
  */
 
-import { nameArgument, objectArgument } from "../../foundation/base/arguments.ts";
+import { flagArgument, nameArgument, nameOrNull, objectArgument } from "../../foundation/base/arguments.ts";
 import { afterWrites, allWrites } from "../../foundation/base/partial-writes.ts";
 import { nextTurn } from "../../foundation/ports/clock.ts";
 import {
@@ -18,6 +18,7 @@ import { binaryOf, type CacheValue, type StoredValue } from "./cache-values.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
+import type { KeyUpdates, UpdateOptions, Updater } from "./key-updates.ts";
 import { guardedKeysUnder, keysUnder } from "./key-walk.ts";
 import { LiveMap, type LiveMapOptions } from "./live-map.ts";
 import type { NearCache, NearOptions, NearStats } from "./near/near-cache.ts";
@@ -38,9 +39,14 @@ export interface NamespaceOptions<Value> {
   readonly codec?: CodecChoice<Value> | undefined;
   /**
    * A synchronous validator that implements Standard Schema, such as a schema of Zod or Valibot. Writing a value that fails it throws
-   * `TypeError`, and reading one fails with CREMA_WRONG_TYPE. Default: values are not validated.
+   * `TypeError`, and reading one fails with CREMA_WRONG_TYPE. `getOrSet` loads such a value again. Default: values are not validated.
    */
   readonly schema?: StandardSchema<Value> | undefined;
+  /**
+   * Stores the output of `schema`, with its defaults and without the fields that it strips. A write throws `TypeError` if that output
+   * would not read back as itself. Default false: the input is stored.
+   */
+  readonly storeParsed?: boolean | undefined;
   /**
    * Caches values in this process until they change. All readers of a key then share one value, so plain objects and
    * arrays are frozen. Default: no near cache.
@@ -76,6 +82,7 @@ const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.
   ttlMs: true,
   codec: true,
   schema: true,
+  storeParsed: true,
   near: true,
 });
 /** Keys that `getMany` and `setMany` have on their way at a time. */
@@ -87,10 +94,11 @@ export class Namespace<Value, Input = Value> {
   readonly name: string;
   readonly #source: () => DataSource;
   readonly #computed: ComputedValues;
+  readonly #updates: KeyUpdates;
   readonly #ttl: { readonly ttlMs?: number };
   readonly #codec: ValueCodec<Value>;
   readonly #decode: Decode<Value> = (key, bytes) => this.#codec.decode(key, bytes);
-  /** A codec stores the input of a schema, and the schema turns it into a value when it is read. */
+  /** A codec takes the input of a schema, and the schema turns it into a value when it is read. */
   readonly #encode = (value: Input | Value): CacheValue => this.#codec.encode(value as Value);
   readonly #hasSchema: boolean;
   readonly #near: NearCache<Value> | null;
@@ -99,18 +107,20 @@ export class Namespace<Value, Input = Value> {
     name: string,
     source: () => DataSource,
     computed: ComputedValues,
+    updates: KeyUpdates,
     nearCaches: NearCaches,
     options: NamespaceOptions<Value> = {},
   ) {
-    const { ttlMs, codec = "packed", schema, near } = checkOptions(options, OPTIONS);
+    const { ttlMs, codec = "packed", schema, storeParsed, near } = checkOptions(options, OPTIONS);
     if (typeof name !== "string" || name === "")
       throw new TypeError("a namespace name must be a non-empty string");
     if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
     this.name = name;
     this.#source = source;
     this.#computed = computed;
+    this.#updates = updates;
     this.#ttl = ttlMs === undefined ? {} : { ttlMs };
-    this.#codec = new ValueCodec(source, codec, schema);
+    this.#codec = new ValueCodec(source, codec, schema, flagArgument("storeParsed", storeParsed));
     this.#hasSchema = schema !== undefined;
     this.#near =
       near === undefined ? null : nearCaches.cacheOf(this.keyOf(""), codec, near, this.#decode, schema);
@@ -128,7 +138,8 @@ export class Namespace<Value, Input = Value> {
 
   /** Returns the value, or null. It may be stale, but is never older than a write through the same node or client. */
   get(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
-    const kept = options === undefined && typeof key === "string" ? this.#near?.look(key) : undefined;
+    const name = options === undefined && this.#near !== null ? nameOrNull(key) : null;
+    const kept = name === null ? undefined : this.#near?.look(name);
     return kept === undefined
       ? this.#get(key, options)
       : Promise.resolve(this.#source().cache.pace.pass(kept.value));
@@ -190,6 +201,16 @@ export class Namespace<Value, Input = Value> {
   ): Promise<{ version: number } | null> {
     const given = expectedVersion === 0 ? this.#withTtl(options ?? {}) : options;
     return this.#source().cache.cas(this.keyOf(key), expectedVersion, this.#encode(value), given);
+  }
+
+  /**
+   * Like {@link CremaCache.update}, within this namespace. `change` receives the value as it is stored and returns what `put` takes, so
+   * a transform of the schema is never applied twice. Returns the new value as `get` would.
+   */
+  async update(key: NamespaceKey, change: Updater<Input>, options?: UpdateOptions): Promise<Value> {
+    const decode: Decode<Input> = (at, bytes) => this.#codec.decodeInput(at, bytes) as Input;
+    const target = { ...this.#ttl, key: this.keyOf(key), decode, encode: this.#encode };
+    return this.#decode(target.key, await this.#updates.run<Input>(target, change, options));
   }
 
   /** Deletes a key. Returns whether it existed. */
@@ -273,14 +294,15 @@ export class Namespace<Value, Input = Value> {
     );
   }
 
-  /** Like {@link CremaCache.getOrSetMany}, within this namespace. */
+  /** Like {@link CremaCache.getOrSetMany}, within this namespace. The loader receives its keys as strings. */
   async getOrSetMany(
-    keys: readonly string[],
+    keys: readonly NamespaceKey[],
     load: LoadMany<Input, Value>,
     options: GetOrSetOptions = {},
   ): Promise<(Value | null)[]> {
+    if (!Array.isArray(keys)) throw new TypeError("keys must be an array");
     return await this.#computed.getOrSetMany(
-      keys,
+      Array.from(keys, (key) => nameArgument("a key", key)),
       (key) => this.#placeOf(key),
       load as LoadMany<unknown> as LoadMany<Value>,
       this.#withTtl(options),
@@ -330,7 +352,7 @@ export class Namespace<Value, Input = Value> {
       name: nameArgument("a key", key),
       key: this.keyOf(key),
       encode: this.#encode,
-      validate: (value) => this.#codec.validate(value),
+      validate: this.#hasSchema ? (value) => this.#codec.validate(value) : undefined,
       decode: this.#decode,
       near: this.#near,
     };

@@ -3,7 +3,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { bytesFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { Codec } from "./cache-api.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";
-import { checkSchema, type StandardSchema, validated } from "./value-schema.ts";
+import { checkSchema, isSameOutput, type StandardSchema, validated } from "./value-schema.ts";
 
 /**
  * `packed` stores strings as they are and other values as MessagePack: objects, arrays, `Date`, `Uint8Array`, bigint,
@@ -11,13 +11,14 @@ import { checkSchema, type StandardSchema, validated } from "./value-schema.ts";
  */
 export type CodecChoice<Value> = "packed" | "json" | Codec<Value>;
 
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
 const JSON_CODEC: Codec<unknown> = Object.freeze({
   encode(value: unknown): string {
     const text = JSON.stringify(value);
     if (text === undefined) throw new TypeError(`a value of type ${typeof value} cannot be encoded as JSON`);
     return text;
   },
-  decode: (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes)),
+  decode: (bytes: Uint8Array): unknown => JSON.parse(UTF8.decode(bytes)),
 });
 
 /** Provides the `packed` codec: a node, a client or an embedded store. */
@@ -25,22 +26,29 @@ interface PackedSource {
   readonly cache: { readonly packed: Codec<unknown> };
 }
 
+/** The error for a stored value that its codec can decode, but that fails the schema. */
+export class SchemaMismatch extends CremaError {}
+
 export class ValueCodec<Value> {
   readonly #source: () => PackedSource;
   /** null: `packed`, which is loaded with the first node or client. */
   readonly #given: Codec<Value> | null;
   readonly #schema: StandardSchema<Value> | undefined;
+  readonly #storesParsed: boolean;
 
   constructor(
     source: () => PackedSource,
     codec: CodecChoice<Value> = "packed",
     schema?: StandardSchema<Value>,
+    storesParsed = false,
   ) {
     if (typeof codec === "string" && codec !== "packed" && codec !== "json")
       throw new TypeError(
         `codec must be 'packed', 'json' or an object with encode and decode, got '${codec}'`,
       );
     if (schema !== undefined) checkSchema(schema);
+    else if (storesParsed) throw new TypeError("storeParsed requires a schema");
+    this.#storesParsed = storesParsed;
     this.#schema = schema;
     this.#source = source;
     this.#given = codec === "packed" ? null : codec === "json" ? (JSON_CODEC as Codec<Value>) : codec;
@@ -52,12 +60,25 @@ export class ValueCodec<Value> {
 
   /** Throws `TypeError` for what it cannot store, or what the schema would refuse when it is read. */
   encode(value: Value): CacheValue {
+    if (this.#storesParsed) return this.#encodeOutput(this.validate(value));
     const encoded = this.#codec.encode(value);
     if (this.#schema === undefined) return encoded;
     // The schema sees the decoded value, as a reader's will, because a codec may change it: JSON turns a Date into a string.
     const bytes = bytesFromBinary(binaryOf(encoded));
     validated(this.#schema, this.#codec.decode(new Uint8Array(bytes)));
     return bytes;
+  }
+
+  /** Reads apply the schema too, so an output can be stored only if the schema leaves it unchanged. */
+  #encodeOutput(output: Value): CacheValue {
+    const bytes = bytesFromBinary(binaryOf(this.#codec.encode(output)));
+    const refusal = "with storeParsed, the output of the schema must read back as itself";
+    try {
+      if (isSameOutput(output, this.validate(this.#codec.decode(new Uint8Array(bytes))))) return bytes;
+    } catch (cause) {
+      throw new TypeError(`${refusal}, but ${reasonOf(cause)}`, { cause });
+    }
+    throw new TypeError(`${refusal}, but a transform or the codec changes it`);
   }
 
   /** Returns the output of the schema for a value that is not stored. Throws `TypeError` if it is invalid. */
@@ -67,13 +88,27 @@ export class ValueCodec<Value> {
 
   /** Throws CREMA_WRONG_TYPE for what was stored otherwise, or fails the schema. `key`: where it was found. */
   decode(key: string, bytes: Uint8Array): Value {
+    let Failure = CremaError;
     try {
-      return this.validate(this.#codec.decode(bytes));
+      const stored = this.#codec.decode(bytes);
+      Failure = SchemaMismatch;
+      return this.validate(stored);
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
-      throw new CremaError("CREMA_WRONG_TYPE", `the value at '${key}' cannot be decoded: ${reason}`, {
+      throw new Failure("CREMA_WRONG_TYPE", `the value at '${key}' cannot be decoded: ${reasonOf(cause)}`, {
         cause,
       });
     }
   }
+
+  /** Like {@link decode}, but returns the value as it is stored, without the defaults and transforms of the schema. */
+  decodeInput(key: string, bytes: Uint8Array): unknown {
+    if (this.#schema === undefined) return this.decode(key, bytes);
+    // The value is decoded twice, because a transform may modify its argument.
+    this.decode(key, new Uint8Array(bytes));
+    return this.#codec.decode(bytes);
+  }
+}
+
+function reasonOf(cause: unknown): string {
+  return cause instanceof Error ? cause.message : String(cause);
 }

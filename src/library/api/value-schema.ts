@@ -1,4 +1,6 @@
 /** Validates the values of a namespace with a schema of any library that implements Standard Schema. @see https://standardschema.dev */
+import { isDeepStrictEqual } from "node:util";
+import { isBytes } from "../../foundation/base/arguments.ts";
 
 /** One reason why a value is invalid. */
 export interface SchemaIssue {
@@ -35,12 +37,40 @@ export function validated<Value>(schema: StandardSchema<Value>, value: unknown):
   if ("then" in result) {
     // The error below reports the failure, so a rejection of the validator must not also end the process.
     result.catch(() => {});
+    rethrowFromZod(schema, value);
     throw new TypeError("the schema is asynchronous, but a namespace validates synchronously");
   }
   const { issues } = result;
   if (!issues) return result.value;
   const shown = issues.slice(0, ISSUES_SHOWN_MAX).map(issueText).join("; ");
   throw new TypeError(`the value does not match the schema: ${shown}`, { cause: issues });
+}
+
+/** Zod also returns a promise if a synchronous transform or refinement throws. Only its own `safeParse` reports that error at once. */
+function rethrowFromZod(schema: StandardSchema<unknown>, value: unknown): void {
+  try {
+    (schema as { safeParse?(value: unknown): unknown }).safeParse?.(value);
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    if (!/synchronous parse/i.test(reason))
+      throw new TypeError(`the schema threw an error: ${reason}`, { cause });
+  }
+}
+
+/** Whether two outputs of a schema are equal. A field that is undefined counts as omitted, and a `Buffer` as a `Uint8Array`. */
+export function isSameOutput(one: unknown, other: unknown): boolean {
+  if (one === other || isDeepStrictEqual(one, other)) return true;
+  if (isBytes(one) && isBytes(other)) return Buffer.compare(one, other) === 0;
+  if (Array.isArray(one) && Array.isArray(other))
+    return one.length === other.length && one.every((item, at) => isSameOutput(item, other[at]));
+  if (!isPlainObject(one) || !isPlainObject(other)) return false;
+  return Object.keys({ ...one, ...other }).every((field) => isSameOutput(one[field], other[field]));
+}
+
+function isPlainObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 function issueText({ message, path = [] }: SchemaIssue): string {

@@ -68,6 +68,7 @@ const CACHE = {
   "get getBytes consistentGet consistentGetBytes getVersioned delete contains": [KEY, CALL],
   "peek peekBytes eventual": [KEY],
   cas: [KEY, INTEGER, VALUE, CAS],
+  update: [KEY, load, CAS],
   increment: [KEY, INTEGER, CALL],
   transaction: [
     new Kind(
@@ -115,6 +116,7 @@ const NAMESPACE = {
   "get consistentGet getVersioned delete": [ID, CALL],
   put: [ID, 1, new Kind(PUT.good, [...PUT.bad, TTL_MS])],
   cas: [ID, INTEGER, 1, CAS],
+  update: [ID, load, CAS],
   getMany: [KEYS, CALL],
   setMany: [ENTRIES, PUT],
   getOrSet: [ID, load, LOAD],

@@ -6,6 +6,7 @@ import type { Consistency } from "../../../storage/shard/shard-api.ts";
 import { binaryFromBytes } from "../../../storage/shard-codec/binary-text.ts";
 import { freezeDeeply } from "../near/frozen-values.ts";
 import type { NearCache } from "../near/near-cache.ts";
+import { SchemaMismatch } from "../value-codec.ts";
 import type { ComputedCall } from "./computed-call.ts";
 import type { Terms } from "./computed-options.ts";
 import { ValueKeys } from "./load-guard.ts";
@@ -18,8 +19,8 @@ export interface Place<Value> {
   readonly key: string;
   readonly decode: (key: string, bytes: Uint8Array) => Value;
   readonly encode: (value: Value) => string | Uint8Array;
-  /** Validates a loaded value that cannot be encoded, and so does not pass through `decode`. */
-  readonly validate?: (value: Value) => Value;
+  /** Set if there is a schema. Validates a loaded value that cannot be encoded, and so does not pass through `decode`. */
+  readonly validate?: ((value: Value) => Value) | undefined;
   /** The near cache that holds the value in this process, under `name`. */
   readonly near?: NearCache<Value> | null;
 }
@@ -36,9 +37,38 @@ export function valueFor<Value>(place: Place<Value>, content: Content<Value>): V
   return value;
 }
 
+/** Like {@link valueFor}, but returns null if the value fails the schema, as one of another release of the program may. */
+export function acceptedFor<Value>(
+  place: Place<Value>,
+  content: Content<Value>,
+): { readonly value: Value } | null {
+  try {
+    return { value: valueFor(place, content) };
+  } catch (error) {
+    return missIfMismatch(error);
+  }
+}
+
+/** Checks a stored value against the schema. Returns undefined if there is none, or if the codec fails first. */
+function checked<Value>(place: Place<Value>, content: Content<Value>): Content<Value> | null | undefined {
+  try {
+    return place.validate && acceptedFor(place, content);
+  } catch {
+    // The caller gets this error when it decodes the value, after it has begun the refresh of a stale one.
+    return undefined;
+  }
+}
+
+function missIfMismatch(error: unknown): null {
+  if (error instanceof SchemaMismatch) return null;
+  throw error;
+}
+
 export interface LookupResult<Value> {
   /** The value or accepted miss that was found, or null. A stale value should be loaded again. */
   readonly found: (Content<Value> & { readonly isStale: boolean }) | null;
+  /** The value of `found` for one caller, if checking the schema has decoded it already. */
+  readonly decoded?: Content<Value> | null | undefined;
   /** Versions are 0 where the key is absent or was not read. */
   readonly valueVersion: number;
   readonly guardVersion: number;
@@ -58,12 +88,14 @@ export async function look<Value>(
   const keys = new ValueKeys(requests, place.key);
   const stored = await requests.lookUp(keys.value, consistency);
   const valueVersion = stored?.version ?? 0;
-  const found = stored && {
-    bytes: stored.bytes,
-    isStale: isStale(stored.ttlMs, terms),
-  };
+  const decoded = stored && checked(place, stored);
+  const found =
+    stored === null || decoded === null
+      ? null
+      : { bytes: stored.bytes, isStale: isStale(stored.ttlMs, terms) };
   const acceptsMiss = found === null && terms.nullTtlMs > 0;
-  if (found?.isStale === false || !(readsGuard || acceptsMiss)) return { found, valueVersion, ...NO_GUARD };
+  if (found?.isStale === false || !(readsGuard || acceptsMiss))
+    return { found, decoded, valueVersion, ...NO_GUARD };
   const guard = await requests.inspect(keys.guard, consistency);
   if (guard === null) return { found, valueVersion, ...NO_GUARD };
   const isMiss = binaryFromBytes(guard.bytes) === MISSING;
@@ -82,9 +114,10 @@ export async function lookUpNear<Value>(
   name: string,
 ): Promise<LookupResult<Value> | null> {
   const { clock } = requests.source;
-  const { value, encoded, expiresMs } =
-    near.look(name) ?? (await within(clock, terms.unreachableAfterMs, near.read(name)));
-  if (value === null) return null;
+  const kept =
+    near.look(name) ?? (await within(clock, terms.unreachableAfterMs, near.read(name)).catch(missIfMismatch));
+  if (kept === null || kept.value === null) return null;
+  const { value, encoded, expiresMs } = kept;
   const found = {
     ...(encoded === null ? { value } : { bytes: encoded }),
     isStale: isStale(expiresMs - clock.nowMs(), terms),

@@ -19,10 +19,10 @@ export interface LoadContext<Stale = unknown> {
 
 /** Like {@link LoadContext}, for a batch of keys. */
 export interface LoadManyContext<Stale = unknown> {
-  readonly staleOf: (key: string) => Stale | undefined;
+  staleOf(key: string | number | bigint): Stale | undefined;
   readonly signal: AbortSignal;
-  readonly setTtl: (key: string, ttlMs: number) => void;
-  readonly addTags: (key: string, tags: readonly string[]) => void;
+  setTtl(key: string | number | bigint, ttlMs: number): void;
+  addTags(key: string | number | bigint, tags: readonly string[]): void;
 }
 
 /** Computes a value. */
@@ -30,7 +30,7 @@ export type Load<Value, Stale = unknown> = (context: LoadContext<Stale>) => Valu
 
 /** The values of a batch: a map, in which a missing key has no value, or an array in the order of the keys. */
 export type LoadedValues<Value> =
-  | ReadonlyMap<string, Value | null | undefined>
+  | ReadonlyMap<string | number | bigint, Value | null | undefined>
   | readonly (Value | null | undefined)[];
 
 /** Computes the values of `keys`. */

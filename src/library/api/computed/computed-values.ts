@@ -9,7 +9,7 @@ import { isOutOfSpace } from "../../../foundation/base/errors.ts";
 import { nextTurn } from "../../../foundation/ports/clock.ts";
 import type { DataSource } from "../data-source.ts";
 import { ComputedCall, isOutage } from "./computed-call.ts";
-import { type LookupResult, look, lookUpNear, type Place, valueFor } from "./computed-lookup.ts";
+import { acceptedFor, type LookupResult, look, lookUpNear, type Place, valueFor } from "./computed-lookup.ts";
 import { type GetOrSetOptions, type Load, type LoadMany, termsOf } from "./computed-options.ts";
 import { LoadBatch } from "./load-batch.ts";
 import { LoadFlight, type Outcome } from "./load-flight.ts";
@@ -121,14 +121,14 @@ export class ComputedValues {
       }
       if (seen?.found?.isStale === false) {
         batch.skip(place.name);
-        return valueFor(place, seen.found);
+        return valueFor(place, seen.decoded ?? seen.found);
       }
       if (call.ended !== null) batch.skip(place.name);
       call.throwIfEnded();
       const flight = this.#flightFor(call, place, seen);
       if (seen?.found) {
         flight.keep(terms.onRefreshError);
-        return valueFor(place, seen.found);
+        return valueFor(place, seen.decoded ?? seen.found);
       }
       const { result, failure } = await flight.join(call);
       call.throwIfEnded();
@@ -137,7 +137,10 @@ export class ComputedValues {
       if (result !== null && call.begunAt < result.validAt) {
         const { content, isOwnersOnly } = result;
         if (isOwnersOnly && flight.owner !== call) continue;
-        const value = valueFor(place, content);
+        // The owner of the flight may have another schema.
+        const accepted = flight.owner === call ? content : acceptedFor(place, content);
+        if (accepted === null) continue;
+        const value = valueFor(place, accepted);
         // A remembered miss is null, whether the loader returned null or undefined.
         return terms.nullTtlMs > 0 ? (value ?? (null as Value)) : value;
       }

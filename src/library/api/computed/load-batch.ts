@@ -2,6 +2,8 @@
  * Gathers the keys of one call that have to be loaded, and calls the loader once for all of them: as soon as every key is either queued here or
  * known to need no load for now. A key that needs one later, because another program's load failed, goes into a further batch.
  */
+
+import { nameOrNull } from "../../../foundation/base/arguments.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { checkTags, type LoadMany, type LoadManyContext } from "./computed-options.ts";
 import { LoadScope } from "./load-scope.ts";
@@ -113,18 +115,18 @@ export class LoadBatch<Value> {
 
 function contextOf<Value>(
   orders: readonly KeyToLoad[],
-  results: ReadonlyMap<string, Loaded<Value>>,
+  results: ReadonlyMap<string | null, Loaded<Value>>,
   signal: AbortSignal,
 ): LoadManyContext {
-  const resultOf = (name: string): Loaded<Value> => {
-    const result = results.get(name);
+  const resultOf = (name: unknown): Loaded<Value> => {
+    const result = results.get(nameOrNull(name));
     if (result === undefined) throw new RangeError(`'${name}' is not among the keys of this load`);
     return result;
   };
-  const staleValues = new Map(orders.map(({ name, stale }) => [name, stale]));
+  const staleValues = new Map<string | null, () => unknown>(orders.map(({ name, stale }) => [name, stale]));
   return {
     signal,
-    staleOf: (name) => staleValues.get(name)?.(),
+    staleOf: (name) => staleValues.get(nameOrNull(name))?.(),
     setTtl(name, ttlMs) {
       checkChosenTtl(ttlMs);
       resultOf(name).ttlMs = ttlMs;
@@ -141,7 +143,12 @@ function inOrder<Value>(names: readonly string[], values: unknown): readonly Val
   if (Array.isArray(values) && values.length === names.length) return values;
   if (Object.prototype.toString.call(values) !== "[object Map]")
     throw new TypeError(`the loader must return a Map by key, or an array of ${names.length} values`);
-  return names.map((name) => (values as Map<string, Value>).get(name) ?? (null as Value));
+  const given = values as Map<unknown, Value>;
+  // The map may be keyed by the ids of rows, such as numbers.
+  const converted = new Map<string | null, Value>();
+  if (names.some((name) => !given.has(name)))
+    for (const [key, value] of given) if (typeof key !== "string") converted.set(nameOrNull(key), value);
+  return names.map((name) => given.get(name) ?? converted.get(name) ?? (null as Value));
 }
 
 /** Aborts when the last of `signals` does. */

@@ -54,6 +54,8 @@ const dates = crema.namespace("dates", { schema });
 const date: Date = await dates.getOrSet(1, ({ stale }) => stale?.toISOString() ?? "2000-01-01");
 // @ts-expect-error A namespace stores the input of its schema.
 await dates.put(1, date);
+const updated: Date = await dates.update(1, (text) => text?.trim() ?? "2000-01-01");
+await dates.getOrSetMany([1], () => new Map<number, string>());
 `;
 
 it("the TypeScript of the documents compiles against the types of the package", async () => {
@@ -83,7 +85,14 @@ const alone = programs.filter(
   ({ text }) => !/\d+(\.\d+){3}|\.example/.test(text.replaceAll("127.0.0.1", "")),
 );
 
-it.each(alone)("the TypeScript of $file runs", async ({ name }) => {
+it.each(alone)("the TypeScript of $file runs", async ({ name, text }) => {
+  if (text.includes('from "vitest"')) {
+    // Vitest would transform the package, because it is not under node_modules here.
+    const test = `include: ["${name}.js"], server: { deps: { external: [/\\/lib\\//] } }, hookTimeout: 60000, testTimeout: 60000`;
+    writeFileSync(join(folder, "vitest.config.js"), `export default { test: { ${test} } };`);
+    await run(process.execPath, [join(ROOT, "node_modules/vitest/vitest.mjs"), "run"], { cwd: folder });
+    return;
+  }
   const script = `await import(${JSON.stringify(join(folder, `${name}.js`))}); process.exit();`;
   await run(process.execPath, ["--input-type=module", "--eval", script]);
 });

@@ -34,19 +34,32 @@ export const checkReplicasCommand: OperatorCommand = {
       lines: () => [`${activity()}  ${progressBar(report.progress, colours)}`],
       text: () => `${activity()}: ${Math.floor(100 * report.progress)}% compared`,
     });
+    const interrupted: CheckedShard[] = [];
     try {
       while (report.outcome === null) {
         await delay(POLL_MS);
-        report = await cluster.checkReplicas(report.id);
+        const next = await cluster.checkReplicas(report.id);
+        if (next.id !== report.id) interrupted.push(...report.shards);
+        report = next;
       }
     } finally {
       screen.end();
     }
+    const outcome = interrupted.length > 0 && report.outcome !== "no-majority" ? "differs" : report.outcome;
+    report = { ...report, outcome, shards: report.shards.map((shard) => withEarlier(shard, interrupted)) };
     if (flags.json !== undefined) screen.document(JSON.stringify(report, null, 2));
-    screen.print([...report.shards.flatMap(shardLines), summary(report), VERDICTS[report.outcome]]);
-    return report.outcome === "equal" || report.outcome === "unreplicated" ? 0 : 1;
+    screen.print([...report.shards.flatMap(shardLines), summary(report), VERDICTS[outcome]]);
+    return outcome === "equal" || outcome === "unreplicated" ? 0 : 1;
   },
 };
+
+/** Keeps a difference that a check had found before its coordinator was lost. The next check sees only the repaired replica. */
+function withEarlier(result: CheckedShard, differences: readonly CheckedShard[]): CheckedShard {
+  const earlier = differences.find(({ shard }) => shard === result.shard);
+  if (earlier === undefined || result.outcome === "differs" || result.outcome === "no-majority")
+    return result;
+  return { ...earlier, isRepaired: result.outcome === "equal", obstacle: result.obstacle };
+}
 
 function shardLines({
   shard,

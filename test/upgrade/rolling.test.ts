@@ -110,6 +110,7 @@ it.for(OLD_RELEASES)(
     expect(ids()).toEqual(before);
     expect(await releasesAt(fleet.node(0))).toEqual([NEW_RELEASE, NEW_RELEASE, NEW_RELEASE]);
     expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
+    expect(await crema(fleet.node(1), "check-replicas")).toMatchObject({ code: 0, errors: "" });
     await clients.goOn();
 
     expect(await fleet.stop(2)).toMatchObject({ code: 0 });

@@ -60,5 +60,6 @@ it("a machine with workers joins members of 0.2.0 as one node, until the cluster
   expect(await crema(machine, "upgrade")).toMatchObject({ code: 0 });
   const { members } = await untilSpread(machine, 2);
   expect(members.map(({ worker }) => worker?.number).toSorted()).toEqual([1, 2]);
+  await expect.poll(async () => (await crema(machine, "check-replicas")).code, { timeout: 20_000 }).toBe(0);
   expect(await kept(await connect(machine), 300)).toBe(300);
 });

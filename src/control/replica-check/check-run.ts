@@ -40,7 +40,7 @@ export class CheckRun {
     const shards = this.#shards;
     const progress = shards.reduce((sum, shard) => sum + (this.#progress.get(shard) ?? 0), 0) / shards.length;
     const durationMs = Math.round(this.#deps.node.clock.nowMs() - this.#createdAtMs);
-    return { id: this.id, outcome: null, progress, durationMs, shards: [] };
+    return { id: this.id, outcome: null, progress, durationMs, shards: [...this.#differences.values()] };
   }
 
   /** The time that the check has cost its busiest node. */
@@ -110,9 +110,9 @@ export class CheckRun {
     if (latest?.layout !== this.#layout) return true;
     const { outcome, replicas } = latest.result;
     if (outcome === "differs" || outcome === "unreplicated") return false;
-    const { silent } = this.#comparisons;
+    const { stalled } = this.#comparisons;
     return (
-      replicas.length === 0 || replicas.some(({ nodeId, digest }) => digest === null && !silent.has(nodeId))
+      replicas.length === 0 || replicas.some(({ nodeId, digest }) => digest === null && !stalled.has(nodeId))
     );
   }
 

@@ -22,6 +22,8 @@ import type { OwnDigests } from "./own-digests.ts";
 
 /** A replica that neither responds nor advances for this long is left out. */
 const STALL_MS = 10_000;
+/** The same for a node that has stalled before, so that it does not cost the full wait for each of its shards. */
+const STALL_AGAIN_MS = 500;
 const POLL_MS = Object.freeze({ first: 2, max: 250 });
 const VERDICT_ATTEMPTS = 3;
 const OBSTACLES: Readonly<Record<DigestState["state"], string | null>> = Object.freeze({
@@ -50,8 +52,8 @@ export function uncompared(shard: ShardId, obstacle: string | null): CheckedShar
 export class ShardComparisons {
   /** The time that each node has spent on digests. */
   readonly workMs = new Map<NodeId, number>();
-  /** The nodes that did not respond to their last request. They are not waited for again. */
-  readonly silent = new Set<NodeId>();
+  /** The nodes that have stalled or stopped responding, and have not delivered a digest since. */
+  readonly stalled = new Set<NodeId>();
   readonly #deps: ComparisonDeps;
 
   constructor(deps: ComparisonDeps) {
@@ -128,14 +130,17 @@ export class ShardComparisons {
     for (let pauseMs: number = POLL_MS.first; ; pauseMs = Math.min(POLL_MS.max, 2 * pauseMs)) {
       const response = await this.#ask(member, entry);
       if (response !== undefined) {
-        this.silent.delete(member);
+        if (response.state === "done") this.stalled.delete(member);
         onProgress(response.progress);
         if (response.state !== "behind" && response.state !== "hashing") return response;
         if (response.steps !== advanced.steps) advanced = { steps: response.steps, atMs: node.clock.nowMs() };
       }
-      const isStalled = node.clock.nowMs() - advanced.atMs > STALL_MS;
-      if (response === undefined && (isStalled || this.#isGone(member))) this.silent.add(member);
-      if (isStalled || this.silent.has(member) || !isWanted()) return response;
+      const isStalled =
+        node.clock.nowMs() - advanced.atMs > (this.stalled.has(member) ? STALL_AGAIN_MS : STALL_MS);
+      if (isStalled || !isWanted() || (response === undefined && this.#isGone(member))) {
+        this.stalled.add(member);
+        return response;
+      }
       await sleep(node.clock, pauseMs);
     }
   }

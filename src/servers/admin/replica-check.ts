@@ -43,6 +43,6 @@ export interface ReplicaCheckReport {
   /** The share of the comparisons that is done, from 0 to 1. At 1, a running check waits for repairs. */
   readonly progress: number;
   readonly durationMs: number;
-  /** Empty while the check runs. */
+  /** While the check runs, only the shards with the outcome `differs`. */
   readonly shards: readonly CheckedShard[];
 }

@@ -42,11 +42,12 @@ async function start(count: number, options = {}) {
   };
 }
 
-/** Returns the exit code and the output of the command for a finished check. */
+/** Returns the exit code and the output of the command for a finished check, or for a list of successive reports. */
 async function printed(report, flags = {}) {
   let text = "";
+  const reports = [report].flat();
   const context = {
-    cluster: { checkReplicas: async () => report },
+    cluster: { checkReplicas: async () => reports.shift() },
     colours: PLAIN,
     stdout: { write: (more) => (text += more) },
   };
@@ -182,6 +183,32 @@ test("a check begins again when its coordinator restarts", async () => {
   fleet.powerOff(coordinator);
   fleet.start(coordinator, machines);
   expect((await fleet.result(report)).outcome).toBe("equal");
+});
+
+test("the command reports a difference that was found before the coordinator changed", async () => {
+  const { fleet, nodes, check } = await start(3);
+  flipBit(nodes[1]);
+  const { id } = await fleet.result(nodes[0].replicaChecks.request(null));
+  await fleet.until(() => nodes[1].shards.group(0).isHalted);
+  await fleet.clock.runFor(50);
+  const reports = [await fleet.result(nodes[0].replicaChecks.request(id)), await check()];
+  expect(reports).toMatchObject([{ outcome: null }, { outcome: "equal" }]);
+  expect(await printed(reports)).toEqual([1, expect.stringContaining("it was rebuilt")]);
+});
+
+test("a node that applies nothing is waited for once, not for each of its shards", async () => {
+  const { nodes, check } = await start(3, { shards: 8 });
+  nodes[1].digests.stateOf = async () => ({
+    state: "behind",
+    digest: null,
+    steps: 1,
+    progress: 0,
+    workMs: 0,
+    restoredAt: 0,
+    disputedAt: null,
+  });
+  const { outcome, durationMs } = await check();
+  expect([outcome, durationMs < 20_000]).toEqual(["incomplete", true]);
 });
 
 test("checks during a split and a merge pass", async () => {

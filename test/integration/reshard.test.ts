@@ -158,3 +158,17 @@ test("a split is previewed, paused, cancelled and resumed, and the command outla
   await load.stop();
   expect(await load.verify(second.respPort)).toEqual([]);
 });
+
+test("a program pauses a split between two doublings, and resumes it", async () => {
+  await using node = await CremaNode.open({ port: 0, shards: 1 });
+  await node.put("key", "value");
+  await expect(node.pauseSplit()).rejects.toMatchObject({ code: "CREMA_RESHARD_REFUSED" });
+  await node.reshard({ shards: 8 }, { wait: false });
+  await node.pauseSplit();
+  const paused = await node.status();
+  expect(paused.split).toEqual({ target: 8, paused: true });
+  expect(paused.shardCount).toBeLessThan(8);
+  await node.resumeSplit();
+  await waitUntil("the split has ended", 60_000, async () => (await node.status()).split === undefined);
+  expect([(await node.status()).shardCount, await node.consistentGet("key")]).toEqual([8, "value"]);
+});

@@ -8,11 +8,11 @@ import { didYouMean } from "../nearest-name.ts";
 import { UsageError } from "../usage-error.ts";
 import {
   BACKSLASH_ADVICE,
-  type ConfigField,
   type ConfigFormat,
   decodeText,
   isJsonObject,
   ORIGINS_FIELD,
+  placeOf,
   readFields,
 } from "./config-text.ts";
 import { readTomlFields } from "./config-toml.ts";
@@ -31,6 +31,9 @@ const READERS = { json: readFields, toml: readTomlFields, yaml: readYamlFields }
 /** What the escapes in a double-quoted `C:\new` or `C:\ProgramData` turn into. */
 const ESCAPED_IN_PATH = /^[A-Za-z]:.*[\p{Cc}\u00a0\u2028\u2029]|^\.{1,2}[\p{Cc}\u00a0\u2028\u2029]/su;
 
+/** These characters come with text that is copied from a web page, and look like ordinary spaces. */
+const NON_BREAKING_SPACE = /[\u00a0\u2007\u202f]/;
+
 /** Reads the file. Throws `UsageError` naming the file, the line and the field for whatever is wrong with it. */
 export function readConfigFile(path: string): FlagValues {
   let bytes: Uint8Array;
@@ -39,7 +42,19 @@ export function readConfigFile(path: string): FlagValues {
   } catch (error) {
     throw new UsageError(`cannot read the configuration file: ${messageOf(error)}`);
   }
-  const { format, fields } = parse(bytes, path);
+  const text = inFile(path, () => decodeText(bytes)).replace(/\r\n?/g, "\n");
+  try {
+    return readSettings(text, path);
+  } catch (error) {
+    const offset = text.search(NON_BREAKING_SPACE);
+    if (offset < 0 || !(error instanceof UsageError)) throw error;
+    throw new UsageError(`${error.message}; the file has a non-breaking space at ${placeOf(text, offset)}`);
+  }
+}
+
+function readSettings(text: string, path: string): FlagValues {
+  const format = formatOf(path, text);
+  const fields = inFile(path, () => READERS[format](text));
   const values = fields.map(({ name, value, line }) => {
     const place = line === null ? path : `${path}: line ${line}`;
     const flag = FILE_FLAGS.find((known) => known === name);
@@ -54,11 +69,10 @@ export function readConfigFile(path: string): FlagValues {
   return Object.assign({}, ...values);
 }
 
-function parse(bytes: Uint8Array, path: string): { format: ConfigFormat; fields: readonly ConfigField[] } {
+/** Runs `read`, and adds the name of the file to its error. */
+function inFile<Result>(path: string, read: () => Result): Result {
   try {
-    const text = decodeText(bytes).replace(/\r\n?/g, "\n");
-    const format = formatOf(path, text);
-    return { format, fields: READERS[format](text) };
+    return read();
   } catch (error) {
     throw new UsageError(`${path}: ${messageOf(error)}`);
   }

@@ -4,6 +4,7 @@
 
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
+import { isPacked } from "../../src/foundation/encoding/packed-values.ts";
 import type {
   ChangeBatch,
   ClusterId,
@@ -175,16 +176,18 @@ export class ClusterHttp {
     return isMissingKey(answer) ? null : accepted(answer);
   }
 
-  /** The first `count` bytes of a string, or more from a node of an older release. null if the node returns none, for whatever reason. */
-  async firstBytes(key: string, count: number): Promise<Uint8Array | null> {
-    const range = `bytes=0-${count - 1}`;
-    const { status, body } = await this.#exchange({
-      method: "GET",
-      path: keyPath(key),
-      range,
-      timeoutMs: KEY_TIMEOUT_MS,
-    });
-    return status === 200 || status === 206 ? body : null;
+  /** Whether `key` holds a packed value. Returns false if the node does not tell, for whatever reason. */
+  async holdsPacked(key: string): Promise<boolean> {
+    const read = { method: "GET", timeoutMs: KEY_TIMEOUT_MS } as const;
+    // This route counts no hit or miss, but it needs the right to TYPE, and does not decode a long value.
+    const shown = await this.#exchange({ ...read, path: `/keys/${encodeURIComponent(key)}` });
+    if (shown.status === 404) return false;
+    if (shown.status === 200) {
+      const details = this.parse<{ isPacked?: boolean; isShortened: boolean }>(shown.body.toString());
+      if (!details.isShortened) return details.isPacked === true;
+    }
+    const { status, body } = await this.#exchange({ ...read, path: keyPath(key), range: "bytes=0-0" });
+    return (status === 200 || status === 206) && isPacked(body);
   }
 
   async set(key: string, value: Uint8Array | string, ttlMs: number | null): Promise<void> {

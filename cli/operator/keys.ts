@@ -78,9 +78,9 @@ export const setCommand: OperatorCommand = {
     const key = given.positional.key ?? "";
     const input = value ?? (await buffer(stdin));
     const keepsType = given.flags.packed !== undefined || (typeof input !== "string" && isPacked(input));
-    const before = keepsType ? null : await cluster.firstBytes(key, 1);
+    const replacesPacked = !keepsType && (await cluster.holdsPacked(key));
     await cluster.set(key, given.flags.packed === undefined ? input : packedJson(input.toString()), ttlMs);
-    if (before !== null && isPacked(before))
+    if (replacesPacked)
       process.stderr.write(
         `crema: warning: ${escapeControls(key)} held a packed value and now holds text, which programs read as a string; ` +
           "to store a boolean, number or object, repeat the command with --packed\n",

@@ -157,7 +157,8 @@ describe("crema", () => {
 
   it("reads, writes and removes keys whatever they hold", async () => {
     answer = (request, response) => {
-      if (request.method === "GET") response.end("Alice");
+      if (request.url?.startsWith("/keys/")) response.writeHead(404).end();
+      else if (request.method === "GET") response.end("Alice");
       else response.writeHead(204).end();
     };
     expect(await run(["get", "user/1 ü"])).toEqual({ code: 0, output: "Alice\n", errors: "" });
@@ -169,11 +170,11 @@ describe("crema", () => {
     expect(seen).toEqual([
       { line: "GET /kv/user%2F1%20%C3%BC", body: "" },
       { line: "GET /kv/k?consistency=local", body: "" },
-      { line: "GET /kv/k", body: "" },
+      { line: "GET /keys/k", body: "" },
       { line: "PUT /kv/k?ttlMs=90000", body: "Bob" },
-      { line: "GET /kv/7", body: "" },
+      { line: "GET /keys/7", body: "" },
       { line: "PUT /kv/7", body: "007" },
-      { line: "GET /kv/k", body: "" },
+      { line: "GET /keys/k", body: "" },
       { line: "PUT /kv/k", body: "from a pipe" },
       { line: "DELETE /kv/k", body: "" },
     ]);
@@ -181,7 +182,9 @@ describe("crema", () => {
 
   it("shows a packed value on a terminal, writes one, and warns when text replaces one", async () => {
     const packed = Buffer.from(packValue({ on: true }));
-    answer = (request, response) => void response.end(request.method === "GET" ? packed : "");
+    let shown = { isPacked: true, isShortened: false };
+    answer = ({ method, url }, response) =>
+      void response.end(url === "/keys/k" ? JSON.stringify(shown) : method === "GET" ? packed : "");
     expect((await run(["get", "k"], "", true)).output).toBe("{ on: true } (packed)\n");
     expect((await run(["get", "k"])).output).toBe(`${packed}\n`);
     expect(await run(["set", "k", "false"])).toMatchObject({
@@ -189,6 +192,8 @@ describe("crema", () => {
       output: "OK\n",
       errors: expect.stringContaining("--packed"),
     });
+    shown = { isPacked: false, isShortened: true };
+    expect((await run(["set", "k", "false"])).errors).toContain("--packed");
     expect(await run(["set", "k", '{"on":true}', "--packed"])).toEqual({
       code: 0,
       output: "OK\n",

@@ -223,6 +223,7 @@ describe("crema-node settings", () => {
     ["{ port: 1 }", "line 1, column 3: "],
     ['{ "port": 1, "port": 2 }', 'line 1, column 14: "port" is given twice'],
     ["{ \u201cport\u201d: 1 }", 'strings need straight double quotes ("), not \u201c'],
+    ['{ "port":\u00a01 }', "the file has a non-breaking space at line 1, column 10"],
     ['{ "port": 1', "unexpected end of file"],
     [{ "print-config": true }, 'unknown field "print-config"'],
   ])("refuse the file %j", (content, message) => {

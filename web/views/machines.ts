@@ -57,7 +57,7 @@ export function machines({ status, member }: Picture): Content {
   return html(
     "section",
     { key: "machines", "aria-labelledby": "machines" },
-    html("h2", { id: "machines" }, "Machines"),
+    html("h2", { id: "machines" }, "Nodes"),
     html(
       "div",
       { class: fleet.length > MANY * 3 ? "zones long" : "zones" },

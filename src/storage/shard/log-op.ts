@@ -15,6 +15,7 @@ import type * as splits from "./split/split-ops.ts";
 import type * as transactions from "./transactions/all-transaction-ops.ts";
 
 export { KEEP_TTL, NO_TTL } from "./time-to-live.ts";
+export { NO_MARK } from "./transactions/absence-marks.ts";
 export { firstKeyOf, isSingle } from "./transactions/step.ts";
 
 export type LogOp =

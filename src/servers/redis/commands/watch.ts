@@ -7,7 +7,7 @@ import { SEE_TRANSACTIONS } from "../../../execution/commands/shared/differences
 import { gatherByKey } from "../../../execution/commands/shared/scatter-gather.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import { NO_MARK } from "../../../storage/shard/transactions/absence-marks.ts";
+import { NO_MARK } from "../../../storage/shard/log-op.ts";
 import type { Request } from "../request.ts";
 
 /** No key has it. */

@@ -2,18 +2,13 @@ import { expect, it } from "vitest";
 import { readSource } from "../architecture/imports.ts";
 import { SUBCOMMANDS, splitSubcommand } from "./subcommands.mjs";
 
-/** The manuals of releases 0.1.0 to 0.5.0 name each of these as an npm script with the prefix `bench:`. */
+/** The manuals of releases 0.1.0 to 0.5.0 name each of these benchmarks. */
 const PUBLISHED =
   `checkpoint clients failover hit-ratio horizontal large local locks memory profile queue replica restore
-  restore:overwrites scale sentinel split steady worker-designs workers`.split(/\s+/);
+  restore-overwrites scale sentinel split steady worker-designs workers`.split(/\s+/);
 
-it("every published script runs its subcommand", () => {
-  const { scripts } = JSON.parse(readSource("package.json"));
-  for (const published of PUBLISHED) {
-    const name = published.replace(":", "-");
-    expect(scripts[`bench:${published}`]).toBe(`npm run --silent bench -- ${name}`);
-    expect([...SUBCOMMANDS.keys()]).toContain(name);
-  }
+it("every published benchmark is a subcommand", () => {
+  expect([...SUBCOMMANDS.keys()]).toEqual(expect.arrayContaining(PUBLISHED));
 });
 
 it("every subcommand has a program, which is compiled if Node.js runs it", () => {

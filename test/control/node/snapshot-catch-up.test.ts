@@ -38,6 +38,25 @@ test.each([
   },
 );
 
+test.each([3.9, 5, 9])(
+  "a replica needs one snapshot, although an entry of %d MiB is written meanwhile",
+  async (mebibytes) => {
+    const cluster = new VirtualCluster(1);
+    const host = { logBytesMin: 1_024 };
+    const { node } = await cluster.startDurable(1, [], OPTIONS, { host });
+    expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
+    for (let key = 0; key < 300; key++) await cluster.settle(node.cache.put(`key:${key}`, "v".repeat(5_000)));
+    const { raft, id } = node.groups.get(groupOfShard(0));
+    const started = vi.spyOn(raft, "snapshotStarted");
+    const joined = await cluster.startDurable(2, [1], OPTIONS, { host });
+    expect(await cluster.until(() => started.mock.calls.length > 0, 30_000)).toBe(true);
+    await cluster.settle(node.cache.put("large", "v".repeat(mebibytes * 1_024 ** 2)));
+    const { commit } = raft;
+    expect(await cluster.until(() => joined.node.groups.get(id)?.raft.applied >= commit, 60_000)).toBe(true);
+    expect(started).toHaveBeenCalledOnce();
+  },
+);
+
 test.each([
   ["the leader", true],
   ["another node", false],

@@ -10,6 +10,7 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type LogIndex, logIndex, type NodeId, type Term } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import { STRUCTURED_VALUE_BYTES_MAX } from "../../../foundation/encoding/value-codec.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import type { Urgency } from "../../../foundation/scheduler/background.ts";
@@ -43,8 +44,8 @@ export type BacklogPart = NonNullable<BacklogRequest["part"]>;
 export type BacklogState = NonNullable<wire.ValueOf<typeof BACKLOG.response>>;
 
 const PART_BYTES = 1024 * 1024;
-/** A single entry above this size, and all after it, are left to Raft. A call would copy it several times in one turn. */
-const ENTRY_BYTES_MAX = 8 * 1024 * 1024;
+/** A single entry above this size, and all after it, are left to Raft. It would not fit into a call, beside the other fields. */
+const ENTRY_BYTES_MAX = STRUCTURED_VALUE_BYTES_MAX - 64 * 1024;
 /** The pause while the receiver is still applying the parts that it has replayed. */
 const PAUSE_MS = 20;
 

@@ -10,6 +10,7 @@ import type { Leading } from "./leading.ts";
 import type { HeartbeatResponse } from "./messages.ts";
 import { quiesceIfIdle } from "./quiescence.ts";
 import { jointIndex } from "./quorum.ts";
+import { isQuorumWith } from "./reading.ts";
 import { noteLife } from "./standby.ts";
 import type { RaftState } from "./state.ts";
 import { handOverIfCaughtUp, tickTransfer } from "./transfer.ts";
@@ -31,12 +32,22 @@ export function tickLeader(state: RaftState, leading: Leading): void {
   else leading.markHeartbeat();
 }
 
-/** Sends everybody a heartbeat. It begins a read round when reads wait, and carries the one under way otherwise. */
+/**
+ * Sends heartbeats. They begin a read round when reads wait, and carry the one under way otherwise.
+ *
+ * A round between two periodic heartbeats goes only to the voter that confirmed the last round, if the two are a quorum. The periodic
+ * heartbeat goes to everybody, so a voter that has stopped responding delays reads by one interval at most. The round after it goes to
+ * everybody too, and finds the voter that is quickest now.
+ */
 export function sendHeartbeats(state: RaftState, leading: Leading, quiesce: boolean): void {
   const { reads } = leading;
+  if (leading.heartbeatDue || quiesce) leading.confirmer = null;
+  const { confirmer } = leading;
+  const only = confirmer !== null && isQuorumWith(state, confirmer) ? confirmer : null;
   leading.heartbeatDue = false;
   const readRound = reads.startDue ? reads.start(visibleIndex(state, leading)) : reads.underWayRound;
   for (const peer of leading.peers) {
+    if (only !== null && peer.node !== only) continue;
     state.send({
       type: "heartbeat",
       from: state.self,
@@ -64,7 +75,9 @@ export function onHeartbeatResponse(state: RaftState, leading: Leading, response
   }
   if (response.readRound > peer.readRound && response.readRound <= leading.reads.lastRound) {
     peer.readRound = response.readRound;
+    const awaited = leading.reads.underWayRound;
     confirmReads(state, leading);
+    if (awaited !== leading.reads.underWayRound) leading.confirmer = peer.node;
   }
   handOverIfCaughtUp(state, leading, peer);
 }

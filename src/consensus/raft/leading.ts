@@ -44,6 +44,8 @@ export class Leading {
   /** Each peer gets what it lacks. */
   broadcastDue = true;
   heartbeatDue = false;
+  /** The voter whose response completed the latest read round, unless a periodic heartbeat has been sent since. */
+  confirmer: NodeId | null = null;
   /** This leader decides alone, and others hold the log, too. @see standby.ts */
   hasStandby = false;
   /** null until a read lease is requested or inherited. */

@@ -66,6 +66,44 @@ describe("ReadIndex", () => {
   });
 });
 
+describe("a round between two periodic heartbeats", () => {
+  const recipients = (messages) => messages.filter(({ type }) => type === "heartbeat").map(({ to }) => to);
+
+  /** Returns a leader whose first round was confirmed by voter 3. */
+  function confirmedByThird(voters: number) {
+    const cluster = Cluster.of(voters);
+    const leader = cluster.elect(1);
+    leader.raft.readIndex(1);
+    answers(leader);
+    if (voters > 3) answers(leader, heartbeatAnswer({ from: 2, to: 1, term: 1 }, 1));
+    answers(leader, heartbeatAnswer({ from: 3, to: 1, term: 1 }, 1));
+    leader.raft.readIndex(2);
+    return { cluster, leader };
+  }
+
+  test("goes only to the voter that confirmed the last one", () => {
+    const { leader } = confirmedByThird(3);
+    expect(recipients(answers(leader))).toEqual([nodeOf(3)]);
+    answers(leader, heartbeatAnswer({ from: 3, to: 1, term: 1 }, 2));
+    expect(leader.reads.map(({ context }) => context)).toEqual([1, 2]);
+  });
+
+  test("goes to all voters if two are no majority", () => {
+    expect(recipients(answers(confirmedByThird(5).leader))).toHaveLength(4);
+  });
+
+  test("is confirmed by another voter within one tick if that voter has stopped", () => {
+    const { cluster, leader } = confirmedByThird(3);
+    cluster.isolate(3);
+    cluster.settle();
+    expect(leader.reads).toHaveLength(1);
+    cluster.tick(1);
+    expect(leader.reads).toHaveLength(2);
+    leader.raft.readIndex(3);
+    expect(recipients(answers(leader))).toEqual([nodeOf(2)]);
+  });
+});
+
 describe("a read that one other voter confirms", () => {
   test("gets the commit index from the leader, for a voter in its term", () => {
     const cluster = Cluster.of(3);

@@ -8,6 +8,12 @@ import { BACKOFF, Backoff } from "../../foundation/base/backoff.ts";
 
 const SHORTAGES: ReadonlySet<unknown> = new Set(["EMFILE", "ENFILE", "ENOMEM", "ENOBUFS", "EAGAIN"]);
 
+/**
+ * The connections that the kernel may queue before they are accepted. Linux lowers it to `net.core.somaxconn`. With Node.js' default of 511,
+ * clients that all reconnect at once overflow the queue, and then wait for retransmissions or are reset.
+ */
+export const ACCEPT_BACKLOG = 65_535;
+
 export class Accepting {
   readonly #server: Server;
   readonly #options: ListenOptions;
@@ -18,11 +24,11 @@ export class Accepting {
   #ended = false;
 
   /** `server` listens already, at an address and a port. */
-  constructor(server: Server, log: (message: string) => void, backlog?: number) {
+  constructor(server: Server, log: (message: string) => void) {
     const { address, port } = server.address() as AddressInfo;
     this.#server = server;
     // The address, not a name: looking that up needs descriptors, too.
-    this.#options = { host: address, port, exclusive: true, ...(backlog === undefined ? {} : { backlog }) };
+    this.#options = { host: address, port, exclusive: true, backlog: ACCEPT_BACKLOG };
     this.#log = log;
     server.on("error", (error: NodeJS.ErrnoException) => this.#failed(error));
     server.on("connection", () => {

@@ -5,7 +5,7 @@ import { createServer, isIP, type Server } from "node:net";
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Connection, Streams } from "../transport/network.ts";
-import { Accepting } from "./accepting.ts";
+import { ACCEPT_BACKLOG, Accepting } from "./accepting.ts";
 import { type ConnectionsOptions, KEEP_ALIVE_DELAY_MS, TcpConnections } from "./tcp-connections.ts";
 
 export interface StreamsOptions extends ConnectionsOptions {
@@ -26,8 +26,6 @@ export interface MachineStreams extends Streams {
 }
 
 export const CONNECTION_LIMIT_DEFAULT = 8_192;
-/** Connections the kernel queues before they are accepted. */
-const BACKLOG = 511;
 
 /**
  * Listens and resolves once bound. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken, or
@@ -62,7 +60,7 @@ class TcpStreams implements MachineStreams {
       if (this.#connections.acceptedCount >= limit) socket.destroy();
       else this.onConnection(this.#connections.accept(socket, log));
     });
-    this.#accepting = new Accepting(server, log, BACKLOG);
+    this.#accepting = new Accepting(server, log);
   }
 
   connect(to: Address, timeoutMs: number): Connection {
@@ -93,10 +91,13 @@ function listen(server: Server, options: StreamsOptions): Promise<void> {
       reject(listenError(options, error));
     };
     server.once("error", failed);
-    server.listen({ host: options.host, port: options.port, backlog: BACKLOG, exclusive: true }, () => {
-      server.off("error", failed);
-      resolve();
-    });
+    server.listen(
+      { host: options.host, port: options.port, backlog: ACCEPT_BACKLOG, exclusive: true },
+      () => {
+        server.off("error", failed);
+        resolve();
+      },
+    );
   });
 }
 

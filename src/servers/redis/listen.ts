@@ -4,6 +4,7 @@
 import type { Server } from "node:net";
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { ACCEPT_BACKLOG } from "../../network/net/accepting.ts";
 
 /** Takes the place of {@link listen} for a port that the workers of a machine share. Their parent accepts the connections. */
 export type SharedListen = typeof listen;
@@ -14,12 +15,15 @@ export function listen(server: Server, wanted: Address, flag: string): Promise<A
     const onError = (error: Error): void => reject(listenError(error, wanted, flag));
     server.once("error", onError);
     // Workers of `node:cluster` would all be given the same "free" port. One that the program names stays shared between them.
-    server.listen({ host: wanted.host, port: wanted.port, exclusive: wanted.port === 0 }, () => {
-      server.off("error", onError);
-      const bound = server.address();
-      const port = typeof bound === "object" && bound !== null ? bound.port : wanted.port;
-      resolve({ host: wanted.host, port });
-    });
+    server.listen(
+      { host: wanted.host, port: wanted.port, backlog: ACCEPT_BACKLOG, exclusive: wanted.port === 0 },
+      () => {
+        server.off("error", onError);
+        const bound = server.address();
+        const port = typeof bound === "object" && bound !== null ? bound.port : wanted.port;
+        resolve({ host: wanted.host, port });
+      },
+    );
   });
 }
 

@@ -240,6 +240,12 @@ export const SINCE = Object.freeze({
   lastingChoices: 8,
   /** Marks on missing keys for WATCH: their operation, query and condition, and their records in snapshots and merges. */
   absenceMarks: 8,
+  /** Batches of local reads, and rate limits and the operations of locks in batches of writes. */
+  batchedCalls: 8,
+  /** The price of a semaphore's operation counts the keys of its permits only if the shard has such keys. */
+  indexedPermitKeys: 8,
+  /** Every member takes the load guard on behalf of a client of release 0.2.0, so other loads need no lease key. */
+  loadsWithoutLeases: 8,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -25,18 +25,19 @@ const NO_SHARES: readonly number[] = [];
 
 /**
  * Returns the share of a log entry that each command takes, or an empty list if their sizes say all. Returns null if one of them needs more
- * of the leader than this estimate, so that they must be proposed singly.
+ * of the leader than this estimate, so that they must be proposed singly. A request for a lock does while the shard lacks its token era.
  */
 export function entrySharesOf(
   cache: CacheMachine,
   bytes: Uint8Array,
   ends: readonly number[],
+  hasTokenEra: boolean,
 ): readonly number[] | null {
   let shares: number[] | null = null;
   for (let at = 0, start = 0; at < ends.length; start = ends[at++] as number) {
     if (!mayTakeLong(bytes, start)) continue;
     const { command } = decodeSessionOp(new ByteReader(bytes, start), bytes);
-    if (command.type === "acquire-lock" || cache.amplifiedBytesOf(command) > 0) return null;
+    if ((command.type === "acquire-lock" && !hasTokenEra) || cache.amplifiedBytesOf(command) > 0) return null;
     shares ??= ends.map(() => 0);
     shares[at] = cache.entryShareOf(command);
   }
@@ -67,7 +68,7 @@ export function isKeyRead({ type }: Query): boolean {
 }
 
 /** Whether `type` is a plain GET, of which even a whole batch is little work. */
-function isGet(type: Query["type"]): boolean {
+export function isGet(type: Query["type"]): boolean {
   return type === "get" || type === "get-versioned";
 }
 

@@ -222,13 +222,21 @@ export class ShardService {
       !this.slowed.has(shard) &&
       this.gate?.admitsAll(shard) !== false &&
       (group.pacer.isIdle || group.pacer.admitsAll(bytes.length, group.heldBytes));
-    const shares = isAdmitted ? entrySharesOf(machine.cache, bytes, ends) : null;
+    const shares = isAdmitted ? entrySharesOf(machine.cache, bytes, ends, hasTokenEra(group)) : null;
     if (shares === null || group?.submitMany(bytes, ends, shares, sink) !== true)
       proposeSingly(this, shard, commands, sink);
   }
 
-  /** As {@link read} for each of `queries`. */
-  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
+  /** As {@link read} for each of `queries`. With `isLocal` they need no confirmation, as in {@link answerHere}. */
+  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink, isLocal = false): void {
+    if (isLocal) {
+      for (const query of queries) {
+        const reply = this.readIfHere(shard, query, 0);
+        if (reply === undefined) this.answerHere(shard, query, 0, sink.split());
+        else sink.answered(reply, this.appliedIndex(shard));
+      }
+      return;
+    }
     const group = this.group(shard);
     if (group === undefined || group.isHalted || awaitsRepair(group.machine) || !queries.every(isKeyRead)) {
       for (const query of queries) this.read(shard, query, sink.split());
@@ -443,8 +451,8 @@ export class ShardService {
    * If the proposal is refused or lost, so is the command behind it.
    */
   #beginTokenEra(group: RaftGroup<Reply>): void {
+    if (hasTokenEra(group)) return;
     const era = eraOf(group.raft.term);
-    if (!(group.machine instanceof ShardMachine) || group.machine.cache.locks.tokens.era >= era) return;
     const wallMs = Math.max(0, Math.floor(this.#clock.wallMs()));
     this.#submit(group, { type: "begin-token-era", era, wallMs }, { answered: () => {}, dropped: () => {} });
   }
@@ -488,6 +496,11 @@ export class ShardService {
     encodeSessionOp(this.#writer, { session: 0, sequence: 0, lowWater: 0, command });
     group.submit(this.#writer.view(), sink);
   }
+}
+
+/** Whether `group` has begun the era of fencing tokens that belongs to its current term. */
+function hasTokenEra({ raft, machine }: RaftGroup<Reply>): boolean {
+  return !(machine instanceof ShardMachine) || machine.cache.locks.tokens.era >= eraOf(raft.term);
 }
 
 /** Has the leader answer when there is news. It needs no majority: news is a hint, and what follows from it goes through the log. */

@@ -207,8 +207,8 @@ export class Forwarding {
     const isLocal = kind === "local-read" || kind === "zone-read" || kind === "leased-read";
     const isFenced = !isLocal && this.fences.refuses(channel, shard, round);
     if ((tag & BATCH) !== 0) {
-      if (isLocal) throw new WireError("a batch of local reads", reader.offset);
-      this.#serveBatch(target, origin, number, reader, isFenced);
+      if (isLocal && kind !== "local-read") throw new WireError(`a batch of kind ${kind}`, reader.offset);
+      this.#serveBatch(target, origin, number, reader, isFenced, isLocal);
       return;
     }
     const needs =
@@ -377,6 +377,7 @@ export class Forwarding {
     first: number,
     reader: ByteReader,
     isFenced: boolean,
+    isLocal: boolean,
   ): void {
     const { channel, shard } = origin;
     const count = reader.count(1, BATCH_REQUESTS_MAX);
@@ -388,7 +389,8 @@ export class Forwarding {
     };
     const traced = (at: number): RemoteAnswer => {
       const answer = single(first + at);
-      answer.span = this.tracer?.served(origin.isRead ? "read" : "write", shard, "") ?? null;
+      answer.span =
+        this.tracer?.served(isLocal ? "local-read" : origin.isRead ? "read" : "write", shard, "") ?? null;
       return answer;
     };
     const sink = this.#beginsTraces(channel)
@@ -407,7 +409,8 @@ export class Forwarding {
     } else if (origin.isRead) {
       const queries = readQueries(reader, count);
       reader.expectEnd();
-      target.readBatch(shard, queries, sink);
+      if (isLocal) this.#afterCommitted(shard, () => target.readBatch(shard, queries, sink, true));
+      else target.readBatch(shard, queries, sink);
     } else {
       target.proposeBatch(shard, checkedCommands(reader.raw(reader.remaining), count), sink);
     }

@@ -49,7 +49,7 @@ export class Lanes {
     const { node, clock, layout } = deps;
     this.#deps = deps;
     this.#layout = layout;
-    this.batcher = new Batcher(clock, (work) => node.beforeSending(work));
+    this.batcher = new Batcher(clock, node.version, (work) => node.beforeSending(work));
     this.handover = new Handover({
       clock,
       layout,

@@ -110,7 +110,7 @@ export class PendingRequest implements AttemptSink {
 
   /** The query of a read. It is decoded like {@link command}. */
   get query(): Query | null {
-    if (this.#query === null && this.kind === "read" && this.batch?.writer != null)
+    if (this.#query === null && this.kind !== "write" && this.batch?.writer != null)
       this.#query = readQuery(this.batch.writer.reader(this.offset));
     return this.#query;
   }

@@ -254,7 +254,8 @@ export class Router implements EmbeddedApi, ByteRequests {
     timeoutMs: number,
     sink: ReplySink,
   ): boolean {
-    if (this.#batchesOf(shard)?.add(isWrite, encode, source, timeoutMs, sink) !== true) return false;
+    if (this.#batchesOf(shard)?.add(isWrite ? "write" : "read", encode, source, timeoutMs, sink) !== true)
+      return false;
     if (!isWrite) this.counters.reads++;
     this.#lanes.countBatched();
     return true;
@@ -510,14 +511,28 @@ export class Router implements EmbeddedApi, ByteRequests {
       sink.reply(reply);
       return;
     }
-    const batches = source === "confirmed" && isOrdered ? this.#batchesOf(shard) : null;
-    if (batches !== null && this.#lanes.batcher.read(batches, query, timeoutMs, sink)) {
+    if (
+      isOrdered &&
+      source !== "zone" &&
+      this.#batchRead(shard, query, source === "nearest", timeoutMs, sink)
+    ) {
       this.#lanes.countBatched();
       return;
     }
     const kind = source === "nearest" ? "local-read" : "read";
     const deadlineMs = this.#clock.nowMs() + timeoutMs;
     this.#lanes.add({ kind, shard, command: null, query, deadlineMs, sink, number: null, isOrdered });
+  }
+
+  /** Adds a read to an open batch. Returns false, with no effect, if it has to be sent singly. */
+  #batchRead(shard: ShardId, query: Query, isLocal: boolean, timeoutMs: number, sink: ReplySink): boolean {
+    const batches = this.#batchesOf(shard);
+    if (batches === null) return false;
+    const { batcher } = this.#lanes;
+    if (!isLocal) return batcher.read(batches, query, timeoutMs, sink);
+    return (
+      this.#lanes.of(shard).sendsLocalReadsToLeader && batcher.readLocal(batches, query, timeoutMs, sink)
+    );
   }
 
   #readIfHere(shard: ShardId, query: Query): Reply | undefined {

@@ -153,6 +153,15 @@ export class ShardLane implements BatchLane, RequestEncoder {
     return isUsual && this.#node.version.allows(SINCE.batchedRequests) ? this.#batches : null;
   }
 
+  /** Whether no replica here or in this zone can answer a local read, and the leader need not confirm it. */
+  get sendsLocalReadsToLeader(): boolean {
+    return (
+      this.#node.shards.group(this.shard) === undefined &&
+      !this.zoneReads.isAvailable &&
+      this.localReads.floor.index !== Number.POSITIVE_INFINITY
+    );
+  }
+
   get round(): number {
     return this.#node.version.allows(SINCE.batchedRequests) ? this.#round : NO_ROUND;
   }
@@ -259,7 +268,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
     } else {
       // A request that was added singly is the youngest one, so nothing is left to be overtaken.
       this.#isSending = batch.writer !== null;
-      this.#sendBatch(batch, target, NO_ROUND);
+      // If one local read of a batch is sent again, the others may still be in flight.
+      this.#sendBatch(batch, target, batch.writer === null ? NO_ROUND : this.#round);
       this.#isSending = false;
       if (this.#hasUnsent) this.#sendUnsent();
     }
@@ -342,6 +352,10 @@ export class ShardLane implements BatchLane, RequestEncoder {
   }
 
   onPlainReply(batch: RequestBatch, position: number, reply: Reply, index: number): void {
+    if (batch.kind === "local-read" && !this.localReads.floor.admits(index)) {
+      batch.requestAt(position)?.answered(reply, index);
+      return;
+    }
     const { buffer, session } = batch;
     const sink = batch.release(position);
     this.#search.onReply();

@@ -40,6 +40,11 @@ export class ZoneReads implements RequestOwner {
     this.#owner = owner;
   }
 
+  /** Whether a replica in this zone is nearer than the leader, and can be asked now. */
+  get isAvailable(): boolean {
+    return this.#channel() !== null;
+  }
+
   /** Whether a replica in this zone may answer linearizable reads under its lease. */
   get takesLeased(): boolean {
     return (

@@ -75,9 +75,10 @@ export class UserRequests implements RequestTarget {
     else intercept(sink);
   }
 
-  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
+  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink, isLocal = false): void {
     if (queries.every((query) => this.#checkRead(shard, query) === null))
-      this.#node.shards.readBatch(shard, queries, sink);
+      this.#node.shards.readBatch(shard, queries, sink, isLocal);
+    else if (isLocal) for (const query of queries) this.answerHere(shard, query, 0, sink.split());
     else for (const query of queries) this.read(shard, query, sink.split());
   }
 

@@ -3,6 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { groupOfShard, shardId } from "../../../src/foundation/base/ids.ts";
 import { connected } from "../../support/virtual-client.ts";
@@ -163,23 +164,26 @@ test("giving up all locks aborts signals at once, and a candidate stands again",
   expect(await cluster.until(() => election.leadership?.token > token, 2_000)).toBe(true);
 });
 
-test("tokens rise across a forced recovery that loses grants", async () => {
-  const { cluster, one, settle, leader } = await start(3);
-  const tokenOf = (cache) => settle(cache.lock("x").then((lock) => lock.release().then(() => lock.token)));
-  await tokenOf(one);
-  await cluster.run(500);
-  const survivor = cluster.members.find((member) => member !== leader());
-  const victims = cluster.members.filter((member) => member !== survivor);
-  for (const { address } of victims) cluster.network.stallStreams(address, survivor.address);
-  let highest = 0;
-  for (let turn = 0; turn < 10; turn++) highest = await tokenOf(one);
-  for (const victim of victims) cluster.kill(victim, "power-lost");
-  const isDead = ({ node }) => survivor.node.gossip.member(node.nodeId)?.state === "dead";
-  expect(await cluster.until(() => victims.every(isDead), 30_000)).toBe(true);
-  const { recovery } = survivor.node.control;
-  await settle(recovery.run((await settle(recovery.plan())).lost));
-  expect(await tokenOf(new SharedCache(survivor.node))).toBeGreaterThan(highest);
-});
+test.for([3, SINCE.batchedCalls])(
+  "tokens rise across a forced recovery that loses grants, at cluster version %i",
+  async (version) => {
+    const { cluster, one, settle, leader } = await start(3, { version });
+    const tokenOf = (cache) => settle(cache.lock("x").then((lock) => lock.release().then(() => lock.token)));
+    await tokenOf(one);
+    await cluster.run(500);
+    const survivor = cluster.members.find((member) => member !== leader());
+    const victims = cluster.members.filter((member) => member !== survivor);
+    for (const { address } of victims) cluster.network.stallStreams(address, survivor.address);
+    let highest = 0;
+    for (let turn = 0; turn < 10; turn++) highest = await tokenOf(one);
+    for (const victim of victims) cluster.kill(victim, "power-lost");
+    const isDead = ({ node }) => survivor.node.gossip.member(node.nodeId)?.state === "dead";
+    expect(await cluster.until(() => victims.every(isDead), 30_000)).toBe(true);
+    const { recovery } = survivor.node.control;
+    await settle(recovery.run((await settle(recovery.plan())).lost));
+    expect(await tokenOf(new SharedCache(survivor.node))).toBeGreaterThan(highest);
+  },
+);
 
 test("a contended lock changes hands within one round of replication", async () => {
   const { cluster, one, other, settle } = await start(3);

@@ -131,7 +131,7 @@ test("a session that is opened before anybody writes follows the leadership", ()
 function leadingLane(onProposal: (key: string, sink: AttemptSink) => void) {
   const proposed: string[] = [];
   const due: (() => void)[] = [];
-  const batcher = new Batcher({ nowMs: () => 0 }, (work) => due.push(work));
+  const batcher = new Batcher({ nowMs: () => 0 }, { allows: () => true }, (work) => due.push(work));
   const shards = {
     group: () => ({ isLeader: true }),
     propose(_shard: ShardId, command: Uint8Array, sink: AttemptSink) {

@@ -64,8 +64,8 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/requests/routing/batches/open-batches.ts",
-        find: '[...ofKind("write"), ...ofKind("read")]',
-        replace: '[...ofKind("read"), ...ofKind("write")]',
+        find: "BATCH_KINDS.flatMap(",
+        replace: "[...BATCH_KINDS].reverse().flatMap(",
       },
     ],
     world: "partitions",

@@ -1,5 +1,6 @@
 /** Decides which requests of a node join a batch, and seals the batches of all lanes once per turn. */
 
+import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
@@ -7,7 +8,7 @@ import { logOpSpec } from "../../../storage/shard/log-op-table.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { encodeQuery } from "../../../storage/shard-codec/query-codec.ts";
-import { isKeyRead } from "../../replica/batched-requests.ts";
+import { isGet, isKeyRead } from "../../replica/batched-requests.ts";
 import { commandBytes, queryBytes } from "../../replica/request-limits.ts";
 import type { BatchContext, BatchLane, OpenBatches } from "./open-batches.ts";
 import type { BatchBuffer } from "./request-batch.ts";
@@ -18,12 +19,14 @@ const REQUEST_BYTES_MAX = 32 * 1024;
 export class Batcher implements BatchContext {
   readonly spareBuffers: BatchBuffer[] = [];
   readonly #clock: Clock;
+  readonly #version: VersionGate;
   readonly #beforeSending: (work: () => void) => void;
   #unflushed: BatchLane[] = [];
 
   /** `beforeSending` runs its argument once, at the end of this turn but before its messages leave. */
-  constructor(clock: Clock, beforeSending: (work: () => void) => void) {
+  constructor(clock: Clock, version: VersionGate, beforeSending: (work: () => void) => void) {
     this.#clock = clock;
+    this.#version = version;
     this.#beforeSending = beforeSending;
   }
 
@@ -37,14 +40,21 @@ export class Batcher implements BatchContext {
 
   /** Adds `command` to an open batch. Returns false, with no effect, if it has to be added singly. */
   write(batches: OpenBatches, command: LogOp, timeoutMs: number, sink: ReplySink): boolean {
-    const isPlain = sink.overdue === undefined && isSmall(command);
-    return isPlain && batches.add(true, writeCommand, command, timeoutMs, sink, command);
+    const isPlain = sink.overdue === undefined && isSmall(command, this.#version);
+    return isPlain && batches.add("write", writeCommand, command, timeoutMs, sink, command);
   }
 
   /** Adds a linearizable read to an open batch. Returns false, with no effect, if it has to be added singly. */
   read(batches: OpenBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
     const isSmallRead = isKeyRead(query) && queryBytes(query) <= REQUEST_BYTES_MAX;
-    return isSmallRead && batches.add(false, writeQuery, query, timeoutMs, sink, query);
+    return isSmallRead && batches.add("read", writeQuery, query, timeoutMs, sink, query);
+  }
+
+  /** Like {@link read}, for a local read that the leader will answer. */
+  readLocal(batches: OpenBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
+    const isSmallRead = isGet(query.type) && queryBytes(query) <= REQUEST_BYTES_MAX;
+    if (!isSmallRead || !this.#version.allows(SINCE.batchedCalls)) return false;
+    return batches.add("local-read", writeQuery, query, timeoutMs, sink, query);
   }
 
   readonly #flushAll = (): void => {
@@ -65,7 +75,7 @@ function writeQuery(query: Query, to: ByteWriter): true {
 }
 
 /** Whether `command` is one of the frequent operations, and short when it is encoded. */
-function isSmall(command: LogOp): boolean {
+function isSmall(command: LogOp, version: VersionGate): boolean {
   switch (command.type) {
     case "set":
       return command.key.length + command.value.length <= REQUEST_BYTES_MAX;
@@ -78,6 +88,14 @@ function isSmall(command: LogOp): boolean {
     case "run-script":
     case "transaction":
       return commandBytes(command) <= REQUEST_BYTES_MAX;
+    case "delete-if-version":
+    case "take-tokens":
+      return command.key.length <= REQUEST_BYTES_MAX && version.allows(SINCE.batchedCalls);
+    case "acquire-lock":
+      return command.name.length <= REQUEST_BYTES_MAX && version.allows(SINCE.batchedCalls);
+    case "renew-lock":
+    case "release-lock":
+      return version.allows(SINCE.batchedCalls);
     default:
       return false;
   }

@@ -35,6 +35,14 @@ export interface BatchContext {
   flushSoon(lane: BatchLane): void;
 }
 
+/** The kinds of request that form batches, in the order in which the batches of one turn are sent. */
+const BATCH_KINDS = ["write", "read", "local-read"] as const;
+export type BatchKind = (typeof BATCH_KINDS)[number];
+
+function noBatches(): Record<BatchKind, RequestBatch | null> {
+  return { write: null, read: null, "local-read": null };
+}
+
 export class OpenBatches {
   /** The batches in order of opening. */
   all: RequestBatch[] = [];
@@ -42,8 +50,7 @@ export class OpenBatches {
   readonly #session: SenderSession;
   readonly #context: BatchContext;
   /** The batch of each kind that still has room. */
-  #writes: RequestBatch | null = null;
-  #reads: RequestBatch | null = null;
+  #withRoom = noBatches();
 
   constructor(lane: BatchLane, session: SenderSession, context: BatchContext) {
     this.#lane = lane;
@@ -56,7 +63,7 @@ export class OpenBatches {
    * has to be added singly. This method never answers `sink`. Passing the request as `decoded` saves decoding it on this node.
    */
   add<Source>(
-    isWrite: boolean,
+    kind: BatchKind,
     encode: (source: Source, to: ByteWriter) => boolean,
     source: Source,
     timeoutMs: number,
@@ -64,7 +71,8 @@ export class OpenBatches {
     decoded: LogOp | Query | null = null,
   ): boolean {
     const session = this.#session;
-    let batch = isWrite ? this.#writes : this.#reads;
+    const isWrite = kind === "write";
+    let batch = this.#withRoom[kind];
     if (isWrite && (!session.isOpen || session.isFull)) return false;
     if (batch === null ? this.all.length === OPEN_BATCHES_MAX : isWrite && batch.session !== session.id)
       return false;
@@ -82,16 +90,14 @@ export class OpenBatches {
     if (!isEncoded) return false;
 
     if (batch === null) {
-      batch = new RequestBatch(this.#lane, isWrite ? "write" : "read", buffer, isWrite ? session.id : 0);
+      batch = new RequestBatch(this.#lane, kind, buffer, isWrite ? session.id : 0);
       if (this.all.push(batch) === 1) this.#context.flushSoon(this.#lane);
     }
     const end = writer.length;
     const sequence = isWrite ? session.take() : 0;
     batch.add(sink, end, sequence, Math.ceil(timeoutMs), decoded);
     sink.onAttempt?.({ session: batch.session, sequence });
-    const withRoom = batch.size < BATCH_REQUESTS_MAX && end < BATCH_BYTES_TARGET ? batch : null;
-    if (isWrite) this.#writes = withRoom;
-    else this.#reads = withRoom;
+    this.#withRoom[kind] = batch.size < BATCH_REQUESTS_MAX && end < BATCH_BYTES_TARGET ? batch : null;
     return true;
   }
 
@@ -102,7 +108,10 @@ export class OpenBatches {
       const position = batch.kind === "read" ? sinks.lastIndexOf(sink, batch.size - 1) : -1;
       if (position < 0) continue;
       const query = batch.queryAt(position);
-      if (!isShort(query) || !this.add(true, encodeLoggedRead, query, timeoutsMs[position] as number, sink))
+      if (
+        !isShort(query) ||
+        !this.add("write", encodeLoggedRead, query, timeoutsMs[position] as number, sink)
+      )
         return false;
       batch.removeAt(position);
       if (batch.size === 0) this.#discard(batch);
@@ -115,12 +124,12 @@ export class OpenBatches {
   seal(): readonly RequestBatch[] {
     const { all } = this;
     this.all = [];
-    this.#writes = null;
-    this.#reads = null;
+    this.#withRoom = noBatches();
     const nowMs = Math.ceil(this.#context.nowMs());
     for (const batch of all) batch.sealedMs = nowMs;
-    const ofKind = (wanted: string): RequestBatch[] => all.filter(({ kind }) => kind === wanted);
-    return all.length === 1 ? all : [...ofKind("write"), ...ofKind("read")];
+    return all.length === 1
+      ? all
+      : BATCH_KINDS.flatMap((wanted) => all.filter(({ kind }) => kind === wanted));
   }
 
   /** Keeps a buffer that is no longer used for a later batch. */
@@ -131,7 +140,7 @@ export class OpenBatches {
 
   #discard(reads: RequestBatch): void {
     this.all.splice(this.all.indexOf(reads), 1);
-    if (reads === this.#reads) this.#reads = null;
+    if (reads === this.#withRoom.read) this.#withRoom.read = null;
     this.recycle(reads.buffer);
   }
 }

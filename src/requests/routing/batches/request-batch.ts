@@ -1,7 +1,7 @@
 /**
  * A batch is the unit that a lane queues and sends: consecutive requests of one kind to one shard.
  *
- * The small writes or linearizable reads of one turn are encoded into a shared buffer, which travels as one frame and is proposed as one
+ * The small writes, linearizable reads or local reads of one turn are encoded into a shared buffer, which travels as one frame and is proposed as one
  * piece. Such a request is only a position in its batch. It becomes a `PendingRequest` when it fails, times out or has to be sent again.
  * Any other request is a batch of its own without a buffer. Each request has its own sequence number, deadline and outcome, so a failure
  * affects only that request, and the log is the same however the requests are grouped.
@@ -199,7 +199,7 @@ export class RequestBatch implements BatchSink {
     if (sink == null) return this.#objects?.[position] ?? null;
     const deadlineMs = this.sealedMs + (timeoutsMs[position] as number);
     const command = this.kind === "write" ? (decoded[position] as LogOp | null) : null;
-    const query = this.kind === "read" ? (decoded[position] as Query | null) : null;
+    const query = this.kind === "write" ? null : (decoded[position] as Query | null);
     const request = new PendingRequest(this.#owner, this.kind, this.shard, command, query, deadlineMs, sink);
     request.batch = this;
     request.offset = this.startOf(position);

@@ -61,6 +61,15 @@ it("clients of 0.2.0 and of this release exclude each other before, across and a
   await expectExclusion(late, older);
   await expectExclusion(older, late);
 
+  // The old client takes its first permit when newer ones already hold others.
+  const permits = await Promise.all(Array.from({ length: 99 }, () => late.semaphore("many", 100)));
+  const last = await older.semaphore("many", 100);
+  await expect(late.semaphore("many", 100, AT_ONCE)).rejects.toMatchObject(BUSY);
+  await last.release();
+  permits.push(await late.semaphore("many", 100, AT_ONCE));
+  await expect(older.semaphore("many", 100, AT_ONCE)).rejects.toMatchObject(BUSY);
+  await Promise.all(permits.map((permit) => permit.release()));
+
   // The old client gets a turn although the queue of the table is never empty.
   let isServed = false;
   const hog = async () => {

@@ -13,6 +13,9 @@ export const LOADING = "loading";
 /** The value of a guard that remembers a miss. */
 export const MISSING = "missing";
 
+/** The prefix of the key by which programs of release 0.2.0 exclude other loads of a value. */
+export const LOAD_LEASE_PREFIX = "lease:";
+
 /** By how much a guard's name is longer than its key, at most. */
 export const GUARD_NAME_BYTES = GUARD_PREFIX.length + 2;
 
@@ -33,6 +36,9 @@ export function guardedKeyOf(name: string): string | null {
   const key = name.slice(GUARD_PREFIX.length + 1, name[GUARD_PREFIX.length] === "{" ? -1 : undefined);
   return key !== "" && guardKeyOf(key) === name ? key : null;
 }
+
+/** The prefix of the keys in which clients of release 0.2.0 hold the permits of a semaphore. The keyspace indexes them beside the guards. */
+export const SEMAPHORE_PREFIX = "{semaphore:";
 
 /** A tag record is a sorted set of the keys that have the tag. */
 export const TAG_RECORD_PREFIX = "tag:";

@@ -1,10 +1,11 @@
 /**
- * An index of the load guards and tag records in one keyspace. It is derived from the keys, so snapshots and digests do not contain it.
+ * An index of the load guards, tag records and permit keys in one keyspace. It is derived from the keys, so snapshots and digests do not contain it.
  * @see src/foundation/base/computed-keys.ts
  */
 import {
   GUARD_PREFIX,
   guardedKeyOf,
+  SEMAPHORE_PREFIX,
   TAG_RECORD_PREFIX,
   TAG_SCORE_MAX,
   TAG_SCORE_MIN,
@@ -21,6 +22,7 @@ interface Entry {
 }
 
 const RECORD_START = TAG_RECORD_PREFIX.charCodeAt(0);
+const PERMIT_START = SEMAPHORE_PREFIX.charCodeAt(0);
 
 /** A key that is named like a tag record. It is one if {@link isTagRecord} says so. */
 export interface TagCandidate {
@@ -42,9 +44,11 @@ export function isTagRecord(key: string, entry: Entry): boolean {
   );
 }
 
-/** Whether the key whose `length` bytes lie at `start` is named like a guard or a tag record. Other keys never concern the index. */
+/** Whether the key whose `length` bytes lie at `start` is named like a guard, a tag record or a permit. Other keys never concern the index. */
 export function mayBeComputed(bytes: Uint8Array, start: number, length: number): boolean {
-  const prefix = bytes[start] === RECORD_START ? TAG_RECORD_PREFIX : GUARD_PREFIX;
+  const first = bytes[start];
+  const prefix =
+    first === RECORD_START ? TAG_RECORD_PREFIX : first === PERMIT_START ? SEMAPHORE_PREFIX : GUARD_PREFIX;
   if (length < prefix.length) return false;
   for (let at = 0; at < prefix.length; at++) if (bytes[start + at] !== prefix.charCodeAt(at)) return false;
   return true;
@@ -59,11 +63,17 @@ export class ComputedIndex {
   readonly #candidates = new Map<string, TagCandidate>();
   /** Candidates that changed since {@link pinned} was last read. */
   readonly #changed = new Set<TagCandidate>();
+  readonly #permitKeys = new Set<string>();
   #pinnedBytes = 0;
   #pinnedEntries = 0;
 
   get guardCount(): number {
     return this.#guards.size;
+  }
+
+  /** Whether any key is named like the permit of a semaphore. If not, no client holds a permit by a key. */
+  get hasPermitKeys(): boolean {
+    return this.#permitKeys.size > 0;
   }
 
   get candidateCount(): number {
@@ -99,6 +109,7 @@ export class ComputedIndex {
   added(key: string, entry: Entry): void {
     const guarded = guardedKeyOf(key);
     if (guarded !== null) this.#guards.set(guarded, key);
+    if (key.charCodeAt(0) === PERMIT_START && key.startsWith(SEMAPHORE_PREFIX)) this.#permitKeys.add(key);
     if (key.charCodeAt(0) !== RECORD_START || !key.startsWith(TAG_RECORD_PREFIX)) return;
     this.#candidates.set(key, { key, entry, restoredAtMs: Number.NEGATIVE_INFINITY, pinnedBytes: 0 });
     this.changed(key);
@@ -117,6 +128,7 @@ export class ComputedIndex {
   removed(key: string): void {
     const guarded = this.#guards.size === 0 ? null : guardedKeyOf(key);
     if (guarded !== null) this.#guards.delete(guarded);
+    if (this.#permitKeys.size !== 0) this.#permitKeys.delete(key);
     const candidate = this.#candidates.size === 0 ? undefined : this.#candidates.get(key);
     if (candidate === undefined) return;
     this.#pin(candidate, 0);

@@ -3,10 +3,10 @@
  * table honours them, so that old and new clients exclude each other. A key with such a name and any other value is user data.
  */
 
+import { SEMAPHORE_PREFIX } from "../../../foundation/base/computed-keys.ts";
 import type { Entry, Keyspace } from "../../store/keyspace.ts";
 
 const LOCK_PREFIX = "lock:";
-const SEMAPHORE_PREFIX = "{semaphore:";
 const OWNER = /^[0-9a-z]{1,7}(?:-[0-9a-z]{1,7}){3}$/;
 
 /** The table name of a lock or election, which is also its lease key. */
@@ -31,11 +31,16 @@ export function lineKeyOf(name: string): string {
   return name.startsWith(LOCK_PREFIX) ? `line:{${name}}` : `line:${name.slice(0, -1)}`;
 }
 
+/** Whether `value` has the form of the owner id that release 0.2.0 stores in a lease key. */
+export function isLeaseOwner(value: unknown): value is string {
+  return typeof value === "string" && OWNER.test(value);
+}
+
 /** The table name of the lock that is taken by storing `value` at `key`; null for user data. */
 export function leasedName(key: string, value: unknown): string | null {
   const isLock = key.startsWith(LOCK_PREFIX);
   if (!isLock && !key.startsWith(SEMAPHORE_PREFIX)) return null;
-  if (typeof value !== "string" || !OWNER.test(value)) return null;
+  if (!isLeaseOwner(value)) return null;
   return isLock ? key : key.slice(0, key.lastIndexOf(":") + 1);
 }
 
@@ -43,13 +48,14 @@ export function isKeyLease(key: string, entry: Entry): boolean {
   return entry.hasExpiry && leasedName(key, entry.value) !== null;
 }
 
-/** Counts the lease keys of `name` that have not expired at `nowMs`. Costs one look-up per permit. */
+/** Counts the lease keys of `name` that have not expired at `nowMs`. Costs one look-up per permit if the shard has keys of permits. */
 export function countKeyLeases(keyspace: Keyspace, name: string, permits: number, nowMs: number): number {
   const isLeased = (key: string): boolean => {
     const entry = keyspace.get(key);
     return entry !== undefined && isKeyLease(key, entry) && keyspace.expiryOf(entry) > nowMs;
   };
   if (name.startsWith(LOCK_PREFIX)) return isLeased(name) ? 1 : 0;
+  if (!keyspace.computed.hasPermitKeys) return 0;
   let count = 0;
   for (let permit = 0; permit < permits; permit++) if (isLeased(name + permit)) count++;
   return count;

@@ -214,5 +214,8 @@ function readTicket(reader: FieldReader): TicketName {
 /** The price of finding lease keys and advancing the queue. Each grant was paid for by the request that queued its ticket. */
 function priceOfServing(shard: ShardState, name: string, permits: number): number {
   const perKey = STEPS_PER_LOOKUP + copySteps(name.length * REFERENCE_BYTES);
-  return permits * perKey + copySteps(shard.locks.waitersOf(name) * REFERENCE_BYTES);
+  const { entry, keyspace } = shard;
+  const isIndexed = !entry.isApplying || entry.allows(SINCE.indexedPermitKeys);
+  const keys = isIndexed && !keyspace.computed.hasPermitKeys ? Math.min(permits, 1) : permits;
+  return keys * perKey + copySteps(shard.locks.waitersOf(name) * REFERENCE_BYTES);
 }

@@ -187,6 +187,9 @@ export function mergedComputed(halves: Halves): ComputedKeys {
     get guardCount() {
       return one.guardCount + other.guardCount;
     },
+    get hasPermitKeys() {
+      return one.hasPermitKeys || other.hasPermitKeys;
+    },
     get candidateCount() {
       return one.candidateCount + other.candidateCount;
     },

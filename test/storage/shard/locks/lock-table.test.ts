@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { bootNonce, logIndex } from "../../../../src/foundation/base/ids.ts";
 import { LOCK_TABLE_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
 import { ByteReader } from "../../../../src/foundation/encoding/byte-reader.ts";
@@ -12,6 +12,7 @@ import {
   decodeSnapshotChunk,
   encodeSnapshotChunk,
 } from "../../../../src/storage/shard-codec/snapshot-codec.ts";
+import { SegmentKeyspace } from "../../../../src/storage/store/engine/segment-keyspace.ts";
 import { drained, faultOf, outside, restored, ShardDriver, setCommand } from "../shard-driver.ts";
 
 const OWNERS = ["a", "b", "c"].map((letter) => bootNonce(letter.repeat(16)));
@@ -174,6 +175,25 @@ describe("key-based holders", () => {
     shard.run(release(1));
     expect(second).toBeGreaterThan(first);
     expect(shard.set(LOCK, HOLDER, LEASE)).toBeGreaterThan(second);
+  });
+
+  it("cost a semaphore one look-up per permit only while the shard has such a key", () => {
+    const shard = active();
+    const request = (id) => acquire(id, { name: SEMAPHORE, permits: 1_000 });
+    const lookUps = vi.spyOn(SegmentKeyspace.prototype, "get");
+    onTestFinished(() => lookUps.mockRestore());
+    const costOf = (id) => {
+      const share = shard.machine.entryShareOf(request(id));
+      lookUps.mockClear();
+      shard.run(request(id));
+      return { share, lookUps: lookUps.mock.calls.length };
+    };
+    const small = shard.machine.entryShareOf(acquire(1, { name: SEMAPHORE, permits: 10 }));
+    expect(costOf(1)).toEqual({ share: small, lookUps: 0 });
+    shard.set(`${SEMAPHORE}7`, HOLDER, LEASE);
+    expect(costOf(2).lookUps).toBe(1_000);
+    shard.run({ type: "delete", keys: [`${SEMAPHORE}7`] });
+    expect(costOf(3)).toEqual({ share: small, lookUps: 0 });
   });
 
   it("share the permits of a semaphore", () => {

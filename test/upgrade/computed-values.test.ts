@@ -1,8 +1,10 @@
 /** Programs of 0.2.0 and of this release share computed values, before and after the upgrade of their cluster. */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import * as current from "../../src/client-index.ts";
+import { guardKeyOf } from "../../src/foundation/base/computed-keys.ts";
+import { GUARD_MS } from "../../src/library/api/computed/load-guard.ts";
 import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { oldReleaseWithPlainLinks } from "./old-release.ts";
@@ -92,4 +94,38 @@ it("programs of both releases read each other's values and obey each other's inv
     "tag-3": (key) => staying.invalidateTag(key),
     "delete-3": (key) => staying.delete(key),
   });
+});
+
+it("a program of 0.2.0 that connects in the middle of a load waits for it, and newer programs wait for its loads", async (context) => {
+  const release = oldReleaseWithPlainLinks(context, "0.2.0");
+  const released = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);
+  const cluster = new TestCluster();
+  const ready = await cluster.launch(FLAGS).untilReady();
+  await cluster.add(FLAGS);
+  await cluster.untilSettled();
+  const connect = async ({ CremaClient }: typeof current) => {
+    const client = await CremaClient.connect({ nodes: [ready.cluster] });
+    onTestFinished(() => client.close());
+    return client;
+  };
+  const newer = await connect(current);
+  const finishNewer = await slowLoad(newer, "report", "first");
+  expect(await newer.contains("lease:report")).toBe(false);
+  const older = await connect(released);
+  const rival = vi.fn(() => "second");
+  const waitingOlder = older.getOrSet("report", rival);
+
+  const finishOlder = await slowLoad(older, "summary", "first");
+  const waitingNewer = newer.getOrSet("summary", rival);
+  // Both loads outlast their first guards, so each of them must have been renewed.
+  await newer.put("timer", "", { ttlMs: GUARD_MS + 1_000 });
+  await expect.poll(() => newer.contains("timer")).toBe(false);
+  const results = await Promise.all([finishNewer(), waitingOlder, finishOlder(), waitingNewer]);
+  expect(results).toEqual(["first", "first", "first", "first"]);
+  expect(rival).not.toHaveBeenCalled();
+
+  await expect(older.getOrSet("broken", () => Promise.reject(new Error("no source")))).rejects.toThrow(
+    "no source",
+  );
+  expect(await newer.contains(guardKeyOf("broken"))).toBe(false);
 });

@@ -149,18 +149,24 @@ export class CacheApi {
    * Local: this node's replica, else the nearest one. May be stale, never uncommitted, and never older than what this node has acknowledged:
    * who writes through it reads there what was written, or something newer.
    */
-  async get(key: string, options: CallOptions = NO_OPTIONS): Promise<string | null> {
-    checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
-    const here = options.signal?.aborted ? undefined : this.#peek(key);
-    if (here !== undefined) return this.pace.pass(textOrNull(here));
-    return textOrNull(await this.#readLocal(key, options));
+  get(key: string, options?: CallOptions): Promise<string | null> {
+    return this.getAs(key, textOrNull, options);
   }
 
-  async getBytes(key: string, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | null> {
+  getBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
+    return this.getAs(key, bytesOrNull, options);
+  }
+
+  /** Reads like {@link get}, and returns what `convert` makes of the reply. */
+  async getAs<Result>(
+    key: string,
+    convert: (reply: Reply) => Result,
+    options: CallOptions = NO_OPTIONS,
+  ): Promise<Result> {
     checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
     const here = options.signal?.aborted ? undefined : this.#peek(key);
-    if (here !== undefined) return this.pace.pass(bytesOrNull(here));
-    return bytesOrNull(await this.#readLocal(key, options));
+    if (here !== undefined) return this.pace.pass(convert(here));
+    return convert(await this.#readLocal(key, options));
   }
 
   /**
@@ -179,18 +185,24 @@ export class CacheApi {
   }
 
   /** Linearizable: never older than anything acknowledged before the call. */
-  async consistentGet(key: string, options: CallOptions = NO_OPTIONS): Promise<string | null> {
-    const binaryKey = binaryFromText(key);
-    const here = this.#getLeased(binaryKey, options);
-    if (here !== undefined) return this.pace.pass(textOrNull(here));
-    return textOrNull(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
+  consistentGet(key: string, options?: CallOptions): Promise<string | null> {
+    return this.consistentGetAs(key, textOrNull, options);
   }
 
-  async consistentGetBytes(key: string, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | null> {
+  consistentGetBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
+    return this.consistentGetAs(key, bytesOrNull, options);
+  }
+
+  /** Reads like {@link consistentGet}, and returns what `convert` makes of the reply. */
+  async consistentGetAs<Result>(
+    key: string,
+    convert: (reply: Reply) => Result,
+    options: CallOptions = NO_OPTIONS,
+  ): Promise<Result> {
     const binaryKey = binaryFromText(key);
     const here = this.#getLeased(binaryKey, options);
-    if (here !== undefined) return this.pace.pass(bytesOrNull(here));
-    return bytesOrNull(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
+    if (here !== undefined) return this.pace.pass(convert(here));
+    return convert(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
   }
 
   /** Linearizable read of value, version and remaining time-to-live. */

@@ -91,12 +91,16 @@ export function checkedTtl(given: number): number {
   return ttlMs === 0 ? NO_TTL : Math.max(1, Math.floor(ttlMs));
 }
 
+export function isStringValue(reply: Reply): reply is StringValue {
+  return typeof reply === "string" || reply instanceof PagedString;
+}
+
 export function textOrNull(reply: Reply): string | null {
-  return typeof reply === "string" || reply instanceof PagedString ? textFromBinary(reply) : null;
+  return isStringValue(reply) ? textFromBinary(reply) : null;
 }
 
 export function bytesOrNull(reply: Reply): Uint8Array | null {
-  return typeof reply === "string" || reply instanceof PagedString ? bytesFromBinary(reply) : null;
+  return isStringValue(reply) ? bytesFromBinary(reply) : null;
 }
 
 export function versionOrNull(reply: Reply): { version: number } | null {
@@ -111,7 +115,6 @@ export function asSum(reply: Reply): number | bigint {
   return reply as number | bigint;
 }
 
-/** Throws for a value that is no text. */
 /** A value as it lies in its shard. */
 export interface StoredValue {
   readonly bytes: Uint8Array;
@@ -120,16 +123,25 @@ export interface StoredValue {
   readonly ttlMs: number | null;
 }
 
-export function storedOrNull(reply: Reply): StoredValue | null {
+/** A value with its version and remaining time to live, in the form in which a shard returns it. */
+export interface FoundValue extends Omit<StoredValue, "bytes"> {
+  readonly stored: StringValue;
+}
+
+/** Reads the reply to `get-versioned`. Throws CREMA_WRONG_TYPE for a collection. */
+export function foundOrNull(reply: Reply): FoundValue | null {
   if (!Array.isArray(reply)) return null;
-  const [value, version, ttlMs] = reply as [StringValue | null, number, number];
-  if (value === null) throw faultError(FAULTS["wrong-type"]);
-  return { bytes: bytesFromBinary(value), version, ttlMs: ttlMs < 0 ? null : ttlMs };
+  const [stored, version, ttlMs] = reply as [StringValue | null, number, number];
+  if (stored === null) throw faultError(FAULTS["wrong-type"]);
+  return { stored, version, ttlMs: ttlMs < 0 ? null : ttlMs };
+}
+
+export function storedOrNull(reply: Reply): StoredValue | null {
+  const found = foundOrNull(reply);
+  return found && { bytes: bytesFromBinary(found.stored), version: found.version, ttlMs: found.ttlMs };
 }
 
 export function versionedOrNull(reply: Reply): Versioned | null {
-  if (!Array.isArray(reply)) return null;
-  const [value, version, ttlMs] = reply as [StringValue | null, number, number];
-  if (value === null) throw faultError(FAULTS["wrong-type"]);
-  return { value: textFromBinary(value), version, ttlMs: ttlMs < 0 ? null : ttlMs };
+  const found = foundOrNull(reply);
+  return found && { value: textFromBinary(found.stored), version: found.version, ttlMs: found.ttlMs };
 }

@@ -38,6 +38,7 @@ import { NearCaches } from "./near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./rate-limit.ts";
 import type { Operation, ResultsOf } from "./transaction-operations.ts";
 import { decodeText } from "./typed-watch.ts";
+import { decodePacked } from "./value-codec.ts";
 import type { StandardSchema } from "./value-schema.ts";
 
 /** What answers the calls. */
@@ -322,8 +323,7 @@ export abstract class CremaCache {
   #placeOf<Value>(key: string): Place<Value> {
     const { packed } = this.#source().cache;
     const encode = (value: Value): CacheValue => packed.encode(value);
-    const decode = (_key: string, bytes: Uint8Array): Value => packed.decode(bytes) as Value;
-    return { name: key, key, encode, decode };
+    return { name: key, key, encode, decode: (_key, stored) => decodePacked(packed, stored) as Value };
   }
 
   /** Removes every value that `getOrSet` stored with this tag. Returns their number. */

@@ -12,9 +12,10 @@ import {
   type PutOptions,
   readOptions,
 } from "../../requests/contracts/call-options.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
 import { bytesFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
-import { binaryOf, type CacheValue, type StoredValue } from "./cache-values.ts";
+import { binaryOf, type CacheValue, isStringValue, type StoredValue } from "./cache-values.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
@@ -164,15 +165,17 @@ export class Namespace<Value, Input = Value> {
         (await this.#near.read(nameArgument("a key", key), options)).value,
       );
     const at = this.keyOf(key);
-    const bytes = await this.#source().cache.getBytes(at, options);
-    return bytes === null ? null : this.#codec.decode(at, bytes);
+    return await this.#source().cache.getAs(at, (reply) => this.#valueOf(at, reply), options);
   }
 
   /** Reads linearizably. Returns null if the key does not exist. */
   async consistentGet(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
     const at = this.keyOf(key);
-    const bytes = await this.#source().cache.consistentGetBytes(at, options);
-    return bytes === null ? null : this.#codec.decode(at, bytes);
+    return await this.#source().cache.consistentGetAs(at, (reply) => this.#valueOf(at, reply), options);
+  }
+
+  #valueOf(key: string, reply: Reply): Value | null {
+    return isStringValue(reply) ? this.#codec.decodeStored(key, reply) : null;
   }
 
   /** Reads linearizably, with the version that `cas` compares. */
@@ -353,7 +356,7 @@ export class Namespace<Value, Input = Value> {
       key: this.keyOf(key),
       encode: this.#encode,
       validate: this.#hasSchema ? (value) => this.#codec.validate(value) : undefined,
-      decode: this.#decode,
+      decode: (at, stored) => this.#codec.decodeStored(at, stored),
       near: this.#near,
     };
   }

@@ -1,6 +1,12 @@
 /** How typed values are stored, and read again. */
 import { CremaError } from "../../foundation/base/errors.ts";
-import { bytesFromBinary } from "../../storage/shard-codec/binary-text.ts";
+import {
+  bytesFromBinary,
+  isAscii,
+  pooledBytesFromBinary,
+  textFromBinary,
+} from "../../storage/shard-codec/binary-text.ts";
+import type { StringValue } from "../../storage/store/value-table.ts";
 import type { Codec } from "./cache-api.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";
 import { checkSchema, isSameOutput, type StandardSchema, validated } from "./value-schema.ts";
@@ -88,9 +94,23 @@ export class ValueCodec<Value> {
 
   /** Throws CREMA_WRONG_TYPE for what was stored otherwise, or fails the schema. `key`: where it was found. */
   decode(key: string, bytes: Uint8Array): Value {
+    return this.#checked(key, bytes, decodeBytes);
+  }
+
+  /** Like {@link decode}, for a value as a shard returns it. The built-in codecs read ASCII text without converting it to bytes. */
+  decodeStored(key: string, stored: StringValue): Value {
+    const given = this.#given;
+    return this.#checked(
+      key,
+      stored,
+      given === null ? decodePacked : given === JSON_CODEC ? decodeJson : decodeCopy,
+    );
+  }
+
+  #checked<Input>(key: string, input: Input, decode: (codec: Codec<Value>, input: Input) => Value): Value {
     let Failure = CremaError;
     try {
-      const stored = this.#codec.decode(bytes);
+      const stored = decode(this.#codec, input);
       Failure = SchemaMismatch;
       return this.validate(stored);
     } catch (cause) {
@@ -107,6 +127,26 @@ export class ValueCodec<Value> {
     this.decode(key, new Uint8Array(bytes));
     return this.#codec.decode(bytes);
   }
+}
+
+/** Decodes a value as a shard returns it. `packed` must be the built-in codec of that name, which stores text as it is. */
+export function decodePacked<Value>(packed: Codec<Value>, stored: StringValue): Value {
+  if (typeof stored !== "string") return decodeCopy(packed, stored);
+  return isAscii(stored) ? (textFromBinary(stored) as Value) : packed.decode(pooledBytesFromBinary(stored));
+}
+
+function decodeJson<Value>(json: Codec<Value>, stored: StringValue): Value {
+  if (typeof stored !== "string") return decodeCopy(json, stored);
+  return isAscii(stored) ? JSON.parse(stored) : json.decode(pooledBytesFromBinary(stored));
+}
+
+/** A custom codec may keep its argument, so it gets bytes of its own. */
+function decodeCopy<Value>(codec: Codec<Value>, stored: StringValue): Value {
+  return codec.decode(bytesFromBinary(stored));
+}
+
+function decodeBytes<Value>(codec: Codec<Value>, bytes: Uint8Array): Value {
+  return codec.decode(bytes);
 }
 
 function reasonOf(cause: unknown): string {

@@ -32,6 +32,12 @@ export function bytesFromBinary(binary: StringValue): Uint8Array {
   return typeof binary === "string" ? new Uint8Array(Buffer.from(binary, "latin1")) : binary.toBytes();
 }
 
+/** As {@link bytesFromBinary}, for a reader that keeps no view of the result. Short results share a pooled buffer, which saves an allocation. */
+export function pooledBytesFromBinary(binary: string): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.from(binary, "latin1");
+  return new Uint8Array(buffer, byteOffset, length);
+}
+
 /** A copy of `bytes` as the value of a write, which is paged if it is long. */
 export function valueFromBytes(bytes: Uint8Array): StringValue {
   if (bytes.length <= VALUE_BYTES_MAX) return binaryFromBytes(bytes);
@@ -53,6 +59,6 @@ function textFromPaged(paged: PagedString): string {
  * Each other code unit takes two bytes or more. For a value of 64 bytes this native count is five times as
  * fast as a loop.
  */
-function isAscii(text: string): boolean {
+export function isAscii(text: string): boolean {
   return Buffer.byteLength(text) === text.length;
 }

@@ -4,7 +4,7 @@
  */
 
 import { type CallOptions, checkOptions, readOptions } from "../../../requests/contracts/call-options.ts";
-import { bytesFromBinary, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
+import { textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { CacheValue } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { type CodecChoice, ValueCodec } from "../value-codec.ts";
@@ -94,7 +94,7 @@ export class Collection<Value> {
   }
 
   decode(reply: Reply | undefined): Value {
-    return this.#codec.decode(this.key, bytesFromBinary(String(reply)));
+    return this.#codec.decodeStored(this.key, String(reply));
   }
 
   decodeOrNull(reply: Reply | undefined): Value | null {

@@ -3,7 +3,9 @@ import { MISSING } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { Consistency } from "../../../storage/shard/shard-api.ts";
-import { binaryFromBytes } from "../../../storage/shard-codec/binary-text.ts";
+import { valueFromBytes } from "../../../storage/shard-codec/binary-text.ts";
+import type { StringValue } from "../../../storage/store/value-table.ts";
+import { foundOrNull } from "../cache-values.ts";
 import { freezeDeeply } from "../near/frozen-values.ts";
 import type { NearCache } from "../near/near-cache.ts";
 import { SchemaMismatch } from "../value-codec.ts";
@@ -17,7 +19,7 @@ export interface Place<Value> {
   readonly name: string;
   /** The key in the cluster. */
   readonly key: string;
-  readonly decode: (key: string, bytes: Uint8Array) => Value;
+  readonly decode: (key: string, stored: StringValue) => Value;
   readonly encode: (value: Value) => string | Uint8Array;
   /** Set if there is a schema. Validates a loaded value that cannot be encoded, and so does not pass through `decode`. */
   readonly validate?: ((value: Value) => Value) | undefined;
@@ -26,13 +28,12 @@ export interface Place<Value> {
 }
 
 /** An encoded value, from which each caller decodes its own copy, or one that needs no copy, such as null or a frozen object. */
-export type Content<Value> = { readonly bytes: Uint8Array } | { readonly value: Value };
+export type Content<Value> = { readonly stored: StringValue } | { readonly value: Value };
 
 /** The value for one caller. Hits and loaded values both pass through here, so they have the same form. */
 export function valueFor<Value>(place: Place<Value>, content: Content<Value>): Value {
   if ("value" in content) return content.value;
-  // A custom codec may return a view of its argument.
-  const value = place.decode(place.key, new Uint8Array(content.bytes));
+  const value = place.decode(place.key, content.stored);
   if (place.near) freezeDeeply(value);
   return value;
 }
@@ -86,19 +87,20 @@ export async function look<Value>(
   readsGuard: boolean,
 ): Promise<LookupResult<Value>> {
   const keys = new ValueKeys(requests, place.key);
-  const stored = await requests.lookUp(keys.value, consistency);
-  const valueVersion = stored?.version ?? 0;
-  const decoded = stored && checked(place, stored);
+  const { value: at } = keys;
+  const entry = foundOrNull(await requests.read(at, { type: "get-versioned", key: at.key }, consistency));
+  const valueVersion = entry?.version ?? 0;
+  const decoded = entry && checked(place, entry);
   const found =
-    stored === null || decoded === null
+    entry === null || decoded === null
       ? null
-      : { bytes: stored.bytes, isStale: isStale(stored.ttlMs, terms) };
+      : { stored: entry.stored, isStale: isStale(entry.ttlMs, terms) };
   const acceptsMiss = found === null && terms.nullTtlMs > 0;
   if (found?.isStale === false || !(readsGuard || acceptsMiss))
     return { found, decoded, valueVersion, ...NO_GUARD };
   const guard = await requests.inspect(keys.guard, consistency);
   if (guard === null) return { found, valueVersion, ...NO_GUARD };
-  const isMiss = binaryFromBytes(guard.bytes) === MISSING;
+  const isMiss = guard.stored === MISSING;
   return {
     found: isMiss && acceptsMiss ? { value: null as Value, isStale: false } : found,
     valueVersion,
@@ -119,7 +121,7 @@ export async function lookUpNear<Value>(
   if (kept === null || kept.value === null) return null;
   const { value, encoded, expiresMs } = kept;
   const found = {
-    ...(encoded === null ? { value } : { bytes: encoded }),
+    ...(encoded === null ? { value } : { stored: valueFromBytes(encoded) }),
     isStale: isStale(expiresMs - clock.nowMs(), terms),
   };
   return { found, valueVersion: 0, ...NO_GUARD };

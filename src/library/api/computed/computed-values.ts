@@ -37,26 +37,28 @@ export class ComputedValues {
   }
 
   /** The value at `place`, computed by `load` if there is none. */
-  async getOrSet<Value>(
-    place: Place<Value>,
-    load: Load<Value>,
-    options: GetOrSetOptions = {},
-  ): Promise<Value> {
+  getOrSet<Value>(place: Place<Value>, load: Load<Value>, options: GetOrSetOptions = {}): Promise<Value> {
     const { name } = place;
-    const loadOne: LoadMany<Value> = async (_, { signal, setTtl, addTags, staleOf }) => [
+    const loadOne: LoadMany<Value> = async (_, context) => [
       await load({
-        signal,
+        get signal() {
+          return context.signal;
+        },
         // The value is decoded on demand, so one in an old format can still be refreshed.
         get stale() {
-          return staleOf(name);
+          return context.staleOf(name);
         },
-        setTtl: (ttlMs) => setTtl(name, ttlMs),
-        addTags: (tags) => addTags(name, tags),
+        setTtl: (ttlMs) => context.setTtl(name, ttlMs),
+        addTags: (tags) => context.addTags(name, tags),
       }),
     ];
     const what = `'${place.key}'`;
-    const call = this.#begin([place], loadOne, options, what);
-    return call.bounded(this.#valueAt(call, place), what);
+    try {
+      const call = this.#begin([place], loadOne, options, what);
+      return call.bounded(this.#valueAt(call, place), what);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /** The values of `names` in their order, null where there is none. `load` is called with the names that have no value. */

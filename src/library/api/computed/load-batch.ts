@@ -5,6 +5,7 @@
 
 import { nameOrNull } from "../../../foundation/base/arguments.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { Abandonment } from "./abandonment.ts";
 import { checkTags, type LoadMany, type LoadManyContext } from "./computed-options.ts";
 import { LoadScope } from "./load-scope.ts";
 import { checkChosenTtl } from "./load-wait.ts";
@@ -27,7 +28,7 @@ export interface KeyToLoad {
   readonly name: string;
   /** The key in the cluster. */
   readonly key: string;
-  readonly signal: AbortSignal;
+  readonly abandonment: Abandonment;
   /** No caller waits for the result. */
   readonly isRefresh: boolean;
   /** Decodes the value that the load refreshes, or returns undefined. */
@@ -69,11 +70,11 @@ export class LoadBatch<Value> {
     if (this.#undecided.delete(name) && this.#undecided.size === 0) this.#flush();
   }
 
-  /** Queues a key for the loader. Rejects with the loader's error, or with the reason of `order.signal`. */
+  /** Queues a key for the loader. Rejects with the loader's error, or with the reason of `order.abandonment`. */
   load(order: KeyToLoad): Promise<Loaded<Value>> {
     return new Promise((resolve, reject) => {
-      order.signal.throwIfAborted();
-      order.signal.addEventListener("abort", () => reject(order.signal.reason), { once: true });
+      order.abandonment.throwIfAbandoned();
+      order.abandonment.onAbandon(reject);
       this.#queued.push({ ...order, resolve, reject });
       if (this.#undecided.size > 0) this.skip(order.name);
       else if (this.#size === 1) this.#flush();
@@ -83,7 +84,7 @@ export class LoadBatch<Value> {
 
   #flush(): void {
     if (this.#queued.length === 0) return;
-    const orders = this.#queued.filter(({ signal }) => !signal.aborted);
+    const orders = this.#queued.filter(({ abandonment }) => abandonment.ended === null);
     this.#queued = [];
     if (orders.length > 0) void this.#run(orders);
   }
@@ -92,15 +93,15 @@ export class LoadBatch<Value> {
     const parent = orders.every(({ isRefresh }) => isRefresh) ? undefined : this.#parent;
     const keys = orders.map(({ key }) => key);
     const scope = new LoadScope(this.#cache, keys, parent);
-    const signal = allAborted(orders.map((order) => order.signal));
-    signal.addEventListener("abort", () => scope.close(), { once: true });
+    const abandonment = Abandonment.ofAll(orders.map((order) => order.abandonment));
+    abandonment.onAbandon(() => scope.close());
     const begunMs = this.#clock.nowMs();
     const results = new Map<string, Loaded<Value>>(
       orders.map(({ name }) => [name, { value: null as Value, ttlMs: undefined, tags: [], begunMs }]),
     );
     try {
       const names = [...results.keys()];
-      const values = await scope.run(() => this.#load([...names], contextOf(orders, results, signal)));
+      const values = await scope.run(() => this.#load([...names], contextOf(orders, results, abandonment)));
       for (const [at, value] of inOrder<Value>(names, values).entries()) {
         const order = orders[at] as Queued<Value>;
         order.resolve({ ...(results.get(order.name) as Loaded<Value>), value });
@@ -116,7 +117,7 @@ export class LoadBatch<Value> {
 function contextOf<Value>(
   orders: readonly KeyToLoad[],
   results: ReadonlyMap<string | null, Loaded<Value>>,
-  signal: AbortSignal,
+  abandonment: Abandonment,
 ): LoadManyContext {
   const resultOf = (name: unknown): Loaded<Value> => {
     const result = results.get(nameOrNull(name));
@@ -125,7 +126,9 @@ function contextOf<Value>(
   };
   const staleValues = new Map<string | null, () => unknown>(orders.map(({ name, stale }) => [name, stale]));
   return {
-    signal,
+    get signal() {
+      return abandonment.signal;
+    },
     staleOf: (name) => staleValues.get(nameOrNull(name))?.(),
     setTtl(name, ttlMs) {
       checkChosenTtl(ttlMs);
@@ -149,14 +152,4 @@ function inOrder<Value>(names: readonly string[], values: unknown): readonly Val
   if (names.some((name) => !given.has(name)))
     for (const [key, value] of given) if (typeof key !== "string") converted.set(nameOrNull(key), value);
   return names.map((name) => given.get(name) ?? converted.get(name) ?? (null as Value));
-}
-
-/** Aborts when the last of `signals` does. */
-function allAborted(signals: readonly AbortSignal[]): AbortSignal {
-  if (signals.length === 1) return signals[0] as AbortSignal;
-  const all = new AbortController();
-  let left = signals.length;
-  for (const signal of signals)
-    signal.addEventListener("abort", () => --left === 0 && all.abort(signal.reason), { once: true });
-  return all.signal;
 }

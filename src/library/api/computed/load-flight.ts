@@ -5,9 +5,9 @@
 
 import { backoffMs } from "../../../foundation/base/backoff.ts";
 import { sleep } from "../../../foundation/ports/clock.ts";
-import { bytesFromBinary } from "../../../storage/shard-codec/binary-text.ts";
-import { binaryOf } from "../cache-values.ts";
+import { stringValueOf } from "../cache-values.ts";
 import { LoadLease } from "../legacy/load-lease.ts";
+import { Abandonment } from "./abandonment.ts";
 import type { ComputedCall } from "./computed-call.ts";
 import { type Content, type LookupResult, look, type Place, valueFor } from "./computed-lookup.ts";
 import type { Loaded } from "./load-batch.ts";
@@ -37,7 +37,7 @@ export class LoadFlight<Value> {
   readonly #place: Place<Value>;
   readonly #tick: () => number;
   readonly #isRefresh: boolean;
-  readonly #abandon = new AbortController();
+  readonly #abandonment = new Abandonment();
   readonly #outcome: Outcome<Value> = { result: null, failure: null };
   readonly #ended: Promise<Outcome<Value>>;
   #waiting = 0;
@@ -59,14 +59,14 @@ export class LoadFlight<Value> {
     this.#place = place;
     this.#tick = tick;
     this.#isRefresh = first !== null && first.found !== null;
-    this.#abandon.signal.addEventListener("abort", onClosed, { once: true });
+    this.#abandonment.onAbandon(onClosed);
     this.#ended = this.#run(first, onClosed);
   }
 
   /** Waits on behalf of `call`. The flight is abandoned when the last call has stopped waiting. Never rejects. */
   async join(call: ComputedCall<Value>): Promise<Outcome<Value>> {
     const leave = (reason: unknown): void => {
-      if (--this.#waiting === 0) this.#abandon.abort(reason);
+      if (--this.#waiting === 0) this.#abandonment.abandon(reason);
     };
     this.#waiting++;
     call.onEnd.add(leave);
@@ -95,7 +95,7 @@ export class LoadFlight<Value> {
   async #obtain(first: LookupResult<Value>): Promise<void> {
     const { requests, batch } = this.owner;
     const keys = new ValueKeys(requests, this.#place.key);
-    const lease = new LoadLease(requests, keys.value.key);
+    const lease = LoadLease.of(requests, keys.value.key);
     let seen = first;
     let isLeased = false;
     for (let polls = 0; ; ) {
@@ -107,9 +107,9 @@ export class LoadFlight<Value> {
       } else {
         batch.skip(this.#place.name);
         await sleep(requests.source.clock, backoffMs(POLL_BACKOFF, polls++));
-        isLeased &&= await lease.isTaken();
+        isLeased &&= (await lease?.isTaken()) === true;
       }
-      this.#abandon.signal.throwIfAborted();
+      this.#abandonment.throwIfAbandoned();
       const validAt = this.#tick();
       seen = await look(this.owner, this.#place, "linearizable", true);
       if (seen.found?.isStale === false) {
@@ -120,11 +120,15 @@ export class LoadFlight<Value> {
   }
 
   /** Loads and stores the value while holding `guard`. Returns false, without loading, if another program holds the lease. */
-  async #loadUnder(guard: LoadGuard, lease: LoadLease): Promise<boolean> {
+  async #loadUnder(guard: LoadGuard, lease: LoadLease | null): Promise<boolean> {
     this.guardVersion = guard.version;
-    const leasing = lease.take(guard);
+    const { tags } = this.owner.terms;
+    const leasing = lease?.take(guard) ?? true;
     try {
-      const [mayLoad] = await Promise.all([leasing, guard.tags.register(this.owner.terms.tags)]);
+      const [mayLoad] =
+        lease === null && tags.length === 0
+          ? [true]
+          : await Promise.all([leasing, guard.tags.register(tags)]);
       if (mayLoad) await this.#store(guard, await this.#load());
       await guard.release();
       return mayLoad;
@@ -149,7 +153,7 @@ export class LoadFlight<Value> {
   #resultOf({ value, ttlMs }: Loaded<Value>): Result<Value> {
     if (value === null || value === undefined) return { content: { value } };
     try {
-      return { content: { bytes: bytesFromBinary(binaryOf(this.#place.encode(value))) } };
+      return { content: { stored: stringValueOf(this.#place.encode(value)) } };
     } catch (error) {
       // A loader may call `setTtl(0)` precisely because its result cannot be stored.
       if (ttlMs !== 0) throw error;
@@ -162,13 +166,13 @@ export class LoadFlight<Value> {
     const { batch, requests, terms } = this.owner;
     const { name, key } = this.#place;
     const timer = requests.source.clock.setTimer(terms.loadTimeoutMs, () =>
-      this.#abandon.abort(loadTimedOut(key, terms.loadTimeoutMs)),
+      this.#abandonment.abandon(loadTimedOut(key, terms.loadTimeoutMs)),
     );
     try {
       return await batch.load({
         name,
         key,
-        signal: this.#abandon.signal,
+        abandonment: this.#abandonment,
         isRefresh: this.#isRefresh,
         stale: () => (this.#stale === null ? undefined : valueFor(this.#place, this.#stale)),
       });
@@ -183,7 +187,7 @@ export class LoadFlight<Value> {
   /** Stores the result. If that succeeds, the result was still valid, so calls that began during the load may use it too. */
   async #store(guard: LoadGuard, loaded: Loaded<Result<Value>>): Promise<void> {
     const validAt = this.#tick();
-    if (!(await guard.tags.registerLate(loaded.tags, loaded.begunMs))) return;
+    if (loaded.tags.length > 0 && !(await guard.tags.registerLate(loaded.tags, loaded.begunMs))) return;
     if (await this.#commit(guard, loaded)) this.#outcome.result = { ...loaded.value, validAt };
   }
 
@@ -197,6 +201,6 @@ export class LoadFlight<Value> {
     if ("value" in content) return nullTtlMs === 0 ? guard.storeNothing() : guard.storeMiss(nullTtlMs);
     const ttlMs = chosenMs ?? terms.ttlMs;
     const share = 1 - (jitter * requests.source.router.randomU32()) / 2 ** 32;
-    return guard.storeValue(content.bytes, ttlMs && Math.max(1, ttlMs * share) + staleMs);
+    return guard.storeValue(content.stored, ttlMs && Math.max(1, ttlMs * share) + staleMs);
   }
 }

@@ -9,7 +9,8 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
 import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
-import { type CacheValue, putCommand } from "../cache-values.ts";
+import type { StringValue } from "../../../storage/store/value-table.ts";
+import { putCommand } from "../cache-values.ts";
 import { MarkComparingTags } from "../legacy/mark-comparing-tags.ts";
 import { type LoadRequests, type Located, stepAt, versionAt } from "./load-requests.ts";
 import { LoadTags } from "./tags.ts";
@@ -85,9 +86,9 @@ export class LoadGuard {
   }
 
   /** Stores `value`, by default with the TTL of the node or client. All `store…` methods return false if the guard was lost. */
-  storeValue(value: CacheValue, ttlMs: number | undefined): Promise<boolean> {
+  storeValue(value: StringValue, ttlMs: number | undefined): Promise<boolean> {
     const { value: at } = this.#keys;
-    const put = putCommand(at.key, value, {}, ttlMs ?? this.#requests.source.cache.defaultTtlMs);
+    const put = { ...putCommand(at.key, "", {}, ttlMs ?? this.#requests.source.cache.defaultTtlMs), value };
     return this.#commit([stepAt(at, put), this.#deletion(this.#keys.guard), ...this.tags.stepsFor(false)]);
   }
 
@@ -106,6 +107,7 @@ export class LoadGuard {
   /** Releases the guard, so that other programs can load. Keys that cannot be removed now expire. Idempotent. */
   async release(): Promise<void> {
     this.#timer?.cancel();
+    if (this.#held.length === 0) return;
     const removals = this.#held.splice(0).map((held) =>
       this.#requests.write(held, {
         type: "delete-if-version",

@@ -14,7 +14,7 @@ import type {
 } from "../../../storage/shard/shard-api.ts";
 import { readUnordered } from "../../../storage/shard/shard-api.ts";
 import { uncounted } from "../../../storage/shard/without-counting.ts";
-import { type StoredValue, storedOrNull } from "../cache-values.ts";
+import { type FoundValue, foundOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { writeSequentially } from "../legacy/sequential-writes.ts";
 
@@ -79,15 +79,14 @@ export class LoadRequests {
     );
   }
 
-  async lookUp(at: Located, consistency?: Consistency): Promise<StoredValue | null> {
-    const reply = await this.read(at, { type: "get-versioned", key: at.key }, consistency);
-    return storedOrNull(reply);
+  async lookUp(at: Located): Promise<FoundValue | null> {
+    return foundOrNull(await this.read(at, { type: "get-versioned", key: at.key }));
   }
 
   /** As {@link lookUp}, for an internal key. The read does not count as a cache hit or miss. */
-  async inspect(at: Located, consistency?: Consistency): Promise<StoredValue | null> {
+  async inspect(at: Located, consistency?: Consistency): Promise<FoundValue | null> {
     const query = uncounted(this.source.router, { type: "get-versioned", key: at.key });
-    return storedOrNull(await this.read(at, query, consistency, true));
+    return foundOrNull(await this.read(at, query, consistency, true));
   }
 
   /** Writes an internal key, such as a lease. */
@@ -114,7 +113,7 @@ export class LoadRequests {
   }
 
   /** As {@link transact}, but also in a cluster without transactions. */
-  async writeIf(
+  writeIf(
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[],
   ): Promise<readonly Reply[] | null> {
@@ -122,14 +121,35 @@ export class LoadRequests {
     return writeSequentially(this, steps, conditions);
   }
 
-  async #send(start: (sink: ReplySink) => void, isAuxiliary: boolean): Promise<Reply> {
-    if (this.#outstanding < OUTSTANDING_MAX) this.#outstanding++;
-    else await new Promise<void>((resolve) => this.#queued.push(resolve));
-    try {
-      return await promisedReply(isAuxiliary ? (sink) => start(Object.assign(sink, { isAuxiliary })) : start);
-    } finally {
-      this.#sendNext();
-    }
+  #send(start: (sink: ReplySink) => void, isAuxiliary: boolean): Promise<Reply> {
+    if (this.#outstanding === OUTSTANDING_MAX)
+      return new Promise<void>((resolve) => this.#queued.push(resolve)).then(() =>
+        this.#start(start, isAuxiliary),
+      );
+    this.#outstanding++;
+    return this.#start(start, isAuxiliary);
+  }
+
+  /** Starts a request that already counts as outstanding. */
+  #start(start: (sink: ReplySink) => void, isAuxiliary: boolean): Promise<Reply> {
+    return promisedReply((caller) => {
+      try {
+        start({
+          isAuxiliary,
+          reply: (reply) => {
+            this.#sendNext();
+            caller.reply(reply);
+          },
+          fail: (error) => {
+            this.#sendNext();
+            caller.fail(error);
+          },
+        });
+      } catch (error) {
+        this.#sendNext();
+        throw error;
+      }
+    });
   }
 
   #sendNext(): void {

@@ -1,10 +1,10 @@
 /** Conditional writes at cluster version 1, which has no transactions. They are not atomic. */
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
-import type { StoredValue } from "../cache-values.ts";
+import type { FoundValue } from "../cache-values.ts";
 
 interface Requests {
-  lookUp(key: TransactionCondition): Promise<StoredValue | null>;
+  lookUp(key: TransactionCondition): Promise<FoundValue | null>;
   write(at: TransactionStep, command: NonNullable<TransactionStep["command"]>): Promise<Reply>;
 }
 

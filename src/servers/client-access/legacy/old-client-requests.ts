@@ -43,6 +43,7 @@ import {
 import { ANY_SHARD_COUNT } from "../../../storage/shard/sessions/session.ts";
 import { isRouted } from "../../../storage/shard/split/split-routing.ts";
 import { decodeSessionOp, encodeSessionOp } from "../../../storage/shard-codec/log-op-codec.ts";
+import { OldClientLoads } from "./old-client-loads.ts";
 import { type Outcome, RelayedWrites } from "./relayed-writes.ts";
 
 const LEADER_POLL_MS = 5;
@@ -96,6 +97,7 @@ export class OldClientRequests implements RequestTarget {
   connections = 0;
   readonly #node: RelayingNode;
   readonly #writes: RelayedWrites;
+  readonly #loads: OldClientLoads;
   readonly #order = new RelayOrder();
   readonly #recentLeaders = new Map<GroupId, readonly NodeId[]>();
   #doublingSeenMs = Number.NEGATIVE_INFINITY;
@@ -104,6 +106,7 @@ export class OldClientRequests implements RequestTarget {
   constructor(node: RelayingNode, calls: Rpc) {
     this.#node = node;
     this.#writes = new RelayedWrites(node.clock, node.tasks, calls);
+    this.#loads = new OldClientLoads(node.router);
     node.tasks.add(() => {
       this.#noteLayout();
       return node.control.map?.split?.isDoubling === true ? SOON : IDLE;
@@ -130,8 +133,19 @@ export class OldClientRequests implements RequestTarget {
   }
 
   propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
-    const { shards } = this.#node;
     const sent = decodeSessionOp(new ByteReader(command));
+    const lease = this.#loads.leaseOperation(sent.command);
+    if (lease === null) {
+      this.#propose(shard, command, sent, sink);
+      return;
+    }
+    // The frame that holds `command` is reused after this call.
+    const kept = new Uint8Array(command);
+    void this.#loads.run(lease, sink, (own) => this.#propose(shard, kept, sent, own));
+  }
+
+  #propose(shard: ShardId, command: Uint8Array, sent: SessionOp, sink: AttemptSink): void {
+    const { shards } = this.#node;
     const isWhole = concernsShard(sent.command, null);
     if (isWhole && this.mayBeOutdated) {
       sink.answered(SPLITTING, 0);

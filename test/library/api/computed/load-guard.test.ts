@@ -34,8 +34,7 @@ test("a key is not renewed again while its last renewal is unanswered", async ()
   const transact = vi.spyOn(node.cache.requests, "transact").mockImplementation(() => {});
   await cluster.run(GUARD_MS - 500);
   const delayed = [...transact.mock.calls];
-  // Each load holds its guard and its lease.
-  expect(delayed.length).toBe(2 * NAMES.length);
+  expect(delayed.length).toBe(NAMES.length);
   transact.mockRestore();
   for (const args of delayed) node.cache.requests.transact(...args);
   await cluster.run(2 * GUARD_MS);

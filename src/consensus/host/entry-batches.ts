@@ -1,6 +1,6 @@
 /**
  * Gathers the commands of a turn into log entries: as few as possible, except that one entry holds little of what writes large values anew,
- * for an entry is applied in one go.
+ * for an entry is applied in one go. An entry also has to fit into a frame, however much was held while no leader was ready.
  */
 
 import { assert } from "../../foundation/base/assert.ts";
@@ -9,6 +9,8 @@ import { BatchBuilder } from "./batch-builder.ts";
 
 /** Of values that the commands of one entry write anew, beside what they carry: a few milliseconds. One command may have more. */
 const REWRITTEN_PER_ENTRY_MAX = 4 * 1024 * 1024;
+/** The bytes of commands in one entry. One command may have more. */
+const ENTRY_BYTES_MAX = 8 * 1024 * 1024;
 
 export class EntryBatches {
   readonly #bytes: ByteSlab;
@@ -31,12 +33,14 @@ export class EntryBatches {
 
   /** `rewrittenBytes`: of the large value that it writes anew. */
   append(command: Uint8Array, rewrittenBytes: number): void {
+    this.#makeRoom(command.length);
     if (rewrittenBytes > 0) this.#chooseEntry(rewrittenBytes);
     this.#open.append(command);
   }
 
   /** As {@link append} for each of the commands that end at `ends`. `rewrittenBytes` is empty if none rewrites anything. */
   appendMany(commands: Uint8Array, ends: readonly number[], rewrittenBytes: readonly number[]): void {
+    this.#makeRoom(commands.length);
     let first = 0;
     let start = 0;
     for (let at = 0; at < rewrittenBytes.length; at++) {
@@ -79,13 +83,20 @@ export class EntryBatches {
   }
 
   #chooseEntry(rewrittenBytes: number): void {
-    if (this.#rewrittenBytes > 0 && this.#rewrittenBytes + rewrittenBytes > REWRITTEN_PER_ENTRY_MAX) {
-      this.#full.push(this.#open);
-      this.#fullBytes += this.#open.bytes;
-      this.#open = new BatchBuilder(this.#bytes);
-      this.#rewrittenBytes = 0;
-    }
+    if (this.#rewrittenBytes > 0 && this.#rewrittenBytes + rewrittenBytes > REWRITTEN_PER_ENTRY_MAX)
+      this.#openNext();
     this.#rewrittenBytes += rewrittenBytes;
+  }
+
+  #makeRoom(bytes: number): void {
+    if (this.#open.count > 0 && this.#open.bytes + bytes > ENTRY_BYTES_MAX) this.#openNext();
+  }
+
+  #openNext(): void {
+    this.#full.push(this.#open);
+    this.#fullBytes += this.#open.bytes;
+    this.#open = new BatchBuilder(this.#bytes);
+    this.#rewrittenBytes = 0;
   }
 
   #forgetFull(): void {

@@ -31,3 +31,11 @@ test("commands form the same entries whether they are appended singly or in batc
     }),
   );
 });
+
+test("commands that were held during a transfer of leadership form entries that each fit into a frame", () => {
+  const batches = new EntryBatches(new ByteSlab());
+  const mebibytes = [...Array(20).fill(1), 12, 1];
+  for (const size of mebibytes) batches.append(new Uint8Array(size * 2 ** 20), 0);
+  expect(batches.heldBytes).toBe(33 * 2 ** 20);
+  expect(batches.take(1, null, mebibytes.length).counts).toEqual([8, 8, 4, 1, 1]);
+});

@@ -38,6 +38,8 @@ import type { MessageRoute } from "../api/message-api.ts";
 import type { SubscriptionReader } from "../api/subscription.ts";
 
 const PUBLICATIONS_MAX = 100_000;
+/** Further messages wait here, because the member holds those that it cannot publish yet. */
+const UNANSWERED_MAX = 1_024;
 
 export interface RemoteMessagesDeps {
   readonly clock: Clock;
@@ -57,6 +59,8 @@ interface Publication {
 
 export class RemoteMessages implements MessageRoute {
   readonly since = SINCE.clientMessages;
+  /** A socket can deliver more in one turn than the subscriptions get, which would end even those of a program that reads at once. */
+  readonly pacedMax = 1_024;
   readonly #liveness: Liveness;
   readonly #deps: RemoteMessagesDeps;
   readonly #listeners = new Listeners();
@@ -122,6 +126,7 @@ export class RemoteMessages implements MessageRoute {
     if (this.#unsent.size === 0 || this.#refusal !== null) return;
     this.#channel ??= this.#chooseChannel();
     for (const id of this.#unsent) {
+      if (this.#publications.size - this.#unsent.size >= UNANSWERED_MAX) break;
       if (this.#channel === null || !this.#send(this.#channel, id)) break;
       this.#unsent.delete(id);
     }
@@ -202,6 +207,7 @@ export class RemoteMessages implements MessageRoute {
   #succeed(id: number, subscribers: number): void {
     this.#publications.take(id)?.resolve(subscribers);
     this.#subscriptions.get(id)?.reader.begin(this.#liveness);
+    if (this.#publications.size - this.#unsent.size <= UNANSWERED_MAX / 2) this.flush();
   }
 
   #fail(id: number, error: CremaError): void {

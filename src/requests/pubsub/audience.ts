@@ -11,6 +11,9 @@ import { OP_CONFIRM, OP_LOG_MESSAGE, OP_LOG_RESPONSE, writeMessage } from "./mes
 import { MessageQueue, messageBytes } from "./message-queue.ts";
 import { TopicTable } from "./topic-table.ts";
 
+/** A receipt is requested after `perReceipt` direct messages, and paced publishers wait while `unconfirmedMax` have none. */
+const PACE = Object.freeze({ perReceipt: 256, unconfirmedMax: 1_024 });
+
 export class Audience implements BacklogReader {
   readonly line: MessageQueue;
   /** The number of its subscribers for each topic. */
@@ -19,12 +22,25 @@ export class Audience implements BacklogReader {
   /** The number of direct messages that were sent to the node. `confirmed` counts those that no longer need a receipt. */
   sent = 0;
   confirmed = 0;
+  /** The publishers that wait until the node is no longer far behind. */
+  readonly paced: (() => void)[] = [];
   readonly #counters: { sent: number };
+  /** The value of `sent` when the last receipt was requested. */
+  #requested = 0;
 
   constructor(channel: Channel, clock: Clock, counters: { sent: number }) {
     this.line = new MessageQueue(channel);
     this.receipts = new Receipts(clock);
     this.#counters = counters;
+  }
+
+  get isReceiptDue(): boolean {
+    return this.sent - this.#requested >= PACE.perReceipt;
+  }
+
+  /** Whether publishers should wait. A requested receipt always ends that. */
+  get isFarBehind(): boolean {
+    return this.#requested - this.confirmed >= PACE.unconfirmedMax;
   }
 
   receivers({ kind, channel }: Omit<Message, "text">): number {
@@ -59,6 +75,7 @@ export class Audience implements BacklogReader {
   /** Calls `done` when the node has delivered all direct messages so far, and the messages of `shard` up to `index`. */
   confirm(shard: ShardId, index: number, done: () => void): void {
     const { sent } = this;
+    this.#requested = sent;
     const request = (id: number): void =>
       this.line.addControl((writer) => {
         writer.u8(OP_CONFIRM);
@@ -67,6 +84,7 @@ export class Audience implements BacklogReader {
     this.receipts.expect(request, () => {
       this.confirmed = Math.max(this.confirmed, sent);
       done();
+      if (!this.isFarBehind) for (const caughtUp of this.paced.splice(0)) caughtUp();
     });
   }
 }

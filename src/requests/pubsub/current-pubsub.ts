@@ -33,6 +33,10 @@ export class CurrentPubSub implements PubSubApi {
     this.current.whenFlushed(done);
   }
 
+  awaitsOthers(caughtUp: () => void): boolean {
+    return this.current.awaitsOthers(caughtUp);
+  }
+
   receivers(kind: ChannelKind, channel: string): number {
     return this.current.receivers(kind, channel);
   }

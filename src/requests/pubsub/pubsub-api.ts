@@ -22,6 +22,8 @@ export interface PubSubApi {
   readonly isFlushed: boolean;
   /** Calls `done` once all responsive nodes have received what was passed to {@link publish}; perhaps at once. */
   whenFlushed(done: () => void): void;
+  /** Returns whether a responsive node is far behind what was passed to {@link publish}. If so, calls `caughtUp` later. */
+  awaitsOthers(caughtUp: () => void): boolean;
   /** What {@link publish} would return for a message to `channel`. */
   receivers(kind: ChannelKind, channel: string): number;
   listen(topic: Topic, listener: Listener): void;

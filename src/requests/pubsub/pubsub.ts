@@ -84,6 +84,10 @@ export class PubSub implements PubSubApi {
     else this.logged.whenFlushed(done);
   }
 
+  awaitsOthers(caughtUp: () => void): boolean {
+    return this.logged?.awaitsOthers(caughtUp) ?? false;
+  }
+
   receivers(kind: ChannelKind, channel: string): number {
     let count = this.#listeners.receivers(kind, channel);
     for (const audience of this.#audiences.values()) count += audience.receivers({ kind, channel });

@@ -20,11 +20,14 @@ import {
   readTopic,
   topicBytes,
 } from "../../requests/pubsub/message-frames.ts";
-import { MessageQueue } from "../../requests/pubsub/message-queue.ts";
+import { MessageQueue, messageBytes } from "../../requests/pubsub/message-queue.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
 import type { Topic } from "../../requests/pubsub/topic-table.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import { denialText, needsChannel } from "./request-rights.ts";
+
+/** Beyond this, messages are published without waiting. Small ones get that far only from clients of releases before 0.8.0. */
+const HELD_BYTES_MAX = 1024 * 1024;
 
 interface Subscription extends Listener {
   readonly topics: readonly Topic[];
@@ -46,6 +49,11 @@ export class ClientMessages {
     writer.varint(this.#messages.liveness.remainingMs);
     this.#channel.endFrame();
   };
+  /** The messages that wait to be published, by the ids of their calls, oldest first. */
+  readonly #held = new Map<number, Message>();
+  #heldBytes = 0;
+  /** Whether another node has to catch up before the next message is published. */
+  #isPaced = false;
   #topicBytes = 0;
 
   constructor(messages: PubSubApi, channel: Channel) {
@@ -59,7 +67,9 @@ export class ClientMessages {
     const reader = new ByteReader(body);
     const operation = reader.u8();
     const id = reader.varint();
-    if (operation === OP_PUBLISH) this.#publish(id, readMessage(reader));
+    // A subscription must neither get an earlier message, nor miss one that was published before its end.
+    if (operation !== OP_PUBLISH) this.#publishHeld(true);
+    if (operation === OP_PUBLISH && !this.#held.has(id)) this.#publish(id, readMessage(reader));
     else if (operation === OP_UNSUBSCRIBE) this.#unsubscribe(id);
     else if (operation === OP_SUBSCRIBE && !this.#subscriptions.has(id))
       this.#subscribe(id, this.#readTopics(reader));
@@ -71,13 +81,39 @@ export class ClientMessages {
   }
 
   close(): void {
+    this.#unsubscribeAll();
+    this.#publishHeld(true);
+  }
+
+  #unsubscribeAll(): void {
     for (const id of this.#subscriptions.keys()) this.#unsubscribe(id);
   }
 
   #publish(id: number, message: Message): void {
     if (message.text.length > VALUE_BYTES_MAX) throw new WireError("message too large", 0);
     const denial = this.#denialOf("publish", { kind: message.kind, name: message.channel });
-    this.#respond(id, denial ?? this.#messages.publish(message));
+    if (denial !== null) {
+      this.#respond(id, denial);
+      return;
+    }
+    this.#held.set(id, message);
+    this.#heldBytes += messageBytes(message);
+    this.#publishHeld(this.#heldBytes > HELD_BYTES_MAX);
+  }
+
+  /** Publishes the held messages in order, at the pace of the other nodes, which may have far more to do for each. A forced call does not wait. */
+  #publishHeld(isForced: boolean): void {
+    for (const [id, message] of this.#held) {
+      if (this.#isPaced && !isForced) return;
+      this.#held.delete(id);
+      this.#heldBytes -= messageBytes(message);
+      this.#respond(id, this.#messages.publish(message));
+      if (this.#isPaced) continue;
+      this.#isPaced = this.#messages.awaitsOthers(() => {
+        this.#isPaced = false;
+        this.#publishHeld(false);
+      });
+    }
   }
 
   #readTopics(reader: ByteReader): readonly Topic[] {
@@ -122,7 +158,7 @@ export class ClientMessages {
       retryable: true,
     });
     for (const id of this.#subscriptions.keys()) this.#respond(id, error);
-    this.close();
+    this.#unsubscribeAll();
   }
 
   #denialOf(command: string, { kind, name }: Topic): CremaError | null {

@@ -1,5 +1,9 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { SubscriptionReader, UNREAD_MESSAGES_MAX } from "../../../src/library/api/subscription.ts";
+import { Receipts } from "../../../src/requests/pubsub/logged/receipts.ts";
+import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
+import { WatchPace } from "../../../src/streams/changes/watch-pace.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
@@ -39,4 +43,42 @@ it("a client sends no messages to members of cluster version 3", async () => {
   cluster.start(1, [], { shards: 1 }, { store: new VolatileLogStore(), speaks: { min: 1, max: 3 } });
   const { messageApi } = await connected(cluster, 9);
   await expect(messageApi.publish("news", "m")).rejects.toThrow("crema upgrade");
+});
+
+it("a burst of a client is published at the pace of the other members, and arrives whole and in order", async () => {
+  const cluster = new VirtualCluster(7);
+  for (const machine of [1, 2, 3]) cluster.start(machine, machine === 1 ? [] : [1], { shards: 1 });
+  expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
+  const { messageApi } = await connected(cluster, 9);
+  const heard = cluster.members.map(() => []);
+  for (const [at, { node }] of cluster.members.entries())
+    node.messages.listen({ kind: "channel", name: "news" }, { hear: ({ text }) => heard[at].push(text) });
+  await cluster.run(1_000);
+  const received = vi.spyOn(Receipts.prototype, "received").mockImplementation(() => {});
+  onTestFinished(() => received.mockRestore());
+  const texts = Array.from({ length: 3_000 }, (_, at) => String(at));
+  const published = Promise.all(texts.map((text) => messageApi.publish("news", text)));
+  await cluster.run(300);
+  expect(heard.map(({ length }) => length)).toEqual([1_024, 1_024, 1_024]);
+  // A member that sends no receipts does not hold the publisher for good.
+  await cluster.settle(published);
+  await cluster.run(100);
+  expect(heard).toEqual([texts, texts, texts]);
+});
+
+it("a subscriber that reads at once keeps up with any burst that its socket delivers in one turn", async () => {
+  const pace = new WatchPace(new VirtualClock());
+  const reader = new SubscriptionReader(pace, 1_024, undefined, () => {});
+  let read = 0;
+  const reading = (async () => {
+    for await (const _ of reader) read++;
+  })();
+  for (let sent = 0; sent < 2 * UNREAD_MESSAGES_MAX; sent++) {
+    reader.hear({ kind: "channel", channel: "news", text: "m" }, null);
+    if (sent % 512 === 0) await new Promise(setImmediate);
+  }
+  await new Promise(setImmediate);
+  await reader.return();
+  await reading;
+  expect(read).toBe(2 * UNREAD_MESSAGES_MAX - 1_024);
 });

@@ -164,6 +164,21 @@ export class LoggedMessages {
     confirmed();
   }
 
+  /** @see PubSubApi.awaitsOthers */
+  awaitsOthers(caughtUp: () => void): boolean {
+    if (!this.#isInUse) return false;
+    let behind: Audience | null = null;
+    for (const audience of this.#subscriptions.audiences.values()) {
+      if (audience.isReceiptDue) {
+        this.#node.tasks.wake();
+        audience.confirm(shardId(0), 0, () => {});
+      }
+      if (audience.isFarBehind) behind = audience;
+    }
+    behind?.paced.push(caughtUp);
+    return behind !== null;
+  }
+
   /** Handles a frame whose operation has been read. `audience` is the sender, if it has announced topics on `channel`. Throws `WireError`. */
   onFrame(channel: Channel, audience: Audience | undefined, operation: number, reader: ByteReader): void {
     switch (operation) {

@@ -136,7 +136,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     system(`admin changes routing/current-request-api.ts traffic contracts pubsub net/accepting.ts net/shared-input.ts
      net/system-clock.ts transport/format/handshake-codec.ts transport/format/login-codec.ts transport/logins.ts
      scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts scripts/shebang.ts commands resp access
-     shard-codec shard/execution/command-metadata.ts shard/execution/command-table.ts shard/log-op.ts
+     shard-codec shard/execution/command-metadata.ts shard/execution/command-table.ts shard/execution/incremental.ts shard/log-op.ts
      shard/long-strings/references.ts shard/metering/limit-replies.ts shard/query.ts shard/reply.ts shard/shard-api.ts
      shard/ops/scripts.ts shard/scripts/invocation-codec.ts
      shard/transactions/extra-time.ts store/collections/paged-string.ts store/value-table.ts config logging scheduler

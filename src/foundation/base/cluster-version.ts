@@ -246,6 +246,8 @@ export const SINCE = Object.freeze({
   indexedPermitKeys: 8,
   /** Every member takes the load guard on behalf of a client of release 0.2.0, so other loads need no lease key. */
   loadsWithoutLeases: 8,
+  /** A sender repeats the first piece of a long string while the leader is busy with other uploads. Used per connection. */
+  uploadTurns: 8,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -75,6 +75,8 @@ export interface ByteRequests extends StringSource {
   moveToLog(shard: ShardId, sink: ReplySink): boolean;
   /** Answers `sink` with `reply` and the long strings that it refers to, or calls `repeat` if one is gone. `repeat` is null for a transaction. */
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
+  /** Returns the effort of `call` by the replica of `shard` on this node, or 0 without one. @see ShardCommand.effort */
+  effortHere(shard: ShardId, call: CommandInvocation): number;
   /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */
   raiseReadFloor(shard: ShardId): void;
   /** The reads that use a lease. Absent while read leases are off. */

@@ -25,6 +25,7 @@ import type {
 } from "../../requests/contracts/attempt.ts";
 import { type CacheMachine, ExpiredFirst } from "../../storage/shard/cache-machine.ts";
 import type { KeyCopy } from "../../storage/shard/cross-shard/key-copy.ts";
+import { EFFORT_AT_ONCE_MAX } from "../../storage/shard/execution/incremental.ts";
 import type { SweepLocksOp } from "../../storage/shard/locks/lock-ops.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import type { DiscardCopyOp, MergeOp } from "../../storage/shard/merge/merge-ops.ts";
@@ -44,7 +45,7 @@ import {
 } from "../../storage/shard-codec/log-op-codec.ts";
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
 import { BatchRead, entrySharesOf, isKeyRead, proposeSingly } from "./batched-requests.ts";
-import type { GrowthGate } from "./capacity/growth-gate.ts";
+import { type GrowthGate, whenDecided } from "./capacity/growth-gate.ts";
 import { stringsQuery } from "./confirmed-reads.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
 import { LeasedReplica } from "./leases/leased-replica.ts";
@@ -52,6 +53,9 @@ import type { MissedOwner } from "./long-polls.ts";
 import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
 import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
 import { DECODED_BYTES_PER_MS, ShardMachine } from "./shard-machine.ts";
+
+/** A log takes long writes until it has this many, and together they have this effort, which takes one to two seconds. */
+const LONG_WRITES = Object.freeze({ countMin: 8, effortMax: 256 * EFFORT_AT_ONCE_MAX });
 
 /** What requests need of the replicas on their way. A client has none. */
 export type Replicas = Pick<
@@ -91,6 +95,8 @@ export class ShardService {
   readonly #writer = new ByteWriter(4_096);
   readonly longReads: IncrementalQueries;
   readonly #leased = new WeakMap<RaftGroup<Reply>, LeasedReplica>();
+  /** The long writes in the log of each shard that are not decided yet. */
+  readonly #longWrites = new WeakMap<ShardMachine, { count: number; effort: number }>();
   /** Who says whether a shard may grow. */
   gate: GrowthGate | null = null;
   /** Shards whose writes are refused for now, so that their lanes retry them: a consumer of the change stream is behind. */
@@ -176,15 +182,45 @@ export class ShardService {
     }
     if (this.#awaitsEra(group)) this.#beginTokenEra(group);
     const asks = this.gate !== null && group.isLeader && machine instanceof ShardMachine;
-    const admitted = asks ? this.gate?.admit(shard, machine, command, sink) : sink;
-    if (admitted == null) this.#proposeWithoutRoom(shard, command, sink);
+    const inTurn = asks ? this.gate?.admitUpload(command, sink) : sink;
+    if (inTurn == null) {
+      sink.dropped("busy");
+      return;
+    }
+    const admitted = asks ? this.gate?.admit(shard, machine, command, inTurn) : sink;
+    if (admitted == null) this.#proposeWithoutRoom(shard, command, inTurn);
     else if (machine instanceof ShardMachine && mayTakeLong(command)) {
       const decoded = commandIn(command);
       if (decoded.type === "acquire-lock") this.#beginTokenEra(group);
       const amplified = machine.cache.amplifiedBytesOf(decoded);
-      const expected = amplified > 0 ? this.gate?.expect(shard, amplified, admitted) : admitted;
-      group.submit(command, expected ?? admitted, machine.cache.entryShareOf(decoded));
+      const queued = amplified > 0 ? this.#queueLongWrite(machine, decoded, admitted) : admitted;
+      if (queued === null) {
+        admitted.dropped("busy");
+        return;
+      }
+      const expected = amplified > 0 ? this.gate?.expect(shard, amplified, queued) : queued;
+      group.submit(command, expected ?? queued, machine.cache.entryShareOf(decoded));
     } else group.submit(command, admitted);
+  }
+
+  /**
+   * Counts the effort of a command or transaction that computes large values, until it is decided. Returns null if so much waits in the log
+   * already that the requests behind it would time out. Most such commands take turns before they are sent, but not those of a node without
+   * a replica, nor those in a transaction.
+   */
+  #queueLongWrite(machine: ShardMachine, command: LogOp, sink: AttemptSink): AttemptSink | null {
+    const effort =
+      command.type === "call" || command.type === "transaction" ? machine.cache.effortOf(command) : 0;
+    if (effort <= EFFORT_AT_ONCE_MAX) return sink;
+    const queued = this.#longWrites.get(machine) ?? { count: 0, effort: 0 };
+    if (queued.count >= LONG_WRITES.countMin && queued.effort > LONG_WRITES.effortMax) return null;
+    this.#longWrites.set(machine, queued);
+    queued.count++;
+    queued.effort += effort;
+    return whenDecided(sink, () => {
+      queued.count--;
+      queued.effort -= effort;
+    });
   }
 
   /** Whether `command` must be sent again later, so that a copy of the shard can keep up. A new session is never delayed. */

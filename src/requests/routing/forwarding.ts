@@ -536,6 +536,10 @@ class RemoteAnswer implements AttemptSink, Answer {
     return this.#forwarding.isCongested(this.#channel);
   }
 
+  get waitsForUploads(): boolean {
+    return this.#channel.terms.protocol >= SINCE.uploadTurns;
+  }
+
   accepted(): void {
     this.isAccepted = true;
     if (this.#channel.terms.protocol >= SINCE.acceptedReads)

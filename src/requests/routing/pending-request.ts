@@ -157,6 +157,10 @@ export class PendingRequest implements AttemptSink {
     this.sink.onAttempt?.({ session: this.session, sequence: this.sequence });
   }
 
+  get waitsForUploads(): boolean {
+    return true;
+  }
+
   isAbandoned(): boolean {
     return this.kind !== "write" && (this.finished || this.sink.isAbandoned?.() === true);
   }

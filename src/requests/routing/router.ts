@@ -163,6 +163,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       stagedHere: (shard, id, slot) => node.shards.machine(shard)?.cache.transactions.stagedValue(id, slot),
       reserve: (shard) => this.#lanes.of(shard).reserve(),
       shardOf: (key) => this.shardOf(key),
+      pause: (delayMs) => sleep(clock, delayMs),
       giveBack: (shard, number) => this.#lanes.of(shard).giveBack(number),
       done: (transaction) => this.#done.add(transaction),
       carryOut: (transaction, parts, applied) => this.#promised.carryOut(transaction, parts, applied),
@@ -273,6 +274,10 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void {
     this.#downloads.complete(reply, timeoutMs, sink, repeat);
+  }
+
+  effortHere(shard: ShardId, call: CommandInvocation): number {
+    return this.#node.shards.machine(shard)?.cache.effortOf({ type: "call", ...call }) ?? 0;
   }
 
   raiseReadFloor(shard: ShardId): void {

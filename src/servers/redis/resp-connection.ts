@@ -28,6 +28,7 @@ import { isHeldByPause } from "./commands/client-pause.ts";
 import { lateMs, recordLateCommand } from "./late-commands.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
+import { type LongRequests, LongRequestTurn } from "./pipeline/long-requests.ts";
 import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
 import { ReadAhead, type ReadAheadOwner } from "./read-ahead.ts";
 import { Request } from "./request.ts";
@@ -61,6 +62,7 @@ export interface ConnectionOwner {
   readonly logger: Logger;
   /** What all of them may do in one turn of the event loop. */
   readonly allowance: TurnAllowance;
+  readonly longRequests: LongRequests;
   /** Calls {@link RespConnection.flush} at the end of this turn of the event loop. */
   flushSoon(connection: RespConnection): void;
   /** Calls {@link RespConnection.releaseOutput} within a few milliseconds. */
@@ -82,6 +84,7 @@ export class RespConnection
   readonly #socket: ClientSocket;
   readonly #parser: RespRequestParser;
   readonly #queue: RequestQueue;
+  readonly #longTurn: LongRequestTurn;
   readonly #bytePath: BytePath;
   readonly #writer = new RespWriter();
   readonly #unsent: UnsentOutput;
@@ -136,6 +139,7 @@ export class RespConnection
     this.#readAhead = new ReadAhead(owner.services.clock, this);
     this.#claim = owner.services.transit.claim(this);
     this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
+    this.#longTurn = new LongRequestTurn(owner.longRequests, () => this.#queue.advance());
     this.client = new Client(id, owner.services, this);
     this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
     socket.on("drain", () => this.#onDrain());
@@ -228,7 +232,8 @@ export class RespConnection
     if (this.#subscriptions === "announced") return true;
     if (this.#subscriptions === "new" && !request.entry.spec.name.endsWith("subscribe")) return true;
     const { pause } = this.#owner.services;
-    if (!pause.isActive || !isHeldByPause(request)) return false;
+    if (!pause.isActive || !isHeldByPause(request))
+      return this.#longTurn.holdsBack(request, this.isAbandoned);
     // A connection that is closing does not wait for the end of a pause. Its remaining requests have no effect.
     if (this.#finishing) this.#queue.dropWaiting();
     else pause.waiting.add(this);
@@ -255,7 +260,13 @@ export class RespConnection
       request.silent = true;
       if (client.replyMode === "skip-next") client.replyMode = "on";
     }
-    request.attempt(admit);
+    const refusal = this.#longTurn.refusalOf(request);
+    if (refusal === null) request.attempt(admit);
+    else request.fail(refusal);
+  }
+
+  onSettled(request: Request): void {
+    this.#longTurn.settled(request);
   }
 
   later(request: ClientRequest, step: () => void): void {
@@ -576,6 +587,7 @@ export class RespConnection
     this.#linger?.cancel();
     this.#bytePath.handOver();
     this.#queue.dropWaiting();
+    this.#longTurn.end(true);
     this.#releaseTransit();
     this.#owner.closed(this);
   }

@@ -41,6 +41,7 @@ import type { Logger } from "./logger.ts";
 import { MessageTexts } from "./messages/message-texts.ts";
 import { Monitors } from "./monitors.ts";
 import { PauseGate } from "./pause-gate.ts";
+import { LongRequests } from "./pipeline/long-requests.ts";
 import { processMemory } from "./process-memory.ts";
 import { ReplicationStreams } from "./replicas/replication-stream.ts";
 import { RequestRate, SAMPLE_INTERVAL_MS } from "./request-rate.ts";
@@ -212,6 +213,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   readonly stats: RespStats;
   readonly #input = new SharedInput();
   readonly allowance: TurnAllowance;
+  readonly longRequests: LongRequests;
   readonly #server: Server;
   /** null: nothing is encrypted. */
   readonly #tls: TlsListener | null;
@@ -234,6 +236,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   constructor(options: UnboundOptions, clock: Clock) {
     this.allowance = new TurnAllowance(clock);
+    this.longRequests = new LongRequests(clock);
     const requestTimeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
     if (!(requestTimeoutMs > 0))
       throw new RangeError(`requestTimeoutMs must be > 0, got ${requestTimeoutMs}`);

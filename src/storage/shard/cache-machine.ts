@@ -25,7 +25,8 @@ import type { EffectListener, EffectSetting } from "./effects/effect.ts";
 import { EntrySteps } from "./entry-steps.ts";
 import { Victims } from "./eviction/victims.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
-import { isLong } from "./execution/effort.ts";
+import { callsIn } from "./execution/commands-in.ts";
+import { effortOf, isLong } from "./execution/effort.ts";
 import { IncrementalQuery } from "./execution/incremental-query.ts";
 import { Precomputations } from "./execution/precomputations.ts";
 import { ReadView } from "./execution/read-view.ts";
@@ -224,6 +225,11 @@ export class CacheMachine {
   /** Whether `query` goes through so many members that others should have their turn meanwhile. */
   takesLong(query: Query): boolean {
     return query.type === "call" && isLong(this.#shard, query);
+  }
+
+  /** Returns the effort of the calls in `command` together. @see ShardCommand.effort */
+  effortOf(command: LogOp): number {
+    return callsIn(command).reduce((sum, call) => sum + effortOf(this.#shard, call), 0);
   }
 
   /** Returns the size of the values whose keys `query` names. */

@@ -106,6 +106,102 @@ describe("a long read that waits in the queue", () => {
   });
 });
 
+describe("long commands of many connections", () => {
+  /** Returns a cluster with a set whose copy takes the whole capacity of a line. */
+  async function withLargeSet() {
+    const { cluster, leader, follower } = await oneShard();
+    const connect = () => connectTo(cluster, follower);
+    await cluster.settle(connect().ask(["SADD", "set", ...range(20_000).map((at) => `m${at}`)]));
+    return { cluster, leader, connect };
+  }
+
+  /** Holds back the requests that `member` sends by `method`, until the returned list is run. */
+  function intercept({ node }, method, matches) {
+    const held = [];
+    const original = node.router[method].bind(node.router);
+    vi.spyOn(node.router, method).mockImplementation((...args) =>
+      matches(args[1]) ? held.push(() => original(...args)) : original(...args),
+    );
+    return held;
+  }
+
+  test("write one at a time, in order, while small requests pass", async () => {
+    const { cluster, connect } = await withLargeSet();
+    const ended = [];
+    const copies = range(5).map(async (at) => {
+      ended.push([at, ...(await connect().ask(`SUNIONSTORE copy:${at} set`))]);
+    });
+    const small = connect()
+      .ask("SET small 1")
+      .then(() => ended.length);
+    await cluster.settle(Promise.all(copies));
+    expect(ended.map(([, size]) => size)).toEqual(Array(5).fill(20_000));
+    expect(await small).toBeLessThanOrEqual(1);
+  });
+
+  test("walk the keys two at a time, and the newest first once a client has given up", async () => {
+    const { cluster, follower } = await oneShard();
+    const pages = intercept(follower, "read", ({ type }) => type === "scan");
+    const [ended, connections] = [[], []];
+    for (const at of range(6)) {
+      connections.push(connectTo(cluster, follower));
+      connections[at].ask("KEYS key-1").then(
+        () => ended.push(at),
+        () => {},
+      );
+      await cluster.run(20);
+    }
+    expect(pages).toHaveLength(2);
+    connections[2].reset();
+    await cluster.run(20);
+    while (pages.length > 0) {
+      pages.shift()();
+      await cluster.run(50);
+    }
+    // The request of the reset connection ends at once.
+    expect(ended).toEqual([2, 0, 1, 5, 4, 3]);
+  });
+
+  test("are refused without an effect after half a minute of waiting, and free their turn when they close", async () => {
+    const { cluster, leader, connect } = await withLargeSet();
+    const follower = cluster.members.find((each) => each !== leader);
+    const writes = intercept(follower, "write", ({ type }) => type === "call");
+    const [first, second] = [connect(), connect()];
+    first.ask("SUNIONSTORE first set").catch(() => {});
+    await cluster.run(20);
+    const waiting = second.ask("SUNIONSTORE second set", "EXISTS second");
+    await cluster.run(31_000);
+    first.reset();
+    expect(JSON.stringify(await cluster.settle(waiting), ["message", "text", "error"])).toMatch(
+      /BUSY too many long.*,0]$/,
+    );
+    void second.ask("SUNIONSTORE second set");
+    await cluster.run(20);
+    expect(writes).toHaveLength(2);
+  });
+
+  test("are refused by the leader if they come in transactions, and its log has seconds of such work", async () => {
+    const { cluster, connect } = await withLargeSet();
+    const transactions = range(60).map(() => connect().ask("MULTI", "SUNIONSTORE copy set", "EXEC"));
+    const replies = (await cluster.settle(Promise.all(transactions))).map((each) => each.at(-1));
+    const refused = replies.filter((reply) => !Array.isArray(reply));
+    expect(JSON.stringify(refused[0], ["message", "text", "error"])).toContain("BUSY");
+    expect(replies.length - refused.length).toBeGreaterThanOrEqual(8);
+    expect((await cluster.settle(connect().ask("MULTI", "SUNIONSTORE copy set", "EXEC"))).at(-1)).toEqual([
+      20_000,
+    ]);
+  });
+});
+
+test("the long strings of many clients are uploaded in turn, although they do not fit together", async () => {
+  const { cluster } = await fleet(1, { machines: 1, options: { shards: 1, maxMemoryBytes: 40 * 2 ** 20 } });
+  const value = new Uint8Array(17 * 2 ** 20);
+  const clients = [];
+  for (const at of range(6)) clients.push(await connected(cluster, 9 + at));
+  const written = await cluster.settle(Promise.all(clients.map(({ cache }) => cache.put("long", value))));
+  expect(new Set(written.map(({ version }) => version)).size).toBe(6);
+});
+
 describe("writers that outrun eviction", () => {
   const LIMITED = { maxMemoryBytes: 0, maxEntries: 1_000, evictionPolicy: "lru" };
 
@@ -134,6 +230,17 @@ describe("writers that outrun eviction", () => {
     slowEviction(cluster, leader.node, 100);
     expect(await warm(cluster, follower, 100)).toEqual(Array(10).fill("OK"));
     expect(leader.node.shards.machine(0).cache.entryCount).toBeLessThan(16_000);
+  });
+
+  test("are matched by larger removals while many of them wait in the log", async () => {
+    const { cluster, leader } = await oneShard(LIMITED);
+    const evict = vi.spyOn(leader.node.shards, "evict");
+    vi.spyOn(leader.node.shards.group(0), "waiting", "get").mockReturnValue(1_500);
+    await cluster.settle(
+      connectTo(cluster, leader).ask(["MSET", ...range(5_000).flatMap((at) => [`${at}`, "v"])]),
+    );
+    await cluster.run(500);
+    expect(evict.mock.calls[0][1].items).toHaveLength(3_000);
   });
 
   test("are refused if eviction removes nothing", async () => {

@@ -38,6 +38,8 @@ const ACCOUNTED_PER_PENDING_BYTE = 4;
 const COUNTED_BYTES_MIN = 32 * 1024;
 /** All pieces of a long string but its last are larger than this. */
 const PIECE_BYTES_MIN = 512 * 1024;
+/** The long strings that are staged on one node at a time. More would share the same bandwidth, and all finish late. */
+const UPLOADS_MAX = 3;
 
 export type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 
@@ -60,6 +62,8 @@ export class GrowthGate {
   readonly #delayed = new Map<string, number>();
   /** Growth that was admitted and is not decided yet. */
   readonly #pending = { bytes: 0, entries: 0 };
+  /** The uploads whose first pieces are proposed and not applied yet. */
+  readonly #beginning = { uploads: 0, bytes: 0 };
   readonly counters = { refusals: 0, delays: 0 };
   /** Writes wait while all replicas here together hold more. Unlike a pace, it covers the children of a split at once. */
   allowed: Holding | null = null;
@@ -187,6 +191,34 @@ export class GrowthGate {
     return this.#countsPending ? this.#counted(growth, sink) : sink;
   }
 
+  /**
+   * Lets uploads of long strings take turns. Returns the sink to propose `command` with, or null if it begins an upload that has to wait:
+   * enough others are running, or they have announced the memory that it needs.
+   */
+  admitUpload(command: Uint8Array, sink: AttemptSink): AttemptSink | null {
+    if (command.length < PIECE_BYTES_MIN || sink.waitsForUploads !== true) return sink;
+    const op = decodeSessionOp(ByteReader.checking(command)).command;
+    if (op.type !== "stage" || op.target === undefined || op.piece !== 0) return sink;
+    const beginning = this.#beginning;
+    let { uploads, bytes } = beginning;
+    for (const { transactions } of this.replicas()) {
+      const { parts, announced } = transactions.stagedBeside(op.id);
+      uploads += parts;
+      bytes += announced;
+    }
+    // An upload that does not fit even alone goes on, and is refused for its size.
+    if (this.#fits(op.growth.bytes) && (uploads >= UPLOADS_MAX || !this.#fits(op.growth.bytes + bytes))) {
+      this.counters.delays++;
+      return null;
+    }
+    beginning.uploads++;
+    beginning.bytes += op.growth.bytes;
+    return whenDecided(sink, () => {
+      beginning.uploads--;
+      beginning.bytes -= op.growth.bytes;
+    });
+  }
+
   /** Notes that a proposed command may add `bytes` to `shard`, until it is decided. Returns the sink to propose it with. */
   expect(shard: ShardId, bytes: number, sink: AttemptSink): AttemptSink {
     this.#expected.set(shard, (this.#expected.get(shard) ?? 0) + bytes);
@@ -295,6 +327,10 @@ export class GrowthGate {
       const { arrived, announced } = transactions.stagedBeside(op.id);
       bytes += op.piece === 0 ? announced : arrived;
     }
+    return this.#fits(bytes);
+  }
+
+  #fits(bytes: number): boolean {
     return !this.limits.isBeyondCeiling(this.#held, { bytes, entries: 0 }) && this.#memory.takes(bytes);
   }
 
@@ -317,7 +353,8 @@ export class GrowthGate {
   }
 }
 
-function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
+/** Returns a sink that calls `decided` before it passes an outcome on. */
+export function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
   return {
     answered: (reply: Reply, index: number) => {
       decided();

@@ -15,8 +15,13 @@ import type { Reply } from "../../../storage/shard/reply.ts";
 import type { ShardService } from "../shard-service.ts";
 import type { Holding } from "./capacity-limits.ts";
 
-/** Keys that one entry removes, at most. */
+/** Keys that one entry removes, at most, unless many requests wait in the log. */
 export const EVICTIONS_PER_ENTRY_MAX = 1_000;
+/**
+ * The next removal is proposed only when this one has passed the requests that wait in the log. To keep pace with those, it may remove so
+ * many keys for each of them, up to the maximum.
+ */
+const BEHIND_REQUESTS = Object.freeze({ keysEach: 2, keysMax: 8_000 });
 /** A target that could not be reached by then is forgotten: what was asked of it has changed. */
 const TARGET_KEPT_MS = 5_000;
 
@@ -74,7 +79,12 @@ export class ShardEvictions {
       return;
     }
     const { volatile } = target;
-    const items = cache.victims.coldest({ bytes, entries }, EVICTIONS_PER_ENTRY_MAX, volatile);
+    const waiting = this.#service.group(shard)?.waiting ?? 0;
+    const keysMax = Math.max(
+      EVICTIONS_PER_ENTRY_MAX,
+      Math.min(BEHIND_REQUESTS.keysMax, BEHIND_REQUESTS.keysEach * waiting),
+    );
+    const items = cache.victims.coldest({ bytes, entries }, keysMax, volatile);
     if (items.length === 0 && cache.victims.wasInterrupted) {
       this.#proposed.add(shard);
       this.#clock.defer(() => {

@@ -1,3 +1,5 @@
+import { backoffMs } from "../../../foundation/base/backoff.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import {
@@ -24,6 +26,8 @@ import { unchanged } from "../transactions/two-phase-coordinator.ts";
 /** The size of a staged piece, as a fraction of `partBytesMax`. */
 const PIECE_SHARE = 1 / 24;
 const DISCARD_TIMEOUT_MS = 5_000;
+/** Each attempt sends a whole piece, so the pauses are long. */
+const TURN_BACKOFF = Object.freeze({ firstMs: 100, maxMs: 1_000 });
 
 export interface StagingDeps {
   readonly commands: ShardCommands;
@@ -99,19 +103,42 @@ export class Staging {
     for (const content of contents) {
       // The piece would wait for its shard to split, which may wait for the locks of this attempt.
       if (this.#writes.shardMap.version !== this.#layoutVersion) throw misplacedError(shard);
-      const keepMs = Math.max(1, Math.ceil(deadlineMs - this.#writes.nowMs));
-      const op: StageOp = { type: "stage", id, piece: pieces++, keepMs, growth, ...content };
-      const reply = await new Promise<Reply>((resolve, reject) =>
-        this.#writes.send(shard, op, Math.min(deadlineMs, this.#writes.nowMs + timeoutMs), {
-          reply: resolve,
-          fail: (error) => reject(unchanged(error)),
-        }),
-      );
+      const piece = pieces++;
+      const send = (): Promise<Reply> => {
+        const keepMs = Math.max(1, Math.ceil(deadlineMs - this.#writes.nowMs));
+        const op: StageOp = { type: "stage", id, piece, keepMs, growth, ...content };
+        return new Promise<Reply>((resolve, reject) =>
+          this.#writes.send(shard, op, Math.min(deadlineMs, this.#writes.nowMs + timeoutMs), {
+            reply: resolve,
+            fail: (error) => reject(unchanged(error)),
+          }),
+        );
+      };
+      const reply = await (piece === 0 && content.target !== undefined
+        ? this.#inTurn(shard, send, deadlineMs)
+        : send());
       if (isLimitReply(reply)) throw new LimitExceeded(reply as ErrorReply);
       if (reply !== 1) throw new Restart("changed");
       onPieceStored?.(id);
     }
     return { id, pieces };
+  }
+
+  /** Repeats the first piece of a long string while its leader is busy. The wait takes at most half of the time to the deadline. */
+  async #inTurn(shard: ShardId, send: () => Promise<Reply>, deadlineMs: number): Promise<Reply> {
+    const untilMs = (this.#writes.nowMs + deadlineMs) / 2;
+    for (let attempts = 0; ; attempts++) {
+      try {
+        return await send();
+      } catch (error) {
+        const isBusy = error instanceof CremaError && error.code === "CREMA_BUSY";
+        if (!isBusy || this.#writes.nowMs >= untilMs) throw error;
+      }
+      await this.#writes.pause(
+        backoffMs(TURN_BACKOFF, attempts) * (0.5 + this.#deps.random.nextU32() / 2 ** 32),
+      );
+      if (this.#writes.shardMap.version !== this.#layoutVersion) throw misplacedError(shard);
+    }
   }
 
   /** Drops the pieces that no prepared transaction uses. If that fails, they expire. */

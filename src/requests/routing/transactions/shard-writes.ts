@@ -18,6 +18,8 @@ export interface ShardWrites {
   readonly nowMs: number;
   readonly shardMap: ShardMap;
   shardOf(key: string): ShardId;
+  /** Resolves after `delayMs`. */
+  pause(delayMs: number): Promise<void>;
   /** As {@link send}, but it keeps its place among the requests of callers over a split, and follows its keys. */
   sendInOrder(shard: ShardId, command: LogOp, deadlineMs: number, sink: ReplySink): void;
   /** `deadlineMs` is on the clock of {@link nowMs}. `number`: what {@link reserve} gave; it is sent under no other. */

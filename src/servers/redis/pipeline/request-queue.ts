@@ -61,8 +61,10 @@ function copies({ entry: { spec } }: Request): boolean {
 export interface RequestHandler {
   /** Begins `request`; it may settle before this returns. Never throws. */
   start(request: Request): void;
-  /** Whether CLIENT PAUSE keeps `request` from starting. If so, the handler advances the queue when the pause has ended. */
+  /** Whether `request` must wait, for the end of a CLIENT PAUSE or for its turn. If so, the handler advances the queue later. */
   holdsBack?(request: Request): boolean;
+  /** Called when `request` has its reply, which may be written much later. */
+  onSettled?(request: Request): void;
   /** Counts the reply of `request`, which has to wait, against the memory for replies in transit until it is delivered. */
   holdReply?(request: Request): void;
   /** Writes the answer of `request`. */
@@ -191,6 +193,7 @@ export class RequestQueue implements RequestOwner {
 
   settled(request: Request): void {
     this.#copies.settled(request);
+    this.#handler.onSettled?.(request);
     const bytes = request.answerBytes;
     this.noteAnswerSize(bytes);
     this.#answerBytes += bytes;

@@ -38,14 +38,19 @@ export class StagedParts {
   }
 
   /** Returns the bytes of long strings that have arrived for all parts but `id`, and those that their first pieces have announced. */
-  valueBytesBeside(id: number | null): { readonly arrived: number; readonly announced: number } {
-    let [arrived, announced] = [0, 0];
+  valueBytesBeside(id: number | null): {
+    readonly parts: number;
+    readonly arrived: number;
+    readonly announced: number;
+  } {
+    let [parts, arrived, announced] = [0, 0, 0];
     for (const [other, { pieces, values, valueBytes }] of this.#parts) {
       if (other === id || values.size === 0) continue;
+      parts++;
       arrived += valueBytes;
       announced += pieces[0]?.growth.bytes ?? 0;
     }
-    return { arrived, announced };
+    return { parts, arrived, announced };
   }
 
   /** Returns as much as has arrived of the long string in `slot` of part `id`. The caller must not change it. */

@@ -14,12 +14,22 @@ const MIB = 1024 * 1024;
 export const UNCLAIMED_BYTES_MAX = 256 * 1024;
 /** The pool for claims is this share of the node's limit on data, within these bounds. */
 const POOL = Object.freeze({ share: 1 / 8, bytesMin: 32 * MIB, bytesMax: 256 * MIB });
+/**
+ * Admitted writes that wait for their shard delay the small requests behind them. The pool then shrinks to `bytes`, so that large
+ * requests wait in their own connections instead, and it doubles in each `doublingMs` without such a wait.
+ */
+const BACKED_UP_POOL = Object.freeze({ bytes: 4 * MIB, doublingMs: 1_000 });
 /** Unsent replies may take this share of the limit on data, besides the largest one. */
 const REPLY_SHARE = 1 / 4;
 /** While a claim waits, a client that has been granted one must transfer this many bytes in this time. */
 const PROGRESS = Object.freeze({ bytesMin: MIB, withinMs: 10_000 });
 /** A reader is not disconnected for a reply that is younger than this. */
 const REPLY_GRACE_MS = 1_000;
+/**
+ * Once a claim has waited for this long, the newest are granted first. The oldest clients may have given up, which cannot be seen before
+ * their requests are read. They still take turns beyond the pool.
+ */
+const NEWEST_FIRST_AFTER_MS = 2_000;
 const CHECK_MS = 250;
 
 /** The connection for which a {@link TransitClaim} is made. */
@@ -41,6 +51,7 @@ export class TransitClaim {
   /** The bytes that the client has transferred since `progressMs`. */
   transferredBytes = 0;
   progressMs = 0;
+  waitingSinceMs = 0;
   readonly #budget: TransitBudget;
 
   constructor(budget: TransitBudget, claimant: Claimant) {
@@ -80,6 +91,8 @@ interface SharedReply {
 export class TransitBudget {
   /** Returns the most data that the node can hold. */
   dataBytesMax: () => number = () => Number.POSITIVE_INFINITY;
+  /** The last time at which a request had to wait because too many bytes of writes were on their way to its shard. */
+  backedUpMs = Number.NEGATIVE_INFINITY;
   readonly counters = { waits: 0, disconnects: 0 };
   readonly #clock: Pick<Clock, "nowMs" | "setTimer" | "defer">;
   readonly #granted = new Set<TransitClaim>();
@@ -137,7 +150,10 @@ export class TransitBudget {
     }
     claim.wantedBytes = bytes <= UNCLAIMED_BYTES_MAX ? 0 : bytes;
     if (claim.wantedBytes > claim.grantedBytes && (this.#waiting.has(claim) || !this.#makeRoom(claim))) {
-      if (!this.#waiting.has(claim)) this.counters.waits++;
+      if (!this.#waiting.has(claim)) {
+        this.counters.waits++;
+        claim.waitingSinceMs = this.#clock.nowMs();
+      }
       this.#waiting.add(claim);
       this.#scheduleCheck();
       return false;
@@ -191,7 +207,9 @@ export class TransitBudget {
   /** Returns whether the wanted bytes of `claim` can be granted, in the pool or beyond it. */
   #makeRoom(claim: TransitClaim): boolean {
     if (claim === this.#beyondPool) return true;
-    if (this.#pooledBytes + claim.wantedBytes - claim.grantedBytes <= this.#poolBytes) return true;
+    const doublings = (this.#clock.nowMs() - this.backedUpMs) / BACKED_UP_POOL.doublingMs;
+    const poolBytes = Math.min(this.#poolBytes, BACKED_UP_POOL.bytes * 2 ** doublings);
+    if (this.#pooledBytes + claim.wantedBytes - claim.grantedBytes <= poolBytes) return true;
     const [oldest = claim] = this.#waiting;
     if (this.#beyondPool !== null || oldest !== claim) return false;
     this.#beyondPool = claim;
@@ -217,7 +235,9 @@ export class TransitBudget {
   }
 
   #grantWaiting(): void {
-    for (const claim of [...this.#waiting]) {
+    const order = [...this.#waiting];
+    if (this.#clock.nowMs() - (order[0]?.waitingSinceMs ?? 0) > NEWEST_FIRST_AFTER_MS) order.reverse();
+    for (const claim of order) {
       if (!this.#waiting.has(claim) || !this.#makeRoom(claim)) continue;
       this.#waiting.delete(claim);
       this.#grant(claim);
@@ -234,6 +254,7 @@ export class TransitBudget {
   #scheduleCheck(): void {
     this.#check ??= this.#clock.setTimer(CHECK_MS, () => {
       this.#check = null;
+      this.#grantWaiting();
       this.#disconnectSlowClaimants();
       this.#disconnectSlowReaders();
       if (this.#waiting.size > 0 || this.freeReplyBytes < 0) this.#scheduleCheck();

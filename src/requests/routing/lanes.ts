@@ -13,6 +13,7 @@ import { ShardLane } from "./shard-lane.ts";
 import { Handover, type HandoverDeps } from "./splits/handover.ts";
 import type { RoutingLayout } from "./splits/routing-layout.ts";
 import { attributeTimeout } from "./stalled-client-error.ts";
+import { WriteWindow } from "./write-window.ts";
 
 /** The interval at which deadlines are checked and stalled lanes tried again. */
 export const SWEEP_MS = 25;
@@ -38,6 +39,9 @@ export class Lanes {
   readonly #lanes = new Map<ShardId, ShardLane>();
   /** The round in which a new lane begins. Peers may still fence the rounds of a lane that ended with a merge, and a split reuses its shard id. */
   #firstRound = 0;
+  readonly #largeWrites = new WriteWindow();
+  /** The number of sweeps in which a lane has waited for that window. */
+  #backedUpSweeps = 0;
   /** The number of requests in all lanes. */
   #inLanes = 0;
   #sweepTimer: Timer | null = null;
@@ -100,7 +104,7 @@ export class Lanes {
   of(shard: ShardId): ShardLane {
     let lane = this.#lanes.get(shard);
     if (lane === undefined) {
-      lane = new ShardLane(shard, this.#laneDeps, this.#firstRound);
+      lane = new ShardLane(shard, this.#laneDeps, this.#firstRound, this.#largeWrites);
       if (this.#layout.hasArrived(shard)) lane.routedBy = this.#layout.version;
       this.#lanes.set(shard, lane);
     }
@@ -189,6 +193,21 @@ export class Lanes {
     }
   }
 
+  /** The lanes that wait for the window of large writes come last, and take turns at being the first of those. */
+  #sweepLanes(nowMs: number): void {
+    this.#largeWrites.sweep(nowMs);
+    const backedUp: ShardLane[] = [];
+    for (const lane of this.#lanes.values()) {
+      if (lane.isBackedUp) backedUp.push(lane);
+      else lane.sweep(nowMs);
+    }
+    if (backedUp.length === 0) return;
+    const { transit } = this.#deps.node;
+    if (transit !== undefined) transit.backedUpMs = nowMs;
+    const first = this.#backedUpSweeps++ % backedUp.length;
+    for (const lane of [...backedUp.slice(first), ...backedUp.slice(0, first)]) lane.sweep(nowMs);
+  }
+
   #armSweep(): void {
     if (this.#sweepTimer !== null || this.#closed) return;
     const { clock, node } = this.#deps;
@@ -198,7 +217,7 @@ export class Lanes {
       const nowMs = clock.nowMs();
       this.dropEnded();
       if (node.isClient) this.#sweepLateMs = nowMs - dueMs;
-      for (const lane of this.#lanes.values()) lane.sweep(nowMs);
+      this.#sweepLanes(nowMs);
       node.forwarding.acceptedReads.sweep();
       this.handover.sweep(nowMs, this.#sweepLateMs);
       this.#sweepLateMs = 0;

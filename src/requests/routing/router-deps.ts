@@ -20,9 +20,10 @@ export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "fi
   undecided(shard: ShardId): void;
   /** Reports that a shard refused a key, has split or has merged, so {@link layout} may be outdated. */
   misplaced?(): void;
-  /** The budget for replies in transit. A client has none. @see TransitBudget */
+  /** The budget for requests and replies in transit. A client has none. @see TransitBudget */
   readonly transit?: {
     readonly freeReplyBytes: number;
+    backedUpMs: number;
     noteStored(identity: object, isStored: () => boolean): void;
   };
 }

@@ -24,7 +24,7 @@ import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
 import { isKeyRead } from "../replica/batched-requests.ts";
 import { keysReadBy } from "../replica/leases/written-keys.ts";
-import { replySizeError } from "../replica/request-limits.ts";
+import { commandBytes, replySizeError } from "../replica/request-limits.ts";
 import type { AppliedEntry } from "../replica/shard-machine.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { takeAppliedReplies } from "./applied-replies.ts";
@@ -53,6 +53,7 @@ import { ReplicaReads } from "./replica-reads/replica-reads.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SendWindow } from "./send-window.ts";
 import { SenderSession } from "./sender-session.ts";
+import { LARGE_WRITE_BYTES_MIN, WriteWindow } from "./write-window.ts";
 import { ZoneReads } from "./zone-reads.ts";
 
 const NO_SINK = Object.freeze({ reply: () => {}, fail: () => {} });
@@ -112,8 +113,11 @@ export class ShardLane implements BatchLane, RequestEncoder {
   readonly #pending = new BatchQueue();
   readonly #batches: OpenBatches;
   readonly #window = new SendWindow();
+  readonly #largeWrites: WriteWindow;
+  /** Whether the lane has stalled because that window was full. */
+  #isBackedUp = false;
   #stalled = false;
-  /** It stalled only because the link or the window had no room: what was sent in this round is on its way. */
+  /** It stalled only because the link or a window had no room: what was sent in this round is on its way. */
   #lacksRoom = false;
   /** Counts how often everything unanswered was sent from the beginning. */
   #round: number;
@@ -124,7 +128,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Where the requests in flight went. */
   #target: NodeId | null = null;
 
-  constructor(shard: ShardId, node: LaneDeps, firstRound = 0) {
+  constructor(shard: ShardId, node: LaneDeps, firstRound = 0, largeWrites = new WriteWindow()) {
+    this.#largeWrites = largeWrites;
     this.shard = shard;
     this.#round = firstRound;
     this.#session = new SenderSession(node.version);
@@ -164,6 +169,11 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   get round(): number {
     return this.#node.version.allows(SINCE.batchedRequests) ? this.#round : NO_ROUND;
+  }
+
+  /** Whether requests wait because too many bytes of large writes are unanswered. */
+  get isBackedUp(): boolean {
+    return this.#stalled && this.#lacksRoom && this.#isBackedUp;
   }
 
   /** Queues `request` as a batch of its own, behind the open batches. */
@@ -301,6 +311,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       if (request.isPersistent && request.uncertain > 0) request.outliveDeadline();
       else this.#finish(request, null, this.#lateError(request));
     }
+    if (this.isBackedUp) this.#refuseHopeless(nowMs);
     this.#search.onSweep();
     this.replicaReads.sweep(nowMs);
     this.zoneReads.sweep(nowMs);
@@ -310,6 +321,18 @@ export class ShardLane implements BatchLane, RequestEncoder {
     if (this.#stalled) this.#tryAgain();
     else if (first !== null && leader !== null && !this.replicaReads.holdsOldest)
       this.#search.onSilence(leader, first.commandAt(first.oldestAt), () => this.#askBeside(leader));
+  }
+
+  /**
+   * Refuses the requests that still wait for room, and have less time left than two round trips of a large write. Otherwise a long
+   * queue would send each request just in time to miss its deadline.
+   */
+  #refuseHopeless(nowMs: number): void {
+    for (const request of this.#pending.requests(nowMs + 2 * this.#largeWrites.roundTripMs)) {
+      if (request.finished || batchOf(request).wasSent) continue;
+      this.#node.counters.busy++;
+      this.#finish(request, null, busyError(this.shard));
+    }
   }
 
   /** One that was never sent because others filled the link, or that was paced, has not missed a leader. */
@@ -497,6 +520,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     if (!this.#lacksRoom || target !== this.#target) this.#round++;
     this.#stalled = false;
     this.#lacksRoom = false;
+    this.#isBackedUp = false;
     this.#target = target;
     if (this.#opening !== null) {
       if (!this.#send(this.#opening, target)) this.#stall();
@@ -556,8 +580,19 @@ export class ShardLane implements BatchLane, RequestEncoder {
       if (this.#stalled) return;
       if (request.finished || (request.inFlight > 0 && request.round === skippedRound)) continue;
       if (request.acceptedBy === target || request.acceptedBy === THIS_NODE) continue;
-      if (!this.#window.take(1) || !this.#send(request, target)) this.#stallForRoom();
+      if (!this.#window.take(1) || !this.#sendInWindow(batch, request, target)) this.#stallForRoom();
     }
+  }
+
+  /** As {@link #send}, except that the first attempt of a large write needs room in the window. */
+  #sendInWindow(batch: RequestBatch, request: PendingRequest, target: NodeId): boolean {
+    const isNew = batch.writer === null && !batch.wasSent;
+    const bytes = isNew && request.command !== null ? commandBytes(request.command) : 0;
+    if (bytes < LARGE_WRITE_BYTES_MIN) return this.#send(request, target);
+    this.#isBackedUp = this.#largeWrites.isFull;
+    if (this.#isBackedUp || !this.#send(request, target)) return false;
+    if (!request.finished) this.#largeWrites.add(batch, bytes);
+    return true;
   }
 
   /** Makes one attempt for all requests of `batch`. Returns false, with no effect, if the link cannot take it now. */
@@ -653,6 +688,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Removes a finished batch. If the lane is then empty, the next request begins a new round. */
   #remove(batch: RequestBatch): void {
     this.#pending.remove(batch);
+    this.#largeWrites.remove(batch);
     this.replicaReads.advance();
     if (this.#pending.size > 0) return;
     this.#round++;

@@ -141,3 +141,24 @@ test.for([
   await clock.runFor(1_000);
   expect(events).toEqual(row.closed);
 });
+
+test("the newest claims go first once the oldest has waited for long, which keeps its turn beyond the pool", async () => {
+  const { clock, events, claim } = budgetOf();
+  const claims = ["pooled", "beyond", "old", "middle", "new"].map(claim);
+  for (const each of claims) each.set(30 * MIB, false);
+  await clock.runFor(2_500);
+  for (const each of claims.slice(0, 2)) each.release();
+  await clock.runFor(1);
+  expect(events).toEqual(["new granted", "old granted"]);
+});
+
+test("the pool is small while writes wait for their shard, and then grows again", async () => {
+  const { clock, budget, events, claim } = budgetOf();
+  budget.backedUpMs = clock.nowMs();
+  const granted = Array.from({ length: 20 }, (_, at) => claim(at).set(MIB, false));
+  expect(granted.filter(Boolean)).toHaveLength(5);
+  await clock.runFor(1_100);
+  expect(events).toHaveLength(4);
+  await clock.runFor(2_000);
+  expect(events).toHaveLength(15);
+});

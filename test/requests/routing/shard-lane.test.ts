@@ -3,7 +3,7 @@
  * sends to another node whose link is full.
  */
 
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { CremaError } from "../../../src/foundation/base/errors.ts";
 import { bootNonce, nodeId, type ShardId, shardId } from "../../../src/foundation/base/ids.ts";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
@@ -13,6 +13,7 @@ import { Batcher } from "../../../src/requests/routing/batches/batcher.ts";
 import type { LaneDeps } from "../../../src/requests/routing/lane-deps.ts";
 import { PendingRequest } from "../../../src/requests/routing/pending-request.ts";
 import { ShardLane } from "../../../src/requests/routing/shard-lane.ts";
+import { WriteWindow } from "../../../src/requests/routing/write-window.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import { decodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 
@@ -128,7 +129,7 @@ test("a session that is opened before anybody writes follows the leadership", ()
 });
 
 /** A lane on the leader. `onProposal` decides each write at once or never. */
-function leadingLane(onProposal: (key: string, sink: AttemptSink) => void) {
+function leadingLane(onProposal: (key: string, sink: AttemptSink) => void, largeWrites?: WriteWindow) {
   const proposed: string[] = [];
   const due: (() => void)[] = [];
   const batcher = new Batcher({ nowMs: () => 0 }, { allows: () => true }, (work) => due.push(work));
@@ -142,21 +143,26 @@ function leadingLane(onProposal: (key: string, sink: AttemptSink) => void) {
     },
     proposeBatch: (shard, commands, sink) => proposeSingly(shards, shard, commands, sink),
   };
-  const lane = new ShardLane(shardId(0), {
-    self: nodeId("00000000000000aa"),
-    boot: bootNonce("00000000000000bb"),
-    shards,
-    batching: batcher,
-    version: { allows: () => true },
-    replicas: () => [],
-    finish: (request, reply, error) => {
-      request.finished = true;
-      if (error === null) request.sink.reply(reply);
-      else request.sink.fail(error);
+  const lane = new ShardLane(
+    shardId(0),
+    {
+      self: nodeId("00000000000000aa"),
+      boot: bootNonce("00000000000000bb"),
+      shards,
+      batching: batcher,
+      version: { allows: () => true },
+      replicas: () => [],
+      finish: (request, reply, error) => {
+        request.finished = true;
+        if (error === null) request.sink.reply(reply);
+        else request.sink.fail(error);
+      },
+      reply: (sink, reply) => sink.reply(reply),
+      counters: { retries: 0, busy: 0, sessionsOpened: 0 },
     },
-    reply: (sink, reply) => sink.reply(reply),
-    counters: { retries: 0, busy: 0, sessionsOpened: 0 },
-  });
+    0,
+    largeWrites,
+  );
   lane.prepare();
   const sinkOf = (fail = () => {}) => ({ reply: () => {}, fail });
   return {
@@ -222,4 +228,53 @@ test("a retry sends only the unanswered writes of a batch", () => {
   lane.sweep(0);
   expect(proposed).toEqual(["applied", "second", "third", "second", "third"]);
   expect(lane.unanswered()).toEqual([]);
+});
+
+describe("writes of 1 MiB", () => {
+  /** Returns a lane with `count` such writes, the sinks of those that it has sent, and the codes of those that have failed. */
+  function laneWith(count: number, window = new WriteWindow()) {
+    const [sent, failed] = [[], []];
+    const { lane, single } = leadingLane((_key, sink) => sent.push(sink), window);
+    const sweep = (nowMs: number) => {
+      window.sweep(nowMs);
+      lane.sweep(nowMs);
+    };
+    const command = { type: "delete", keys: Array(1_024).fill("k".repeat(1_024)) };
+    const sink = { reply() {}, fail: ({ code }) => failed.push(code) };
+    for (let left = count; left > 0; left--)
+      lane.add(new PendingRequest(lane, "write", shardId(0), command, null, DEADLINE_MS, sink));
+    const answerAll = () => sent.splice(0).map((each) => each.answered(0, 1)).length;
+    return { lane, single, sweep, sent, failed, answerAll };
+  }
+
+  test("are sent eight at a time, and fewer while responses are slow", () => {
+    const { lane, sweep, answerAll } = laneWith(40);
+    expect(lane.isBackedUp).toBe(true);
+    let nowMs = 0;
+    const windows = [10, 600, 600, 10, 10, 10].map((responseMs) => {
+      for (const stepMs of [0, 1, responseMs]) sweep(nowMs + stepMs);
+      nowMs += responseMs;
+      return answerAll();
+    });
+    expect(windows).toEqual([8, 8, 4, 2, 3, 4]);
+  });
+
+  test("share their window with other shards, whose small writes pass", () => {
+    const window = new WriteWindow();
+    const [first, second, idle] = [6, 6, 0].map((count) => laneWith(count, window));
+    idle.single("small");
+    expect([first, second, idle].map(({ sent }) => sent.length)).toEqual([6, 2, 1]);
+  });
+
+  test("go on if the earlier ones get no response, because those may wait for a later one", () => {
+    const { sweep, sent } = laneWith(20);
+    for (const nowMs of [0, 1_000]) sweep(nowMs);
+    expect(sent).toHaveLength(12);
+  });
+
+  test("are refused unsent once they could no longer finish in time", () => {
+    const { sweep, sent, failed } = laneWith(10);
+    for (const nowMs of [4_000, 4_400]) sweep(nowMs);
+    expect([sent.length, failed]).toEqual([8, ["CREMA_BUSY", "CREMA_BUSY"]]);
+  });
 });

@@ -22,8 +22,7 @@ const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object
 export interface MessageRoute {
   /** The cluster version that it needs. */
   readonly since: number;
-  /** The unread messages of a subscription up to which it waits for its turn in the event loop. */
-  readonly pacedMax: number;
+  readonly isRemote: boolean;
   publish(message: Message): number | Promise<number>;
   /** Begins `reader` once the members know of it. Returns a function that unsubscribes. */
   subscribe(topics: readonly Topic[], reader: SubscriptionReader): () => void;
@@ -33,8 +32,7 @@ export interface MessageRoute {
 export function directRoute(messages: PubSubApi): MessageRoute {
   return {
     since: SINCE.messages,
-    // A long turn would delay the heartbeats of the member.
-    pacedMax: Number.POSITIVE_INFINITY,
+    isRemote: false,
     publish: (message) => messages.publish(message),
     subscribe(topics, reader) {
       for (const topic of topics) messages.listen(topic, reader);
@@ -58,7 +56,7 @@ export class MessageApi {
   constructor(messages: MessageRoute, gate: VersionGate, clock: Clock) {
     this.#messages = messages;
     this.#gate = gate;
-    this.#pace = new WatchPace(clock);
+    this.#pace = new WatchPace(clock, messages.isRemote);
   }
 
   /**
@@ -85,7 +83,7 @@ export class MessageApi {
       throw new TypeError("onLiveChange must be a function");
     const topics = (typeof names === "string" ? [names] : names).map(topicOf);
     const entry = { topics, unsubscribe: (): void => {} };
-    const reader = new SubscriptionReader(this.#pace, this.#messages.pacedMax, onLiveChange, () => {
+    const reader = new SubscriptionReader(this.#pace, onLiveChange, () => {
       entry.unsubscribe();
       this.#open.delete(reader);
       forgetSignal();

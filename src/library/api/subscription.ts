@@ -74,7 +74,6 @@ const DONE = Object.freeze({ done: true, value: undefined });
 export class SubscriptionReader implements Subscription, Listener, PacedReader {
   readonly started: Promise<void>;
   readonly #pace: WatchPace;
-  readonly #pacedMax: number;
   readonly #onEnd: () => void;
   readonly #unread = new BoundedQueue<Unread>(UNREAD_MESSAGES_MAX);
   #unreadBytes = 0;
@@ -95,14 +94,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     void this.started.then(() => this.#state === "open" && this.#onLiveChange?.(isLive));
   };
 
-  /** With more than `pacedMax` unread messages, the program reads without waiting for its turn. */
-  constructor(
-    pace: WatchPace,
-    pacedMax: number,
-    onLiveChange: SubscribeOptions["onLiveChange"],
-    onEnd: () => void,
-  ) {
-    this.#pacedMax = pacedMax;
+  constructor(pace: WatchPace, onLiveChange: SubscribeOptions["onLiveChange"], onEnd: () => void) {
     this.#onLiveChange = onLiveChange;
     this.#pace = pace;
     this.#onEnd = onEnd;
@@ -132,7 +124,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
       return;
     }
     // With more of them it has been called, or will be.
-    if (this.#unread.size === 1 || this.#unread.size > this.#pacedMax) this.readOn();
+    if (this.#unread.size === 1 || this.#pace.exempts(this.#unread.size)) this.readOn();
   }
 
   /** Ends at once, with `error`. */
@@ -170,7 +162,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     if (this.#waiting === null) return;
     if (this.#unread.size === 0) {
       if (this.#state === "finishing") void this.return();
-    } else if (this.#unread.size > this.#pacedMax || this.#pace.takes(this)) {
+    } else if (this.#pace.exempts(this.#unread.size) || this.#pace.takes(this)) {
       this.#give(this.#waiting);
     }
   }

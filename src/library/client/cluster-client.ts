@@ -196,6 +196,7 @@ export class ClusterClient {
     this.watches = this.#connections.add(
       new Watches({
         ...surroundings,
+        isClient: true,
         version: this.#version,
         progress: new ProgressChecks({ clock, version: this.#version, heads, router: () => this.router }),
         clusterId: () => this.map?.clusterId ?? null,

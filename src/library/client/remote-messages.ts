@@ -59,8 +59,7 @@ interface Publication {
 
 export class RemoteMessages implements MessageRoute {
   readonly since = SINCE.clientMessages;
-  /** A socket can deliver more in one turn than the subscriptions get, which would end even those of a program that reads at once. */
-  readonly pacedMax = 1_024;
+  readonly isRemote = true;
   readonly #liveness: Liveness;
   readonly #deps: RemoteMessagesDeps;
   readonly #listeners = new Listeners();

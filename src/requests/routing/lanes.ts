@@ -39,7 +39,7 @@ export class Lanes {
   readonly #lanes = new Map<ShardId, ShardLane>();
   /** The round in which a new lane begins. Peers may still fence the rounds of a lane that ended with a merge, and a split reuses its shard id. */
   #firstRound = 0;
-  readonly #largeWrites = new WriteWindow();
+  readonly #largeWrites: WriteWindow;
   /** The number of sweeps in which a lane has waited for that window. */
   #backedUpSweeps = 0;
   /** The number of requests in all lanes. */
@@ -53,6 +53,7 @@ export class Lanes {
     const { node, clock, layout } = deps;
     this.#deps = deps;
     this.#layout = layout;
+    this.#largeWrites = new WriteWindow(node.isClient ? "client" : "node");
     this.batcher = new Batcher(clock, node.version, (work) => node.beforeSending(work));
     this.handover = new Handover({
       clock,

@@ -17,6 +17,7 @@ import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
+import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
 import { readQueries } from "../../storage/shard-codec/query-codec.ts";
@@ -53,7 +54,7 @@ import { ReplicaReads } from "./replica-reads/replica-reads.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SendWindow } from "./send-window.ts";
 import { SenderSession } from "./sender-session.ts";
-import { LARGE_WRITE_BYTES_MIN, WriteWindow } from "./write-window.ts";
+import { WriteWindow } from "./write-window.ts";
 import { ZoneReads } from "./zone-reads.ts";
 
 const NO_SINK = Object.freeze({ reply: () => {}, fail: () => {} });
@@ -128,7 +129,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Where the requests in flight went. */
   #target: NodeId | null = null;
 
-  constructor(shard: ShardId, node: LaneDeps, firstRound = 0, largeWrites = new WriteWindow()) {
+  constructor(shard: ShardId, node: LaneDeps, firstRound = 0, largeWrites = new WriteWindow("node")) {
     this.#largeWrites = largeWrites;
     this.shard = shard;
     this.#round = firstRound;
@@ -567,11 +568,23 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#target = leader;
   }
 
+  /** As {@link #attemptBatch}, but stalls if `batch` has large writes and their window is full. */
+  #sendBatch(batch: RequestBatch, target: NodeId, skippedRound: number): void {
+    const largeBytes = batch.unanswered === 0 ? 0 : this.#newLargeBytes(batch);
+    if (largeBytes > 0 && this.#largeWrites.isFull) {
+      this.#stallForRoom();
+      this.#isBackedUp = true;
+      return;
+    }
+    this.#attemptBatch(batch, target, skippedRound);
+    if (largeBytes > 0 && batch.wasSent && batch.unanswered > 0) this.#largeWrites.add(batch, largeBytes);
+  }
+
   /**
    * Sends the unanswered requests of `batch`, except those that are in flight in `skippedRound`, and stalls if the link is full. The first
    * attempt sends the buffer as it is. A retry sends each request in its own frame, which says whether that request may have been applied.
    */
-  #sendBatch(batch: RequestBatch, target: NodeId, skippedRound: number): void {
+  #attemptBatch(batch: RequestBatch, target: NodeId, skippedRound: number): void {
     if (batch.writer !== null && !batch.wasSent && batch.unanswered === batch.count) {
       if (!this.#window.take(batch.count) || !this.#sendBuffer(batch, target)) this.#stallForRoom();
       return;
@@ -580,19 +593,15 @@ export class ShardLane implements BatchLane, RequestEncoder {
       if (this.#stalled) return;
       if (request.finished || (request.inFlight > 0 && request.round === skippedRound)) continue;
       if (request.acceptedBy === target || request.acceptedBy === THIS_NODE) continue;
-      if (!this.#window.take(1) || !this.#sendInWindow(batch, request, target)) this.#stallForRoom();
+      if (!this.#window.take(1) || !this.#send(request, target)) this.#stallForRoom();
     }
   }
 
-  /** As {@link #send}, except that the first attempt of a large write needs room in the window. */
-  #sendInWindow(batch: RequestBatch, request: PendingRequest, target: NodeId): boolean {
-    const isNew = batch.writer === null && !batch.wasSent;
-    const bytes = isNew && request.command !== null ? commandBytes(request.command) : 0;
-    if (bytes < LARGE_WRITE_BYTES_MIN) return this.#send(request, target);
-    this.#isBackedUp = this.#largeWrites.isFull;
-    if (this.#isBackedUp || !this.#send(request, target)) return false;
-    if (!request.finished) this.#largeWrites.add(batch, bytes);
-    return true;
+  /** Returns the bytes of `batch` if it has large writes that were never sent, and otherwise 0. */
+  #newLargeBytes(batch: RequestBatch): number {
+    if (batch.kind !== "write" || batch.wasSent) return 0;
+    const bytes = batch.writer?.length ?? commandBytes(batch.oldest.command as LogOp);
+    return bytes >= batch.size * this.#largeWrites.largeBytesMin ? bytes : 0;
   }
 
   /** Makes one attempt for all requests of `batch`. Returns false, with no effect, if the link cannot take it now. */

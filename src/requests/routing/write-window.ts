@@ -9,13 +9,13 @@
 
 const MIB = 1024 * 1024;
 /** The largest window is what a leader sends to a follower at once. */
-const WINDOW_BYTES = Object.freeze({ min: MIB, max: 8 * MIB });
+const WINDOW_BYTES = Object.freeze({ min: MIB / 4, max: 8 * MIB });
 /** A prompt response adds this share of its write to the window. */
 const GROWTH_SHARE = 1 / 4;
 /** A response is slow after this time, which exceeds the round trips between continents. */
 const SLOW_MS = 500;
-/** Smaller writes neither count nor wait. */
-export const LARGE_WRITE_BYTES_MIN = 64 * 1024;
+/** Smaller writes neither count nor wait. On a node, they would wait in front of the requests of other connections. */
+const LARGE_BYTES_MIN = Object.freeze({ node: 64 * 1024, client: 4 * 1024 });
 /** A write counts only for this long, because its shard may be down, or it may wait for a key lock whose release is queued behind it. */
 const COUNTED_MS_MAX = 1_000;
 
@@ -29,15 +29,20 @@ interface CountedWrite {
 export class WriteWindow {
   /** The age of the oldest counted write at the last sweep, which estimates what a further one would take. */
   roundTripMs = 0;
+  readonly largeBytesMin: number;
   readonly #writes = new Map<object, CountedWrite>();
   #bytes = 0;
   #bytesMax: number = WINDOW_BYTES.max;
+
+  constructor(sender: keyof typeof LARGE_BYTES_MIN) {
+    this.largeBytesMin = LARGE_BYTES_MIN[sender];
+  }
 
   get isFull(): boolean {
     return this.#bytes >= this.#bytesMax;
   }
 
-  /** Counts `write`, which is being sent for the first time. */
+  /** Counts a write or a batch of them, which is being sent for the first time. */
   add(write: object, bytes: number): void {
     this.#writes.set(write, { bytes, sinceMs: null, isSlow: false });
     this.#bytes += bytes;

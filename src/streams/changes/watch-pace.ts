@@ -7,6 +7,12 @@ import type { Clock } from "../../foundation/ports/clock.ts";
 /** A few milliseconds, if the programs do little with each. */
 export const CHANGES_PER_TURN_MAX = 2_000;
 
+/**
+ * A client's socket can deliver more in one turn than its readers get, which would end even those that read at once. So a reader with
+ * more unread changes than this does not wait there. On a member it does, because a long turn would delay the heartbeats.
+ */
+const CLIENT_UNREAD_MAX = 1_024;
+
 /** Who waits for its turn. */
 export interface PacedReader {
   /** Reads on if there is time left; else it asks for a later turn again. */
@@ -15,12 +21,19 @@ export interface PacedReader {
 
 export class WatchPace {
   readonly #clock: Clock;
+  readonly #unreadMax: number;
   #left = CHANGES_PER_TURN_MAX;
   #turnAwaited = false;
   #waiting: PacedReader[] = [];
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, isClient = false) {
     this.#clock = clock;
+    this.#unreadMax = isClient ? CLIENT_UNREAD_MAX : Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a reader with `unread` changes reads on without asking for a turn. */
+  exempts(unread: number): boolean {
+    return unread > this.#unreadMax;
   }
 
   /** Whether this turn has time for one more change; if not, `reader` is called in a later one, in the order of asking. */

@@ -159,11 +159,12 @@ export class WatchReader implements Watch, PacedReader {
   readOn(): void {
     if (this.#waiting === null || this.#place === null) return;
     const { following } = this.#place;
+    const { pace } = this.#owner;
     if (following === null && this.#finishing) {
       void this.return();
     } else if (following === null) {
       this.#feed.awaitNext(this);
-    } else if (this.#owner.pace.takes(this)) {
+    } else if (pace.exempts(this.#feed.end.number - this.#place.number) || pace.takes(this)) {
       const { resolve } = this.#waiting;
       this.#waiting = null;
       this.#place = following.place;

@@ -67,10 +67,10 @@ export class Watchers {
   /** The cluster in which the suspended watches have got their revisions. */
   #clusterId: ClusterId | null = null;
 
-  constructor(provider: FlowProvider, clock: Clock) {
+  constructor(provider: FlowProvider, clock: Clock, isClient: boolean) {
     this.#provider = provider;
     this.#clock = clock;
-    this.#pace = new WatchPace(clock);
+    this.#pace = new WatchPace(clock, isClient);
   }
 
   get isSuspended(): boolean {

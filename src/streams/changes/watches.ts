@@ -87,6 +87,7 @@ const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze(
 });
 
 export interface WatchDeps {
+  readonly isClient?: boolean;
   readonly self: NodeId;
   readonly clock: Clock;
   readonly shards: Replicas;
@@ -151,7 +152,7 @@ export class Watches implements FlowProvider {
         return canServeWatches(node.shards, shard) ? [node.self, ...remote] : remote;
       },
     });
-    this.#watchers = new Watchers(this, node.clock);
+    this.#watchers = new Watchers(this, node.clock, node.isClient === true);
     this.#served = new ServedWatches(node.shards, node.clock);
     this.prefixes = new PrefixSet({
       clock: node.clock,

@@ -67,8 +67,8 @@ it("a burst of a client is published at the pace of the other members, and arriv
 });
 
 it("a subscriber that reads at once keeps up with any burst that its socket delivers in one turn", async () => {
-  const pace = new WatchPace(new VirtualClock());
-  const reader = new SubscriptionReader(pace, 1_024, undefined, () => {});
+  const pace = new WatchPace(new VirtualClock(), true);
+  const reader = new SubscriptionReader(pace, undefined, () => {});
   let read = 0;
   const reading = (async () => {
     for await (const _ of reader) read++;

@@ -232,7 +232,7 @@ test("a retry sends only the unanswered writes of a batch", () => {
 
 describe("writes of 1 MiB", () => {
   /** Returns a lane with `count` such writes, the sinks of those that it has sent, and the codes of those that have failed. */
-  function laneWith(count: number, window = new WriteWindow()) {
+  function laneWith(count: number, window = new WriteWindow("node")) {
     const [sent, failed] = [[], []];
     const { lane, single } = leadingLane((_key, sink) => sent.push(sink), window);
     const sweep = (nowMs: number) => {
@@ -260,7 +260,7 @@ describe("writes of 1 MiB", () => {
   });
 
   test("share their window with other shards, whose small writes pass", () => {
-    const window = new WriteWindow();
+    const window = new WriteWindow("node");
     const [first, second, idle] = [6, 6, 0].map((count) => laneWith(count, window));
     idle.single("small");
     expect([first, second, idle].map(({ sent }) => sent.length)).toEqual([6, 2, 1]);

@@ -109,3 +109,14 @@ describe("watchers of one prefix", () => {
     expect((await waiting).value).toEqual(change(1));
   });
 });
+
+test("a client's watcher that reads at once keeps up with more changes than a turn has time for", async () => {
+  pace = new WatchPace({ defer: (callback) => void deferred.push(callback) } as Clock, true);
+  const { changes } = reading(open());
+  for (let turn = 0; turn < 5; turn++) {
+    for (let at = 1; at <= 10_000; at++) feed.push(change(10_000 * turn + at));
+    await nextTurn();
+  }
+  await nextTurn();
+  expect(changes).toHaveLength(50_000);
+});

@@ -5,6 +5,7 @@
 import { replyArray, replyNumber } from "../../../execution/commands/replies/reply-forms.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { askEveryShard } from "../../../requests/contracts/every-shard.ts";
 import type { Query } from "../../../storage/shard/query.ts";
@@ -25,6 +26,8 @@ const KEYS_WANTED = 100;
 /** Keys looked at in one question to a shard, and questions for one answer. */
 const LOOKED_AT_ONCE = 500;
 const QUESTIONS_MAX = 128;
+/** The running searches of a node advance together, so with many more all of them would end late. Further ones wait in order. */
+const SEARCHES = Object.freeze({ runningMax: 8, waitMsMax: 3_000 });
 const TEXT_BYTES_MAX = 64 * 1024;
 const MEMBERS_SHOWN_MAX = 100;
 const MEMBER_BYTES_MAX = 1_024;
@@ -69,14 +72,30 @@ export function keyBrowserRoutes(services: HttpServices): readonly Route[] {
 class KeyBrowser {
   readonly #services: HttpServices;
   readonly #keys: KeyRequests;
+  #searches = 0;
+  readonly #waiting: (() => void)[] = [];
 
   constructor(services: HttpServices) {
     this.#services = services;
     this.#keys = new KeyRequests(services);
   }
 
-  /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
   async list(request: HttpRequest): Promise<KeyList> {
+    const arrivedMs = performance.now();
+    if (this.#searches < SEARCHES.runningMax) this.#searches++;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      if (performance.now() - arrivedMs <= SEARCHES.waitMsMax) return await this.#search(request);
+      throw new CremaError("CREMA_BUSY", "too many searches for keys are waiting", { retryable: true });
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#searches--;
+      else next();
+    }
+  }
+
+  /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
+  async #search(request: HttpRequest): Promise<KeyList> {
     const { shardMap } = this.#services.shardApi;
     const database = databaseIn(request, this.#services.shardApi);
     const match = request.query("match") ?? "*";

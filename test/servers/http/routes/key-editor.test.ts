@@ -1,16 +1,18 @@
 /**
  * Editing, deleting and measuring keys for the dashboard: in any database, without lost updates, and within the user's rights.
  */
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Users } from "../../../../src/execution/access/users.ts";
 import { nameIn } from "../../../../src/foundation/base/databases.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { promisedReply } from "../../../../src/requests/contracts/promised-reply.ts";
 import type { KeyValue, MemoryUse } from "../../../../src/servers/http/key-answers.ts";
+import { keyBrowserRoutes } from "../../../../src/servers/http/routes/key-browser.ts";
 import { SAMPLED_KEYS_MAX } from "../../../../src/servers/http/routes/memory-routes.ts";
 import { rightsOf } from "../../../../src/servers/redis/command-rights.ts";
 import { COMMAND_SPECS } from "../../../../src/servers/redis/command-specs.ts";
 import type { LogOp } from "../../../../src/storage/shard/log-op.ts";
+import { FakeDoor } from "../../redis/fake-door.ts";
 import { openHttpDoor } from "../http-fixture.ts";
 
 async function open(rules = "~* +@all") {
@@ -144,4 +146,28 @@ test("bad parameters are refused, never an internal error", async () => {
     const { status } = await fetch(path, { method, headers, body: method === "PUT" ? pick(odd) : undefined });
     expect(status, `${method} ${path}`).toBeLessThan(500);
   }
+});
+
+test("searches for keys run eight at a time, and one that has waited too long is refused", async () => {
+  const door = new FakeDoor();
+  const route = keyBrowserRoutes({ shardApi: door, requestTimeoutMs: 5_000 }).find(
+    ({ path }) => path === "/keys",
+  );
+  const search = () =>
+    route.run({ query: () => null }).then(
+      () => "found",
+      ({ code }) => code,
+    );
+  const now = vi.spyOn(performance, "now").mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const read = vi.spyOn(door, "read");
+  const early = Array.from({ length: 10 }, search);
+  expect(read).toHaveBeenCalledTimes(8);
+  now.mockReturnValue(3_001);
+  expect(await Promise.all([...early, search()])).toEqual([
+    ...Array(8).fill("found"),
+    "CREMA_BUSY",
+    "CREMA_BUSY",
+    "found",
+  ]);
 });

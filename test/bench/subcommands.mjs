@@ -19,8 +19,13 @@ export const SUBCOMMANDS = new Map(
     local: { file: "local.ts", summary: "the embedded stores against lru-cache and lmdb-js" },
     locks: { file: "locks.ts", summary: "handovers of a contended lock" },
     memory: { file: "process-memory/main.mjs", summary: "resident memory of a node" },
+    overload: {
+      file: "overload/main.ts",
+      summary: "successful requests at up to ten times the sustainable load",
+    },
     prices: { file: "flat/prices.ts", summary: "what each part of a node adds to a request" },
     profile: { file: "profile-summary.ts", summary: "a summary of a .cpuprofile" },
+    programs: { file: "programs/main.ts", summary: "the typed API against ioredis" },
     queue: { file: "queue.ts", summary: "BullMQ jobs per second" },
     release: { file: "release.ts", summary: "processor time per operation against an earlier release" },
     replace: { file: "replace.ts", summary: "the time to replace a node" },

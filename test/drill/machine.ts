@@ -126,7 +126,8 @@ export class Machine {
   }
 }
 
-function unitEnvironment(): NodeJS.ProcessEnv {
+/** Returns the environment that the shipped systemd unit gives a node. */
+export function unitEnvironment(): NodeJS.ProcessEnv {
   const lines = [...readFileSync(UNIT, "utf8").matchAll(/^Environment=(\w+)=(.*)$/gm)];
   return { PATH: process.env.PATH, ...Object.fromEntries(lines.map(([, name, value]) => [name, value])) };
 }

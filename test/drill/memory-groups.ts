@@ -15,6 +15,7 @@ const processesIn = (folder: string): number[] =>
 
 /** One group with a limit and without swap. */
 export interface MemoryGroup {
+  readonly folder: string;
   /** Returns the arguments with which `sh` enters the group and then becomes `command`. */
   shellArguments(command: readonly string[]): string[];
   /** Whether the kernel has killed a process of the group for memory. */
@@ -46,8 +47,8 @@ export class MemoryGroups {
       this.close();
       throw new Error(
         `memory limits cannot be enforced: ${cause instanceof Error ? cause.message : cause}\n` +
-          "The drill needs Linux and write access to its cgroup. With cgroup v1, run it as root. With v2, run\n" +
-          "  systemd-run --user --scope -p Delegate=yes npm run drill",
+          "This needs Linux and write access to the cgroup. With cgroup v1, run it as root. With v2, begin the command with\n" +
+          "  systemd-run --user --scope -p Delegate=yes",
         { cause },
       );
     }
@@ -59,6 +60,7 @@ export class MemoryGroups {
     if (this.#isV1) write(folder, "memory.swappiness", 0);
     else if (existsSync(join(folder, "memory.swap.max"))) write(folder, "memory.swap.max", 0);
     return {
+      folder,
       shellArguments: (command) => ["-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', folder, ...command],
       hasKilled: () =>
         /^oom_kill [1-9]/m.test(read(folder, this.#isV1 ? "memory.oom_control" : "memory.events")),

@@ -26,8 +26,10 @@ export interface CremaOptions {
   readonly collects?: boolean;
   /** The built checkout whose program runs. Default: this one. */
   readonly checkout?: string;
-  /** The folder of the control group in which the first node starts. */
-  readonly controlGroup?: string;
+  /** The folders of the control groups in which the nodes start, in their order. */
+  readonly controlGroups?: readonly string[];
+  /** Receives each line of the nodes' logs. */
+  readonly onLine?: (line: string) => void;
   /** @see ProcessOptions.serverCa */
   readonly serverCa?: string;
 }
@@ -48,7 +50,7 @@ export async function startCrema({
   profileDirectory,
   flags = {},
   nodeFlags = [],
-  controlGroup,
+  controlGroups = [],
   ...processOptions
 }: CremaOptions): Promise<CremaCluster> {
   const flagsOf = (number: number): Readonly<Record<string, string>> => ({
@@ -65,12 +67,18 @@ export async function startCrema({
     const first = new CremaProcess("node 1", flagsOf(1), {
       ...processOptions,
       profileDirectory,
-      controlGroup,
+      controlGroup: controlGroups[0],
     });
     nodes.push(first);
     const { cluster } = await first.untilReady();
     for (let number = 2; number <= count; number++)
-      nodes.push(new CremaProcess(`node ${number}`, { ...flagsOf(number), seed: cluster }, processOptions));
+      nodes.push(
+        new CremaProcess(
+          `node ${number}`,
+          { ...flagsOf(number), seed: cluster },
+          { ...processOptions, controlGroup: controlGroups[number - 1] },
+        ),
+      );
     await Promise.all(nodes.map((node) => node.untilReady()));
     await waitUntil("the cluster is settled", SETTLED_WITHIN_MS, async () =>
       missingToSettle(await first.status(), count),

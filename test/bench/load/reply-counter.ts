@@ -28,6 +28,8 @@ export class ReplyCounter {
   readonly #expected: readonly ExpectedReply[];
   readonly #onError: (text: string) => void;
   readonly #onNothing: () => void;
+  /** Called at the end of each reply. */
+  onReply: () => void = () => {};
   #position = 0;
   /** First byte of the reply that is being read; 0 between replies. */
   #type = 0;
@@ -93,6 +95,7 @@ export class ReplyCounter {
     this.#forget();
     if (isElement && --this.#elementsLeft > 0) return 0;
     this.#position = this.#position + 1 === this.#expected.length ? 0 : this.#position + 1;
+    this.onReply();
     return 1;
   }
 

@@ -57,7 +57,7 @@ const given = understood(() => {
     seconds: secondsOf("--seconds", values.seconds),
     interfaces: values.only.split(","),
     isPlain: values.plain,
-    controlGroup: values.cgroup,
+    controlGroups: values.cgroup === undefined ? [] : [values.cgroup],
   };
 }, USAGE);
 

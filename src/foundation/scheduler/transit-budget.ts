@@ -7,6 +7,7 @@
  * start meanwhile.
  * @see docs/reference/limits.md
  */
+import { LARGE_WRITE_BYTES_MIN } from "../base/limits.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 
 const MIB = 1024 * 1024;
@@ -91,7 +92,7 @@ interface SharedReply {
 export class TransitBudget {
   /** Returns the most data that the node can hold. */
   dataBytesMax: () => number = () => Number.POSITIVE_INFINITY;
-  /** The last time at which a request had to wait because too many bytes of writes were on their way to its shard. */
+  /** The last time at which too many bytes of writes were on their way to the shards. */
   backedUpMs = Number.NEGATIVE_INFINITY;
   readonly counters = { waits: 0, disconnects: 0 };
   readonly #clock: Pick<Clock, "nowMs" | "setTimer" | "defer">;
@@ -135,6 +136,13 @@ export class TransitBudget {
   /** The bytes that are granted to requests, or held by replies. */
   get usedBytes(): number {
     return this.#pooledBytes + (this.#beyondPool?.grantedBytes ?? 0) + this.#replyBytes;
+  }
+
+  /** Whether a request of `bytes` should wait for the earlier ones of its pipeline, because the shards have too many such writes. */
+  delaysPipelined(bytes: number): boolean {
+    return (
+      bytes >= LARGE_WRITE_BYTES_MIN && this.#clock.nowMs() - this.backedUpMs < BACKED_UP_POOL.doublingMs
+    );
   }
 
   claim(claimant: Claimant): TransitClaim {

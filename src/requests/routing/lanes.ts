@@ -202,9 +202,10 @@ export class Lanes {
       if (lane.isBackedUp) backedUp.push(lane);
       else lane.sweep(nowMs);
     }
-    if (backedUp.length === 0) return;
     const { transit } = this.#deps.node;
-    if (transit !== undefined) transit.backedUpMs = nowMs;
+    if (transit !== undefined && (backedUp.length > 0 || this.#largeWrites.isFull))
+      transit.backedUpMs = nowMs;
+    if (backedUp.length === 0) return;
     const first = this.#backedUpSweeps++ % backedUp.length;
     for (const lane of [...backedUp.slice(first), ...backedUp.slice(0, first)]) lane.sweep(nowMs);
   }

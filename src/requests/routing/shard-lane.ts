@@ -14,6 +14,7 @@ import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { FREED_BYTES_MIN, freeBuffer } from "../../foundation/base/free-buffer.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
+import { LARGE_WRITE_BYTES_MIN } from "../../foundation/base/limits.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
@@ -571,7 +572,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** As {@link #attemptBatch}, but stalls if `batch` has large writes and their window is full. */
   #sendBatch(batch: RequestBatch, target: NodeId, skippedRound: number): void {
     const largeBytes = batch.unanswered === 0 ? 0 : this.#newLargeBytes(batch);
-    if (largeBytes > 0 && this.#largeWrites.isFull) {
+    if (this.#largeWrites.isFull && largeBytes >= batch.size * this.#largeWrites.waitingBytesMin) {
       this.#stallForRoom();
       this.#isBackedUp = true;
       return;
@@ -601,7 +602,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #newLargeBytes(batch: RequestBatch): number {
     if (batch.kind !== "write" || batch.wasSent) return 0;
     const bytes = batch.writer?.length ?? commandBytes(batch.oldest.command as LogOp);
-    return bytes >= batch.size * this.#largeWrites.largeBytesMin ? bytes : 0;
+    return bytes >= batch.size * LARGE_WRITE_BYTES_MIN ? bytes : 0;
   }
 
   /** Makes one attempt for all requests of `batch`. Returns false, with no effect, if the link cannot take it now. */

@@ -6,6 +6,7 @@
  * Any number of senders share the leaders, so the window halves while responses are slow, and grows again with each prompt one.
  * @see docs/decisions/0081-overload.md
  */
+import { LARGE_WRITE_BYTES_MIN } from "../../foundation/base/limits.ts";
 
 const MIB = 1024 * 1024;
 /** The largest window is what a leader sends to a follower at once. */
@@ -14,8 +15,8 @@ const WINDOW_BYTES = Object.freeze({ min: MIB / 4, max: 8 * MIB });
 const GROWTH_SHARE = 1 / 4;
 /** A response is slow after this time, which exceeds the round trips between continents. */
 const SLOW_MS = 500;
-/** Smaller writes neither count nor wait. On a node, they would wait in front of the requests of other connections. */
-const LARGE_BYTES_MIN = Object.freeze({ node: 64 * 1024, client: 4 * 1024 });
+/** Smaller writes do not wait in their lanes. On a node, they would wait there in front of the requests of other connections. */
+const WAITING_BYTES_MIN = Object.freeze({ node: 64 * 1024, client: LARGE_WRITE_BYTES_MIN });
 /** A write counts only for this long, because its shard may be down, or it may wait for a key lock whose release is queued behind it. */
 const COUNTED_MS_MAX = 1_000;
 
@@ -29,13 +30,13 @@ interface CountedWrite {
 export class WriteWindow {
   /** The age of the oldest counted write at the last sweep, which estimates what a further one would take. */
   roundTripMs = 0;
-  readonly largeBytesMin: number;
+  readonly waitingBytesMin: number;
   readonly #writes = new Map<object, CountedWrite>();
   #bytes = 0;
   #bytesMax: number = WINDOW_BYTES.max;
 
-  constructor(sender: keyof typeof LARGE_BYTES_MIN) {
-    this.largeBytesMin = LARGE_BYTES_MIN[sender];
+  constructor(sender: keyof typeof WAITING_BYTES_MIN) {
+    this.waitingBytesMin = WAITING_BYTES_MIN[sender];
   }
 
   get isFull(): boolean {

@@ -231,7 +231,8 @@ export class RespConnection
   holdsBack(request: Request): boolean {
     if (this.#subscriptions === "announced") return true;
     if (this.#subscriptions === "new" && !request.entry.spec.name.endsWith("subscribe")) return true;
-    const { pause } = this.#owner.services;
+    const { pause, transit } = this.#owner.services;
+    if (this.#queue.oldestRunning !== null && transit.delaysPipelined(request.argumentBytes)) return true;
     if (!pause.isActive || !isHeldByPause(request))
       return this.#longTurn.holdsBack(request, this.isAbandoned);
     // A connection that is closing does not wait for the end of a pause. Its remaining requests have no effect.

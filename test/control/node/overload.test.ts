@@ -1,6 +1,7 @@
 /** Whole clusters under more load than they can serve at once, in virtual time. */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
+import { TransitBudget } from "../../../src/foundation/scheduler/transit-budget.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { IncrementalQueries } from "../../../src/requests/replica/incremental-queries.ts";
 import { ITEMS_PER_TURN } from "../../../src/storage/shard/cross-shard/trial.ts";
@@ -192,6 +193,26 @@ describe("long commands of many connections", () => {
     ]);
   });
 });
+
+test.for(["SET", "APPEND"])(
+  "a pipeline of large %s commands runs one at a time while the shards have too many",
+  async (command) => {
+    const { cluster, leader } = await oneShard();
+    const connection = connectTo(cluster, leader);
+    const entriesOf = async (bytes) => {
+      const before = leader.node.shards.group(0).raft.lastIndex;
+      await cluster.settle(connection.ask(...range(6).map((at) => [command, `${at}`, "v".repeat(bytes)])));
+      return leader.node.shards.group(0).raft.lastIndex - before;
+    };
+    for (const _ of range(5)) await entriesOf(5_000);
+    expect(await entriesOf(5_000)).toBeLessThan(6);
+    const backedUp = vi.spyOn(TransitBudget.prototype, "delaysPipelined");
+    onTestFinished(() => backedUp.mockRestore());
+    backedUp.mockImplementation((bytes) => bytes > 4_096);
+    expect(await entriesOf(5_000)).toBe(6);
+    expect(await entriesOf(100)).toBeLessThan(6);
+  },
+);
 
 test("the long strings of many clients are uploaded in turn, although they do not fit together", async () => {
   const { cluster } = await fleet(1, { machines: 1, options: { shards: 1, maxMemoryBytes: 40 * 2 ** 20 } });

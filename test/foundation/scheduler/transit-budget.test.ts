@@ -157,7 +157,9 @@ test("the pool is small while writes wait for their shard, and then grows again"
   budget.backedUpMs = clock.nowMs();
   const granted = Array.from({ length: 20 }, (_, at) => claim(at).set(MIB, false));
   expect(granted.filter(Boolean)).toHaveLength(5);
+  expect([100, 5_000].map((bytes) => budget.delaysPipelined(bytes))).toEqual([false, true]);
   await clock.runFor(1_100);
+  expect(budget.delaysPipelined(5_000)).toBe(false);
   expect(events).toHaveLength(4);
   await clock.runFor(2_000);
   expect(events).toHaveLength(15);

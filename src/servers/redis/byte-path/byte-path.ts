@@ -116,6 +116,8 @@ export class BytePath implements RingOwner {
     const requests = shardApi.byBytes;
     if (entry === undefined || requests?.isReady !== true || this.#writer.length > this.#writerBytesMax)
       return "declined";
+    if (this.#ring.size > 0 && client.services.transit.delaysPipelined(args.end - args.offset))
+      return "deferred";
     if (entry.bytes !== null) return this.#takeCommand(requests, entry, entry.bytes, args);
     if (entry.name === "evalsha") return this.#takeScript(requests, entry, args);
     if (entry.name !== "multi") return "declined";

@@ -81,6 +81,3 @@ export const LOCAL_VALUE_BYTES_MAX = 256 * 1024 * 1024;
 
 /** The maximum number of characters in `--machine`, which is that of a DNS name and of a Kubernetes node name. */
 export const MACHINE_NAME_LENGTH_MAX = 253;
-
-/** A write of this size or more is limited by the bytes that are on their way to the shards, and a smaller one only by their number. */
-export const LARGE_WRITE_BYTES_MIN = 4 * 1024;

@@ -7,12 +7,13 @@
  * start meanwhile.
  * @see docs/reference/limits.md
  */
-import { LARGE_WRITE_BYTES_MIN } from "../base/limits.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 
 const MIB = 1024 * 1024;
 /** A connection may have this much in transit without a claim, so small requests never wait. */
 export const UNCLAIMED_BYTES_MAX = 256 * 1024;
+/** A write of this size or more is limited by the bytes that are on their way to the shards, and a smaller one only by their number. */
+export const LARGE_WRITE_BYTES_MIN = 4 * 1024;
 /** The pool for claims is this share of the node's limit on data, within these bounds. */
 const POOL = Object.freeze({ share: 1 / 8, bytesMin: 32 * MIB, bytesMax: 256 * MIB });
 /**

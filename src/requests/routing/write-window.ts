@@ -6,7 +6,7 @@
  * Any number of senders share the leaders, so the window halves while responses are slow, and grows again with each prompt one.
  * @see docs/decisions/0081-overload.md
  */
-import { LARGE_WRITE_BYTES_MIN } from "../../foundation/base/limits.ts";
+import { LARGE_WRITE_BYTES_MIN } from "../../foundation/scheduler/transit-budget.ts";
 
 const MIB = 1024 * 1024;
 /** The largest window is what a leader sends to a follower at once. */

@@ -1,5 +1,5 @@
 /**
- * Collects the buffers that large requests and replies leave behind. V8 marks incrementally, which a busy node outruns by hundreds of MiB,
+ * Collects the buffers and strings that large requests and replies leave behind. V8 marks incrementally, which a busy node outruns by hundreds of MiB,
  * so a container of the recommended size would be killed although the live memory fits.
  */
 import { getHeapStatistics } from "node:v8";
@@ -12,13 +12,17 @@ const GROWTH_BYTES_MAX = 32 * MEBIBYTE;
 /** Collections are left to V8 while the process exceeds its data by less than these bytes plus this share of the data. */
 const OVERHEAD_BYTES_MAX = 320 * MEBIBYTE;
 const OVERHEAD_SHARE_MAX = 0.4;
+/** The same two amounts for the heap, where the elements of long replies lie. They are higher, because a large heap takes long to collect. */
+const HEAP = Object.freeze({ growthBytesMax: 192 * MEBIBYTE, overheadBytesMax: 512 * MEBIBYTE });
 
 export interface ProcessSizes {
+  heapBytes(): number;
   externalBytes(): number;
   residentBytes(): number;
 }
 
 const OWN_PROCESS: ProcessSizes = {
+  heapBytes: () => getHeapStatistics().used_heap_size,
   externalBytes: () => getHeapStatistics().external_memory,
   residentBytes: () => processMemory().rss,
 };
@@ -29,6 +33,7 @@ export class TransitGarbage {
   #timer: NodeJS.Timeout | null = null;
   #dataBytes = 0;
   #lowestBytes = 0;
+  #lowestHeapBytes = 0;
 
   constructor(collect: () => void, sizes: ProcessSizes = OWN_PROCESS) {
     this.#collect = collect;
@@ -47,12 +52,20 @@ export class TransitGarbage {
   }
 
   #look(): void {
-    const bytes = this.#process.externalBytes();
+    const [bytes, heapBytes] = [this.#process.externalBytes(), this.#process.heapBytes()];
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
-    if (bytes - this.#lowestBytes < GROWTH_BYTES_MAX) return;
-    if (this.#process.residentBytes() - (1 + OVERHEAD_SHARE_MAX) * this.#dataBytes < OVERHEAD_BYTES_MAX)
-      return;
+    this.#lowestHeapBytes = Math.min(this.#lowestHeapBytes, heapBytes);
+    const isDue =
+      (bytes - this.#lowestBytes >= GROWTH_BYTES_MAX && this.#overheadBytes >= OVERHEAD_BYTES_MAX) ||
+      (heapBytes - this.#lowestHeapBytes >= HEAP.growthBytesMax &&
+        this.#overheadBytes >= HEAP.overheadBytesMax);
+    if (!isDue) return;
     this.#collect();
     this.#lowestBytes = this.#process.externalBytes();
+    this.#lowestHeapBytes = this.#process.heapBytes();
+  }
+
+  get #overheadBytes(): number {
+    return this.#process.residentBytes() - (1 + OVERHEAD_SHARE_MAX) * this.#dataBytes;
   }
 }

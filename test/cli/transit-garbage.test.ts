@@ -6,14 +6,15 @@ const MIB = 2 ** 20;
 test("garbage of large requests is collected when it has grown, and the process is far larger than its data", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const now = { external: 0, resident: 0 };
+  const now = { external: 0, resident: 0, heap: 0 };
   const collect = vi.fn();
   const garbage = new TransitGarbage(collect, {
+    heapBytes: () => now.heap * MIB,
     externalBytes: () => now.external * MIB,
     residentBytes: () => now.resident * MIB,
   });
-  const collectsAt = (external, resident) => {
-    Object.assign(now, { external, resident });
+  const collectsAt = (external, resident, heap = 0) => {
+    Object.assign(now, { external, resident, heap });
     collect.mockClear();
     vi.advanceTimersByTime(1_000);
     return collect.mock.calls.length;
@@ -24,6 +25,9 @@ test("garbage of large requests is collected when it has grown, and the process 
   expect(collectsAt(320, 600)).toBe(0);
   expect(collectsAt(250, 600)).toBe(0);
   expect(collectsAt(290, 600)).toBe(1);
+  expect(collectsAt(290, 780, 300)).toBe(0);
+  expect(collectsAt(290, 800, 300)).toBe(1);
+  expect(collectsAt(290, 900, 400)).toBe(0);
   garbage.watch(900 * MIB);
   expect(collectsAt(1_200, 1_500)).toBe(0);
   expect(collectsAt(1_300, 1_600)).toBe(1);

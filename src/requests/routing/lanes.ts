@@ -203,7 +203,7 @@ export class Lanes {
       else lane.sweep(nowMs);
     }
     const { transit } = this.#deps.node;
-    if (transit !== undefined && (backedUp.length > 0 || this.#largeWrites.isFull))
+    if (transit !== undefined && (backedUp.length > 0 || this.#largeWrites.isCrowded))
       transit.backedUpMs = nowMs;
     if (backedUp.length === 0) return;
     const first = this.#backedUpSweeps++ % backedUp.length;

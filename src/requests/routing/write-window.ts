@@ -43,6 +43,11 @@ export class WriteWindow {
     return this.#bytes >= this.#bytesMax;
   }
 
+  /** Whether several writes fill the window. A single one does so by its size alone. */
+  get isCrowded(): boolean {
+    return this.isFull && this.#writes.size > 1;
+  }
+
   /** Counts a write or a batch of them, which is being sent for the first time. */
   add(write: object, bytes: number): void {
     this.#writes.set(write, { bytes, sinceMs: null, isSlow: false });

@@ -119,7 +119,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Whether the lane has stalled because that window was full. */
   #isBackedUp = false;
   #stalled = false;
-  /** It stalled only because the link or a window had no room: what was sent in this round is on its way. */
+  /** Whether the lane has stalled only because the link or a window was full. The requests of this round are then still in flight. */
   #lacksRoom = false;
   /** Counts how often everything unanswered was sent from the beginning. */
   #round: number;

@@ -19,7 +19,7 @@ import { uncounted } from "../../../storage/shard/without-counting.ts";
 /** The timeout of each request about a guard. It is well below the 4 s for which the client's lease lasts. */
 const TIMEOUT_MS = 1_000;
 
-/** What a client does to the lease of the value at `key`. `set` is its own command. */
+/** An operation of a 0.2.0 client on the load lease of `key`. `set` is the command that the client has sent. */
 export type LeaseOperation =
   | { readonly type: "take" | "renew"; readonly key: string; readonly set: SetOp }
   | { readonly type: "release"; readonly key: string; readonly version: number };

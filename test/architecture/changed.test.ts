@@ -1,4 +1,5 @@
 /** What `npm run test:changed` selects, in a small repository. */
+// @tier main-compute
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,7 @@
 /**
  * Time, randomness, network and storage come from ports: pure and deterministic modules cannot reach for them. `modules.ts` lists these.
  */
+// @tier main-compute
 import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

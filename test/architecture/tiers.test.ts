@@ -1,11 +1,12 @@
 /** No test is hidden: vitest runs every test file in exactly one project, and the npm scripts run every project. */
+// @tier main-compute
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { LONGEST } from "../support/longest-first.ts";
-import { filesOf, matches, TIER_ENTRIES } from "../support/tiers.ts";
+import { filesOf, matches, projectOf, TIER_FOLDERS } from "../support/tiers.ts";
 import { ROOT, readSource } from "./imports.ts";
 import { AREAS } from "./modules.ts";
 
@@ -38,8 +39,15 @@ it("every test file is in exactly one project, and CI runs all projects", async 
     ).toHaveLength(1);
 });
 
-it("each entry of the tier table appears once and matches a file", () => {
-  const entries = TIER_ENTRIES.map(([entry]) => entry);
+it("the tier that a file states overrides that of its folder, and must exist", () => {
+  const file = "test/integration/new.test.ts";
+  expect(projectOf(file, "")).toBe("full-timing");
+  expect(projectOf(file, "/** Header. */\n// @tier main-timing: a reason.\n")).toBe("main-timing");
+  expect(() => projectOf(file, "// @tier main")).toThrow(`${file} states the unknown tier "main"`);
+});
+
+it("each listed folder or file appears once and has tests", () => {
+  const entries = TIER_FOLDERS.map(([entry]) => entry);
   expect(entries.filter((entry, at) => entries.indexOf(entry) !== at)).toEqual([]);
   expect([...entries, ...LONGEST].filter((entry) => !files.some((file) => matches(entry, file)))).toEqual([]);
 });

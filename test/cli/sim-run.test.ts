@@ -2,6 +2,7 @@
  * `crema sim run`: what can be typed, how it is refused, and what it does with the reports it gets. Runs are made up
  * here, except in the last test.
  */
+// @tier main-compute
 import { execFile } from "node:child_process";
 import { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";

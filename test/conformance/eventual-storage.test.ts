@@ -1,4 +1,5 @@
 /** The storage on disk does what a storage must, and ones that are broken in one way each do not get by. */
+// @tier main-compute
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

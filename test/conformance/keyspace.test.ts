@@ -1,3 +1,4 @@
+// @tier main-compute
 import { DividedKeyspace } from "../../src/storage/store/engine/divided-keyspace.ts";
 import { SegmentKeyspace } from "../../src/storage/store/engine/segment-keyspace.ts";
 import { keyspaceSuite } from "./keyspace.ts";

@@ -1,6 +1,7 @@
 /**
  * The simulated log store keeps what every log store must keep; and stores that are broken in one way each do not get by.
  */
+// @tier main-compute
 import { describe, expect, it } from "vitest";
 import type {
   CheckpointWriter,

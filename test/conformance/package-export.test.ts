@@ -1,6 +1,7 @@
 /**
  * The suite as a program outside of this repository meets it: `import { LOG_STORE_CLAIMS } from "crema-node/testing"`.
  */
+// @tier main-timing
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
 import { ROOT } from "../architecture/imports.ts";

@@ -2,6 +2,7 @@
  * Every block of code in the documents is what it says: commands that their programs understand, a file that can be read, what a program
  * prints. `commands.test.ts` runs the commands, `programs.test.ts` the TypeScript.
  */
+// @tier main-compute
 import { describe, expect, it } from "vitest";
 import { type ConfigField, readFields } from "../../cli/daemon/config-text.ts";
 import { readTomlFields } from "../../cli/daemon/config-toml.ts";

@@ -1,4 +1,5 @@
 /** The entries of the package that are for other packages do their job in them: one program, which tries one after the other. */
+// @tier main-timing
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";

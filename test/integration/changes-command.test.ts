@@ -1,4 +1,5 @@
 /** `crema changes` against real nodes. */
+// @tier main-timing
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";

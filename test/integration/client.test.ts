@@ -1,6 +1,7 @@
 /**
  * A client and two real nodes that share a secret, over sockets.
  */
+// @tier main-timing
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,5 @@
 /** Hashes, lists, sets and streams of all sizes, and functions, survive what strings survive: a restart from disk, and a backup that another cluster restores. */
+// @tier main-timing
 import { join } from "node:path";
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";

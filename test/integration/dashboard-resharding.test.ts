@@ -1,4 +1,5 @@
 /** The resharding controls of the dashboard, on real nodes in a real browser. */
+// @tier full-browser
 import { expect, it, onTestFinished } from "vitest";
 import { DrivenPage } from "../support/driven-page.ts";
 import { lacksPrograms } from "../support/requirements.ts";

@@ -1,6 +1,7 @@
 /**
  * The dashboard of three real nodes in a real browser: what an operator sees while machines die and leave.
  */
+// @tier full-browser
 import { writeFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,5 @@
 /** Eventual keyspaces of real nodes, by all the ways in: Redis clients, HTTP and the `crema` program, and over a restart. */
+// @tier main-timing
 import { expect, test } from "vitest";
 import { crema } from "./durability/backup-process.ts";
 import { DurableFleet } from "./durability/durable-fleet.ts";

@@ -1,6 +1,7 @@
 /**
  * `crema local` and the operator's commands, as a user runs them.
  */
+// @tier main-timing
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { promisify } from "node:util";

@@ -1,4 +1,5 @@
 /** Messages between real nodes and the two common client libraries, while a machine dies. */
+// @tier main-timing
 import { Redis } from "ioredis";
 import { BasicClientSideCache, createClient } from "redis";
 import { expect, it, onTestFinished } from "vitest";

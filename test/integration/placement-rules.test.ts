@@ -1,4 +1,5 @@
 /** Placement rules through the ports of nodes in this process. */
+// @tier main-timing
 
 import { expect, it, onTestFinished } from "vitest";
 import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";

@@ -1,6 +1,7 @@
 /**
  * The two programs as processes: what they print, and how they end.
  */
+// @tier main-timing
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { openSync } from "node:fs";

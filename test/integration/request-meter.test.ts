@@ -1,4 +1,5 @@
 /** Every entrance against every instrument, on one cluster with real sockets. Most keys are led by another node than the one that is asked. */
+// @tier main-timing
 import {
   BasicTracerProvider,
   InMemorySpanExporter,

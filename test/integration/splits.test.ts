@@ -1,4 +1,5 @@
 /** What programs and Redis clients have begun before a split of the shards goes on after it. On real processes. */
+// @tier main-timing
 import { expect, onTestFinished, test } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
 import { crema, redisAt } from "./durability/backup-process.ts";

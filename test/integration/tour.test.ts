@@ -1,4 +1,5 @@
 /** The short tour of `npm test`: the built programs do their main job on three real processes. */
+// @tier tour
 import { expect, onTestFinished, test } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
 import { crema } from "./durability/backup-process.ts";

@@ -1,6 +1,7 @@
 /**
  * One seed, one history: what makes every finding of the simulator repeatable.
  */
+// @tier main-compute
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { afterEach, describe, expect, test, vi } from "vitest";

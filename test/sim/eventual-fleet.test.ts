@@ -1,4 +1,5 @@
 /** More seeds with `CREMA_EVENTUAL_SEEDS=5000`, from `CREMA_EVENTUAL_FIRST` on. */
+// @tier main-compute
 import { expect, test } from "vitest";
 import { runEventualSeed } from "./run-eventual-seed.ts";
 

@@ -2,6 +2,7 @@
  * What happens to fleets whose machines come and go, as scripts with bounds in virtual time. One seed of each; more with
  * `CREMA_SCENARIO_SEEDS=100`, or `npx crema sim scenario NAME --seeds 1000`.
  */
+// @tier full-compute
 import { describe, expect, test } from "vitest";
 import { SCENARIOS } from "../../src/sim/scenarios/all-scenarios.ts";
 import { replayScenario, type ScenarioReport } from "../../src/sim/scenarios/scenario.ts";

@@ -2,6 +2,7 @@
  * Whole fleets under every fault there is, a fixed set of seeds: what `npm run test:all` runs of the simulator. `npm run sim` runs
  * random ones, and `npx crema sim run --seed N --trace` tells what happened in one.
  */
+// @tier main-compute
 import { describe, expect, test } from "vitest";
 import type { FaultKind } from "../../src/sim/fault-kind.ts";
 import { replayCommand, resolveRunOptions } from "../../src/sim/run-options.ts";

@@ -3,7 +3,7 @@ import { relative } from "node:path";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { matches } from "./tiers.ts";
 
-/** Entries as in `tiers.ts`, by elapsed time. */
+/** Test files without `.test.ts`, by elapsed time. */
 export const LONGEST = `
   sim/short-seeds sim/seeds sim/scenarios fuzz/quick storage/shard/metering/entry-meter
   network/discovery/local-providers integration/durability/backup-restore integration/durability/durable-restart integration/processes

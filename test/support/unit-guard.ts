@@ -11,7 +11,7 @@ function forbid(owner: object, ...methods: readonly string[]): void {
   for (const method of methods)
     Reflect.set(owner, method, () => {
       const error = new Error(
-        `a unit test called ${method}(); give its file another tier in test/support/tiers.ts`,
+        `a unit test called ${method}(); state another tier in its file, such as "// @tier main-timing"`,
       );
       violations.push(error);
       throw error;

@@ -2,6 +2,7 @@
  * Until the cluster version is raised, replicas of an earlier and of this release apply the same log. Generated commands, alone and in scripts, must
  * give both the same replies, prices and state.
  */
+// @tier full-compute
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";

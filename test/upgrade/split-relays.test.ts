@@ -1,4 +1,5 @@
 /** The client of release 0.2.0 in virtual time, on five nodes whose shards split while their leaders change. */
+// @tier full-compute
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";

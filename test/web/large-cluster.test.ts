@@ -1,6 +1,7 @@
 /**
  * The dashboard of the largest cluster, in a real browser on a small telephone.
  */
+// @tier full-browser
 import { expect, it, onTestFinished } from "vitest";
 import { waitUntil } from "../integration/wait-until.ts";
 import { openHttpDoor } from "../servers/http/http-fixture.ts";

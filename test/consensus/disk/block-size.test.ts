@@ -1,6 +1,7 @@
 /**
  * Free space is counted in the blocks of the file system, not in transfers.
  */
+// @tier main-timing
 import { statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, it } from "vitest";

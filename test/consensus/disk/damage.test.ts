@@ -2,6 +2,7 @@
  * A store whose files were cut or changed answers what was written, or says what is wrong: never a wrong value. And it never
  * says one thing at one start and another at the next.
  */
+// @tier main-compute
 import {
   cpSync,
   mkdtempSync,

@@ -1,6 +1,7 @@
 /**
  * The LevelDB store keeps what every log store must keep, on a real folder.
  */
+// @tier main-compute
 import { afterEach, describe, expect, it } from "vitest";
 import { LOG_STORE_CLAIMS } from "../../conformance/log-store.ts";
 import { LevelSubject } from "./level-subject.ts";

@@ -2,6 +2,7 @@
  * A machine loses its power: pages that were not synced are on the disk or not, in any order. What is found afterwards is what some first part
  * of all calls made, with all that was promised to last.
  */
+// @tier main-compute
 import { afterEach, describe, expect, it } from "vitest";
 import type { GroupWrite, LogStore } from "../../../src/consensus/log-store/log-store.ts";
 import { configurationOf } from "../../../src/consensus/raft/configuration.ts";

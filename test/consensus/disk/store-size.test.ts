@@ -1,4 +1,5 @@
 /** A log store follows the size of its data, and a damaged checkpoint still has a fallback. */
+// @tier main-compute
 import { randomBytes } from "node:crypto";
 import { appendFileSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

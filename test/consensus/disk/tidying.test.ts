@@ -1,6 +1,7 @@
 /**
  * Whatever is dropped, moved and swept away meanwhile, what a restart finds is what was written.
  */
+// @tier main-compute
 import { readdirSync } from "node:fs";
 import { afterEach, expect, it } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";

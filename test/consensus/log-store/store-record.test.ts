@@ -2,6 +2,7 @@
  * What a store keeps comes back as it was; damage is told from what is sound, section by section; and bytes that are no record
  * are refused, never misread.
  */
+// @tier main-compute
 import { describe, expect, it } from "vitest";
 import {
   decodeStoreRecord,

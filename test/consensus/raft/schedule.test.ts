@@ -1,3 +1,4 @@
+// @tier main-compute
 import { expect, test } from "vitest";
 import { Schedule, type Tally } from "./schedule.ts";
 

@@ -1,6 +1,7 @@
 /**
  * What a fleet does to its nodes, on whole nodes in virtual time.
  */
+// @tier full-compute
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { groupId, groupOfShard } from "../../../src/foundation/base/ids.ts";

@@ -1,6 +1,7 @@
 /**
  * A fleet that grows at once from one node to many: found when the first fleets of sixty and more were simulated.
  */
+// @tier full-compute
 import { expect, test } from "vitest";
 import { groupId } from "../../../src/foundation/base/ids.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";

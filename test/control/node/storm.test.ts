@@ -3,6 +3,7 @@
  * and departures under a load that is not idempotent. Afterwards the network heals, and then every acknowledged increment is there,
  * none is there twice, and all replicas are equal. `STORM_SEEDS=100 STORM_FIRST=5000` runs more of them.
  */
+// @tier full-compute
 import { expect, test } from "vitest";
 import type { RaftGroup } from "../../../src/consensus/host/raft-group.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";

@@ -1,4 +1,5 @@
 /** Without faults, a split or a merge fails no call and delays none for long. Two of the five nodes, and the client, have no replica of a shard. */
+// @tier full-compute
 import { expect, test } from "vitest";
 import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
 import { sha1 } from "../../../src/foundation/base/sha1.ts";

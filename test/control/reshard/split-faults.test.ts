@@ -1,4 +1,5 @@
 /** Splits of whole nodes in virtual time, interrupted at every step. */
+// @tier full-compute
 import { expect, onTestFinished, test, vi } from "vitest";
 import { groupOfShard } from "../../../src/foundation/base/ids.ts";
 import { MapFollower } from "../../../src/library/client/map-follower.ts";

@@ -1,4 +1,5 @@
 /** Splits and merges under random crashes, after which some machines never return. `CREMA_SPLIT_SEEDS=500` runs more seeds. */
+// @tier full-compute
 import { expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { expectKeys, fleet, KEYS } from "./split-fleet.ts";

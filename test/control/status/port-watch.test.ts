@@ -1,6 +1,7 @@
 /**
  * A firewall lets through one of the two protocols of the cluster port, or one direction: said once, and again when it is over.
  */
+// @tier full-compute
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../src/fleet/member/node-events.ts";
 import { amount } from "../../support/amount.ts";

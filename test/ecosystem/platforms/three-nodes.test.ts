@@ -1,4 +1,5 @@
 /** The smoke test of a runtime: the packaged programs form a cluster on the Node.js that runs this file. */
+// @tier main-timing
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../../src/client-index.ts";

@@ -1,4 +1,5 @@
 /** Every path to a command gives the same access decision. */
+// @tier main-timing
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { missingPermission } from "../../../src/execution/commands/permission-check.ts";
 import { scriptCommand, scriptCommandNames } from "../../../src/execution/scripts/script-commands.ts";

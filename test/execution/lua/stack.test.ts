@@ -1,4 +1,5 @@
 /** The limits of depth come before the end of V8's stack, which is 984 KB on x64. */
+// @tier main-timing: the size of stack frames matters on the oldest Node.js, and CI runs the compute pool on the newest.
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
 import { DEEP } from "./heavy-programs.ts";

@@ -1,4 +1,5 @@
 /** Scripts that exhausted the stack, the heap or the processor in release 0.2.0 end with a result or an error. */
+// @tier full-compute
 import { describe, expect, it } from "vitest";
 import { LuaEngine } from "../../../src/execution/lua/engine.ts";
 import { CompiledCache } from "../../../src/execution/scripts/compiled-cache.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import { expect, it } from "vitest";
 import { COLD_CALLS } from "../../../src/execution/lua/generate/tiering.ts";
 import { createRunner, ScriptReplica } from "../../support/script-replica.ts";

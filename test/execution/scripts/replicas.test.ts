@@ -1,6 +1,7 @@
 /**
  * Replicas that apply the same entries hold the same afterwards, whatever each has run before, and however it came to its state.
  */
+// @tier main-compute
 
 import { describe, expect, it } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isMember } from "../../../src/consensus/raft/configuration.ts";

@@ -1,6 +1,7 @@
 /**
  * Foundings under thousands of random schedules. Each is one number, which a failure names.
  */
+// @tier full-compute
 import { describe, expect, it } from "vitest";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../../src/foundation/base/cluster-version.ts";
 import { amount } from "../../support/amount.ts";

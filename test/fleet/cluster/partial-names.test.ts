@@ -2,6 +2,7 @@
  * One name for a whole fleet (a headless service, a record that machines add themselves to) shows whom it knows so far,
  * and not the same to everybody. What the manifests of `examples/` rely on, under the worst that such a name can do.
  */
+// @tier main-compute
 import { describe, expect, it } from "vitest";
 import { amount } from "../../support/amount.ts";
 import { addressOf, FoundingWorld, type Process } from "./founding-world.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { PlacementMember } from "../../../src/fleet/placement/placement-member.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { placementPlan } from "../../../src/fleet/cluster/rebalancing/placement-plan.ts";

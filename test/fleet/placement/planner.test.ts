@@ -1,3 +1,4 @@
+// @tier main-compute
 import { describe, expect, test } from "vitest";
 import { ReshardTimer } from "../../../src/control/reshard/reshard-timer.ts";
 import { planReplicas } from "../../../src/fleet/placement/plan.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import { describe, expect, test } from "vitest";
 import { stopVerdict } from "../../../src/control/status/health/safe-to-stop.ts";
 import { FleetSnapshot } from "../../../src/fleet/cluster/fleet-snapshot.ts";

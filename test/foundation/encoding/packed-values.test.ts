@@ -1,3 +1,4 @@
+// @tier main-compute
 import { inspect } from "node:util";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";

@@ -1,6 +1,7 @@
 /**
  * A cluster into a file and out of it again, into a cluster of another shape, by the commands that people type.
  */
+// @tier main-timing
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";

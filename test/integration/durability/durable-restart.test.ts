@@ -2,6 +2,7 @@
  * Durable nodes that are stopped in order, one after the other, under load: nobody notices. And starts that must fail, each in
  * words that tell what to do.
  */
+// @tier main-timing
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * Users and passwords of real nodes, as the common client libraries meet them.
  */
+// @tier main-timing
 import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";

@@ -1,6 +1,7 @@
 /**
  * Web pages that try to use a node on the machine of whoever looks at them, in a real browser.
  */
+// @tier full-browser
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,3 +1,4 @@
+// @tier main-timing
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { crema, testFolder } from "../durability/backup-process.ts";

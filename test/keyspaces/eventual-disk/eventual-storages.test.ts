@@ -1,4 +1,5 @@
 /** The SQLite and LMDB storages, as the package exports them. */
+// @tier full-timing
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
 /** Every call of the typed client works with the commands that the manual lists for it, and is refused to a user without commands. */
+// @tier full-timing
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { CremaClient } from "../../../src/crema-client.ts";
 import { LoginCluster } from "./login-cluster.ts";

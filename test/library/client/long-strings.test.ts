@@ -1,4 +1,5 @@
 /** Strings of more than 16 MiB on real sockets: clients with a user login, HTTP, the Redis port and a read replica. */
+// @tier full-timing
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,5 @@
 /** An action needs the same ACL rules on every interface that offers it. */
+// @tier full-timing
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,5 @@
 /** What a node does with frames that `CremaClient` never sends, on a connection with a user login. */
+// @tier full-timing
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

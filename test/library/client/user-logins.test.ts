@@ -1,4 +1,5 @@
 /** `CremaClient` with a user and password, as a program uses it. */
+// @tier full-timing
 import { readFileSync } from "node:fs";
 import { createServer } from "node:tls";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";

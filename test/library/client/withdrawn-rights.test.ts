@@ -1,4 +1,5 @@
 /** Calls of a `CremaClient` that wait or repeat report a refusal, instead of retrying it for ever. */
+// @tier full-timing
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";

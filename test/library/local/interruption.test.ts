@@ -2,6 +2,7 @@
  * A write is cut short at each of its accesses to memory in turn, as `worker.terminate()` could do it. The next call repairs
  * the stripe, and finds the write done completely or not at all.
  */
+// @tier main-compute
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";

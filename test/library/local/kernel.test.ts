@@ -1,4 +1,5 @@
 /** The WebAssembly kernel agrees with the engine, and a store works without it. The model and thread tests cover it too. */
+// @tier full-compute
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

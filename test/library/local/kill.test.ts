@@ -1,4 +1,5 @@
 /** A persistent store is killed at random moments, often in the middle of a snapshot. Runs the built package. */
+// @tier full-timing
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readdirSync, rmSync, statSync } from "node:fs";

@@ -1,4 +1,5 @@
 /** Random calls of the whole API give the same results on each kind of store as on a model. */
+// @tier full-compute
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

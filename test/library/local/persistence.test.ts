@@ -1,4 +1,5 @@
 /** What a persistent store does with damaged files, foreign directories and failing disks. */
+// @tier main-timing
 import fs, {
   mkdirSync,
   mkdtempSync,

@@ -1,4 +1,5 @@
 /** Limits, bad input and growth, which the few keys of the model do not reach. */
+// @tier main-compute
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import Keyv from "keyv";

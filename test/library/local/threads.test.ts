@@ -1,4 +1,5 @@
 /** A shared store on real threads, which are terminated at random moments. Runs the built package. */
+// @tier full-timing
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,4 +1,5 @@
 /** What clients of a read replica see. */
+// @tier full-timing
 import { expect, it, onTestFinished } from "vitest";
 import { CremaNode, CremaReplica } from "../../../src/index.ts";
 import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";

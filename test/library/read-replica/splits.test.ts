@@ -1,4 +1,5 @@
 /** Read replicas while the shards of their source split or merge. */
+// @tier full-compute
 import { readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,5 @@
 /** Credentials and settings of buckets and `aws:` seeds, through the real SDK against a mock on loopback. */
+// @tier full-timing
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";

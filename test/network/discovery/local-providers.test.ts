@@ -1,4 +1,5 @@
 /** `file:` and `exec:` seeds, and providers of programs, with real nodes and clients on loopback. */
+// @tier main-timing
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// @tier full-timing
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";

@@ -1,3 +1,4 @@
+// @tier full-compute
 import { describe, expect, it } from "vitest";
 import { amount } from "../../support/amount.ts";
 import { VirtualNetwork } from "./virtual-network.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import { describe, expect, it } from "vitest";
 import { VirtualNetwork } from "./virtual-network.ts";
 

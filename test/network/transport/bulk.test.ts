@@ -1,3 +1,4 @@
+// @tier main-compute
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import {

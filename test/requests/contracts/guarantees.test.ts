@@ -2,6 +2,7 @@
  * One contract on all paths: every promise of `promises.ts`, with one shard and several, small and large requests, leases on
  * and off, through each interface, and under each fault. All cells of one cluster and fault run at the same time.
  */
+// @tier main-timing
 import { readFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

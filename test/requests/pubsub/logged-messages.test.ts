@@ -1,4 +1,5 @@
 /** Messages of scripts and transactions, between Redis clients of whole nodes in virtual time. */
+// @tier main-compute
 import { expect, test } from "vitest";
 import { groupOfShard } from "../../../src/foundation/base/ids.ts";
 import { BACKLOG_MS } from "../../../src/requests/pubsub/logged/backlog.ts";

@@ -1,6 +1,7 @@
 /**
  * Many keys that expire at once: they go as fast as the nodes can remove them, and questions about all keys are answered meanwhile.
  */
+// @tier main-compute
 import { beforeAll, expect, test } from "vitest";
 import type { ShardId } from "../../../src/foundation/base/ids.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";

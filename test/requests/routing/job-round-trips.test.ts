@@ -1,4 +1,5 @@
 /** Counts, in virtual time, the round trips of a job script whose keys are on several shards. A write through a follower takes two. */
+// @tier main-compute
 import { beforeAll, expect, test } from "vitest";
 import { fleet } from "../../control/reshard/split-fleet.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";

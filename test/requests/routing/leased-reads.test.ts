@@ -1,4 +1,5 @@
 /** Read leases on whole nodes in virtual time. The scenario `read-leases` covers holders that are cut off or stall. */
+// @tier main-compute
 import { expect, test, vi } from "vitest";
 import { groupOfShard, shardId } from "../../../src/foundation/base/ids.ts";
 import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";

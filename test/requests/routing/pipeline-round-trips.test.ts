@@ -1,4 +1,5 @@
 /** Counts, in virtual time, the round trips of pipelines that mix reads and writes. Local and leased reads must not add any. */
+// @tier main-compute
 import { beforeAll, expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { fleet } from "../../control/reshard/split-fleet.ts";

@@ -1,4 +1,5 @@
 /** A leader refuses a write that has been sent before. Its lane retries it, so nothing that follows may be decided first. */
+// @tier main-compute
 import { expect, test } from "vitest";
 import { groupOfShard, shardId } from "../../../src/foundation/base/ids.ts";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";

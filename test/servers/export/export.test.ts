@@ -1,4 +1,5 @@
 /** The TCP export and `GET /changes`, with nodes in this process on real sockets. */
+// @tier full-timing
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";

@@ -1,4 +1,5 @@
 /** Pipelines of clients that read no reply before they have sent everything, in virtual time. */
+// @tier main-compute
 import { EventEmitter } from "node:events";
 import { expect, test } from "vitest";
 import { TransitBudget } from "../../../src/foundation/scheduler/transit-budget.ts";

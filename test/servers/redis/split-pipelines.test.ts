@@ -1,4 +1,5 @@
 /** While shards split or merge, a pipeline gets the replies that its commands get one at a time from a node with one shard. */
+// @tier full-timing
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { fleet, halved } from "../../control/reshard/split-fleet.ts";

@@ -2,6 +2,7 @@
  * A checker that cannot find anything is a defect. Here the production code is broken, one rule at a time, in a real cluster
  * that suffers a little, and the checker of that rule has to say so.
  */
+// @tier full-compute
 import { afterEach, expect, test } from "vitest";
 import { MachineClock } from "../../../src/consensus/host/machine-clock.ts";
 import { RaftLog } from "../../../src/consensus/raft/log.ts";

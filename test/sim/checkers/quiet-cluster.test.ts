@@ -1,6 +1,7 @@
 /**
  * All checkers over real nodes that suffer: nothing is found, and watching changes nothing. `CHECKER_SEEDS=20` runs more.
  */
+// @tier full-compute
 import { expect, test } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { Random } from "../../../src/foundation/base/random.ts";

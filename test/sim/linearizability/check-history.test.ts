@@ -1,3 +1,4 @@
+// @tier main-compute
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { checkHistory } from "../../../src/sim/linearizability/check-history.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";

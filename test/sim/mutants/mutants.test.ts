@@ -1,6 +1,7 @@
 /**
  * The mutants fit the product as it is now. That each is caught is checked by `npm run sim:mutants`.
  */
+// @tier main-compute
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

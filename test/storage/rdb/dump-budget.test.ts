@@ -1,4 +1,5 @@
 /** A small payload cannot expand without bound. */
+// @tier main-compute
 import { expect, it } from "vitest";
 import { sealed } from "../../../src/storage/rdb/dump-footer.ts";
 import { dumpOf, restoredFrom, restoringFrom } from "../../../src/storage/rdb/dump-payload.ts";

@@ -1,4 +1,5 @@
 /** RDB files that real servers have saved after the same commands, read as a stream. */
+// @tier main-compute
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";

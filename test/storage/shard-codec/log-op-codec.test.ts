@@ -1,3 +1,4 @@
+// @tier main-compute
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { BatchBuilder } from "../../../src/consensus/host/batch-builder.ts";

@@ -1,4 +1,5 @@
 /** The digest that replicas compare: equal for equal states however they are stored, and different after any change. */
+// @tier main-compute
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemberOrder } from "../../../src/storage/store/collections/member-order.ts";
 import { SegmentSnapshot } from "../../../src/storage/store/engine/segment-snapshot.ts";

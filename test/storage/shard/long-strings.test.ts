@@ -1,4 +1,5 @@
 /** Strings that change in place: their limits, prices and errors. The fuzzer's target `strings` compares their contents with a model. */
+// @tier main-compute
 import { describe, expect, test } from "vitest";
 import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import { expect, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";

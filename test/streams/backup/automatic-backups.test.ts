@@ -1,4 +1,5 @@
 /** Automatic backups of single nodes in this process, in a directory. The simulator and test/integration/durability cover fleets. */
+// @tier main-timing
 import { randomBytes } from "node:crypto";
 import { cp, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";

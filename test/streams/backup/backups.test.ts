@@ -1,6 +1,7 @@
 /**
  * Backups of shards in whole nodes in virtual time: through any node, under load, while leaders come and go.
  */
+// @tier full-compute
 
 import { afterEach, expect, test, vi } from "vitest";
 import type { ReadSink } from "../../../src/consensus/host/state-machine.ts";

@@ -1,4 +1,5 @@
 /** Automatic backups of values that exceed the backlog, in virtual time. */
+// @tier main-compute
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";

@@ -1,4 +1,5 @@
 /** Ownership, health and the end of a backup location, with nodes in this process. The scenario `faulty-bucket` covers faults in time. */
+// @tier full-timing
 import { randomBytes } from "node:crypto";
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
 /** Restores into single nodes that are too small, in this process. */
+// @tier main-timing
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../../src/index.ts";

@@ -1,4 +1,5 @@
 /** Restores from histories in which shards split and merge. */
+// @tier main-compute
 import { expect, it } from "vitest";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { findRestorePoint } from "../../../src/streams/backup/history/restore-point.ts";

@@ -1,4 +1,5 @@
 /** The S3 adapter against scripted responses on loopback. test/integration/durability runs it against a real server. */
+// @tier full-timing
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { text } from "node:stream/consumers";

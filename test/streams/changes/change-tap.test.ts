@@ -1,4 +1,5 @@
 /** Every change of a cluster, as nodes tell their clients of them, in virtual time. */
+// @tier main-compute
 import { describe, expect, test } from "vitest";
 import type { ShardId } from "../../../src/foundation/base/ids.ts";
 import { STALE_MS_MAX } from "../../../src/requests/cursor/log-cursor.ts";

@@ -1,5 +1,6 @@
 /** `npm run test:changed`: runs the tests of the changed modules, or with `--imports` all tests and planted bugs that the changes reach. */
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { ALL_MUTANTS } from "../../sim/mutants/all-mutants.ts";
 import { projectOf } from "../tiers.ts";
@@ -25,7 +26,7 @@ function main(): boolean {
   if (positionals.length > 1) throw new RangeError("give at most one revision");
   const checkout = new Checkout(process.cwd());
   const changed = checkout.changedSince(positionals[0] ?? "HEAD");
-  const isFull = (file: string): boolean => projectOf(file).startsWith("full");
+  const isFull = (file: string): boolean => projectOf(file, readFileSync(file, "utf8")).startsWith("full");
   const selected = flags.imports
     ? checkout.testsReachedBy(changed)
     : checkout.testsOfModules(changed, isFull);

@@ -4,6 +4,7 @@
  * twice, nobody votes twice in a term over two lives, and there is one cluster for ever.
  * `RESTART_SEEDS=100 RESTART_FIRST=5000` runs more of them.
  */
+// @tier full-compute
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { HostOptions } from "../../../../src/consensus/host/options.ts";
 import { RaftGroup } from "../../../../src/consensus/host/raft-group.ts";

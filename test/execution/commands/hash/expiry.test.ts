@@ -1,3 +1,4 @@
+// @tier main-timing
 import { expect, onTestFinished, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";

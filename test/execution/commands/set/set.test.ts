@@ -1,4 +1,5 @@
 /** Redis' commands on sets: each request with its exact answer. */
+// @tier full-compute
 import { describe, expect, it } from "vitest";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
 

@@ -1,3 +1,4 @@
+// @tier main-timing
 import { expect, test } from "vitest";
 import { CROSS_SLOT } from "../../../../src/execution/commands/replies/error-text.ts";
 import { refusal, useDoor } from "../../../servers/redis/commands/use-door.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { LuaEngine } from "../../../../src/execution/lua/engine.ts";
 import { index, js } from "../../../../src/execution/lua/generate/source.ts";

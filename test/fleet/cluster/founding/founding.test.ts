@@ -1,3 +1,4 @@
+// @tier main-compute
 import { describe, expect, it } from "vitest";
 import { FoundingBallot } from "../../../../src/fleet/cluster/founding/ballot.ts";
 import {

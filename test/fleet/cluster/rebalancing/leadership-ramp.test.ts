@@ -1,4 +1,5 @@
 /** How leaderships move to a node that has just joined, on whole nodes. */
+// @tier main-compute
 import { expect, test } from "vitest";
 import { LeadershipRamp, RAMP_MS } from "../../../../src/fleet/cluster/rebalancing/leadership-ramp.ts";
 import { VirtualCluster } from "../../../support/virtual-cluster.ts";

@@ -1,4 +1,5 @@
 /** A link opens only when this very handshake proved a current key or certificate. test/ecosystem/platforms/runtimes.test.ts runs this on every Node.js. */
+// @tier full-timing
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";

@@ -1,6 +1,7 @@
 /**
  * Whole clusters at their limits, in virtual time: what goes, who decides it, and what stays.
  */
+// @tier full-compute
 import { describe, expect, test } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
 import type { CremaError } from "../../../../src/foundation/base/errors.ts";

@@ -1,3 +1,4 @@
+// @tier main-compute
 import { expect, test } from "vitest";
 import { groupOfShard } from "../../../../src/foundation/base/ids.ts";
 import { expectedSizes } from "../../../../src/requests/replica/capacity/expected-sizes.ts";

@@ -1,4 +1,5 @@
 /** The policies that evict only keys with a time to live, in virtual time. */
+// @tier main-compute
 import { expect, it } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
 import { VOLATILE_POLICIES } from "../../../../src/foundation/base/eviction-policy.ts";

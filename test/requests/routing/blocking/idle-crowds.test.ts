@@ -1,4 +1,5 @@
 /** Many Redis clients that poll with a timeout, on whole nodes in virtual time. */
+// @tier main-compute
 import { expect, test } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
 import { groupOfShard } from "../../../../src/foundation/base/ids.ts";

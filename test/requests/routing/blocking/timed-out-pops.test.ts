@@ -1,4 +1,5 @@
 /** Blocking pops that time out while their attempt may still be committed, on whole nodes in virtual time. */
+// @tier main-compute
 import { expect, test } from "vitest";
 import { connectTo } from "../../../support/simulated-redis.ts";
 import { VirtualCluster } from "../../../support/virtual-cluster.ts";

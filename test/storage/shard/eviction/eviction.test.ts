@@ -1,3 +1,4 @@
+// @tier main-compute
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { logIndex } from "../../../../src/foundation/base/ids.ts";

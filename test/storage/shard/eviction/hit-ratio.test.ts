@@ -1,6 +1,7 @@
 /**
  * Choosing is worth its name: what stays in a shard at its limit is what exact LRU would have kept, or better.
  */
+// @tier full-compute
 import { describe, expect, it } from "vitest";
 import { exactLru, hitRatio, PATTERNS, type Pattern, shardOf } from "./access-patterns.ts";
 

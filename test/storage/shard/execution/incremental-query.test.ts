@@ -1,4 +1,5 @@
 /** Queries that go through many members are answered for the moment at which they were asked. */
+// @tier main-compute
 import { expect, it } from "vitest";
 import type { Reply } from "../../../../src/storage/shard/reply.ts";
 import { ShardDriver } from "../shard-driver.ts";

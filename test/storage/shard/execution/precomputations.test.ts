@@ -2,6 +2,7 @@
  * Replicas agree whether or not they go through long calls before they apply them: what is precomputed is what the call
  * does, or it is not used.
  */
+// @tier full-compute
 
 import { expect, it } from "vitest";
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";

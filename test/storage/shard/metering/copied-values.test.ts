@@ -1,4 +1,5 @@
 /** Reading a short string copies it out of the store, so a command that holds many values needs a bound of its own. */
+// @tier main-compute
 import { beforeAll, expect, it } from "vitest";
 import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
 import { TOO_MUCH_MEMORY } from "../../../../src/storage/shard/metering/entry-meter.ts";

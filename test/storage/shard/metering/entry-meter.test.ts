@@ -1,3 +1,4 @@
+// @tier full-compute
 import { describe, expect, it } from "vitest";
 import { UNVERSIONED_RULES } from "../../../../src/storage/shard/current-entry.ts";
 import { NEWEST_RULES } from "../../../support/entry-rules.ts";

@@ -1,4 +1,5 @@
 /** A replica that applies operations from their bytes against one that decodes them. */
+// @tier main-compute
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { BatchBuilder } from "../../../../src/consensus/host/batch-builder.ts";

@@ -1,4 +1,5 @@
 /** Snapshots that carry keys in blocks. The conformance suite of keyspaces compares them with a `Map` under random writes. */
+// @tier main-compute
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, onTestFinished, test, vi } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * What one shard does in transactions over several: entries in, replies out, at once or later.
  */
+// @tier main-compute
 
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";

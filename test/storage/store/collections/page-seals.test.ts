@@ -1,4 +1,5 @@
 /** Lists and streams that are large enough to keep their pages outside the heap. */
+// @tier main-compute
 import { expect, test } from "vitest";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { LIST_PAGE_FORM } from "../../../../src/storage/store/collections/compressed-page.ts";

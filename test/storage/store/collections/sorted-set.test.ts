@@ -1,4 +1,5 @@
 /** Sorted sets of any size against a plain list of members: their ranks, their ranges, and what copies and parts keep of them. */
+// @tier full-compute
 import { describe, expect, it } from "vitest";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { ByteReader } from "../../../../src/foundation/encoding/byte-reader.ts";

@@ -1,4 +1,5 @@
 /** A list of any length against a plain array, and what a copy or a snapshot keeps of it. */
+// @tier main-compute
 import { expect, it } from "vitest";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { ByteReader } from "../../../../src/foundation/encoding/byte-reader.ts";

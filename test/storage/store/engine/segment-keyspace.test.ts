@@ -1,4 +1,5 @@
 /** Where the engine keeps data, and how much memory that takes. Its behaviour is covered by test/conformance/keyspace.ts. */
+// @tier main-compute
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { KeyHasher } from "../../../../src/storage/store/engine/key-hasher.ts";

@@ -1,4 +1,5 @@
 /** `changes()` as programs use it. */
+// @tier full-timing
 import { Redis } from "ioredis";
 import { expect, onTestFinished, test } from "vitest";
 import { CremaNode } from "../../../../src/index.ts";

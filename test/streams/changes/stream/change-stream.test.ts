@@ -1,3 +1,4 @@
+// @tier full-compute
 import { expect, test } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
 import { shardId } from "../../../../src/foundation/base/ids.ts";

@@ -1,6 +1,7 @@
 /**
  * How loudly the daemon says what a node reports.
  */
+// @public
 
 import { isWorkerDetail } from "../src/control/status/events/event-subject.ts";
 import type { NodeEvent } from "../src/index.ts";

@@ -1,6 +1,7 @@
 /**
  * How far a shard is on its way, in words.
  */
+// @public
 
 import type { NodeLabels } from "../../src/control/status/node-labels.ts";
 import type { GroupMove } from "../../src/index.ts";

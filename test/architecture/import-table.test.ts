@@ -3,7 +3,7 @@
  */
 import { dirname } from "node:path";
 import { describe, expect, it } from "vitest";
-import { legacyViolations, moduleOf, unusedSelectors, violations } from "./import-table.ts";
+import { legacyViolations, moduleOf, needlesslyPublic, unusedSelectors, violations } from "./import-table.ts";
 import { importedModules, readSource, sourceFiles } from "./imports.ts";
 import { AREAS, LEGACY_SELECTORS, MODULES, pathOf, wordsOf } from "./modules.ts";
 
@@ -64,7 +64,7 @@ describe("import table", () => {
     [
       "cli/crema.ts",
       `import { a } from "../src/servers/admin/admin-api.ts";`,
-      "'cli' must not import 'src/servers/admin/admin-api.ts'",
+      "'cli' must not import 'src/servers/admin/admin-api.ts', which is not public",
     ],
     [
       "src/library/api/cache.ts",
@@ -87,6 +87,10 @@ describe("import table", () => {
         `import net from "node:net"; import type { P } from "../../foundation/ports/clock.ts";`,
       ),
     ).toEqual([]);
+  });
+
+  it("has no public file that could be internal", () => {
+    expect(needlesslyPublic(["src", "cli", "web"].flatMap(sourceFiles))).toEqual([]);
   });
 
   it("reads every form of import", () => {
@@ -112,7 +116,7 @@ describe("import table", () => {
     const names = Object.keys(MODULES);
     const upwards = names.flatMap((name, at) =>
       wordsOf(MODULES[name].imports)
-        .filter((target) => names.indexOf(target.split("/")[0]) <= at)
+        .filter((target) => names.indexOf(target.split(":")[0]) <= at)
         .map((target) => `${name} -> ${target}`),
     );
     expect(upwards).toEqual([]);

@@ -1,7 +1,7 @@
 /** Checks the imports of one file against the lists in `modules.ts`. */
 import { posix } from "node:path";
-import { importedModules } from "./imports.ts";
-import { AREAS, MODULES, pathOf, wordsOf } from "./modules.ts";
+import { importedModules, readSource } from "./imports.ts";
+import { AREAS, MODULES, wordsOf } from "./modules.ts";
 
 /** How `source`, the text of `file`, violates the list; empty when it does not. */
 export function violations(file: string, source: string): readonly string[] {
@@ -38,6 +38,22 @@ export function unusedSelectors(
   );
 }
 
+/** The public ones among `files` that no file imports by that right. */
+export function needlesslyPublic(files: readonly string[]): readonly string[] {
+  const needed = new Set(
+    files.flatMap((file) => {
+      const listed = wordsOf(MODULES[moduleOf(file)].imports);
+      const isPartial = (target: string): boolean => listed.includes(`${moduleOf(target)}:public`);
+      return importedFiles(file, readSource(file)).filter(isPartial);
+    }),
+  );
+  return files.filter((file) => isPublic(file) && !needed.has(file));
+}
+
+function isPublic(file: string): boolean {
+  return /^\/\/ @public$/m.test(readSource(file));
+}
+
 function importedFiles(file: string, source: string): readonly string[] {
   return importedModules(source)
     .filter((specifier) => specifier.startsWith("."))
@@ -54,10 +70,10 @@ function forbidden(file: string, module: string, specifier: string): string | nu
     const target = resolve(file, specifier);
     if (!target.endsWith(".ts") && !specifier.includes("${")) return `'${specifier}' lacks its extension`;
     if (depthOf(target) < depthOf(file)) return `'${target}' lies above the area '${file.split("/")[1]}'`;
-    const isAllowed = [module, ...wordsOf(imports)].some(
-      (each) => each === moduleOf(target) || target === each || target === pathOf(each),
-    );
-    return isAllowed ? null : `'${module}' must not import '${target}'`;
+    const listed = [module, ...wordsOf(imports)];
+    if (listed.includes(moduleOf(target))) return null;
+    if (!listed.includes(`${moduleOf(target)}:public`)) return `'${module}' must not import '${target}'`;
+    return isPublic(target) ? null : `'${module}' must not import '${target}', which is not public`;
   }
   const allowed = wordsOf(external);
   if (specifier.startsWith("node:")) {

@@ -14,7 +14,7 @@ export type Purity = "pure" | "deterministic" | "system";
 
 export interface Module {
   readonly purity: Purity;
-  /** Modules listed later, or single files of them ("host/standing.ts"), separated by spaces. */
+  /** Modules listed later, separated by spaces. "host:public" allows only the files of that module that have the line `// @public`. */
   readonly imports: string;
   /** Packages and modules of Node.js, separated by spaces. "node:*" allows all modules of Node.js. */
   readonly external?: string;
@@ -49,9 +49,9 @@ export const AREAS: Readonly<Record<string, string>> = Object.freeze({
   foundation: "config logging scheduler ports sharding encoding base",
 });
 
-/** Returns the path from the repository's root for a module of `src` ("raft"), or for a file of one ("raft/log.ts"). */
+/** Returns the path from the repository's root for a module of `src`, such as "raft". */
 export function pathOf(name: string): string {
-  const area = Object.keys(AREAS).find((each) => wordsOf(AREAS[each]).includes(name.split("/")[0]));
+  const area = Object.keys(AREAS).find((each) => wordsOf(AREAS[each]).includes(name));
   return area === undefined ? `src/${name}` : `src/${area}/${name}`;
 }
 
@@ -60,188 +60,161 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   examples: system("", "node:* crema-node"),
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
-    `cli/event-level.ts cli/operator/move-text.ts index status/activity/activity-tables.ts status/events/event-text.ts
-     status/health/status-problems.ts status/machine-status.ts status/node-labels.ts http/history-answer.ts http/key-answers.ts
-     admin/problems.ts admin/recorded-event.ts admin/reshard-progress.ts traffic/activity.ts sharding/shard-tree.ts base/ids.ts
-     base/limits.ts`,
+    "cli:public index status:public http:public admin:public traffic:public sharding:public base:public",
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `index crema-node sim run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
-     run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts
-     status/activity/activity-tables.ts status/events/event-subject.ts status/health/status-problems.ts status/machine-status.ts
-     status/node-labels.ts admin/replica-check.ts admin/reshard-progress.ts admin/status.ts import buckets backup changes/format/change-frame.ts
-     disk/worker-folders.ts net/secret/key-ring.ts net/server-trust.ts shard-codec/binary-text.ts shard/transactions/extra-time.ts
-     net/data-memory.ts net/temporary-files.ts http/packed-text.ts redis/process-memory.ts rdb/rdb-records.ts config
-     sharding/key-hash.ts encoding base`,
+    `index crema-node sim run:public status:public admin:public import buckets backup changes:public disk:public net:public
+     shard-codec:public shard:public http:public redis:public rdb:public config sharding:public encoding base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
 
   // Entry points of the package.
-  opentelemetry: system("api/crema-cache.ts contracts base", "@opentelemetry/api"),
+  opentelemetry: system("api:public contracts base", "@opentelemetry/api"),
   index:
-    deterministic(`crema-replica crema-node status/events/event-text.ts admin eventual-api services api backup/backup-api.ts changes contracts
-     eventual member cluster config base`),
+    deterministic(`crema-replica crema-node status:public admin eventual-api services api backup:public changes contracts eventual member cluster
+     config base`),
   "client-index": deterministic(
-    "crema-client client eventual-api api changes contracts eventual config/seed-provider.ts base",
+    "crema-client client eventual-api api changes contracts eventual config:public base",
   ),
-  "crema-replica": deterministic("crema-node run admin api/crema-cache.ts contracts config base"),
+  "crema-replica": deterministic("crema-node run admin api:public contracts config base"),
   "crema-node": deterministic(
     "run placement-rules admin eventual-api services api contracts eventual member cluster config sharding base",
   ),
   "crema-client": deterministic("run client eventual-api api"),
 
   sim: deterministic(
-    `run/cluster-settings.ts run/order-log.ts run/runtime-config.ts node status redis admin read-replica client eventual-api api
-     import/resp/reply-parser.ts backup changes routing cursor/log-cursor.ts replica contracts pubsub/listeners.ts eventual crdt member cluster
-     placement host log-store raft transport scripts/lua-scripts.ts commands/command-table.ts resp access/users.ts shard-codec
-     shard rdb store config ports sharding encoding base`,
+    `run:public node status redis admin read-replica client eventual-api api import:public backup changes routing cursor:public
+     replica contracts pubsub:public eventual crdt member cluster placement host log-store raft transport scripts:public
+     commands:public resp access:public shard-codec shard rdb store config ports sharding encoding base`,
     "node:buffer",
   ),
 
-  run: system(`node reshard status placement-rules http export redis admin read-replica client eventual-api services api/cache-api.ts
-     api/crema-cache.ts api/locks/lock.ts buckets backup changes routing replica traffic contracts pubsub eventual-disk eventual
-     member cluster host disk log-store discovery net transport/call.ts transport/format/login-codec.ts transport/own-route.ts
-     commands/command-table.ts access shard-codec config logging scheduler ports sharding encoding base`),
+  run: system(`node reshard status placement-rules http export redis admin read-replica client eventual-api services api:public buckets backup
+     changes routing replica traffic contracts pubsub eventual-disk eventual member cluster host disk log-store discovery net
+     transport:public commands:public access shard-codec config logging scheduler ports sharding encoding base`),
 
   // Only assembles the modules below it, and runs a node's lifecycle and membership.
-  node: deterministic(`replica-check reshard status placement-rules client-access admin eventual-api services api backup changes routing cursor replica traffic pubsub
-     eventual member cluster placement host log-store raft transport swim scripts commands/command-table.ts shard config scheduler
-     ports sharding encoding base`),
+  node: deterministic(`replica-check reshard status placement-rules client-access admin eventual-api services api backup changes routing cursor replica
+     traffic pubsub eventual member cluster placement host log-store raft transport swim scripts commands:public shard config
+     scheduler ports sharding encoding base`),
   "replica-check": deterministic("admin replica member cluster host transport scheduler ports encoding base"),
   reshard:
-    deterministic(`status/cluster-view.ts admin changes routing replica contracts member cluster placement host raft transport shard store config
-     scheduler sharding encoding base`),
+    deterministic(`status:public admin changes routing replica contracts member cluster placement host raft transport shard store config scheduler
+     sharding encoding base`),
   status:
-    deterministic(`placement-rules/rule-suggestions.ts client-access/connected-clients.ts client-access/redis/cluster-pause.ts admin backup changes routing replica traffic pubsub
-     eventual member cluster placement host raft transport swim shard-codec shard config scheduler ports sharding encoding base`),
+    deterministic(`placement-rules:public client-access:public admin backup changes routing replica traffic pubsub eventual member cluster
+     placement host raft transport swim shard-codec shard config scheduler ports sharding encoding base`),
   "placement-rules": deterministic(
     "routing replica contracts member cluster transport shard-codec shard scheduler sharding encoding base",
   ),
 
   http: system(
-    `redis admin eventual-api/keyspace-api.ts eventual-api/keyspaces.ts backup/format/backup-codec.ts
-     backup/format/backup-libraries.ts backup/format/backup-reader.ts backup/restore/restore-writer.ts changes/change-feed.ts
-     changes/stream/read-rights.ts traffic contracts net/accepting.ts net/system-clock.ts scripts/script-commands.ts commands access shard-codec
-     shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts store/collections/paged-string.ts store/value-table.ts
-     scheduler sharding encoding base`,
+    `redis admin eventual-api:public backup:public changes:public traffic contracts net:public scripts:public commands access
+     shard-codec shard:public store:public scheduler sharding encoding base`,
     "node:* prom-client",
   ),
   export:
-    system(`redis admin changes/change-feed.ts changes/format/change-frame.ts changes/stream/read-rights.ts net/accepting.ts access
-     shard-codec config encoding base`),
+    system("redis admin changes:public net:public access shard-codec config encoding base"),
   // Servers know the requests and replies of a shard, never its state.
   redis:
-    system(`admin changes routing/current-request-api.ts traffic contracts pubsub net/accepting.ts net/shared-input.ts
-     net/system-clock.ts transport/format/handshake-codec.ts transport/format/login-codec.ts transport/logins.ts
-     scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts scripts/shebang.ts commands resp access
-     shard-codec shard/execution/command-metadata.ts shard/execution/command-table.ts shard/execution/incremental.ts shard/log-op.ts
-     shard/long-strings/references.ts shard/metering/limit-replies.ts shard/query.ts shard/reply.ts shard/shard-api.ts
-     shard/ops/scripts.ts shard/scripts/invocation-codec.ts
-     shard/transactions/extra-time.ts store/collections/paged-string.ts store/value-table.ts config logging scheduler
-     ports/clock.ts sharding encoding base`),
+    system(`admin changes routing:public traffic contracts pubsub net:public transport:public scripts:public commands resp access
+     shard-codec shard:public store:public config logging scheduler ports:public sharding encoding base`),
   "client-access":
-    deterministic(`admin eventual-api/keyspace-calls.ts changes routing cursor replica traffic contracts pubsub eventual crdt member cluster transport
-     scripts commands/command-table.ts commands/permission-check.ts shard-codec shard scheduler ports sharding encoding base`),
+    deterministic(`admin eventual-api:public changes routing cursor replica traffic contracts pubsub eventual crdt member cluster transport scripts
+     commands:public shard-codec shard scheduler ports sharding encoding base`),
   admin: deterministic("backup changes traffic contracts member cluster base"),
 
-  // The embedded store shares collections, codecs, checksums and the rules of `getOrSet` with the cluster. Of `api/cache-api.ts` it imports one type.
+  // The embedded store shares collections, codecs, checksums and the rules of `getOrSet` with the cluster.
   local:
-    system(`adapters/keyv.ts api/cache-api.ts api/computed/load-scope.ts api/computed/load-wait.ts api/value-codec.ts
-     contracts/call-options.ts disk/store-error.ts disk/unref-clock.ts shard-codec/binary-text.ts store log-files ports/clock.ts
-     encoding base`),
+    system("adapters:public api:public contracts:public disk:public shard-codec:public store log-files ports:public encoding base"),
   adapters: system(
-    "api contracts/call-options.ts base/errors.ts base/system-error.ts",
+    "api contracts:public base:public",
     "node:* express-session rate-limiter-flexible",
   ),
   "read-replica": deterministic(
-    `client changes replica contracts member cluster scripts commands/command-table.ts shard-codec shard store log-files scheduler
-     ports sharding encoding base`,
+    `client changes replica contracts member cluster scripts commands:public shard-codec shard store log-files scheduler ports
+     sharding encoding base`,
     "node:buffer",
   ),
   client:
-    deterministic(`eventual-api api changes routing cursor replica traffic contracts pubsub cluster transport commands/command-table.ts shard-codec
-     config scheduler/pending-calls.ts ports sharding encoding base`),
+    deterministic(`eventual-api api changes routing cursor replica traffic contracts pubsub cluster transport commands:public shard-codec config
+     scheduler:public ports sharding encoding base`),
   "eventual-api":
-    deterministic(`services/served-streams.ts api replica traffic contracts eventual crdt transport shard-codec shard ports sharding encoding
-     base`),
+    deterministic("services:public api replica traffic contracts eventual crdt transport shard-codec shard ports sharding encoding base"),
   services: deterministic("contracts member transport shard-codec ports encoding base"),
   api: deterministic(
-    `changes routing replica/request-limits.ts contracts pubsub commands/command-table.ts shard-codec shard
-     store/collections/paged-string.ts store/value-table.ts scheduler/read-pace.ts ports sharding encoding base`,
+    `changes routing replica:public contracts pubsub commands:public shard-codec shard store:public scheduler:public ports sharding
+     encoding base`,
     "lru-cache node:async_hooks node:util",
   ),
 
   // A client of Redis and of Crema's Redis port.
   import: system(
-    `net/server-trust.ts net/spill-files.ts commands/command-facts.ts commands/command-table.ts resp/request-text.ts rdb
-     store/collections/register-text.ts store/memory-cost.ts base`,
+    "net:public commands:public resp:public rdb store:public base",
     "node:* xxhash-wasm",
   ),
   buckets: system(
-    `backup/archive/key-mismatch.ts backup/archive/layout.ts backup/archive/object-archived.ts backup/format/backup-codec.ts
-     backup/history/history-item.ts backup/history/restore-point.ts backup/object-store.ts changes/format/change-frame.ts
-     discovery/aws-connection.ts discovery/aws-settings.ts discovery/load-package.ts net/temporary-files.ts config encoding base`,
+    "backup:public changes:public discovery:public net:public config encoding base",
     "node:* @aws-sdk/client-s3",
   ),
   backup: deterministic(
-    `changes routing replica/read-barrier.ts replica/shard-service.ts contracts eventual crdt member cluster placement/usage.ts
-     transport commands/command-table.ts commands/replies/reply-forms.ts shard-codec shard rdb store config
-     scheduler/background.ts ports sharding encoding base`,
+    `changes routing replica:public contracts eventual crdt member cluster placement:public transport commands:public shard-codec
+     shard rdb store config scheduler:public ports sharding encoding base`,
     "node:buffer",
   ),
   changes: deterministic(
-    `routing cursor replica contracts pubsub member host/catch-up/write-pacer.ts transport resp shard-codec shard rdb store config
-     scheduler ports sharding encoding base`,
+    `routing cursor replica contracts pubsub member host:public transport resp shard-codec shard rdb store config scheduler ports
+     sharding encoding base`,
     "node:buffer",
   ),
 
   routing:
-    deterministic(`replica contracts member cluster host raft transport swim shard-codec shard store/collections/paged-string.ts ports sharding
-     scheduler/tasks.ts scheduler/transit-budget.ts encoding base`),
+    deterministic(`replica contracts member cluster host raft transport swim shard-codec shard store:public ports sharding scheduler:public
+     encoding base`),
   pubsub: deterministic("cursor transport scheduler ports sharding encoding base"),
   cursor: deterministic("replica contracts cluster raft transport ports encoding base"),
   replica:
-    deterministic(`contracts member cluster placement/planner.ts placement/usage.ts host log-store raft transport shard-codec shard store config
-     scheduler ports sharding encoding base`),
+    deterministic(`contracts member cluster placement:public host log-store raft transport shard-codec shard store config scheduler ports sharding
+     encoding base`),
   traffic: deterministic(
-    "contracts transport/call.ts commands/command-table.ts shard store/flat-string.ts logging ports sharding encoding base",
+    "contracts transport:public commands:public shard store:public logging ports sharding encoding base",
     "node:buffer",
   ),
   contracts: deterministic("host shard sharding base"),
 
   "eventual-disk": system("eventual disk base", "node:* level lmdb"),
   eventual: deterministic(
-    "crdt placement transport store/memory-cost.ts scheduler/pending-calls.ts scheduler/read-pace.ts ports encoding base",
+    "crdt placement transport store:public scheduler:public ports encoding base",
   ),
   crdt: pure("base"),
 
   member: deterministic("cluster host transport config scheduler ports base"),
   cluster: deterministic(
-    "placement host log-store raft transport swim-codec shard-codec config/presets.ts config/seed-provider.ts config/shard-options.ts scheduler ports sharding encoding base",
+    "placement host log-store raft transport swim-codec shard-codec config:public scheduler ports sharding encoding base",
   ),
   placement: pure("base"),
 
   host: deterministic(
-    "log-store raft-codec raft transport swim-codec swim shard/entry-steps.ts scheduler ports encoding base",
+    "log-store raft-codec raft transport swim-codec swim shard:public scheduler ports encoding base",
   ),
-  disk: system("log-store raft/entry.ts raft/tombstone.ts log-files ports encoding base", "node:* level"),
+  disk: system("log-store raft:public log-files ports encoding base", "node:* level"),
   "log-store": deterministic("raft-codec raft encoding base"),
   "raft-codec": deterministic("raft encoding base"),
   raft: pure("base"),
 
-  discovery: system("net/own-interfaces.ts config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
+  discovery: system("net:public config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
   net: system(
-    "transport/name-cache.ts transport/network.ts swim-codec scheduler/event-throttle.ts ports encoding base",
+    "transport:public swim-codec scheduler:public ports encoding base",
   ),
   transport: deterministic("scheduler ports encoding base", "node:buffer"),
   "swim-codec": deterministic("swim encoding base"),
-  swim: pure("scheduler/event-throttle.ts base"),
+  swim: pure("scheduler:public base"),
 
   // Scripts run on every replica.
   scripts: pure(
-    "commands access/channel-rules.ts access/key-rules.ts access/redis-commands.ts lua shard store sharding base",
+    "commands access:public lua shard store sharding base",
   ),
   // A data command knows neither its connection nor the node.
   commands: pure("shard rdb store sharding base"),
@@ -253,7 +226,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   shard: pure("rdb store sharding base"),
   rdb: pure("store base"),
   store: pure("base"),
-  "log-files": pure("ports/clock.ts"),
+  "log-files": pure("ports:public"),
 
   config: deterministic("base"),
   logging: deterministic("scheduler ports base"),

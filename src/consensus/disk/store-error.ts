@@ -1,6 +1,7 @@
 /**
  * What a file system or LevelDB says, in the words of a person who has to do something about it.
  */
+// @public
 
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isError } from "../../foundation/base/system-error.ts";

@@ -1,3 +1,4 @@
+// @public
 import type { Clock } from "../../foundation/ports/clock.ts";
 
 /** The system's clock, with timers that do not keep the process alive. */

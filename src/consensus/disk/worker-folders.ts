@@ -6,6 +6,7 @@
  *
  * Only a process that holds the directory's lock, or its parent, may change these.
  */
+// @public
 import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isHex64, type NodeId, nodeId } from "../../foundation/base/ids.ts";

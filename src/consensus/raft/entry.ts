@@ -1,4 +1,5 @@
 /** The entries of a log. The core never reads `data`, which only the state machine understands. */
+// @public
 import type { LogIndex, Term } from "../../foundation/base/ids.ts";
 import type { Configuration } from "./configuration.ts";
 

@@ -9,6 +9,7 @@
  * the same reason it does not campaign before it has caught up: the log that it receives again passes old
  * configurations, in one of which it may have been the only voter.
  */
+// @public
 import type { LogIndex, NodeId, Term } from "../../foundation/base/ids.ts";
 import { isAtLeast } from "./log.ts";
 import type { HardState } from "./ready.ts";

@@ -1,4 +1,5 @@
 /** Adds up the cross-shard prefixes that all members have counted, and names the placement rules that are worth adding. */
+// @public
 
 import { askMembers } from "../../fleet/member/ask-members.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";

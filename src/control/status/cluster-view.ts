@@ -2,6 +2,7 @@
  * The cluster as people see it: the map, overlaid with what gossip says of the members and what the leaders say of
  * their groups. Every shard of the cluster, whichever node is asked.
  */
+// @public
 
 import { type CapacityStatus, capacityStatus } from "../../fleet/cluster/capacity/capacity-status.ts";
 import type { FleetUsage } from "../../fleet/cluster/capacity/fleet-usage.ts";

@@ -1,4 +1,5 @@
 /** The members of a status by machine: the workers of `crema-node --workers` are shown and addressed as one node. */
+// @public
 import type { MemberStatus } from "../../servers/admin/status.ts";
 
 export interface MachineStatus {

@@ -3,6 +3,7 @@
  * shortest unique prefix of its id, like a git commit. Nodes with the same name are shown as `web(5f3a)`, and workers as their
  * machine and number, such as `web/2`.
  */
+// @public
 import type { ClusterStatus, MemberStatus } from "../../servers/admin/status.ts";
 
 const LABEL_CHARACTERS_MIN = 4;

@@ -1,4 +1,5 @@
 /** Which channels a user may publish to and hear: glob patterns like `&news:*`. */
+// @public
 import { Glob } from "../../foundation/base/glob.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
 import { hasSpace } from "./rule-text.ts";

@@ -1,4 +1,5 @@
 /** Which keys a user may touch: glob patterns like `~app:*`, or `%R~app:*` for reading alone. */
+// @public
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import { Glob } from "../../foundation/base/glob.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";

@@ -1,3 +1,5 @@
+// @public
+
 /**
  * The commands of Redis 7.2. Rules that people bring along from there may name any of them: those that this server does not have are kept and
  * allow nothing, and a slip of the pen is still noticed.

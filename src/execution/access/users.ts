@@ -4,6 +4,7 @@
  *
  * Texts are binary strings, one character for each byte, as the Redis server reads them.
  */
+// @public
 import { hashPassword } from "./passwords.ts";
 import type { Right } from "./rights.ts";
 import { Rights } from "./rights.ts";

@@ -1,4 +1,5 @@
 /** What the node that receives a request knows of its command: how to schedule it, where its keys are, and which permissions they need. */
+// @public
 import { assert } from "../../foundation/base/assert.ts";
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import {

@@ -1,4 +1,5 @@
 /** The table of data commands. The server adds the commands that need a connection. */
+// @public
 import { CommandIndex, type ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import * as all from "./all-commands.ts";
 import type { CommandSpec } from "./command-spec.ts";

@@ -3,6 +3,7 @@
  * what a command needs from the command's facts, so a new command is covered without a change here. Scripts call it on every replica: a change
  * of its result must be carried by the log entry (see `scripts/script-rights.ts`).
  */
+// @public
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import type { WithSelectors } from "../../foundation/base/selectors.ts";
 import { type CommandFacts, forEachKey, hasOneKey, keyAccessOf } from "./command-facts.ts";

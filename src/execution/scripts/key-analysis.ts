@@ -2,6 +2,7 @@
  * Recognises scripts that use only the keys which they declare, as most rate limiters and locks do. These can be pipelined like commands.
  * The analysis is conservative: it identifies variables by name, and rejects every use of `redis` or `KEYS` that it does not know.
  */
+// @public
 import { parse } from "../lua/syntax/parser.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import type { Expression, Statement, Variable } from "../lua/syntax/tree.ts";

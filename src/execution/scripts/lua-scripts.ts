@@ -1,6 +1,7 @@
 /**
  * Runs scripts and functions of Redis clients on a shard. All replicas run the same one at the same index of the log, and have the same result.
  */
+// @public
 
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { keyOf } from "../../foundation/base/databases.ts";

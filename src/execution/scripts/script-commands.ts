@@ -1,4 +1,5 @@
 /** The commands that scripts can use: those about data. */
+// @public
 
 import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CommandIndex } from "../../storage/shard/execution/command-table.ts";

@@ -5,6 +5,7 @@
  * of the forbidden commands. The fourth line also turns on the check of key patterns. From cluster version 6 on, a fifth line may hold a
  * JSON list with the same text for each selector.
  */
+// @public
 
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import { ChannelRules } from "../access/channel-rules.ts";

@@ -1,4 +1,5 @@
 /** Parses the first line of a script (`#!lua flags=no-writes`) or of a function library (`#!lua name=mylib`). */
+// @public
 
 /** The options that a script declares in its first line, such as `#!lua flags=no-writes`. */
 export interface ScriptHeader {

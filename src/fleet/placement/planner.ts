@@ -5,6 +5,7 @@
  * The leader of the system group executes the plan. The status, `/safe-to-stop` and dry runs read the same plan, so they cannot disagree.
  * @see docs/decisions/0064-planner.md
  */
+// @public
 import { type NodeId, SHARDS_MAX } from "../../foundation/base/ids.ts";
 import type { Departure, Fit } from "./limited-replicas.ts";
 import { evenQuotas, fitsAfter, type PlanInput, planWithinLimits, type SizedPlan } from "./plan.ts";

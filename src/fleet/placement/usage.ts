@@ -1,4 +1,5 @@
 /** The sizes of shards and the limits of machines, as placement needs them. */
+// @public
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { PlacementMember } from "./placement-member.ts";
 

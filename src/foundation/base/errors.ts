@@ -2,6 +2,7 @@
  * The errors a user of crema can meet. Each code is stable within a major version and explained in
  * `docs/reference/errors.md` (a test fails when one is missing there).
  */
+// @public
 
 /** All error codes, sorted. Only Redis clients get `CREMA_CROSS_SHARD`, as CROSSSLOT. */
 export const CREMA_ERROR_CODES = [

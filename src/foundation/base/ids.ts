@@ -4,6 +4,7 @@
  * Each brand has exactly one checked constructor, here.
  * A node id, cluster id or boot nonce is 64 random bits, written as 16 lower-case hexadecimal digits.
  */
+// @public
 import { assert } from "./assert.ts";
 import type { Random } from "./random.ts";
 

@@ -2,6 +2,7 @@
  * The limits on data, scripts and clusters that users meet most often, each with its unit. Other limits are constants in the files that
  * enforce them. `docs/reference/limits.md` lists both kinds.
  */
+// @public
 
 /** A key has 1 .. 65,535 bytes. */
 export const KEY_BYTES_MAX = 65_535;

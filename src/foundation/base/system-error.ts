@@ -1,4 +1,5 @@
 /** Errors of Node.js, recognised without `instanceof`: under Jest they come from another realm than this code. */
+// @public
 
 /** Whether `value` is an `Error` of any realm. */
 export function isError(value: unknown): value is Error {

@@ -3,6 +3,7 @@
  * node a memory limit, which depends on the machine and is therefore not listed here.
  * @see docs/guides/cluster-settings.md
  */
+// @public
 
 /** The options that each preset chooses. */
 export const PRESETS = Object.freeze({

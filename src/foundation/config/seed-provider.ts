@@ -1,4 +1,5 @@
 /** The interface through which nodes and clients ask a platform for addresses. `src/network/discovery` has the built-in providers. */
+// @public
 import type { Address } from "../base/address.ts";
 
 /** The argument of {@link SeedProvider.list}. */

@@ -1,4 +1,5 @@
 /** The number of shards and the options of automatic splits and merges, which are part of `NODE_OPTIONS`. */
+// @public
 import { SHARDS_MAX } from "../../foundation/base/ids.ts";
 import { bytes, duration, integer, integerOrAuto } from "./option-kinds.ts";
 

@@ -1,3 +1,5 @@
+// @public
+
 /** A pending timer. `cancel` is idempotent. */
 export interface Timer {
   cancel(): void;

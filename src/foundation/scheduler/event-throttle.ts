@@ -1,4 +1,5 @@
 /** Limits how often an event is reported that could repeat with every packet. */
+// @public
 
 /** Subjects remembered. Beyond that the one that was silent longest is forgotten. */
 const SUBJECTS_MAX = 64;

@@ -1,4 +1,5 @@
 /** The calls that wait for a response, by the id that the response repeats. No id is reused, so a late response finds no call. */
+// @public
 import type { Timer } from "../ports/clock.ts";
 
 export class PendingCalls<Call> {

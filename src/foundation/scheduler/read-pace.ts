@@ -2,6 +2,7 @@
  * Lets the event loop run beside a loop of reads that need no I/O. Their promises resolve within one turn, so a program that polls a key
  * would otherwise never receive the write that it waits for, and its node would stop responding.
  */
+// @public
 import type { Clock } from "../ports/clock.ts";
 
 /** This many reads take a few milliseconds. */

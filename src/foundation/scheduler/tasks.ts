@@ -5,6 +5,7 @@
  * state calls {@link Tasks.wake}, and need not know which tasks depend on that change. A task never sleeps for longer than
  * {@link IDLE}, so a missing wake-up delays work but cannot stop it.
  */
+// @public
 import type { Clock, Timer } from "../ports/clock.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "./turn-watch.ts";
 

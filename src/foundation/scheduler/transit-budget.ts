@@ -7,6 +7,7 @@
  * start meanwhile.
  * @see docs/reference/limits.md
  */
+// @public
 import type { Clock, Timer } from "../ports/clock.ts";
 
 const MIB = 1024 * 1024;

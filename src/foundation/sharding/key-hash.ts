@@ -3,6 +3,7 @@
  * hashed, so keys that one command needs together can share a shard: `{user:1}:cart`.
  * `shard-map.ts` turns the hash into a shard.
  */
+// @public
 import xxhash from "xxhash-wasm";
 import { assert } from "../../foundation/base/assert.ts";
 import { keyStart } from "../../foundation/base/databases.ts";

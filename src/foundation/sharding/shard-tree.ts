@@ -3,6 +3,7 @@
  * reverses that. These results must never change: they decide where stored data is found.
  * @see docs/decisions/0062-splits-and-merges.md
  */
+// @public
 import { type ShardId, shardId } from "../../foundation/base/ids.ts";
 
 /** Whether `count` is `founding` doubled zero or more times. */

@@ -6,6 +6,7 @@
  * `namespace` until it is assigned. Keys that arrive without their namespace get the form of Keyv 6 here. This module
  * does not import Keyv.
  */
+// @public
 import { EventEmitter } from "node:events";
 import { errorCode } from "../../foundation/base/system-error.ts";
 

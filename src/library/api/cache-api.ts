@@ -2,6 +2,7 @@
  * The cache as a program uses it: text or bytes in, promises out. Everything goes through the same router as the
  * Redis door; nothing here knows where a key lives.
  */
+// @public
 
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { allWrites, mayHaveChanged } from "../../foundation/base/partial-writes.ts";

@@ -2,6 +2,7 @@
  * The cache as programs use it, whether they are a member of the cluster or a client of it. Everything that is built on keys is here once, for
  * both.
  */
+// @public
 
 import { isBytes } from "../../foundation/base/arguments.ts";
 import { withCallerStack } from "../../foundation/base/caller-stack.ts";

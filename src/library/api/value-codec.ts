@@ -1,4 +1,5 @@
 /** How typed values are stored, and read again. */
+// @public
 import { CremaError } from "../../foundation/base/errors.ts";
 import {
   bytesFromBinary,

@@ -2,6 +2,7 @@
  * What can be asked of eventual keyspaces, in binary strings: a node answers it itself, a client asks a node. Texts, options and defaults belong to
  * {@link EventualKeyspace}.
  */
+// @public
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import type { Consistency } from "../../keyspaces/eventual/consistency.ts";
 import type { KeyspaceSettings } from "../../keyspaces/eventual/settings.ts";

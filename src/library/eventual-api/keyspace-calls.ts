@@ -1,4 +1,5 @@
 /** Serves eventual keyspaces to programs that are no members: a member answers their calls as it would its own program's. */
+// @public
 
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";

@@ -1,4 +1,5 @@
 /** All eventual keyspaces of a cluster, as a program sets them up. */
+// @public
 
 import type { KeyspaceSettings } from "../../keyspaces/eventual/settings.ts";
 import { resolveSettings } from "../../keyspaces/eventual/settings.ts";

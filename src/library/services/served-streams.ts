@@ -1,4 +1,5 @@
 /** Answers of many values that were begun here. The caller fetches them a few at a time, so nothing runs ahead of it. */
+// @public
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 

@@ -2,6 +2,7 @@
  * Keeps the SDK's clients for one service, and replaces them when their credentials are refused. A client holds credentials without an
  * expiry time for ever, and remembers failed lookups of its settings, so only a new one sees a rotated key.
  */
+// @public
 
 interface Generation<Clients> {
   readonly clients: Promise<Clients>;

@@ -4,6 +4,7 @@
  *
  * @see docs/guides/backups.md
  */
+// @public
 import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
 /** Loads a package that only one feature needs, in a way that the bundlers of programs neither follow nor complain about. */
+// @public
 import { createRequire } from "node:module";
 import { UnusableSetting } from "../../foundation/config/unusable-setting.ts";
 

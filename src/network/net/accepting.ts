@@ -2,6 +2,7 @@
  * Keeps a listener alive while the system has no descriptor or memory for a new connection. Node.js would try to accept it again at once and
  * for ever, and do nothing else; so the port is closed for a moment, each time for longer, and then opened again.
  */
+// @public
 
 import { type AddressInfo, type ListenOptions, Server } from "node:net";
 import { BACKOFF, Backoff } from "../../foundation/base/backoff.ts";

@@ -4,6 +4,7 @@
  * Most data lies outside V8's heap, and is bounded by the memory of the container or machine. Large collections and eventual keyspaces lie on the
  * heap, of which V8 needs a tenth to collect garbage.
  */
+// @public
 import { hostname, totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { DataBounds, MemoryClaim } from "../../foundation/ports/machine.ts";

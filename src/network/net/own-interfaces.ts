@@ -2,6 +2,7 @@
  * The network interfaces of this machine. Listing them takes a file descriptor and memory: while the system has none to spare, they are
  * as they were listed last.
  */
+// @public
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 
 /** The addresses of this machine, by interface. */

@@ -1,4 +1,5 @@
 /** Verifies the certificate of a node before a client sends it a password. `CremaClient` and `crema` share this code. */
+// @public
 import { isIP } from "node:net";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 

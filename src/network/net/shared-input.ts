@@ -6,6 +6,7 @@
  * has no such option. So what it accepts gives its handle to a socket made here. `_handle` and `handle` are no documented interfaces: where Node.js does
  * not have them as expected, the socket stays what it is and is read as a stream. So is one that is encrypted, for it has to decrypt first.
  */
+// @public
 import { Buffer } from "node:buffer";
 import { type OnReadOpts, Socket } from "node:net";
 import { TLSSocket } from "node:tls";

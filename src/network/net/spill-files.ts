@@ -2,6 +2,7 @@
  * Spill queues in unlinked temporary files, encrypted under a key that is never stored. A piece stays in memory until it is written.
  * All queues share the files, and a file is closed when its last piece has been removed.
  */
+// @public
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { type FileHandle, statfs } from "node:fs/promises";
 import type { SpillQueue } from "../../foundation/ports/spill-queue.ts";

@@ -1,6 +1,7 @@
 /**
  * The `Clock` port on the real clocks and timers of Node.js.
  */
+// @public
 import { uptime } from "node:os";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import { SuspendedTime } from "./suspended-time.ts";

@@ -1,4 +1,5 @@
 /** Temporary files for data that should not stay in memory. */
+// @public
 import { access, constants, type FileHandle, mkdtemp, open, rm, statfs } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -2,6 +2,7 @@
  * Declarations of the calls between nodes. `Rpc` derives the types of caller and handler from a declaration, validates both directions,
  * and enforces its version and rights. The name and the wire form of a released call must never change.
  */
+// @public
 
 import { CremaError } from "../../foundation/base/errors.ts";
 import * as wire from "../../foundation/encoding/wire.ts";

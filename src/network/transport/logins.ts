@@ -1,4 +1,5 @@
 /** The transport's view of clients that log in as users. Such a connection is never a member, whatever its hello says. */
+// @public
 import type { Address } from "../../foundation/base/address.ts";
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import type { WithSelectors } from "../../foundation/base/selectors.ts";

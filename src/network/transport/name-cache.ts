@@ -3,6 +3,7 @@
  * that is slow, nor a name that is gone for the moment takes away a member that lives. An address that belongs to somebody else by now does no
  * harm, for pings and handshakes say whom they look for.
  */
+// @public
 import { isLinkLocalHost } from "../../foundation/base/address.ts";
 
 /** After so long a name is looked up again, when it is needed. */

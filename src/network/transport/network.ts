@@ -2,6 +2,7 @@
  * The network ports: UDP datagrams, TCP streams and DNS. `net/` implements them for production and `sim/`
  * virtually.
  */
+// @public
 import type { Address } from "../../foundation/base/address.ts";
 
 /** Unreliable, unordered messages of at most ~1,400 bytes. */

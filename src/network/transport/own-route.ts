@@ -5,6 +5,7 @@
  * The advertised address is still tried first. If another process answers there by mistake, this node must meet it and not take
  * itself for its own seed.
  */
+// @public
 import { type Address, isWildcardHost } from "../../foundation/base/address.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { WorkerContext } from "../../foundation/ports/worker.ts";

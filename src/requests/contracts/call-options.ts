@@ -2,6 +2,7 @@
  * The options of calls on the cache. What is not known is refused: an option that means nothing, such as `ttl` for `ttlMs`, would let
  * entries stay for ever, unnoticed.
  */
+// @public
 
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { flagArgument, numberArgument } from "../../foundation/base/arguments.ts";

@@ -7,6 +7,7 @@
  * leader has confirmed and that it has reached. It leaves a replica that does not deliver such a head.
  * @see docs/decisions/0077-log-cursor.md
  */
+// @public
 import { type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { LogHead, LogHeads } from "./log-heads.ts";

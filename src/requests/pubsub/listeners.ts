@@ -1,6 +1,7 @@
 /**
  * Who listens on this node, to what. Clients stay connected while a node gives up its empty cluster for another one, so this outlives the node.
  */
+// @public
 import type { Message } from "../../foundation/base/message.ts";
 import type { LoggedMessage, SubscriptionStart } from "./subscription-start.ts";
 import { type ChannelKind, TOPIC_KINDS, type Topic, type TopicKind, TopicTable } from "./topic-table.ts";

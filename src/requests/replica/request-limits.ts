@@ -1,6 +1,7 @@
 /**
  * Checks keys and values against the product's limits before anything is sent.
  */
+// @public
 
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { keyOf } from "../../foundation/base/databases.ts";

@@ -2,6 +2,7 @@
  * The request door of whatever node runs behind it now: the doors for users stay open while a node gives up its empty
  * cluster and comes back under a new id.
  */
+// @public
 
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";

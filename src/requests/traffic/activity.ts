@@ -2,6 +2,7 @@
  * The types of the reports about a cluster's clients, hottest keys and locks. Names and users are binary strings in
  * {@link ActivityApi}, and UTF-8 text in the HTTP responses. Rates are requests per second over the last 5 to 20 seconds.
  */
+// @public
 
 /** A Redis connection, a `CremaClient`, the HTTP requests of one user and host, or the program that embeds a node. */
 export interface ActiveClient {

@@ -2,6 +2,7 @@
  * Keeps this process's users and configuration equal to the cluster's, over all instances of its node, and changes the cluster's.
  * They are applied in the turn in which the map arrives, so a node never serves data without them.
  */
+// @public
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import type { OwnSettings } from "../../control/status/setting-differences.ts";

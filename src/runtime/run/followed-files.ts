@@ -1,6 +1,7 @@
 /**
  * Files that a node reads at its start, and again whenever they change: certificates are renewed and passwords replaced while it runs.
  */
+// @public
 import { readFile, stat } from "node:fs/promises";
 import { loadAtStart, reportAccepted } from "./accepted-files.ts";
 import type { NodeLog } from "./node-log.ts";

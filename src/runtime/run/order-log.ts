@@ -2,6 +2,7 @@
  * Who ordered what: one line for each order that changes the cluster or ends a node. Whoever finds a node gone, or a pause in force, can look up
  * where that came from.
  */
+// @public
 
 import type { LogLevel } from "../../fleet/member/node-events.ts";
 import type { Address } from "../../foundation/base/address.ts";

@@ -1,4 +1,5 @@
 /** What CONFIG SET has changed of a node. It holds for whatever life the node has. */
+// @public
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import { asVolatile } from "../../foundation/base/eviction-policy.ts";

@@ -6,6 +6,7 @@
  * A new kind needs an entry here, a finding in `status/problems/own-problems.ts`, a row in docs/guides/monitoring.md, and a provocation in
  * test/control/status/problems/every-problem.test.ts.
  */
+// @public
 
 /** `critical`: requests fail or data is at risk. `warning`: that may follow. `info`: the state may be intended. */
 export type ProblemSeverity = "critical" | "warning" | "info";

@@ -1,4 +1,5 @@
 /** The event history of a cluster, as `GET /events/recent` returns it. */
+// @public
 import type { NodeEvent } from "../../fleet/member/node-events.ts";
 
 export interface RecordedEvent {

@@ -1,4 +1,5 @@
 /** The report of a comparison of replicas, as `POST /admin/check-replicas` returns it. */
+// @public
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 
 /**

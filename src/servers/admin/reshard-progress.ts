@@ -1,4 +1,5 @@
 /** Describes a change of the shard count or replication factor, and detects its completion. The node and the CLI share this code. */
+// @public
 import type { MergeStatus, ReshardStatus, ReshardTarget, SplitStatus } from "./reshard-api.ts";
 
 export interface ReshardProgress {

@@ -1,3 +1,4 @@
+// @public
 import type { CapacityStatus, ExcessData } from "../../fleet/cluster/capacity/capacity-status.ts";
 import type { Slowness } from "../../fleet/cluster/cluster-map.ts";
 import type { RebalanceProgress } from "../../fleet/cluster/rebalancing/rebalance-progress.ts";

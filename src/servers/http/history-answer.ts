@@ -1,6 +1,7 @@
 /**
  * What `GET /history` answers, for the dashboard. No imports: a browser's program takes these words, too.
  */
+// @public
 
 /** One number for each step, the oldest first; null where there was nothing to measure. */
 export type Series = readonly (number | null)[];

@@ -1,6 +1,7 @@
 /**
  * What `GET /keys`, `GET /keys/<key>`, `GET /databases` and `GET /memory` answer, for the dashboard. No imports: a browser's program takes these words, too.
  */
+// @public
 
 export interface ListedKey {
   /** Bytes that are no UTF-8 are shown as `\xff`. */

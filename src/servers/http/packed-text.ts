@@ -1,4 +1,5 @@
 /** Shows packed values to people, in the dashboard and in `crema get`. */
+// @public
 import { type InspectOptions, inspect } from "node:util";
 import { isPacked, unpackValue } from "../../foundation/encoding/packed-values.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";

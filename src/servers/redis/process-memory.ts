@@ -1,3 +1,5 @@
+// @public
+
 /** What this process takes of the machine's memory. */
 let latest: NodeJS.MemoryUsage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
 let peakBytes = 0;

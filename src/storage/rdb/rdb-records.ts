@@ -1,4 +1,5 @@
 /** Reads an RDB file of Redis 5 to 8 or Valkey as a sequence of records, while it arrives. The input is untrusted. */
+// @public
 import { OversizedDump } from "./dump-budget.ts";
 import { dialectOfDump, unsealed } from "./dump-footer.ts";
 import { integerOf } from "./little-endian.ts";

@@ -2,6 +2,7 @@
  * Converts between what callers use (text, bytes) and what the pure rooms use: binary strings with one code
  * unit per byte.
  */
+// @public
 import { Buffer, constants } from "node:buffer";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";

@@ -2,6 +2,7 @@
  * Tracks which command of a log entry is running, so that a failure can be attributed to it and an operator can skip it.
  * A step is one command of the entry, or one earlier command that waited for a transaction and runs when that command releases its keys.
  */
+// @public
 import { refusal } from "./reply.ts";
 
 /** The step outside any command: decoding, or the work after its last command. Skipping it skips the whole entry. */

@@ -6,6 +6,7 @@
  * Keys and values are binary strings: one UTF-16 code unit per byte, each 0 .. 255. This is the cheapest way
  * to hold them in V8, and they never keep a network buffer alive (docs/decisions/0004).
  */
+// @public
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type * as locks from "./locks/lock-ops.ts";
 import type { LogOpOf } from "./log-op-spec.ts";

@@ -1,6 +1,7 @@
 /**
  * Everything that can be asked of a shard without changing it. Each query is declared in a file of its own in `queries/`.
  */
+// @public
 import type * as all from "./queries/all-queries.ts";
 import type { QueryOf } from "./query-spec.ts";
 

@@ -1,6 +1,7 @@
 /**
  * What a command or query answers. Strings are binary strings, as everywhere in the pure rooms.
  */
+// @public
 
 import type { LateResult } from "../../foundation/base/late-result.ts";
 import type { PagedString } from "../store/collections/paged-string.ts";

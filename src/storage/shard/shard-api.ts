@@ -1,4 +1,5 @@
 /** How commands reach shards. Results go to sinks, so a request allocates no promise. */
+// @public
 
 import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
 import type { VersionGate } from "../../foundation/base/cluster-version.ts";

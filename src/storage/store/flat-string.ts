@@ -3,6 +3,7 @@
  * ten bytes could keep one of ten megabytes alive, and a value with a million appends would be a tree of a
  * million nodes.
  */
+// @public
 import { assert } from "../../foundation/base/assert.ts";
 import { COPIED_BYTES_MAX } from "../../foundation/base/limits.ts";
 

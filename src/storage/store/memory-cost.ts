@@ -2,6 +2,7 @@
  * Accounted bytes: the arithmetic by which limits count a key. The costs decide which commands are refused, so they are fixed for each cluster
  * version. They are stored nowhere: sizes are computed from the totals of a keyspace. docs/reference/limits.md compares them with real memory.
  */
+// @public
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { guardedKeyOf } from "../../foundation/base/computed-keys.ts";
 import { databaseOf } from "../../foundation/base/databases.ts";

@@ -1,4 +1,5 @@
 /** Finds the declaration of a value's kind, by the value or by its tag in a snapshot. */
+// @public
 import { assert, InvariantError } from "../../foundation/base/assert.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { PagedString } from "./collections/paged-string.ts";

@@ -1,4 +1,5 @@
 /** The interface that the HTTP server needs for backups of cluster version 3. */
+// @public
 import type { SettingKind } from "../../fleet/cluster/settings/shared-settings.ts";
 
 /** The state of the automatic backups. */

@@ -1,3 +1,5 @@
+// @public
+
 /** A bucket or directory of whole objects. Names are relative to its prefix, with `/` between their parts. */
 export interface ObjectStore {
   /** Writes an object atomically and durably: a reader sees all of `bytes` or nothing. */

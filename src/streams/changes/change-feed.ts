@@ -1,4 +1,5 @@
 /** The change stream as programs and exports see it. Every change is plain data that `JSON.stringify` keeps whole. */
+// @public
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 
 /** Options of {@link CremaCache.changes}. */

@@ -5,6 +5,7 @@
  * A write that is not admitted is refused, and its lane sends it again. The leader therefore holds no memory for waiting writes.
  * @see docs/decisions/0079-catching-up.md
  */
+// @public
 
 /** The rates are averages over about this many ticks. */
 const AVERAGED_TICKS = 10;

@@ -1,4 +1,5 @@
 /** Formats the reports of `traffic/activity.ts` as tables of text, which the command line and the dashboard both show. */
+// @public
 import type {
   ClientList,
   Coverage,

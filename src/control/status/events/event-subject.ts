@@ -1,4 +1,5 @@
 /** Identifies duplicate events, which arise when several workers observe the same thing or are affected by it together. */
+// @public
 import type { NodeEvent } from "../../../fleet/member/node-events.ts";
 
 /** Whether `event` is only a step of a worker, which an event of its machine covers. */

@@ -1,6 +1,7 @@
 /**
  * Node events in the words of a log line. The daemon's log, `crema events` and the simulator's trace speak this way.
  */
+// @public
 
 import type { DiscardedWrites } from "../../../fleet/cluster/settings/discard-reports.ts";
 import type { NodeEvent } from "../../../fleet/member/node-events.ts";

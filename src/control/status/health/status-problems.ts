@@ -2,6 +2,7 @@
  * The problems that follow from the states of members and groups. Moving replicas and leaving machines are none. A node adds them to its
  * list of problems. `crema status` and the dashboard derive them only for a node before release 0.6.0, which sends no list.
  */
+// @public
 
 import { isMajority } from "../../../fleet/cluster/quorum.ts";
 import { type Problem, type ProblemKind, problem } from "../../../servers/admin/problems.ts";

@@ -2,6 +2,7 @@
  * How a shard's answer is written to a client. A form is one of a handful of constant functions: a request keeps a
  * reference to one, and nothing is allocated to say how its answer will look.
  */
+// @public
 import { InvariantError } from "../../../foundation/base/assert.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import { PagedString } from "../../../storage/store/collections/paged-string.ts";

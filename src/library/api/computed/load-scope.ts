@@ -1,4 +1,5 @@
 /** Tracks which keys the running code is loading, so that a loader that asks for its own key fails instead of waiting for itself. */
+// @public
 import { AsyncLocalStorage } from "node:async_hooks";
 
 const storage = new AsyncLocalStorage<LoadScope>();

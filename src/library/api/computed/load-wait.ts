@@ -2,6 +2,7 @@
  * The time limits of `getOrSet`, which the cluster and the embedded store have in common: one for the loader, and one for the wait of each caller.
  * The embedded store imports this file, so it must not import cluster code.
  */
+// @public
 
 import {
   type AbortSignalLike,

@@ -2,6 +2,7 @@
  * A held lock, read lock or permit of a semaphore. It is renewed until it is released. If its holder dies or is cut off for longer than its
  * time to live, it passes on. A holder that was paused can learn of that too late, so a protected resource should refuse lower tokens.
  */
+// @public
 
 import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
 import { nameArgument } from "../../../foundation/base/arguments.ts";

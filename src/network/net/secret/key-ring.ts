@@ -2,6 +2,7 @@
  * The secret of a cluster: one key a line. The first one is used for what this node says, all of them open what it hears. So keys are
  * changed while the cluster runs, and `plain` in a key's place leads a cluster from no secret to one.
  */
+// @public
 import { hkdfSync } from "node:crypto";
 import { credentialLines } from "../../../foundation/encoding/credential-lines.ts";
 

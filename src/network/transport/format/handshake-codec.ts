@@ -3,6 +3,7 @@
  * refusal. All versions share the layout of these three. So fields are only added at the end, and readers
  * ignore what follows the fields that they know.
  */
+// @public
 import type { Address } from "../../../foundation/base/address.ts";
 import { type BootNonce, bootNonce, type ClusterId, type NodeId } from "../../../foundation/base/ids.ts";
 import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";

@@ -1,4 +1,5 @@
 /** The proof in the hello of a client that logs in as a user. It travels only inside TLS, after the node's certificate was verified. */
+// @public
 import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";

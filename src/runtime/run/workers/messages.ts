@@ -1,4 +1,5 @@
 /** The messages that a worker and its parent process send each other over their IPC channel. */
+// @public
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { ShutdownStep } from "../../../foundation/ports/worker.ts";

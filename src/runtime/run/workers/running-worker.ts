@@ -1,4 +1,5 @@
 /** A node that runs as one worker of its machine: it reports to the parent, and follows the parent's commands. */
+// @public
 
 import { handOverReplicas } from "../../../control/node/lifecycle/retirement.ts";
 import { findMember } from "../../../fleet/cluster/cluster-map.ts";

@@ -3,6 +3,7 @@
  * and is no member. The first worker starts alone, because it takes the directory's lock and the machine's part in a founding.
  * @see docs/decisions/0063-workers.md
  */
+// @public
 import { randomBytes } from "node:crypto";
 import { removeWorkerFolder } from "../../../consensus/disk/worker-folders.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";

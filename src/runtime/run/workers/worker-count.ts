@@ -1,4 +1,5 @@
 /** `--workers auto`: one worker for each core that this process may use, as far as memory allows. */
+// @public
 import { availableParallelism, totalmem } from "node:os";
 import { WORKERS_MAX } from "../../../foundation/base/limits.ts";
 import { cpuQuota, memoryLimit, readIfPresent } from "../../../network/net/control-groups.ts";

@@ -1,4 +1,5 @@
 /** A worker's end of the IPC channel to the parent, through which its node and servers reach the other workers. */
+// @public
 import { randomBytes } from "node:crypto";
 import type { Server, Socket } from "node:net";
 import { storedMachineId } from "../../../consensus/disk/worker-folders.ts";

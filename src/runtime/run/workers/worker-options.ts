@@ -1,4 +1,5 @@
 /** The options of one worker, from those of its machine. */
+// @public
 
 import { workerFolder } from "../../../consensus/disk/worker-folders.ts";
 import { formatAddress, parseAddress } from "../../../foundation/base/address.ts";

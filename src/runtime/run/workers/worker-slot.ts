@@ -1,4 +1,5 @@
 /** The parent's record of one worker number, across the restarts of its process. */
+// @public
 
 import { Backoff } from "../../../foundation/base/backoff.ts";
 import type { ShutdownStep } from "../../../foundation/ports/worker.ts";

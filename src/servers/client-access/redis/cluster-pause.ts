@@ -3,6 +3,7 @@
  * joins or restarts obeys it too. Its end is a time on the median wall clock of the members, which each node converts into a
  * timer of its own. A pause therefore ends without a majority, and without the member that began it.
  */
+// @public
 
 import { restoreSetting } from "../../../fleet/cluster/settings/restore-state.ts";
 import type { SharedSettings } from "../../../fleet/cluster/settings/shared-settings.ts";

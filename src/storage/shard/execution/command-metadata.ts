@@ -2,6 +2,7 @@
  * The fields that every Redis command declares, wherever it executes. The arity check, routing, access control, COMMAND, the fuzzer and the
  * reference manual all read them. Commands are declared with `defineCommand` in `src/execution/commands/define-command.ts`.
  */
+// @public
 import type { Category, KeyAccess } from "../../../foundation/base/categories.ts";
 
 /** The flags of a command, as COMMAND INFO reports them. */

@@ -2,6 +2,7 @@
  * Finds Redis commands by name. The log has one operation and one query for all commands that execute in the shard: `call`, which carries the
  * arguments of the request. The state machine is given the table that defines their meaning, and imports no command.
  */
+// @public
 
 import { assert, InvariantError } from "../../../foundation/base/assert.ts";
 import { type ErrorReply, refusal } from "../reply.ts";

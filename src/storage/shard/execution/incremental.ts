@@ -1,4 +1,5 @@
 /** How a call is declared that may go through many members. */
+// @public
 
 import type { Work } from "../../store/work.ts";
 import type { Reply } from "../reply.ts";

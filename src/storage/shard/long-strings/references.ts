@@ -3,6 +3,7 @@
  * identify the same bytes on every replica. The request therefore takes effect at its usual moment, however long the bytes take to follow.
  * @see docs/decisions/0033-transactions.md
  */
+// @public
 
 import { TOO_LONG_TO_READ } from "../metering/entry-meter.ts";
 import { ErrorReply, type Reply } from "../reply.ts";

@@ -2,6 +2,7 @@
  * Distinguishes the errors of Crema's own limits from those that Redis has too. Programs written for Redis do not expect the former, so the
  * script or transaction around such an error is rolled back. Replies are compared by their text, because they may come from another node.
  */
+// @public
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { TOO_MANY_MEMBERS } from "../execution/arguments.ts";

@@ -1,4 +1,5 @@
 /** Log operations that load, run and flush Lua scripts. */
+// @public
 
 import type { ArgumentBytes, SpanWriter } from "../../../foundation/base/argument-bytes.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";

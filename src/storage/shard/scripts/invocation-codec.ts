@@ -1,4 +1,5 @@
 /** How an order to run a script or a function is encoded, behind its name. */
+// @public
 
 import {
   choiceAt,

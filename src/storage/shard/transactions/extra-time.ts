@@ -1,4 +1,5 @@
 /** Large requests get time beyond the request timeout and the lock timeout. The rates are those of a slow, busy cluster. */
+// @public
 import { EXTRA_MS_MAX } from "./part-options.ts";
 
 const MS_PER_OPERATION = 0.2;

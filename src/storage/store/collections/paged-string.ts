@@ -6,6 +6,7 @@
  * or digest may depend on it.
  * @see docs/decisions/0047-storage-engine.md
  */
+// @public
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
 import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
 import { STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";

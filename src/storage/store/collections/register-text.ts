@@ -5,6 +5,7 @@
  * Dense: six bits for each register, from the lowest bit of the first byte on. Sparse: runs of equal registers, `00llllll` for zeros,
  * `01llllll llllllll` for many zeros, `1rrrrrll` for up to four of a rank up to 32. Lengths and ranks are one less than meant.
  */
+// @public
 import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
 import { textOfBytes } from "../byte-text.ts";
 import { flatConcat } from "../flat-string.ts";

@@ -1,3 +1,5 @@
+// @public
+
 /** An object is intact, but not encrypted as the key file requires. A restore must not fall back to older backups then. */
 export class KeyMismatch extends Error {
   override readonly name = "KeyMismatch";

@@ -9,6 +9,7 @@
  * generation if the cluster changes. Numbers have a fixed width, so the order of names is the order of succession.
  * @see docs/decisions/0013-backups.md
  */
+// @public
 import type { ObjectStore } from "../object-store.ts";
 
 export const HEADS = "heads";

@@ -1,3 +1,5 @@
+// @public
+
 /**
  * Thrown if an object exists but its storage class does not allow reading it. This does not count as damage, so a restore does
  * not fall back to an earlier state.

@@ -14,6 +14,7 @@
  * its sections. So a missing, doubled or swapped part is found. Checksums are made where the data leaves the
  * shard and checked where it is restored, so no change on the way stays unnoticed.
  */
+// @public
 import { Buffer } from "node:buffer";
 import { databaseOf, NAME_BYTES_MAX } from "../../../foundation/base/databases.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";

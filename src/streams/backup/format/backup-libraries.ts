@@ -2,6 +2,7 @@
  * Libraries of functions in a backup: the texts that describe them. All shards know the same ones, so they stand in the section of one shard, in
  * blocks of their own before its keys.
  */
+// @public
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";

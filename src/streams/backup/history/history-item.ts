@@ -2,6 +2,7 @@
  * A history is what a backup reads from a running cluster: batches of the change stream, from snapshots on, and the state that the
  * stream lacks. Each item is one checksummed frame. @see docs/reference/change-format.md
  */
+// @public
 
 import {
   readChanges,

@@ -2,6 +2,7 @@
  * The first pass over a history: it finds the last consistent state, and the keys that change after their snapshot.
  * `restored-state.ts` then reads that state.
  */
+// @public
 
 import type { SettingChange } from "../../../fleet/cluster/settings/shared-settings.ts";
 import type { ClusterId, ShardId } from "../../../foundation/base/ids.ts";

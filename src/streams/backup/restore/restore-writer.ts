@@ -2,6 +2,7 @@
  * Writes the contents of a backup to shards, for `crema restore`, `--restore-from` and the refill of lost shards.
  * Every write can be repeated, so it is retried after any transient failure, even one that may have been applied.
  */
+// @public
 
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { firstRelease, SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";

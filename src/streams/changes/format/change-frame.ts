@@ -2,6 +2,7 @@
  * The envelope of everything in the change stream: length, CRC-32 of the rest, format version, kind, payload.
  * @see docs/reference/change-format.md
  */
+// @public
 import { Buffer } from "node:buffer";
 import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";

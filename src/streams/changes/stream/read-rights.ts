@@ -1,4 +1,5 @@
 /** A user's ACL permissions for the change stream. The rules are checked for each key, so a change of them applies at once. */
+// @public
 import { databaseOf, keyOf } from "../../../foundation/base/databases.ts";
 import { someRules } from "../../../foundation/base/selectors.ts";
 import type { UserRights } from "../../../network/transport/logins.ts";

@@ -1,4 +1,5 @@
 /** Parses RESP2 values from chunks of a socket: replies, and the commands of a replication stream. All strings are binary. */
+// @public
 import { ImportFailed, quoted } from "../failures.ts";
 
 export class ReplyError {

@@ -16,6 +16,8 @@ import type { WriteWatch } from "./write-watch.ts";
 
 /** Groups that became dirty again within one turn are served again at most this often before the event loop goes on. */
 const ROUNDS_PER_TURN_MAX = 8;
+/** The bounds of {@link GroupTurns.graceMs}. A shorter turn endangers no deadline, and a longer one was probably a pause of the process. */
+const GRACE_MS = Object.freeze({ min: 500, max: 10_000 });
 
 /** How frames leave this node. */
 export interface FrameFlush extends RaftFrames {
@@ -61,6 +63,7 @@ export class GroupTurns {
   #inTurn = false;
   #closed = false;
   #isTimingWrite = false;
+  #grace = { ms: 0, untilMs: 0 };
   /** Where groups began, which the store has not been told yet. Always empty in memory mode. */
   readonly #beginnings = new Map<GroupId, GroupWrite>();
 
@@ -99,6 +102,20 @@ export class GroupTurns {
     this.#schedule();
   }
 
+  /**
+   * Returns the time by which requests may exceed their deadlines at `nowMs`. After a long entry that is the time which it took here: the
+   * other replicas need about as long for it, and answer nothing meanwhile.
+   */
+  graceMs(nowMs: number): number {
+    return nowMs < this.#grace.untilMs ? this.#grace.ms : 0;
+  }
+
+  #noteOverrun(nowMs: number, overrunMs: number): void {
+    if (overrunMs < Math.max(GRACE_MS.min, this.graceMs(nowMs))) return;
+    const ms = Math.min(overrunMs, GRACE_MS.max);
+    this.#grace = { ms, untilMs: nowMs + ms };
+  }
+
   #schedule(): void {
     if (this.#turnScheduled || this.#inTurn || this.#closed) return;
     this.#turnScheduled = true;
@@ -123,7 +140,10 @@ export class GroupTurns {
     const deadlineMs = this.#parts.clock.nowMs() + this.#parts.options.applySliceMs;
     for (let round = 0; this.#hasWork && round < ROUNDS_PER_TURN_MAX; round++) {
       this.#round(deadlineMs);
-      if (this.#parts.clock.nowMs() > deadlineMs) break;
+      const nowMs = this.#parts.clock.nowMs();
+      if (nowMs <= deadlineMs) continue;
+      this.#noteOverrun(nowMs, nowMs - deadlineMs);
+      break;
     }
     this.#outbox.sendAll();
     this.#parts.transport.flush();

@@ -425,6 +425,11 @@ export class MultiRaft {
     this.#turns.before(work);
   }
 
+  /** @see GroupTurns.graceMs */
+  graceMs(nowMs: number): number {
+    return this.#turns.graceMs(nowMs);
+  }
+
   markDirty(id: GroupId): void {
     const group = this.#groups.get(id);
     if (group !== undefined) this.#turns.mark(group);

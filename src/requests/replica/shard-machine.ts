@@ -41,6 +41,7 @@ const SLICE_BYTES_USUAL = 72 * 1024;
 const SLICE_BYTES_KEPT = 128 * 1024;
 /** For an entry of short commands. */
 export const DECODED_BYTES_PER_MS = 16 * 1024;
+const LONG_ENTRY_BYTES = 64 * DECODED_BYTES_PER_MS;
 const TRAILER_BYTES_MAX = 32;
 
 /** The state of a machine that was set aside. Only a salvage may read it. */
@@ -229,6 +230,8 @@ export class ShardMachine implements StateMachine<Reply> {
       if (data.length > DECODED_BYTES_PER_MS) this.#turns?.progress(data.length / DECODED_BYTES_PER_MS);
       this.#next = decodeBatch(data, this.#host.hasImmutableEntries);
       this.#nextIndex = index;
+      // Ending the turn sends the commit index, so the other replicas apply a long entry at the same time as this one.
+      if (data.length > LONG_ENTRY_BYTES && isTimeUp()) return false;
     }
     const { stampMs, commands } = this.#next;
     if (this.cache.prepare(index, stampMs, commands, isTimeUp)) return true;

@@ -197,17 +197,18 @@ export class Lanes {
   /** The lanes that wait for the window of large writes come last, and take turns at being the first of those. */
   #sweepLanes(nowMs: number): void {
     this.#largeWrites.sweep(nowMs);
+    const graceMs = this.#deps.node.graceMs?.(nowMs) ?? 0;
     const backedUp: ShardLane[] = [];
     for (const lane of this.#lanes.values()) {
       if (lane.isBackedUp) backedUp.push(lane);
-      else lane.sweep(nowMs);
+      else lane.sweep(nowMs, graceMs);
     }
     const { transit } = this.#deps.node;
     if (transit !== undefined && (backedUp.length > 0 || this.#largeWrites.isCrowded))
       transit.backedUpMs = nowMs;
     if (backedUp.length === 0) return;
     const first = this.#backedUpSweeps++ % backedUp.length;
-    for (const lane of [...backedUp.slice(first), ...backedUp.slice(0, first)]) lane.sweep(nowMs);
+    for (const lane of [...backedUp.slice(first), ...backedUp.slice(0, first)]) lane.sweep(nowMs, graceMs);
   }
 
   #armSweep(): void {

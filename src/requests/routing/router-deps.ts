@@ -8,6 +8,8 @@ import type { KnownLayout } from "./splits/routing-layout.ts";
 export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish" | "reply"> {
   /** Runs `work` once at the end of this turn, if possible before the turn's messages leave. */
   beforeSending(work: () => void): void;
+  /** Returns the time by which requests may exceed their deadlines at `nowMs`, because a long entry has delayed them. A client cannot tell. */
+  graceMs?(nowMs: number): number;
   /** Marks the router of a `CremaClient`. */
   readonly isClient?: true;
   readonly commands: ShardCommands;

@@ -306,9 +306,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
     else this.#stall();
   }
 
-  /** Called every few milliseconds while requests are outstanding: those whose deadline has passed are given up. */
-  sweep(nowMs: number): void {
-    for (const request of this.#pending.requests(nowMs)) {
+  /** Called every few milliseconds while requests are outstanding: those whose deadline has passed by `graceMs` are given up. */
+  sweep(nowMs: number, graceMs = 0): void {
+    for (const request of this.#pending.requests(nowMs - graceMs)) {
       if (request.finished) continue;
       if (request.isPersistent && request.uncertain > 0) request.outliveDeadline();
       else this.#finish(request, null, this.#lateError(request));

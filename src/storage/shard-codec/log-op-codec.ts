@@ -23,6 +23,7 @@ import { TRANSACTION } from "../../storage/shard/transactions/transaction.ts";
 import type { ClockMarks } from "../../storage/store/clock-marks.ts";
 import { EncodedCall } from "../shard/execution/encoded-call.ts";
 import { CALL } from "../shard/ops/call.ts";
+import type { StageOp } from "../shard/transactions/stage-op.ts";
 import { readStep, type SingleOp } from "../shard/transactions/step.ts";
 import { readPart, type TransactionOp } from "../shard/transactions/transaction.ts";
 import { decodeClockMarks } from "./clock-marks-codec.ts";
@@ -149,11 +150,21 @@ export function encodeStepHeader(writer: FieldWriter, isCommand: boolean): void 
 
 /** Whether the encoded session command may take long although it is short. Reads its first bytes only. */
 export function mayTakeLong(encoded: Uint8Array, start = 0): boolean {
-  let at = start;
-  // Behind three varints, whose last bytes are below 128.
-  for (let left = 3; left > 0; at++) if ((encoded[at] ?? 0) < 0x80) left--;
-  const spec = logOpSpecOfTag(encoded[at] ?? 0);
+  const spec = specOfEncoded(encoded, start);
   return spec !== undefined && hasEntryShare(spec);
+}
+
+/** Decodes the encoded session command if it is a `stage`. Of any other it reads the first bytes only. */
+export function decodeIfStage(encoded: Uint8Array): StageOp | null {
+  if (specOfEncoded(encoded, 0)?.type !== "stage") return null;
+  return decodeSessionOp(ByteReader.checking(encoded)).command as StageOp;
+}
+
+function specOfEncoded(encoded: Uint8Array, start: number): ReturnType<typeof logOpSpecOfTag> {
+  let at = start;
+  // The tag follows three varints, whose last bytes are below 128.
+  for (let left = 3; left > 0; at++) if ((encoded[at] ?? 0) < 0x80) left--;
+  return logOpSpecOfTag(encoded[at] ?? 0);
 }
 
 /** `source`: the bytes of `reader`, if the operation may stay encoded and refer to them. */

@@ -104,6 +104,8 @@ test("what is on its way is not sent again when the link has room for more, and 
   for (const request of requests.slice(0, 4)) request.dropped("unknown");
   expect(roomFor(3)).toEqual([0, 1, 2]);
   expect(roomFor(1)).toEqual([3]);
+  lane.sweep(DEADLINE_MS, 1);
+  expect(told).toEqual([]);
   // Who was never sent has missed no leader, and may ask again.
   lane.sweep(DEADLINE_MS);
   expect(told).toEqual(["CREMA_TIMEOUT", "CREMA_TIMEOUT", "CREMA_TIMEOUT", "CREMA_TIMEOUT", "CREMA_BUSY"]);

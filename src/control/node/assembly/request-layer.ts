@@ -179,6 +179,7 @@ export function createRequestLayer({
         leaderSilent: (shard, leader) => node.knownLeaders.silent(shard, leader),
         quorumLoss: (shard) => quorumLoss(node, groupOfShard(shard)),
         beforeSending: (work) => node.groups.beforeTurn(work),
+        graceMs: (nowMs) => node.groups.graceMs(nowMs),
         undecided: (shard) => above.listener.requestUndecided(shard),
         transit,
       },

@@ -19,7 +19,7 @@ import { type Growth, NO_GROWTH } from "../../../storage/shard/growth.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { withReserve } from "../../../storage/shard/metering/reserve.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import { decodeSessionOp } from "../../../storage/shard-codec/log-op-codec.ts";
+import { decodeIfStage, decodeSessionOp } from "../../../storage/shard-codec/log-op-codec.ts";
 import type { ShardMachine } from "../shard-machine.ts";
 import type { CapacityLimits, Holding } from "./capacity-limits.ts";
 import { EvictionLag } from "./eviction-lag.ts";
@@ -197,8 +197,8 @@ export class GrowthGate {
    */
   admitUpload(command: Uint8Array, sink: AttemptSink): AttemptSink | null {
     if (command.length < PIECE_BYTES_MIN || sink.waitsForUploads !== true) return sink;
-    const op = decodeSessionOp(ByteReader.checking(command)).command;
-    if (op.type !== "stage" || op.target === undefined || op.piece !== 0) return sink;
+    const op = decodeIfStage(command);
+    if (op?.target === undefined || op.piece !== 0) return sink;
     const beginning = this.#beginning;
     let { uploads, bytes } = beginning;
     for (const { transactions } of this.replicas()) {
@@ -320,8 +320,8 @@ export class GrowthGate {
    * has begun competes only with the bytes that have arrived, so of two that began together the one that is ahead can finish.
    */
   #hasRoomForPiece(command: Uint8Array): boolean {
-    const op = decodeSessionOp(ByteReader.checking(command)).command;
-    if (op.type !== "stage" || op.target === undefined) return true;
+    const op = decodeIfStage(command);
+    if (op?.target === undefined) return true;
     let bytes = op.growth.bytes;
     for (const { transactions } of this.replicas()) {
       const { arrived, announced } = transactions.stagedBeside(op.id);

@@ -115,8 +115,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      shard-codec shard:public store:public scheduler sharding encoding base`,
     "node:* prom-client",
   ),
-  export:
-    system("redis admin changes:public net:public access shard-codec config encoding base"),
+  export: system("redis admin changes:public net:public access shard-codec config encoding base"),
   // Servers know the requests and replies of a shard, never its state.
   redis:
     system(`admin changes routing:public traffic contracts pubsub net:public transport:public scripts:public commands resp access
@@ -127,12 +126,10 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   admin: deterministic("backup changes traffic contracts member cluster base"),
 
   // The embedded store shares collections, codecs, checksums and the rules of `getOrSet` with the cluster.
-  local:
-    system("adapters:public api:public contracts:public disk:public shard-codec:public store log-files ports:public encoding base"),
-  adapters: system(
-    "api contracts:public base:public",
-    "node:* express-session rate-limiter-flexible",
+  local: system(
+    "adapters:public api:public contracts:public disk:public shard-codec:public store log-files ports:public encoding base",
   ),
+  adapters: system("api contracts:public base:public", "node:* express-session rate-limiter-flexible"),
   "read-replica": deterministic(
     `client changes replica contracts member cluster scripts commands:public shard-codec shard store log-files scheduler ports
      sharding encoding base`,
@@ -141,8 +138,9 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   client:
     deterministic(`eventual-api api changes routing cursor replica traffic contracts pubsub cluster transport commands:public shard-codec config
      scheduler:public ports sharding encoding base`),
-  "eventual-api":
-    deterministic("services:public api replica traffic contracts eventual crdt transport shard-codec shard ports sharding encoding base"),
+  "eventual-api": deterministic(
+    "services:public api replica traffic contracts eventual crdt transport shard-codec shard ports sharding encoding base",
+  ),
   services: deterministic("contracts member transport shard-codec ports encoding base"),
   api: deterministic(
     `changes routing replica:public contracts pubsub commands:public shard-codec shard store:public scheduler:public ports sharding
@@ -151,10 +149,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
 
   // A client of Redis and of Crema's Redis port.
-  import: system(
-    "net:public commands:public resp:public rdb store:public base",
-    "node:* xxhash-wasm",
-  ),
+  import: system("net:public commands:public resp:public rdb store:public base", "node:* xxhash-wasm"),
   buckets: system(
     "backup:public changes:public discovery:public net:public config encoding base",
     "node:* @aws-sdk/client-s3",
@@ -185,9 +180,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   contracts: deterministic("host shard sharding base"),
 
   "eventual-disk": system("eventual disk base", "node:* level lmdb"),
-  eventual: deterministic(
-    "crdt placement transport store:public scheduler:public ports encoding base",
-  ),
+  eventual: deterministic("crdt placement transport store:public scheduler:public ports encoding base"),
   crdt: pure("base"),
 
   member: deterministic("cluster host transport config scheduler ports base"),
@@ -205,17 +198,13 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   raft: pure("base"),
 
   discovery: system("net:public config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
-  net: system(
-    "transport:public swim-codec scheduler:public ports encoding base",
-  ),
+  net: system("transport:public swim-codec scheduler:public ports encoding base"),
   transport: deterministic("scheduler ports encoding base", "node:buffer"),
   "swim-codec": deterministic("swim encoding base"),
   swim: pure("scheduler:public base"),
 
   // Scripts run on every replica.
-  scripts: pure(
-    "commands access:public lua shard store sharding base",
-  ),
+  scripts: pure("commands access:public lua shard store sharding base"),
   // A data command knows neither its connection nor the node.
   commands: pure("shard rdb store sharding base"),
   resp: deterministic("store encoding base", "node:buffer"),
@@ -258,7 +247,7 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/keyspaces/eventual/legacy/unconfirmed-offers.ts": "src/keyspaces/eventual/delivery.ts",
   "src/keyspaces/eventual/legacy/undated-tombstones.ts": "src/keyspaces/eventual/replica.ts",
   "src/servers/client-access/legacy/old-client-channel.ts": "src/servers/client-access/serve-clients.ts",
-  "src/servers/client-access/legacy/old-client-requests.ts": "src/control/node/assembly/membership-layer.ts",
+  "src/servers/client-access/legacy/old-client-requests.ts": "src/control/node/assembly/client-layer.ts",
   "src/servers/client-access/legacy/served-request-meter.ts":
     "src/servers/client-access/connected-clients.ts",
   "src/library/eventual-api/legacy/stalled-keyspace-writes.ts": "src/library/eventual-api/keyspace-calls.ts",

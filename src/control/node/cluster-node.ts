@@ -1,6 +1,6 @@
 /**
  * One instance of a cluster node, on ports: the simulator gives it virtual ones, `src/runtime/run` real sockets and disks.
- * It is assembled from five layers (`assembly/`). Each is built from the finished layers below it, and reaches
+ * It is assembled from layers (`assembly/`). Each is built from the finished layers below it, and reaches
  * those above only through a listener that is connected afterwards. Resources close in the reverse order.
  */
 import type { Address } from "../../foundation/base/address.ts";
@@ -11,8 +11,10 @@ import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { NodeMetrics } from "../../servers/admin/status.ts";
 import { notReadyReason, notServingReason } from "../status/health/readiness.ts";
 import { collectMetrics, replicaGauges } from "../status/node-metrics.ts";
+import { createBackupLayer } from "./assembly/backup-layer.ts";
 import type { BaseLayer } from "./assembly/base-layer.ts";
 import { createBaseLayer } from "./assembly/base-layer.ts";
+import { createClientLayer } from "./assembly/client-layer.ts";
 import type { ListenerSlots, NodeLayers } from "./assembly/connect-layers.ts";
 import { connectLayers } from "./assembly/connect-layers.ts";
 import { createConsensusLayer } from "./assembly/consensus-layer.ts";
@@ -20,6 +22,10 @@ import { createDataLayer } from "./assembly/data-layer.ts";
 import { ListenerSlot } from "./assembly/listener-slot.ts";
 import { createMembershipLayer } from "./assembly/membership-layer.ts";
 import { createRequestLayer } from "./assembly/request-layer.ts";
+import { createReshardingLayer } from "./assembly/resharding-layer.ts";
+import type { ReshardingListener } from "./assembly/resharding-listener.ts";
+import { createStatusLayer } from "./assembly/status-layer.ts";
+import { createSupervisionLayer } from "./assembly/supervision-layer.ts";
 import { Lifecycle } from "./lifecycle/lifecycle.ts";
 import type { CloseServers, DrainOptions } from "./lifecycle/shutdown.ts";
 import { startNode } from "./lifecycle/startup.ts";
@@ -144,12 +150,23 @@ function assemble(
     random: random.router,
     above: slots.requests,
   });
-  const below = { ...member, ...data, ...requests };
-  const node = { ...below, ...createMembershipLayer({ ...shared, node: below, random }) };
+  const serving = { ...member, ...data, ...requests };
+  const resharding = new ListenerSlot<ReshardingListener>();
+  const joined = stack(serving, (node) => createMembershipLayer({ ...shared, node, random }));
+  const backedUp = stack(joined, (node) => createBackupLayer({ ...shared, node, above: resharding }));
+  const reporting = stack(backedUp, (node) => createStatusLayer({ node, above: resharding }));
+  const withClients = stack(reporting, (node) => createClientLayer({ node }));
+  const resizable = stack(withClients, (node) => createReshardingLayer({ node, ports, below: resharding }));
+  const node = stack(resizable, (node) => createSupervisionLayer({ node }));
 
   connectLayers(node, slots, ports.initialShards);
   node.releases.met(node.linkIdentity(), ports.release ?? "");
   return node;
+}
+
+/** Returns the parts `below` together with those of the layer that `create` builds on them. */
+function stack<Below, Layer>(below: Below, create: (node: Below) => Layer): Below & Layer {
+  return { ...below, ...create(below) };
 }
 
 function withOperations(node: NodeLayers, ports: NodePorts): ClusterNode {

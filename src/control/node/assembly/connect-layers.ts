@@ -21,15 +21,29 @@ import { lostSystemMajority } from "../../status/loss-advice.ts";
 import { dispatchFrames, type LinkedMember } from "../frame-dispatch.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
 import type { NodePorts } from "../node-ports.ts";
+import type { BackupLayer } from "./backup-layer.ts";
 import type { BaseLayer, BaseListener } from "./base-layer.ts";
+import type { ClientLayer } from "./client-layer.ts";
 import type { ConsensusLayer, ConsensusListener } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
 import type { MembershipLayer } from "./membership-layer.ts";
 import type { RequestLayer, RequestListener } from "./request-layer.ts";
+import type { ReshardingLayer } from "./resharding-layer.ts";
 import { createShardMachine, followRepairs } from "./shard-machines.ts";
+import type { StatusLayer } from "./status-layer.ts";
+import type { SupervisionLayer } from "./supervision-layer.ts";
 
-export type NodeLayers = BaseLayer & ConsensusLayer & DataLayer & RequestLayer & MembershipLayer;
+export type NodeLayers = BaseLayer &
+  ConsensusLayer &
+  DataLayer &
+  RequestLayer &
+  MembershipLayer &
+  BackupLayer &
+  StatusLayer &
+  ClientLayer &
+  ReshardingLayer &
+  SupervisionLayer;
 
 type InitialShards = NodePorts["initialShards"];
 

@@ -1,0 +1,11 @@
+/** What backups and the status ask of resharding, which is built on both. */
+
+import type { SplitFor } from "../../../streams/backup/restore/state-load.ts";
+import type { Resharding } from "../../reshard/resharding.ts";
+import type { SplitDriver } from "../../reshard/split-driver.ts";
+
+export interface ReshardingListener {
+  readonly usages: Resharding["usages"];
+  readonly splitFor: SplitFor;
+  readonly mergeProgress: SplitDriver["mergeProgress"];
+}

@@ -170,13 +170,16 @@ test.each([
   [400, 0],
   [3_000, 3_000],
   [60_000, 10_000],
-])("an entry that exceeds its turn by %i ms grants requests %i ms more, and for that long", async (overrunMs, graceMs) => {
-  const workMs = DEFAULT_HOST_OPTIONS.applySliceMs + overrunMs;
-  const { world, groups, opened } = await leading(() => {}, workMs);
-  const endMs = world.nowMs() + workMs;
-  opened[0]?.submit(Buffer.from("long"), { answered: () => {}, dropped: (why) => expect(why).toBe("") });
-  await world.runFor(1);
-  expect(groups.graceMs(endMs)).toBe(graceMs);
-  expect(groups.graceMs(endMs + graceMs)).toBe(0);
-  groups.close();
-});
+])(
+  "an entry that exceeds its turn by %i ms grants requests %i ms more, and for that long",
+  async (overrunMs, graceMs) => {
+    const workMs = DEFAULT_HOST_OPTIONS.applySliceMs + overrunMs;
+    const { world, groups, opened } = await leading(() => {}, workMs);
+    const endMs = world.nowMs() + workMs;
+    opened[0]?.submit(Buffer.from("long"), { answered: () => {}, dropped: (why) => expect(why).toBe("") });
+    await world.runFor(1);
+    expect(groups.graceMs(endMs)).toBe(graceMs);
+    expect(groups.graceMs(endMs + graceMs)).toBe(0);
+    groups.close();
+  },
+);

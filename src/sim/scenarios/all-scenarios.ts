@@ -40,6 +40,7 @@ import type { Scenario } from "./scenario.ts";
 import { foreignDisk, founderReturns } from "./second-clusters.ts";
 import { seedsDown } from "./seeds-down.ts";
 import { silentLeaver } from "./silent-leaver.ts";
+import { bulkPipelines } from "./sized/bulk-pipelines.ts";
 import { busyConsumer } from "./sized/busy-consumer.ts";
 import { busyCopy, fullFollowerReturns, hopelessCopy } from "./sized/catching-up.ts";
 import { similarCache, similarStore } from "./sized/similar-machines.ts";
@@ -106,6 +107,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   rebalancing,
   bulkReaders,
   bulkWriters,
+  bulkPipelines,
   powerCut,
   onePowerCut,
   twoReleases,

@@ -25,6 +25,7 @@ import { MERGE_MUTANTS } from "./merge-mutants.ts";
 import { MESSAGE_MUTANTS } from "./message-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
+import { OVERLOAD_MUTANTS } from "./overload-mutants.ts";
 import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
 import { PLANNER_MUTANTS } from "./planner-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
@@ -78,6 +79,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...REDIS_MUTANTS,
   ...REPLICA_CHECK_MUTANTS,
   ...CATCH_UP_MUTANTS,
+  ...OVERLOAD_MUTANTS,
   ...DRAIN_MUTANTS,
   ...PLANNER_MUTANTS,
   ...ASSURANCE_MUTANTS,

@@ -465,6 +465,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "similar-store": { patience: 1, scenario: "similar-store", options: {} },
   "unequal-machines": { patience: 1, scenario: "unequal-machines", options: {} },
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },
+  "bulk-pipelines": { patience: 1, scenario: "bulk-pipelines", options: {} },
   "eventual-clocks": { patience: 1, scenario: "eventual-clocks", options: {} },
   "eventual-keyspaces": { patience: 1, scenario: "eventual-keyspaces", options: {} },
   "health-verdicts": { patience: 1, scenario: "health-verdicts", options: {} },

@@ -1,5 +1,6 @@
 /** Reads the body of a request within the budget for requests in transit. */
 import type { IncomingMessage } from "node:http";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import {
@@ -10,10 +11,14 @@ import {
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import { HttpFailure } from "./http-failure.ts";
 
+/** A request that has waited this long for the budget is dropped if its client has left. A prompt one runs even if nobody awaits it. */
+const GIVEN_UP_MS = 1_000;
+
 export class RequestBody {
   readonly #message: IncomingMessage;
   readonly #transit: TransitBudget;
   readonly #claim: TransitClaim;
+  #waitedMs = 0;
 
   /** `onTooSlow` closes the connection. */
   constructor(message: IncomingMessage, transit: TransitBudget, onTooSlow: () => void) {
@@ -60,6 +65,7 @@ export class RequestBody {
       if (message.destroyed) reject(message.errored ?? new Error("the client has closed the connection"));
     });
     this.#claim.set(this.#claim.grantedBytes, false);
+    if (this.#waitedMs >= GIVEN_UP_MS) await this.#expectClient();
     return paged.length > 0 ? paged : (whole ?? Buffer.concat(chunks.splice(0), bytes));
   }
 
@@ -68,7 +74,18 @@ export class RequestBody {
     this.#claim.release();
   }
 
+  /** Rejects if the client has left. The end of its connection follows the body, so the socket is polled once more. */
+  async #expectClient(): Promise<void> {
+    await nextTurn();
+    await nextTurn();
+    const { socket } = this.#message;
+    if (socket.readable) return;
+    socket.destroy();
+    throw new CremaError("CREMA_CLOSED", "the client has closed the connection");
+  }
+
   #resume(): void {
+    this.#waitedMs += this.#claim.progressMs - this.#claim.waitingSinceMs;
     this.#claim.set(this.#claim.grantedBytes, true);
     this.#message.resume();
   }

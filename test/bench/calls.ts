@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- calls` counts the function calls of one operation, summed over three nodes with one shard. Unlike a time, the count
  * hardly depends on the machine. One client sends each operation to a follower and waits for the reply, so nothing is batched. The calls
- * that idle nodes make in the same time are subtracted.
+ * that idle nodes make in the same time are subtracted. It exits with 1 if a count of this checkout exceeds its recorded value.
  */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
@@ -17,6 +17,7 @@ import type { CremaProcess } from "./clusters/crema-process.ts";
 import { exitInOrder, understood, wholeNumber } from "./command-line.ts";
 import { keyText, valueText } from "./job.ts";
 import { LIMITER } from "./load/deeds.ts";
+import { RECORDED_CALLS, verdictOf } from "./recorded-counts.ts";
 import { table } from "./table.ts";
 
 const USAGE = `npm run bench -- calls [options]
@@ -36,7 +37,7 @@ interface Context {
 }
 
 interface Workload {
-  readonly name: string;
+  readonly name: keyof typeof RECORDED_CALLS;
   readonly readLeases?: true;
   readonly run: (context: Context) => Promise<void>;
 }
@@ -68,7 +69,7 @@ for (const readLeases of [false, true]) {
     console.error(`${given.checkout} has no read leases, so their rows are left out`);
   else await runOnNewCluster(workloads, readLeases);
 }
-console.log(table(["operation", "calls", "functions", "files"], rows));
+console.log(table(["operation", "calls", "recorded", "functions", "files", ""], rows));
 
 function readArguments() {
   const { values } = parseArgs({
@@ -96,7 +97,7 @@ async function runOnNewCluster(workloads: readonly Workload[], readLeases: boole
     profileDirectory: null,
     flags: leaseFlags(readLeases),
     checkout: given.checkout,
-    countsCalls: true,
+    counts: "calls",
   });
   const leaderNow = async () => (await cluster.nodes[0].status()).shards[0].leader;
   const leader = await leaderNow();
@@ -128,7 +129,7 @@ interface Sample {
 }
 
 async function callsDuring({ nodes }: CremaCluster, work: () => Promise<void>): Promise<Sample> {
-  const take = () => Promise.all(nodes.map((node) => node.takeCallCounts()));
+  const take = () => Promise.all(nodes.map((node) => node.takeCounts()));
   await take();
   const startedAtMs = performance.now();
   await work();
@@ -140,7 +141,7 @@ async function callsDuring({ nodes }: CremaCluster, work: () => Promise<void>): 
 }
 
 /** Adds a row to the table. Its functions and files are those that run for at least every second operation. */
-function record(workload: string, busy: Sample, idle: Sample): void {
+function record(workload: Workload["name"], busy: Sample, idle: Sample): void {
   const functions = [...busy.calls].map(([name, count]) => {
     const background = ((idle.calls.get(name) ?? 0) * busy.elapsedMs) / idle.elapsedMs;
     return { name, calls: Math.max(0, count - background) / given.operations };
@@ -148,7 +149,10 @@ function record(workload: string, busy: Sample, idle: Sample): void {
   const total = functions.reduce((sum, { calls }) => sum + calls, 0);
   const usual = functions.filter(({ calls }) => calls >= 0.5).sort((one, other) => other.calls - one.calls);
   const files = new Set(usual.map(({ name }) => name.slice(0, name.lastIndexOf("@"))));
-  rows.push([workload, ...[total, usual.length, files.size].map((n) => Math.round(n).toLocaleString("en"))]);
+  const verdict = given.checkout === "." ? verdictOf(total, RECORDED_CALLS[workload]) : "";
+  if (verdict !== "" && verdict !== "ok") process.exitCode = 1;
+  const figures = [total, RECORDED_CALLS[workload], usual.length, files.size];
+  rows.push([workload, ...figures.map((n) => Math.round(n).toLocaleString("en")), verdict]);
   const top = usual.slice(0, given.top).map(({ name, calls }) => [name, calls.toFixed(1)]);
   if (top.length > 0) console.log(`${table([workload, "calls"], top)}\n`);
 }

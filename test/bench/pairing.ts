@@ -70,3 +70,7 @@ export function median(values: readonly number[]): number {
   if (upper === undefined || lower === undefined) throw new RangeError("nothing has no median");
   return (lower + upper) / 2;
 }
+
+export function geometricMean(values: readonly number[]): number {
+  return values.reduce((product, value) => product * value ** (1 / values.length), 1);
+}

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { compareCosts } from "./release-costs.ts";
+import { compareCosts, compareMean } from "./release-costs.ts";
 
 const measured = (perSecond, cores, loadCores = 0) => ({ perSecond, serverCores: [cores, cores], loadCores });
 const peer = measured(1_000, 0.5);
@@ -28,4 +28,9 @@ it("the load counts only if it runs Crema's code", () => {
     { type: "library", library: "http" },
   ];
   expect(works.map((work) => compareCosts(work, pairs).ratio)).toEqual([0.5, 0.5, 1]);
+});
+
+it("small losses in most rows fail the run", () => {
+  expect(compareMean([0.9, 0.9, 1]).isSlower).toBe(true);
+  expect(compareMean([0.87, 1.1, 1]).isSlower).toBe(false);
 });

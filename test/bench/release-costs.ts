@@ -1,10 +1,13 @@
 /** Decides from paired measurements whether this build needs more processor time per operation than another one. */
 import type { Work } from "./job.ts";
 import type { Measurement } from "./measuring.ts";
-import { median, type Pair } from "./pairing.ts";
+import { geometricMean, median, type Pair } from "./pairing.ts";
 
 /** A row fails below this speed relative to the other build. The margin allows for noise. */
 export const RATIO_MIN = 0.85;
+
+/** The run fails below this geometric mean of its rows, in which their noise cancels out. */
+export const MEAN_RATIO_MIN = 0.95;
 
 export interface Comparison {
   /** The median processor time per operation of each build, in microseconds. */
@@ -20,6 +23,12 @@ export function compareCosts(work: Work, pairs: readonly Pair<Measurement>[]): C
   const other = pairs.map((pair) => costUs(work, pair.peer));
   const ratio = median(ours.map((us, at) => other[at] / us));
   return { oursUs: median(ours), otherUs: median(other), ratio, isSlower: !(ratio >= RATIO_MIN) };
+}
+
+/** Whether the rows with these ratios are slower together, which many small losses can cause. */
+export function compareMean(ratios: readonly number[]): Pick<Comparison, "ratio" | "isSlower"> {
+  const ratio = geometricMean(ratios);
+  return { ratio, isSlower: !(ratio >= MEAN_RATIO_MIN) };
 }
 
 /** The load process counts only if it runs Crema's code. */

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- release` compares this build with an earlier release over every interface. Both run the same load in turn. The
  * result is processor time per operation, which depends less on the machine's other work than a rate does. It exits with 1 if a row
- * fails or is below the floor. The verdict needs an otherwise idle machine.
+ * fails or is below the floor, or if the mean of the rows is below its own. The verdict needs an otherwise idle machine.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { exitInOrder, expectBuilt, secondsOf, shardsOf, understood, wholeNumber 
 import { type Measurement, measure } from "./measuring.ts";
 import { type Pair, runPairs } from "./pairing.ts";
 import { findPrograms } from "./programs.ts";
-import { type Comparison, compareCosts, RATIO_MIN } from "./release-costs.ts";
+import { type Comparison, compareCosts, compareMean, MEAN_RATIO_MIN, RATIO_MIN } from "./release-costs.ts";
 import { RELEASE_ROWS, type Side } from "./rows.ts";
 import { Stage } from "./stage.ts";
 import { table } from "./table.ts";
@@ -47,6 +47,7 @@ const stages = Object.entries({ ours: ".", other: checkoutOf(given.against) }).m
     ),
 );
 const lines: string[][] = [];
+const ratios: number[] = [];
 for (const [name, side] of given.rows) {
   console.error(name);
   try {
@@ -54,6 +55,7 @@ for (const [name, side] of given.rows) {
     const verdict = EXEMPT_AGAINST[name] === given.against ? "exempt" : isSlower ? "SLOWER" : "ok";
     lines.push([name, ...[oursUs, otherUs, ratio].map((each) => each.toFixed(2)), verdict]);
     if (verdict === "SLOWER") process.exitCode = 1;
+    if (verdict !== "exempt") ratios.push(ratio);
   } catch (error) {
     console.error(error);
     lines.push([name, "", "", "", "FAILED"]);
@@ -62,6 +64,18 @@ for (const [name, side] of given.rows) {
   }
 }
 await closeStages();
+// The mean of a few chosen rows is as noisy as they are.
+if (given.only === "") {
+  const { ratio, isSlower } = compareMean(ratios);
+  lines.push([
+    `geometric mean, floor ${MEAN_RATIO_MIN}`,
+    "",
+    "",
+    ratio.toFixed(2),
+    isSlower ? "SLOWER" : "ok",
+  ]);
+  if (isSlower) process.exitCode = 1;
+}
 console.log(
   table(["processor µs per operation", "this build", given.against, "speed", `floor ${RATIO_MIN}`], lines),
 );
@@ -86,6 +100,7 @@ function readArguments() {
     throw new RangeError(`no row matches ${only}. The rows are:\n${Object.keys(RELEASE_ROWS).join("\n")}`);
   return {
     against,
+    only,
     rows,
     profile,
     pairs: wholeNumber("--pairs", values.pairs),

@@ -3,7 +3,7 @@
  */
 import type { Shards } from "./command-line.ts";
 import type { Measurement } from "./measuring.ts";
-import { median, type Pair, type PairedRun } from "./pairing.ts";
+import { geometricMean, median, type Pair, type PairedRun } from "./pairing.ts";
 import { barsSvg } from "./plots/bars.ts";
 import { APPLICATION_ROWS, type Row } from "./rows.ts";
 import { table } from "./table.ts";
@@ -48,8 +48,7 @@ export function applicationMeanOf(results: readonly RowResult[]): readonly strin
     .flatMap(metricsOf)
     .flatMap(({ ratio }) => ratio ?? []);
   if (ratios.length === 0) return [];
-  const mean = Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
-  return [`geometric mean of ${ratios.length} application rows: ${ratioText(mean)}`];
+  return [`geometric mean of ${ratios.length} application rows: ${ratioText(geometricMean(ratios))}`];
 }
 
 /** The ratios of the applications; null if none was measured against a peer. */

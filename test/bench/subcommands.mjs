@@ -12,6 +12,7 @@ export const SUBCOMMANDS = new Map(
       file: "connection-commands.ts",
       summary: "pipelines of the commands that need a connection",
     },
+    copies: { file: "copies.ts", summary: "copies of a written value" },
     failover: { file: "failover.ts", summary: "the pause of writes when a leader dies or is slow" },
     "hit-ratio": { file: "hit-ratio/main.ts", summary: "hit ratios of the eviction policies" },
     horizontal: { file: "horizontal.ts", summary: "throughput by number of machines" },

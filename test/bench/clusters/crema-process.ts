@@ -28,8 +28,8 @@ export interface ProcessOptions {
   readonly profileDirectory?: string | null;
   /** Whether {@link CremaProcess.collectGarbage} can be called. */
   readonly collects?: boolean;
-  /** Whether {@link CremaProcess.takeCallCounts} can be called. This slows the node down. */
-  readonly countsCalls?: boolean;
+  /** What {@link CremaProcess.takeCounts} returns. Counting slows the node down. */
+  readonly counts?: "calls" | "copies";
   /** The built checkout whose program runs. Default: this one. */
   readonly checkout?: string;
   /** The folder of the control group in which the node starts. */
@@ -45,7 +45,7 @@ export class CremaProcess {
   readonly #serverCa: string | undefined;
   #ready: ReadyLine | null = null;
   #collections = 0;
-  readonly #callCounts: Record<string, number>[] = [];
+  readonly #counts: Record<string, number>[] = [];
 
   /** `flags` as on its command line, without dashes. */
   constructor(
@@ -54,7 +54,7 @@ export class CremaProcess {
     {
       profileDirectory = null,
       collects = false,
-      countsCalls = false,
+      counts,
       checkout = ".",
       controlGroup,
       serverCa,
@@ -84,7 +84,7 @@ export class CremaProcess {
       ...(collects
         ? ["--expose-gc", "--import", new URL("./collect-on-signal.js", import.meta.url).href]
         : []),
-      ...(countsCalls ? ["--import", new URL("./count-on-signal.js", import.meta.url).href] : []),
+      ...(counts === undefined ? [] : ["--import", new URL(`./count-${counts}.js`, import.meta.url).href]),
       join(checkout, "dist/cli/crema-node.js"),
       ...Object.entries({ ...defaults, ...flags }).flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",
@@ -95,7 +95,7 @@ export class CremaProcess {
         onLine?.(line);
         log?.write(`${line}\n`);
         if (line === COLLECTED_LINE) this.#collections++;
-        if (line.startsWith('{"callCounts":')) this.#callCounts.push(JSON.parse(line).callCounts);
+        if (line.startsWith('{"counts":')) this.#counts.push(JSON.parse(line).counts);
         if (this.#ready === null && line.includes('"crema-node ready"')) this.#ready = JSON.parse(line);
       },
     });
@@ -153,14 +153,14 @@ export class CremaProcess {
     });
   }
 
-  /** Returns how often each function has been called since the last call of this method. */
-  async takeCallCounts(): Promise<Record<string, number>> {
+  /** Returns the calls of each function, or the bytes that it has copied, since the last call of this method. */
+  async takeCounts(): Promise<Record<string, number>> {
     this.server.signal("SIGUSR2");
-    await waitUntil(`${this.server.label} has reported its calls`, COLLECTED_WITHIN_MS, () => {
+    await waitUntil(`${this.server.label} has reported its counts`, COLLECTED_WITHIN_MS, () => {
       this.server.expectRunning();
-      return this.#callCounts.length > 0 ? null : "no report";
+      return this.#counts.length > 0 ? null : "no report";
     });
-    return this.#callCounts.shift();
+    return this.#counts.shift();
   }
 
   /** Gets `path`, or posts `json` to it, and returns the body of the response. */

@@ -20,8 +20,8 @@ export interface CremaOptions {
   readonly flags?: Readonly<Record<string, string>>;
   /** Further flags of each single node, in the order of their start. */
   readonly nodeFlags?: readonly Readonly<Record<string, string>>[];
-  /** @see CremaProcess.takeCallCounts */
-  readonly countsCalls?: boolean;
+  /** @see CremaProcess.takeCounts */
+  readonly counts?: "calls" | "copies";
   /** Garbage can be collected when it is wanted. @see CremaProcess.collected */
   readonly collects?: boolean;
   /** The built checkout whose program runs. Default: this one. */

@@ -6,7 +6,7 @@ import type { Cluster } from "./cluster.ts";
 import { ServerProcess } from "./server-process.ts";
 
 const PROGRAM = new URL("../flat/node-main.js", import.meta.url).pathname;
-const COUNTING = ["--import", new URL("./count-on-signal.js", import.meta.url).href];
+const COUNTING = ["--import", new URL("./count-calls.js", import.meta.url).href];
 const READY_WITHIN_MS = 60_000;
 
 export interface FlatCluster extends Cluster {

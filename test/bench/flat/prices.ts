@@ -136,5 +136,5 @@ async function takeCalls(server: ServerProcess): Promise<number[]> {
   await waitUntil("a node reports its calls", REPORTED_WITHIN_MS, () =>
     server.lines.length > 0 ? null : "no report",
   );
-  return Object.values(JSON.parse(server.lines[0]).callCounts);
+  return Object.values(JSON.parse(server.lines[0]).counts);
 }

@@ -10,6 +10,7 @@ import { startCrema } from "../clusters/crema.ts";
 import { startRedis } from "../clusters/redis.ts";
 import { missingToSettle } from "../clusters/settled.ts";
 import { exitInOrder, expectBuilt, secondsOf, understood, wholeNumber } from "../command-line.ts";
+import { geometricMean } from "../pairing.ts";
 import { findPrograms, pathOf } from "../programs.ts";
 import { table } from "../table.ts";
 import { TemporaryDirectory } from "../temporary-directory.ts";
@@ -45,8 +46,6 @@ async function startCaller(side: Side, port: number): Promise<(order: Order) => 
 
 const median = (values: readonly number[]): number =>
   values.toSorted((one, other) => one - other)[values.length >> 1];
-const geometricMean = (values: readonly number[]): number =>
-  values.reduce((product, value) => product * value ** (1 / values.length), 1);
 
 expectBuilt();
 exitInOrder();

@@ -11,14 +11,14 @@ await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed:
 
 process.on("SIGUSR2", async () => {
   const { result } = await session.post("Profiler.takePreciseCoverage");
-  const callCounts: Record<string, number> = {};
+  const counts: Record<string, number> = {};
   for (const { url, functions } of result) {
     if (!url.startsWith("file:") || url === import.meta.url) continue;
     const file = url.replace(/^.*\/(dist|node_modules)\//, "");
     for (const { functionName, ranges } of functions) {
       const [{ count, startOffset }] = ranges;
-      if (count > 0) callCounts[`${file}@${startOffset} ${functionName}`] = count;
+      if (count > 0) counts[`${file}@${startOffset} ${functionName}`] = count;
     }
   }
-  console.log(JSON.stringify({ callCounts }));
+  console.log(JSON.stringify({ counts }));
 });

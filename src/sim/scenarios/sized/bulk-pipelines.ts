@@ -8,6 +8,7 @@ import { ENTRY } from "../../virtual-process.ts";
 import type { Scenario } from "../scenario.ts";
 import type { ScenarioWorld } from "../scenario-world.ts";
 
+const LARGE_KEY = "large";
 const LARGE_VALUE = "x".repeat(128 * 1_024);
 /** The large writes of one pipeline take about two seconds on such a link. */
 const LINK_BYTES_PER_MS = 2_000;
@@ -15,6 +16,7 @@ const WRITES = 64;
 /** Some writes cannot be sent within the shorter timeouts. */
 const TIMEOUTS_MS = [1_500, 3_000, 20_000] as const;
 const BURSTS = 3;
+const ORDERS_MAX = 10;
 const LIMIT_MS = 60_000;
 
 interface Write {
@@ -31,24 +33,35 @@ export const bulkPipelines: Scenario = {
   async run(world) {
     await world.found(world.pick([3, 4, 6]));
     const senders = world.random.shuffle([...world.fleet.lives]).slice(0, 2);
-    const resharding = senders[0]?.node.resharding;
-    const shards = senders[0]?.node.router.shardMap.count ?? 1;
+    const operator = world.pick(senders);
+    const shards = operator.node.router.shardMap.count;
     const event = world.pick(["split", "merge", "failover"] as const);
-    if (event === "merge")
-      await world.settled(resharding?.run({ shards: 2 * shards }) ?? Promise.resolve(), "a split", LIMIT_MS);
+    if (event === "merge") await reshard(world, operator, 2 * shards);
     world.fleet.network.setConditions({ streamBytesPerMs: LINK_BYTES_PER_MS });
     world.workload.start();
     const pipelines = senders.map((life, at) => sendBursts(world, life, `{pipeline-${at}}`));
     await world.pass(world.drawMs(2_000));
     world.say(`a ${event} begins`);
     if (event === "failover") loseLeader(world, senders);
-    else void resharding?.run({ shards: event === "split" ? 2 * shards : shards }, { wait: false });
+    else await reshard(world, operator, event === "split" ? 2 * shards : shards);
     await world.settled(Promise.all(pipelines), "every write gets a response", 2 * LIMIT_MS);
     world.fleet.network.setConditions({ streamBytesPerMs: Number.POSITIVE_INFINITY });
     await world.whole("the cluster recovers", LIMIT_MS);
     for (const writes of await Promise.all(pipelines)) await check(world, writes);
   },
 };
+
+/** Repeats the order if it is refused, which happens while a leadership is being transferred. */
+async function reshard(world: ScenarioWorld, { node }: FleetLife, shards: number): Promise<void> {
+  for (let attempts = 1; ; attempts++) {
+    const ended = node.resharding.run({ shards }).then(() => null, String);
+    await world.settled(ended, `the cluster gets ${shards} shards`, 2 * LIMIT_MS);
+    const refusal = await ended;
+    if (refusal === null) return;
+    world.demand(attempts < ORDERS_MAX, "the order to reshard is accepted", () => refusal);
+    await world.pass(1_000);
+  }
+}
 
 /** Kills the leader of the first pipeline's shard, or another node if a sender leads it, and starts a replacement. */
 function loseLeader(world: ScenarioWorld, senders: readonly FleetLife[]): void {
@@ -58,14 +71,17 @@ function loseLeader(world: ScenarioWorld, senders: readonly FleetLife[]): void {
   world.bootNew();
 }
 
-/** Sends each burst without waiting for responses. Every write has a key of its own, and all keys are in one shard. */
+/**
+ * Sends each burst without waiting for responses, to keys of one shard. Each small write has a key of its own. The large ones share a key,
+ * because checkers hash all data for each entry of a merge.
+ */
 async function sendBursts(world: ScenarioWorld, life: FleetLife, tag: string): Promise<Write[]> {
   const writes: Write[] = [];
   for (let burst = 0; burst < BURSTS; burst++) {
     const timeoutMs = world.pick(TIMEOUTS_MS);
-    const keys = Array.from({ length: WRITES }, (_, at) => `${tag}${burst}.${at}`);
+    const keys = Array.from({ length: WRITES }, (_, at) => tag + world.pick([LARGE_KEY, `${burst}.${at}`]));
     const put = (key: string) =>
-      life.node.cache.put(key, world.random.nextBelow(2) === 0 ? LARGE_VALUE : "small", { timeoutMs });
+      life.node.cache.put(key, key.endsWith(LARGE_KEY) ? LARGE_VALUE : "small", { timeoutMs });
     const outcomes = await new Promise<Write["outcome"][]>((resolve) =>
       life.process.enter(ENTRY.client, 0, () => resolve(Promise.allSettled(keys.map(put)))),
     );
@@ -76,20 +92,23 @@ async function sendBursts(world: ScenarioWorld, life: FleetLife, tag: string): P
 
 async function check(world: ScenarioWorld, writes: readonly Write[]): Promise<void> {
   const { cache } = world.reader().node;
-  const reading = Promise.all(writes.map(({ key }) => cache.getVersioned(key, { timeoutMs: LIMIT_MS })));
+  const small = writes.map(({ key }) => key).filter((key) => !key.endsWith(LARGE_KEY));
+  const versionOf = async (key: string) =>
+    [key, (await cache.getVersioned(key, { timeoutMs: LIMIT_MS }))?.version ?? 0] as const;
+  const reading = Promise.all(small.map(versionOf));
   await world.settled(reading, "the keys can be read", LIMIT_MS);
-  const stored = await reading;
+  const stored = new Map(await reading);
   let [lastVersion, refused] = [0, 0];
-  for (const [at, { key, outcome }] of writes.entries()) {
-    const version = stored[at]?.version;
+  for (const { key, outcome } of writes) {
     if (outcome.status === "fulfilled") {
-      world.demand(version !== undefined && version === outcome.value?.version, "a write is kept", () => key);
-      world.demand((version as number) > lastVersion, "writes keep their order", () => key);
-      lastVersion = version as number;
+      const version = outcome.value?.version ?? 0;
+      world.demand((stored.get(key) ?? version) === version, "a write is kept", () => key);
+      world.demand(version > lastVersion, "writes keep their order", () => key);
+      lastVersion = version;
     } else if (!(outcome.reason instanceof CremaError && outcome.reason.ambiguous)) {
       const details = (): string => `${key}: ${outcome.reason}`;
       world.demand(outcome.reason?.retryable === true, "every refusal is retryable", details);
-      world.demand(version === undefined, "a refused write is not applied", details);
+      world.demand((stored.get(key) ?? 0) === 0, "a refused write is not applied", details);
       refused++;
     }
   }

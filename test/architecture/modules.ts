@@ -260,6 +260,7 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/storage/shard/legacy/stored-encoding.ts": "src/storage/shard/queries/object.ts",
   "src/storage/shard/legacy/script-members.ts": "src/storage/shard/execution/effort.ts",
   "src/storage/shard/legacy/estimated-dry-run.ts": "src/storage/shard/transactions/dry-run.ts",
+  "src/storage/shard/legacy/partial-rollback.ts": "src/storage/shard/transactions/transaction.ts",
   "src/storage/shard/legacy/unfenced-overwrite.ts": "src/storage/shard/sessions/session-commands.ts",
   "src/storage/shard/legacy/budgets.ts": "src/storage/shard/metering/entry-meter.ts",
 });

@@ -79,12 +79,11 @@ export function isFurtherLimit(text: string, gate?: VersionGate): boolean {
 }
 
 /** The error of the first limit that the steps with these `replies` have exceeded, or null. */
-export function exceededLimitIn(replies: readonly Reply[], gate: VersionGate): Reply {
-  const exceeded = replies.find((reply) => isLimitReply(reply, gate));
+export function exceededLimitIn(replies: readonly Reply[]): Reply {
+  const exceeded = replies.find((reply) => isLimitReply(reply));
   if (exceeded !== undefined) return exceeded;
   // Larger replies cannot be forwarded, so what the writes have removed would be lost.
-  const isTooLarge = gate.allows(SINCE.completeRollback) && replyBytes(replies) > COMMAND_BYTES_MAX;
-  return isTooLarge ? FAULTS["value-too-large"] : null;
+  return replyBytes(replies) > COMMAND_BYTES_MAX ? FAULTS["value-too-large"] : null;
 }
 
 /** Ends a script or a cross-shard trial at a limit. Lua cannot catch it. */

@@ -52,5 +52,5 @@ export function dryRun(shard: ShardState, steps: readonly Step[], index: number)
   journal.rollBack();
   Object.assign(shard, { hits, misses, expirations });
   shard.entryMeter.beginAccepted();
-  return exceededLimitIn(replies, shard.entry);
+  return exceededLimitIn(replies);
 }

@@ -1,48 +1,39 @@
 /** Decides whether the steps of a transaction on one shard need an undo journal, which copies the page list of each collection that it changes. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { databaseOf } from "../../../foundation/base/databases.ts";
+import type { ShardCommands } from "../execution/command-table.ts";
 import { nameOfCall } from "../execution/encoded-call.ts";
 import type { ShardState } from "../shard-state.ts";
 import { isScript, keysOfSteps, type Step } from "./step.ts";
 
 /** The journal of a command on a whole database takes heap for each key, so it is kept only for this many. */
-const JOURNALED_KEYS_MAX = 250_000;
+export const JOURNALED_KEYS_MAX = 250_000;
 /** Frequent writes that add at most one key, and whose work and growth follow from their arguments. A few of them reach no limit. */
 const BOUNDED_OPS: ReadonlySet<string> = new Set(["set", "delete", "expire", "increment", "publish"]);
 const BOUNDED_CALLS = /^(?:hm?set|hincrby|hdel|[lr]push|[sz]add|[sz]rem|zincrby)$/i;
-const BOUNDED_STEPS_MAX = 64;
+export const BOUNDED_STEPS_MAX = 64;
 /** Operations that change state which the journal does not record. No command of a client's transaction is among them. */
 const UNJOURNALED_OPS: ReadonlySet<string> = new Set(["set-placement", "wait", "end-waits"]);
 
+/** Whether a limit could leave the steps half applied, or a script among them may turn out to need another shard. */
 export function needsJournal(shard: ShardState, steps: readonly Step[]): boolean {
-  return rollsBackAtLimits(shard, steps) || canUndoScripts(shard, steps);
+  const mayExceedLimit =
+    steps.length > 1 &&
+    hasOwnWrites(steps) &&
+    (steps.length > BOUNDED_STEPS_MAX || !reachesNoLimit(shard, steps));
+  return mayExceedLimit || (steps.some(isScript) && canUndoScripts(steps, shard.commands));
 }
 
-/** Whether the part has a script, and no write that the journal cannot undo. */
-function canUndoScripts({ entry, commands }: ShardState, steps: readonly Step[]): boolean {
-  const mayLeave = ({ command }: Step): boolean =>
-    command !== null &&
-    "order" in command &&
-    (command.order.shardCount > 1 || entry.allows(SINCE.scriptInspection));
-  if (!entry.allows(SINCE.crossShardExecution) || !steps.some(mayLeave)) return false;
+/** Whether the writes beside the scripts of `steps` name all their keys, so that the journal can undo them. */
+export function canUndoScripts(steps: readonly Step[], commands: ShardCommands): boolean {
   return steps.every(
     (step) => step.command === null || isScript(step) || keysOfSteps([step], commands) !== null,
   );
 }
 
-/** Whether a limit could leave the part half applied. Replayed steps were checked by their trial. */
-function rollsBackAtLimits(shard: ShardState, steps: readonly Step[]): boolean {
-  const { entry, keyspace } = shard;
-  if (steps.length < 2 || !entry.allows(SINCE.atomicLimits)) return false;
-  const writes = steps.some(({ command, seed }) => command !== null && seed === undefined);
-  if (entry.allows(SINCE.completeRollback))
-    return writes && (steps.length > BOUNDED_STEPS_MAX || !reachesNoLimit(shard, steps));
-  if (steps.length <= BOUNDED_STEPS_MAX && shard.hasRoomFor(steps.length) && steps.every(isBounded))
-    return false;
-  const changesDatabase = ({ command }: Step): boolean =>
-    command?.type === "clear-database" || command?.type === "swap-databases";
-  return writes && !(keyspace.size > JOURNALED_KEYS_MAX && steps.some(changesDatabase));
+/** Whether any step writes and is not replayed. A replayed step was checked by its trial. */
+export function hasOwnWrites(steps: readonly Step[]): boolean {
+  return steps.some(({ command, seed }) => command !== null && seed === undefined);
 }
 
 /** Whether the arguments of `steps` show that they stay within all limits. */

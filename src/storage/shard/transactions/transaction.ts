@@ -4,8 +4,9 @@ import { readKey, readList, writeKey } from "../../../foundation/base/field-code
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
-import { type Growth, NO_GROWTH } from "../growth.ts";
+import type { Growth } from "../growth.ts";
 import { watchedExpiryOf } from "../key-lookup.ts";
+import { runWithPartialRollback } from "../legacy/partial-rollback.ts";
 import type { LogOpSpec, Payload } from "../log-op-spec.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
 import { exceededLimitIn, isLimitReply } from "../metering/limit-replies.ts";
@@ -79,10 +80,9 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
     if (!conditionsHold(shard, part)) return null;
     const meter = shard.entryMeter;
     if (meter.busy !== null) return meter.busy;
+    if (!shard.entry.allows(SINCE.completeRollback)) return runWithPartialRollback(shard, part.steps, index);
     // A transaction that is known not to fit is refused as a whole, instead of step by step.
-    const { bytes, entries } = shard.entry.allows(SINCE.meteredEntries)
-      ? certainGrowthOf(shard, part.steps)
-      : NO_GROWTH;
+    const { bytes, entries } = certainGrowthOf(shard, part.steps);
     const refused = meter.refusalOfGrowth(bytes, entries);
     if (refused !== null) return refused;
     return needsJournal(shard, part.steps)
@@ -93,16 +93,12 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
 
 /** Undoes all steps if a script among them needs another shard, or one exceeds a limit. */
 function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
-  const { entry } = shard;
-  const isComplete = entry.allows(SINCE.completeRollback);
-  if (isComplete && undoableCount(shard, steps) < steps.length)
+  if (undoableCount(shard, steps) < steps.length)
     return dryRun(shard, steps, index) ?? runSteps(shard, steps, index);
-  const journal = new UndoJournal(shard, isComplete && steps.some(changesScriptCache));
+  const journal = new UndoJournal(shard, steps.some(changesScriptCache));
   const replies = runSteps(shard, steps, index);
-  const isAtomic = entry.allows(SINCE.atomicLimits);
   const failure =
-    replies.find((reply) => needsOtherShards(reply) || (isAtomic && isLimitReply(reply, entry))) ??
-    (isComplete ? exceededLimitIn(replies, entry) : null);
+    replies.find((reply) => needsOtherShards(reply) || isLimitReply(reply)) ?? exceededLimitIn(replies);
   if (failure === null) journal.commit();
   else journal.rollBack();
   return failure ?? replies;

@@ -240,7 +240,7 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/streams/changes/legacy/leader-feeds.ts": "src/streams/changes/redis-feed/feeds.ts",
   "src/streams/changes/legacy/leaderless-replicas.ts": "src/streams/changes/served-watches.ts",
   "src/requests/cursor/legacy/read-heads.ts": "src/requests/cursor/progress-checks.ts",
-  "src/fleet/cluster/legacy/unsplit-map.ts": "src/fleet/cluster/client-map.ts",
+  "src/fleet/cluster/legacy/older-client-map.ts": "src/fleet/cluster/client-map.ts",
   "src/keyspaces/eventual/legacy/lacking-records.ts": "src/keyspaces/eventual/answering.ts",
   "src/keyspaces/eventual/legacy/optimistic-writes.ts": "src/keyspaces/eventual/answering.ts",
   "src/keyspaces/eventual/legacy/settling-records.ts": "src/keyspaces/eventual/hand-off.ts",

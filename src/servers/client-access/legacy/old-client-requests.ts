@@ -124,7 +124,7 @@ export class OldClientRequests implements RequestTarget {
     return this.#node.clock.nowMs() - this.#doublingSeenMs < MAP_REFRESH_MS;
   }
 
-  /** Whether an old client has a map with one shard, or soon will. @see src/fleet/cluster/legacy/unsplit-map.ts */
+  /** Whether an old client has a map with one shard, or soon will. @see src/fleet/cluster/legacy/older-client-map.ts */
   get hasOneShard(): boolean {
     const { control, shards } = this.#node;
     const fewest = control.map?.foundingShards ?? control.map?.shardCount ?? 0;

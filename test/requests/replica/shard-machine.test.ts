@@ -30,6 +30,17 @@ function slicesOf(machine: ShardMachine): { buffers: ArrayBufferLike[]; copies: 
   return { buffers, copies };
 }
 
+test("the turn ends between decoding a long entry and applying it, so that its commit index is sent", () => {
+  const machine = machineWith([]);
+  const entryOf = (bytes: number) =>
+    batch(3, 1, inSession(1, 1, { ...set("k"), value: "v".repeat(bytes) })).data;
+  const isTimeUp = () => true;
+  expect(machineWith([]).prepare(logIndex(3), entryOf(1_000), isTimeUp)).toBe(true);
+  const long = entryOf(2 * 1024 * 1024);
+  expect(machine.prepare(logIndex(3), long, isTimeUp)).toBe(false);
+  expect(machine.prepare(logIndex(3), long, isTimeUp)).toBe(true);
+});
+
 test("slices are written into the same bytes, one after the other", () => {
   const machine = machineWith([900, 900, 900, 900, 900, 900]);
   const { buffers, copies } = slicesOf(machine);

@@ -7,15 +7,15 @@
 const RISE_MAX = 1.05;
 
 export const RECORDED_CALLS = Object.freeze({
-  SET: 3_620,
-  GET: 819,
-  "MGET of 16": 1_523,
-  "MULTI of HSET and EXPIRE": 4_961,
-  "EVALSHA of a rate limiter": 5_517,
-  "BullMQ job": 62_130,
-  "SET under a watch": 3_735,
-  "GET with leases": 337,
-  "MGET of 16 with leases": 942,
+  SET: 3_676,
+  GET: 833,
+  "MGET of 16": 1_531,
+  "MULTI of HSET and EXPIRE": 4_974,
+  "EVALSHA of a rate limiter": 5_524,
+  "BullMQ job": 62_255,
+  "SET under a watch": 3_796,
+  "GET with leases": 331,
+  "MGET of 16 with leases": 912,
 });
 
 export const RECORDED_COPIES = Object.freeze({ "10 kB": 19.6, "100 kB": 25 });

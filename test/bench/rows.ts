@@ -100,6 +100,7 @@ export const ROWS: readonly Row[] = [
   ...followed(),
   ...localReads(),
   ...direct(),
+  ...clientAgainstEtcd(),
   ...byRedisBenchmark(),
   ...collections(),
   ...transactions(),
@@ -242,6 +243,15 @@ function direct(): readonly Row[] {
       peer: side("crema", { ...work, library: "ioredis" }),
     };
   });
+}
+
+/** The same program against etcd, which always syncs its writes. */
+function clientAgainstEtcd(): readonly Row[] {
+  const work = { type: "library", library: "crema", tasks: 64 } as const;
+  return [
+    against.etcd("synced put() by the client", side("crema-durable", { ...work, command: "SET" }), "put", 64),
+    against.etcd("consistentGet() by the client", side("crema", { ...work, command: "GET" }), "range", 64),
+  ];
 }
 
 /** Redis' other types, beside SET in the same minutes. Elements are read after a hundred of them were stored under each of some keys. */

@@ -127,7 +127,9 @@ export class OneOwner implements Checker {
     const changed = new Set(changes.map(({ key }) => key));
     const parent = contentsOf(before.cache);
     for (const key of new Set([...before.contents.keys(), ...parent.keys(), ...child.keys()])) {
-      if (changed.has(key) || (parent.get(key) ?? child.get(key)) === "library") continue;
+      // Every shard has all libraries, and the entry of the split may also replace one.
+      const isLibrary = (parent.get(key) ?? child.get(key) ?? before.contents.get(key)) === "library";
+      if (changed.has(key) || isLibrary) continue;
       const holders = [parent, child].filter((half) => half.has(key)).length;
       if (holders === 1 && before.contents.has(key)) continue;
       this.#context.report("a split gives each key to one of its halves", { shard, key, holders }, [life]);

@@ -1,4 +1,4 @@
-/** What backups and the status ask of resharding, which is built on both. */
+/** The listener through which the backup and status layers call the resharding layer, which is built after them. */
 
 import type { SplitFor } from "../../../streams/backup/restore/state-load.ts";
 import type { Resharding } from "../../reshard/resharding.ts";

@@ -82,6 +82,7 @@ export default defineConfig({
     reporters: ["default", new ProcessorTimeReporter(), ...(IS_CI ? [new SkipReporter()] : [])],
     setupFiles: [
       "test/support/processor-time.ts",
+      "test/support/poison-buffers.ts",
       "test/support/property-seed.ts",
       "test/support/remove-folders.ts",
     ],

@@ -20,6 +20,7 @@ import type { NodePorts } from "../control/node/node-ports.ts";
 import { describeEvent } from "../control/status/events/event-text.ts";
 import type { LogLevel, NodeEvent } from "../fleet/member/node-events.ts";
 import { type Address, formatAddress } from "../foundation/base/address.ts";
+import { poisonReleasedBuffers } from "../foundation/base/buffers/buffer-pool.ts";
 import { CremaError } from "../foundation/base/errors.ts";
 import { parseFsync } from "../foundation/base/fsync-policy.ts";
 import type { ClusterId } from "../foundation/base/ids.ts";
@@ -91,6 +92,7 @@ export class Fleet {
   #alsoTouched: FleetLife[] = [];
 
   constructor(parts: FleetOptions) {
+    poisonReleasedBuffers();
     this.#parts = parts;
     this.random = new Random(Number(parts.seed >> 32n), Number(parts.seed & 0xffff_ffffn));
     this.network = new VirtualNetwork(this.clock, this.random.fork());

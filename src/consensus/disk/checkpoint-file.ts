@@ -10,7 +10,7 @@
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { freeBuffer } from "../../foundation/base/free-buffer.ts";
+import { freeBuffer } from "../../foundation/base/buffers/free-buffer.ts";
 import { errorCode, isError } from "../../foundation/base/system-error.ts";
 import { crc32c } from "../../foundation/encoding/crc32c.ts";
 import { lz4Compress, lz4Decompress, lz4Store } from "../../foundation/encoding/lz4.ts";

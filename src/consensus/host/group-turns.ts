@@ -2,6 +2,7 @@
  * The turns in which the groups of a node are served: whoever has something to do is marked, and at the end of the event loop's turn all
  * that were marked write together, send together, and apply as long as there is time.
  */
+import { release } from "../../foundation/base/buffers/buffer-pool.ts";
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
@@ -59,6 +60,8 @@ export class GroupTurns {
   readonly #late = new Set<RaftGroup<unknown>>();
   /** Work that begins the next turn. */
   #preludes: (() => void)[] = [];
+  /** Entries that were cut from their logs in this turn. A message in the outbox may still carry them. */
+  #cut: (readonly Entry[])[] = [];
   #turnScheduled = false;
   #inTurn = false;
   #closed = false;
@@ -100,6 +103,18 @@ export class GroupTurns {
   before(work: () => void): void {
     this.#preludes.push(work);
     this.#schedule();
+  }
+
+  /** Releases the data of entries that a log has dropped, once the messages of this turn have been written. */
+  releaseAfterTurn(entries: readonly Entry[]): void {
+    this.#cut.push(entries);
+    if (!this.#inTurn) this.#releaseCut();
+  }
+
+  #releaseCut(): void {
+    for (const entries of this.#cut)
+      for (const entry of entries) if (entry.kind === "data") release(entry.data);
+    this.#cut = [];
   }
 
   /**
@@ -146,6 +161,7 @@ export class GroupTurns {
       break;
     }
     this.#outbox.sendAll();
+    if (this.#cut.length > 0) this.#releaseCut();
     this.#parts.transport.flush();
     this.#inTurn = false;
     this.#parts.turns.endsDeferred();

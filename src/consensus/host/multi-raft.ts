@@ -320,6 +320,7 @@ export class MultiRaft {
     const logBytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
     const observer: GroupObserver = {
       onDirty: () => this.#turns.mark(group as RaftGroup<unknown>),
+      onCut: (entries) => this.#turns.releaseAfterTurn(entries),
       onLeadership: (changed, leadership) => {
         this.#peerWatch.countOn(changed, countedOn(raft, this.#self));
         this.#events.onLeadership(changed, leadership);

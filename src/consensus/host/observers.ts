@@ -27,6 +27,8 @@ export interface GroupProbe<Group> {
 export interface GroupObserver<Group> {
   /** The group has work to do in this turn. */
   onDirty(): void;
+  /** The log has dropped `entries`, and no longer needs their data. */
+  onCut(entries: readonly Entry[]): void;
   onLeadership(group: GroupId, leadership: Leadership): void;
   onConfiguration(group: GroupId): void;
   /** The state machine has halted at an entry. `error` is the exception, or null. */

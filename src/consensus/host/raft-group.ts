@@ -98,7 +98,7 @@ export class RaftGroup<Result> {
   /** The newest entry that a disk held when this process began. */
   readonly heldAtStart: LogIndex;
 
-  /** The bytes of this log's entries. */
+  /** The memory for this log's entries. The log holds one reference to the data of each, until it is cut. */
   readonly entryBytes = new ByteSlab();
   readonly #batches = new EntryBatches(this.entryBytes);
   #batchSinks: OutcomeSink<Result>[] = [];
@@ -222,7 +222,7 @@ export class RaftGroup<Result> {
   }
 
   /**
-   * Proposes one encoded command, copied before anybody else is told anything. Batched with everything else of this turn, except
+   * Proposes one encoded command, copied or retained before anybody else is told anything. Batched with everything else of this turn, except
    * that one entry holds little of what writes large values anew (`rewrittenBytes`): an entry is applied in one go.
    */
   submit(command: Uint8Array, sink: OutcomeSink<Result>, rewrittenBytes = 0): void {
@@ -601,7 +601,7 @@ export class RaftGroup<Result> {
   /** @see cutOfCrowdedLog */
   cutCrowdedLog(): void {
     const to = this.isHalted ? null : cutOfCrowdedLog(this.raft, this.lagging, this.#options);
-    if (to !== null) this.raft.compact(logIndex(to));
+    if (to !== null) this.#observer.onCut(this.raft.compact(logIndex(to)));
   }
 
   #advanceTo(index: LogIndex): void {
@@ -612,7 +612,7 @@ export class RaftGroup<Result> {
       if (this.#batchSinks.length > 0 || this.#reads.areNew) this.#observer.onDirty();
     }
     const to = cutOfLog(this.raft, this.machine.sizeBytes, this.lagging, this.#options);
-    if (to !== null) this.raft.compact(logIndex(to));
+    if (to !== null) this.#observer.onCut(this.raft.compact(logIndex(to)));
     this.lookAtCheckpoint();
   }
 }

@@ -17,8 +17,8 @@ export interface RaftFrames {
   endFrame(node: NodeId): void;
 }
 
-/** A frame beyond this takes no further message. One message holds at most one entry beyond 1 MiB, so none is too large. */
-const FRAME_BYTES_AIM = 2 * 1024 * 1024;
+/** A frame beyond this takes no further message. A large entry thus fills its frame, whose buffer the receiver keeps as that of the entry. */
+const FRAME_BYTES_AIM = 16 * 1024;
 
 interface OutgoingMessage {
   readonly group: GroupId;

@@ -38,6 +38,7 @@ export function encodeEntry(writer: ByteWriter, entry: Entry, previousTerm: numb
     case "data":
       writer.u8(DATA);
       writer.varint(step);
+      writer.varint(entry.data.length);
       writer.lend(entry.data);
       return;
     case "membership":
@@ -50,7 +51,7 @@ export function encodeEntry(writer: ByteWriter, entry: Entry, previousTerm: numb
   }
 }
 
-/** The entry's `data` is a view on the input, or a lasting copy in `keeper`. */
+/** The entry's `data` is a view on the input, unless `keeper` gives it a lasting home. @see ByteSlab.keep */
 export function decodeEntry(
   reader: ByteReader,
   index: LogIndex,

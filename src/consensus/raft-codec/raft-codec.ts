@@ -124,8 +124,7 @@ export function decodeRaftMessage(
 }
 
 /**
- * Reads one message; others may follow. It keeps no view of the input. Entries go into the log, which
- * outlives the input, so their bytes are copied into `keeper`.
+ * Reads one message; others may follow. Entries go into the log, which outlives the input, so `keeper` retains or copies their bytes.
  */
 export function readRaftMessage(reader: ByteReader, from: NodeId, to: NodeId, keeper: ByteSlab): RaftMessage {
   const code = reader.u8();

@@ -2,29 +2,14 @@
  * The log of one replica, held in memory from its base on. The base is the position of the state machine's
  * checkpoint: entries at or below it are gone, and only its index and term are known. This class orders
  * entries. Which of them are durable, committed or applied is tracked elsewhere. Entries are held by
- * reference until they are archived, which copies their data into reused memory.
+ * reference, and their data is never copied or read here.
  */
 import { assert } from "../../foundation/base/assert.ts";
-import { ByteQueue, CHUNK_BYTES } from "../../foundation/base/byte-queue.ts";
 import { type LogIndex, logIndex, type Term } from "../../foundation/base/ids.ts";
 import type { Entry } from "./entry.ts";
 
 /** Counted for each entry besides its data, so that a million empty entries are not free. */
 export const ENTRY_OVERHEAD_BYTES = 32;
-
-/** A larger entry stays in its own buffer, because copying it would lengthen the turn noticeably. */
-const ARCHIVED_BYTES_MAX = 2 * 1024 * 1024;
-
-/** A data entry whose data lies in the archive. */
-interface ArchivedEntry {
-  readonly kind: "archived";
-  readonly index: LogIndex;
-  readonly term: Term;
-  readonly position: number;
-  readonly length: number;
-}
-
-type HeldEntry = Entry | ArchivedEntry;
 
 /** The bytes of one entry, for every limit in bytes. */
 export function entryBytes(entry: Entry): number {
@@ -35,10 +20,7 @@ export function entryBytes(entry: Entry): number {
 export class RaftLog {
   #baseIndex: LogIndex;
   #baseTerm: Term;
-  #entries: HeldEntry[] = [];
-  readonly #archive = new ByteQueue();
-  /** The number of leading entries that {@link archiveTo} has passed. */
-  #archivedCount = 0;
+  #entries: Entry[] = [];
   /**
    * For each entry, the bytes of the log up to and including it, counted from the first base. Sums are
    * differences of these.
@@ -105,7 +87,6 @@ export class RaftLog {
     const kept = index - this.#baseIndex - 1;
     this.#entries.length = kept;
     this.#bytesUpTo.length = kept;
-    this.#archivedCount = Math.min(this.#archivedCount, kept);
   }
 
   /** Entries `from` .. `to`, fewer if they exceed `bytesMax`, but at least one. */
@@ -121,31 +102,7 @@ export class RaftLog {
       if ((this.#bytesUpTo[middle - 1] as number) <= limit) low = middle;
       else high = middle - 1;
     }
-    const entries = this.#entries.slice(first, low);
-    return first < this.#archivedCount ? entries.map((entry) => this.#restored(entry)) : (entries as Entry[]);
-  }
-
-  /**
-   * Releases the buffers of the entries up to `index`, which are unlikely to be read again, and keeps a copy of their data. The entries
-   * wait until they fill a chunk, so a quiet log allocates none.
-   */
-  archiveTo(index: LogIndex): void {
-    const waitingBytes = this.bytesThrough(index) - this.bytesThrough(this.#baseIndex + this.#archivedCount);
-    if (waitingBytes < CHUNK_BYTES) return;
-    for (; this.#archivedCount < index - this.#baseIndex; this.#archivedCount++) {
-      const entry = this.#entries[this.#archivedCount] as Entry;
-      if (entry.kind !== "data" || entry.data.length > ARCHIVED_BYTES_MAX) continue;
-      const { buffer, byteOffset, length } = entry.data;
-      const position = this.#archive.end;
-      this.#archive.push(new DataView(buffer), byteOffset, length);
-      this.#entries[this.#archivedCount] = {
-        kind: "archived",
-        index: entry.index,
-        term: entry.term,
-        position,
-        length,
-      };
-    }
+    return this.#entries.slice(first, low);
   }
 
   /** Bytes of the entries above `after` up to and including `to`. */
@@ -162,32 +119,27 @@ export class RaftLog {
     let high = Math.max(0, Math.min(index, this.lastIndex) - this.#baseIndex);
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      if ((this.#entries[middle - 1] as HeldEntry).term <= term) low = middle;
+      if ((this.#entries[middle - 1] as Entry).term <= term) low = middle;
       else high = middle - 1;
     }
     return logIndex(this.#baseIndex + low);
   }
 
-  /** Moves the base up to `index` and drops the entries up to there. */
-  compactTo(index: LogIndex): void {
+  /** Moves the base up to `index` and returns the entries up to there, which it drops. */
+  compactTo(index: LogIndex): Entry[] {
     const term = this.termAt(index);
     assert(term !== null, "the new base lies within the log", { index });
     const dropped = index - this.#baseIndex;
     this.#bytesAtBase = this.bytesThrough(index);
-    this.#entries = this.#entries.slice(dropped);
-    this.#archivedCount = Math.max(0, this.#archivedCount - dropped);
-    const oldest = this.#entries.find((entry) => entry.kind === "archived");
-    this.#archive.dropBefore(oldest?.position ?? this.#archive.end);
     this.#bytesUpTo = this.#bytesUpTo.slice(dropped);
     this.#baseIndex = index;
     this.#baseTerm = term;
+    return this.#entries.splice(0, dropped);
   }
 
   /** Replaces the log by an empty one after a snapshot at (`baseIndex`, `baseTerm`). */
   reset(baseIndex: LogIndex, baseTerm: Term): void {
     this.#entries = [];
-    this.#archivedCount = 0;
-    this.#archive.dropBefore(this.#archive.end);
     this.#bytesUpTo = [];
     this.#bytesAtBase = 0;
     this.#baseIndex = baseIndex;
@@ -198,14 +150,8 @@ export class RaftLog {
    * Reading an array before its beginning would make V8 stop optimizing this line for good
    * (docs/internals/profiling.md).
    */
-  #at(position: number): HeldEntry | undefined {
+  #at(position: number): Entry | undefined {
     return position < 0 ? undefined : this.#entries[position];
-  }
-
-  #restored(entry: HeldEntry): Entry {
-    if (entry.kind !== "archived") return entry;
-    const { index, term, position, length } = entry;
-    return { kind: "data", index, term, data: this.#archive.read(position, length) };
   }
 
   /** Returns the bytes of all entries up to `index`, including compacted ones. The count restarts when a snapshot replaces the log. */

@@ -18,6 +18,11 @@ export class Outbox {
     return this.#open.length > 0;
   }
 
+  /** Whether a message that was not taken yet may carry entries. */
+  get hasEntries(): boolean {
+    return this.#open.some(({ type }) => type === "append-request");
+  }
+
   /** Messages waiting for a receipt. */
   get heldCount(): number {
     return this.#held.length;

@@ -358,7 +358,6 @@ export class Raft {
   /** The state machine has applied everything up to `index`. */
   appliedTo(index: LogIndex): void {
     this.#state.appliedTo(index);
-    this.#state.log.archiveTo(index);
   }
 
   /** The link to `node` broke, so messages may be lost. */
@@ -419,9 +418,13 @@ export class Raft {
     }
   }
 
-  /** Drops entries up to `to`, which must be applied. The state machine's checkpoint contains them. */
-  compact(to: LogIndex): void {
-    this.#state.compactTo(to);
+  /**
+   * Drops entries up to `to`, which must be applied. The state machine's checkpoint contains them. Returns those to which this replica
+   * will never refer again, so that the host can reuse their memory.
+   */
+  compact(to: LogIndex): readonly Entry[] {
+    const dropped = this.#state.compactTo(to);
+    return this.#state.outbox.hasEntries ? NOTHING : dropped;
   }
 
   /** The metadata of a snapshot at `at`, an index from the base of the log up to the applied one. */

@@ -374,12 +374,12 @@ export class RaftState {
     this.persistence.commitChanged();
   }
 
-  /** Drops the log up to `index`, which is applied. */
-  compactTo(index: LogIndex): void {
+  /** Drops the log up to `index`, which is applied, and returns the dropped entries. */
+  compactTo(index: LogIndex): readonly Entry[] {
     assert(index <= this.#applied, "only what is applied is compacted", { index, applied: this.#applied });
-    if (index <= this.log.baseIndex) return;
-    this.log.compactTo(index);
+    if (index <= this.log.baseIndex) return [];
     this.configurations.compactTo(index);
+    return this.log.compactTo(index);
   }
 
   /**

@@ -10,7 +10,7 @@
 
 import { Buffer } from "node:buffer";
 import { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
-import { FREED_BYTES_MIN, freeBuffer } from "../../foundation/base/free-buffer.ts";
+import { FREED_BYTES_MIN, freeBuffer } from "../../foundation/base/buffers/free-buffer.ts";
 import { readLatin1, readName } from "../../foundation/base/latin1.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { listFor } from "../../foundation/base/short-list.ts";

@@ -4,43 +4,47 @@
  * collection, several times the cost of a copy.
  */
 
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
+import { allocate, fillsBuffer, release, retain } from "../base/buffers/buffer-pool.ts";
 import { ByteViews } from "./byte-views.ts";
 
 /** Each slab is larger than the one before, so that thousands of quiet logs need little memory. */
 const SLAB_BYTES_MIN = 1_024;
 const SLAB_BYTES_MAX = 16 * 1_024;
-/**
- * Anything longer than this share of a slab gets its own buffer, so that little is wasted at the slab's end.
- */
-const SHARE_MAX = 1 / 8;
+/** Anything longer gets its own buffer, so that little is wasted at the end of a slab. */
+const SHARING_BYTES_MAX = SLAB_BYTES_MAX / 8;
 
 export class ByteSlab {
+  /** The slab that is being filled, of which this object holds one reference. */
   #slab: { readonly bytes: Buffer; readonly views: ByteViews } | null = null;
   #used = 0;
   #slabBytes = SLAB_BYTES_MIN / 2;
 
-  /**
-   * Returns a lasting copy of `bytes`, which nobody may change. A slab is freed when the last of its copies
-   * is.
-   */
-  keep(bytes: Uint8Array): Uint8Array {
-    const { length } = bytes;
-    if (length > SLAB_BYTES_MAX * SHARE_MAX) {
-      const own = Buffer.allocUnsafeSlow(length);
-      own.set(bytes);
-      return own;
-    }
+  /** Returns room for exactly `length` bytes, with one reference that belongs to the caller. @see buffer-pool.ts */
+  allocate(length: number): Uint8Array {
+    if (length > SHARING_BYTES_MAX) return allocate(length).subarray(0, length);
     let slab = this.#slab;
     if (slab === null || this.#used + length > this.#slabBytes) {
+      if (slab !== null) release(slab.bytes);
       this.#slabBytes = Math.min(SLAB_BYTES_MAX, Math.max(2 * this.#slabBytes, length));
-      const fresh = Buffer.allocUnsafeSlow(this.#slabBytes);
+      const fresh = allocate(this.#slabBytes);
       this.#slab = slab = { bytes: fresh, views: new ByteViews(fresh) };
       this.#used = 0;
     }
     const at = this.#used;
-    slab.bytes.set(bytes, at);
     this.#used = at + length;
+    retain(slab.bytes);
     return slab.views.of(at, this.#used);
+  }
+
+  /**
+   * Returns `bytes` in memory that never changes, with one reference that belongs to the caller. Bytes that fill a pooled buffer, such as
+   * that of a reassembled frame, stay where they are.
+   */
+  keep(bytes: Uint8Array): Uint8Array {
+    if (bytes.length > SHARING_BYTES_MAX && fillsBuffer(bytes) && retain(bytes)) return bytes;
+    const copy = this.allocate(bytes.length);
+    copy.set(bytes);
+    return copy;
   }
 }

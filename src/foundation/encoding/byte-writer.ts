@@ -9,14 +9,17 @@ import { copyBytes } from "../../foundation/base/argument-bytes.ts";
 import { assert } from "../../foundation/base/assert.ts";
 import type { BootNonce, ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import { writeLatin1 } from "../../foundation/base/latin1.ts";
+import { allocate, isShared, release, retain } from "../base/buffers/buffer-pool.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteViews } from "./byte-views.ts";
 
 const INITIAL_BYTES_DEFAULT = 256;
 const VARINT_BYTES_MAX = 8;
 const NOTHING = Buffer.alloc(0);
-/** Smaller pieces are copied, because that is cheaper than another write to the socket. */
-const LENT_BYTES_MIN = 64 * 1024;
+/** Smaller pieces are copied, because that is cheaper than keeping track of them. */
+export const LENT_BYTES_MIN = 16 * 1024;
+/** A pooled writer keeps a buffer of up to this size for its next contents. */
+const RECYCLED_BYTES_MAX = 64 * 1024;
 /** A buffer that grows to fit one large value gets this share more. The short fields behind the value would otherwise double it. */
 const SLACK_SHARE = 1 / 128;
 
@@ -26,10 +29,19 @@ interface Lent {
   readonly bytes: Uint8Array;
 }
 
+/**
+ * How a writer shares memory.
+ * - `private`: it copies all that it is given, and its views are valid until its next call.
+ * - `borrowing`: {@link ByteWriter.lend} keeps references, and the result is taken by {@link ByteWriter.takePieces}.
+ * - `pooled`: it grows into pooled buffers, so that others can retain its views. Once it has given out such a view, only
+ *   {@link ByteWriter.recycle} may discard bytes.
+ */
+export type WriterMemory = "private" | "borrowing" | "pooled";
+
 /** A growable byte buffer with typed append operations. Reused through {@link ByteWriter.reset}. */
 export class ByteWriter {
   readonly #initialBytes: number;
-  readonly #borrows: boolean;
+  readonly #memory: WriterMemory;
   #buffer: Buffer;
   /** On that buffer; null until one is wanted. */
   #views: ByteViews | null = null;
@@ -39,13 +51,9 @@ export class ByteWriter {
   #lent: Lent[] = [];
   #lentBytes = 0;
 
-  /**
-   * `initialBytes` is the size of the first allocation, and of the first one after each `take`. `borrows`
-   * allows {@link ByteWriter.lend} to keep references; then the result is taken by
-   * {@link ByteWriter.takePieces}.
-   */
-  constructor(initialBytes = INITIAL_BYTES_DEFAULT, borrows = false) {
-    this.#borrows = borrows;
+  /** `initialBytes` is the size of the first allocation, and of the first one after each `take`. */
+  constructor(initialBytes = INITIAL_BYTES_DEFAULT, memory: WriterMemory = "private") {
+    this.#memory = memory;
     this.#initialBytes = initialBytes;
     this.#buffer = Buffer.allocUnsafeSlow(initialBytes);
   }
@@ -169,16 +177,12 @@ export class ByteWriter {
     this.raw(value);
   }
 
-  /**
-   * Like {@link ByteWriter.bytes}, but a writer that borrows keeps a reference to a large `value` instead of
-   * copying it. Nobody may change `value` afterwards.
-   */
+  /** Like {@link ByteWriter.raw}, but a borrowing writer retains a large `value` in a pooled buffer instead of copying it. */
   lend(value: Uint8Array): void {
-    if (!this.#borrows || value.length < LENT_BYTES_MIN) {
-      this.bytes(value);
+    if (this.#memory !== "borrowing" || value.length < LENT_BYTES_MIN || !retain(value)) {
+      this.raw(value);
       return;
     }
-    this.varint(value.length);
     this.#lent.push({ at: this.#length, bytes: value });
     this.#lentBytes += value.length;
   }
@@ -218,18 +222,6 @@ export class ByteWriter {
     const at = this.#lentBytes === 0 ? offset : this.#placeOf(offset);
     assert(at >= 0 && at + 4 <= this.#length, "a patch lies within what was written", { offset });
     this.#setU32(at, value);
-  }
-
-  /** Writes `bytes` over as many at `offset`. */
-  patch(offset: number, bytes: Uint8Array): void {
-    assert(
-      this.#lentBytes === 0 && offset >= 0 && offset + bytes.length <= this.#length,
-      "a patch lies within what was written",
-      {
-        offset,
-      },
-    );
-    this.#buffer.set(bytes, offset);
   }
 
   /** Removes `count` bytes at `offset`. Nothing may be borrowed. */
@@ -276,7 +268,7 @@ export class ByteWriter {
     return taken;
   }
 
-  /** Like {@link ByteWriter.take}, but returns the written and the borrowed pieces in order. */
+  /** Like {@link ByteWriter.take}, but returns the written and the borrowed pieces in order. The caller must release each piece. */
   takePieces(): Uint8Array[] {
     const lent = this.#lent;
     this.#lent = [];
@@ -291,6 +283,25 @@ export class ByteWriter {
     }
     if (from < written.length) pieces.push(written.subarray(from));
     return pieces;
+  }
+
+  /** Copies the written and the borrowed bytes to offset `at` of `target`. The contents stay. */
+  copyTo(target: Uint8Array, at: number): void {
+    let from = 0;
+    let to = at;
+    for (const lent of this.#lent) {
+      to += this.#buffer.copy(target, to, from, lent.at);
+      target.set(lent.bytes, to);
+      to += lent.bytes.length;
+      from = lent.at;
+    }
+    this.#buffer.copy(target, to, from, this.#length);
+  }
+
+  /** Empties a pooled writer. It gives up its buffer if that is large, or if a view of it is still retained. */
+  recycle(): void {
+    this.#length = 0;
+    if (this.#buffer.length > RECYCLED_BYTES_MAX || isShared(this.#buffer)) release(this.take());
   }
 
   /** Whether something was borrowed since the last `take` or `reset`. */
@@ -321,6 +332,7 @@ export class ByteWriter {
       const begins = at + this.#lentBytes - bytes.length;
       if (begins < length) break;
       this.#lent.pop();
+      release(bytes);
       this.#lentBytes -= bytes.length;
     }
     this.#length = length - this.#lentBytes;
@@ -344,8 +356,10 @@ export class ByteWriter {
   /** Moves to a buffer that has room for `count` more bytes. */
   #enlarge(count: number): void {
     const wanted = this.#length + count + Math.floor(count * SLACK_SHARE);
-    const larger = Buffer.allocUnsafeSlow(Math.max(wanted, this.#initialBytes, this.#buffer.length * 2));
+    const bytes = Math.max(wanted, this.#initialBytes, this.#buffer.length * 2);
+    const larger = this.#memory === "pooled" ? allocate(bytes) : Buffer.allocUnsafeSlow(bytes);
     this.#buffer.copy(larger, 0, 0, this.#length);
+    if (this.#memory === "pooled") release(this.#buffer);
     this.#buffer = larger;
     this.#dataView = null;
     this.#views = null;

@@ -151,6 +151,12 @@ export class TcpConnection implements Connection {
     return isCopied || this.#socket.writableLength === 0;
   }
 
+  writeAll(pieces: readonly Uint8Array[]): void {
+    this.#socket.cork();
+    for (const piece of pieces) this.write(piece);
+    this.#socket.uncork();
+  }
+
   setReading(isReading: boolean): void {
     if (isReading) this.#socket.resume();
     else this.#socket.pause();

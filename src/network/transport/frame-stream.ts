@@ -4,6 +4,7 @@
  */
 
 import { assert } from "../../foundation/base/assert.ts";
+import { release } from "../../foundation/base/buffers/buffer-pool.ts";
 import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { FRAME_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
@@ -67,9 +68,13 @@ export class FrameStream {
   readonly #context: LinkContext;
   readonly #connection: Connection;
   readonly #reader: FrameReader;
-  readonly #writer = new ByteWriter(WRITER_BYTES, true);
+  readonly #writer = new ByteWriter(WRITER_BYTES, "borrowing");
   /** Written before what {@link #writer} has, and not given to the network. */
   readonly #held = new HeldFrames();
+  /** The bytes that the connection has been given so far. */
+  #givenBytes = 0;
+  /** Groups of pieces that the connection may still read, oldest first, each with the value of {@link #givenBytes} behind it. */
+  readonly #inFlight: { readonly pieces: readonly Uint8Array[]; readonly end: number }[] = [];
   /** Something was left here by the last flush. */
   #isBehind = false;
   /** Frames that leave before all others; null: there never were any. */
@@ -106,6 +111,7 @@ export class FrameStream {
     }, frameBytesMax);
     connection.onData = (bytes) => this.#receive(bytes);
     connection.onDrain = () => {
+      if (this.#inFlight.length > 0) this.#releaseSent();
       if (this.#isBehind) this.flush();
       else this.#drained();
     };
@@ -157,7 +163,6 @@ export class FrameStream {
   /** Makes large frames in both directions wait for their turn in `transit`. `onTooSlow` must close the connection. */
   limitBy(transit: TransitBudget, onTooSlow: () => void): void {
     this.#reader.upfrontBytesMax = UNCLAIMED_BYTES_MAX;
-    this.#reader.freesLargeFrames = true;
     this.#claims = {
       incoming: transit.claim({ onGranted: () => this.#claimIncoming(false), onTooSlow }),
       outgoing: transit.claim({ onGranted: () => this.#offerOutgoing(), onTooSlow }),
@@ -261,7 +266,7 @@ export class FrameStream {
     const bytes = this.#writer.length;
     this.#count(bytes);
     if (this.#writer.isBorrowing) {
-      for (const piece of this.#writer.takePieces()) this.#connection.write(piece);
+      this.#writePieces(this.#writer.takePieces());
     } else if (bytes <= WRITER_BYTES) {
       this.#connection.write(this.#writer.copy());
       const isKept = ++this.#smallWrites < SMALL_WRITES_MAX && this.#writer.roomBytes <= KEPT_BYTES_MAX;
@@ -289,11 +294,33 @@ export class FrameStream {
       const before = this.#held.bytes;
       const pieces = this.#held.take();
       this.#count(before - this.#held.bytes);
-      for (const piece of pieces) this.#connection.write(piece);
+      this.#writePieces(pieces);
+    }
+  }
+
+  /** Gives the connection pieces that have been counted. The borrowed ones among them are released when they have left. */
+  #writePieces(pieces: readonly Uint8Array[]): void {
+    const connection = this.#connection;
+    if (connection.writeAll === undefined) for (const piece of pieces) connection.write(piece);
+    else connection.writeAll(pieces);
+    this.#inFlight.push({ pieces, end: this.#givenBytes });
+    this.#releaseSent();
+  }
+
+  #releaseSent(): void {
+    const sentBytes = this.#givenBytes - this.#connection.bufferedBytes;
+    for (
+      let [oldest] = this.#inFlight;
+      oldest !== undefined && oldest.end <= sentBytes;
+      [oldest] = this.#inFlight
+    ) {
+      this.#inFlight.shift();
+      for (const piece of oldest.pieces) release(piece);
     }
   }
 
   #count(bytes: number): void {
+    this.#givenBytes += bytes;
     this.#context.counters.writes++;
     this.#context.counters.bytesSent += bytes;
     this.#lastSentMs = this.#context.clock.nowMs();

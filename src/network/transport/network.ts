@@ -27,9 +27,11 @@ export interface Connection {
   readonly needsLogin?: boolean;
   /**
    * Queues `bytes` for sending, unless the connection is closed. Returns true if the network has taken all of them, so that the caller may
-   * reuse the buffer. Otherwise the buffer must not be changed any more.
+   * reuse the buffer. Otherwise the buffer must not be changed while its bytes count in {@link bufferedBytes}.
    */
   write(bytes: Uint8Array): boolean;
+  /** As {@link write} for each of `pieces`, with one system call. */
+  writeAll?(pieces: readonly Uint8Array[]): void;
   /** Bytes accepted by `write` and not yet handed to the network. */
   readonly bufferedBytes: number;
   /** Called for an outgoing connection once it is usable. Never called for an incoming one. */

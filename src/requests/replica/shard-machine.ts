@@ -71,7 +71,7 @@ export interface AppliedEntry {
 export interface ShardHost {
   /** Whether {@link onChange} has a use for changes now. Otherwise it may miss some. */
   isWatched(): boolean;
-  /** Whether the bytes of an entry never change after it was applied. The frequent operations are then applied from those bytes. */
+  /** Whether the bytes of an entry stay unchanged until it has been applied. The frequent operations are then applied from those bytes. */
   readonly hasImmutableEntries: boolean;
   /** @see CacheMachine.countsLoggedReads */
   countsLoggedReads(): boolean;

@@ -46,7 +46,7 @@ import {
 } from "../../storage/shard-codec/log-op-codec.ts";
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
 import { BatchRead, entrySharesOf, isKeyRead, proposeSingly } from "./batched-requests.ts";
-import { type GrowthGate, whenDecided } from "./capacity/growth-gate.ts";
+import { COUNTED_BYTES_MIN, type GrowthGate, whenDecided } from "./capacity/growth-gate.ts";
 import { stringsQuery } from "./confirmed-reads.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
 import { LeasedReplica } from "./leases/leased-replica.ts";
@@ -251,8 +251,11 @@ export class ShardService {
     const group = this.group(shard);
     const { bytes, ends } = commands;
     const machine = group?.machine;
+    // A large command ends its batch, and the gate counts it by itself.
+    const lastBytes = bytes.length - (ends.length > 1 ? (ends[ends.length - 2] as number) : 0);
     const isAdmitted =
       group?.isLeader === true &&
+      lastBytes < COUNTED_BYTES_MIN &&
       machine instanceof ShardMachine &&
       !this.#awaitsEra(group) &&
       !isClosed(machine) &&

@@ -155,6 +155,9 @@ export class Forwarding {
 
   /** As {@link send}, in one frame for all requests of `batch`. */
   sendBatch(channel: Channel, batch: RequestBatch, round: number): boolean {
+    const { bytes } = batch;
+    if (bytes.length >= LARGE_REQUEST_BYTES_MIN && channel.bufferedBytes >= LARGE_REQUESTS_BYTES_MAX)
+      return false;
     const writer = channel.beginFrame(FRAME_REQUESTS, "light");
     if (writer === null) return false;
     const outstanding = this.#outstandingOn(channel);
@@ -163,7 +166,7 @@ export class Forwarding {
     writer.varint(round);
     writer.varint(batch.shard);
     writer.varint(batch.count);
-    writer.raw(batch.bytes);
+    writer.lend(bytes);
     channel.endFrame();
     batch.firstNumber = outstanding.nextNumber;
     for (let left = batch.count; left > 0; left--) outstanding.add(batch);

@@ -10,12 +10,12 @@
  *    under another session only when no earlier attempt can have been applied.
  */
 
+import { release } from "../../foundation/base/buffers/buffer-pool.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { FREED_BYTES_MIN, freeBuffer } from "../../foundation/base/free-buffer.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
-import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { ByteWriter, LENT_BYTES_MIN } from "../../foundation/encoding/byte-writer.ts";
 import { LARGE_WRITE_BYTES_MIN } from "../../foundation/scheduler/transit-budget.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
@@ -70,7 +70,7 @@ function sessionRequest(
   return new PendingRequest(lane, "write", lane.shard, command, null, Number.POSITIVE_INFINITY, NO_SINK);
 }
 
-const writer = new ByteWriter(4_096);
+const writer = new ByteWriter(4_096, "pooled");
 
 /** An attempt of a request at the replica on this node. */
 function attemptLocally(
@@ -86,10 +86,10 @@ function attemptLocally(
   writer.reset();
   encoder.encode(request, writer);
   // A callback may send another request, and so reuse the writer, before the shard has copied this one.
-  const isLarge = writer.length >= FREED_BYTES_MIN;
+  const isLarge = writer.length >= LENT_BYTES_MIN;
   const command = isLarge ? writer.take() : writer.copy();
   shards.propose(shard, command, request);
-  if (isLarge) freeBuffer(command.buffer);
+  if (isLarge) release(command);
 }
 
 function isWriteInFlight(batch: RequestBatch): boolean {

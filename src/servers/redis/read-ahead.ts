@@ -3,7 +3,7 @@
  * with such a client. A connection whose output has stalled therefore reads on, and keeps the bytes here until the client takes its replies.
  * A client that keeps reading is slowed down as usual.
  */
-import { ByteQueue } from "../../foundation/base/byte-queue.ts";
+import { ByteQueue } from "../../foundation/base/buffers/byte-queue.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 
 /** The output has stalled if it is full, and the client has taken none of it for this long. */

@@ -32,9 +32,6 @@ import { readEncodedWrite } from "./encoded-write-codec.ts";
 /** Three varints and a tag. */
 const COMMAND_BYTES_MIN = 4;
 
-/** The operations of a larger entry are always decoded, so that none of them keeps its buffer alive. */
-const IN_PLACE_BYTES_MAX = 1024 * 1024;
-
 /** What a log entry of a shard holds. */
 export interface Batch {
   /** The leader's machine time when it was proposed. */
@@ -48,7 +45,7 @@ export interface Batch {
 
 /**
  * Decodes a whole entry. Empty bytes (a new leader's first entry) are an empty batch with stamp 0. It keeps no view of `bytes`, unless
- * `inPlace` allows the frequent operations to stay encoded; then the bytes must never change.
+ * `inPlace` allows the frequent operations to stay encoded; those are valid only as long as the bytes are.
  */
 export function decodeBatch(bytes: Uint8Array, inPlace = false): Batch {
   if (bytes.length === 0) return { stampMs: 0, commands: [], rules: UNVERSIONED_RULES };
@@ -58,7 +55,7 @@ export function decodeBatch(bytes: Uint8Array, inPlace = false): Batch {
     throw new WireError(`stamp ${stampMs} is not a time`, reader.offset);
   }
   const count = reader.count(COMMAND_BYTES_MIN);
-  const source = inPlace && bytes.length <= IN_PLACE_BYTES_MAX ? bytes : null;
+  const source = inPlace ? bytes : null;
   const commands = listFor<SessionOp>(count);
   for (let done = 0; done < count; done++) commands[done] = decodeSessionOp(reader, source);
   const rules = reader.offset === bytes.length ? UNVERSIONED_RULES : decodeRules(reader);

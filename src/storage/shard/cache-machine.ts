@@ -171,6 +171,7 @@ export class CacheMachine {
       if (this.waits.count !== 0) this.waits.serve();
       shard.removeDroppedGuards();
     }
+    shard.history.endEntry();
     this.merger.endEntry();
     this.splitter.endEntry();
     if (!this.countsLoggedReads) {

@@ -1,14 +1,16 @@
 /**
  * The last changes of a shard, kept so that a watcher that lost its connection can continue. Limited in
  * number and bytes. One flat array instead of objects, so that recording a change allocates nothing and
- * touches one place in memory.
+ * touches one place in memory. A large value stays in the log entry that has carried it, which the history retains.
  */
 
 import { assert } from "../../foundation/base/assert.ts";
-import { ByteQueue } from "../../foundation/base/byte-queue.ts";
+import { fillsBuffer, pooledCopyOf, release, retain } from "../../foundation/base/buffers/buffer-pool.ts";
+import { ByteQueue } from "../../foundation/base/buffers/byte-queue.ts";
 import { readLatin1 } from "../../foundation/base/latin1.ts";
 import type { StringValue } from "../store/value-table.ts";
 import type { Change } from "./change.ts";
+import type { SetSpans } from "./observers/shard-observer.ts";
 
 /** Where the fields of a change lie, from its first. */
 const TYPE = 0;
@@ -17,27 +19,35 @@ const VALUE = 2;
 const EVENT = 3;
 /** Of key and value. With it, dropping a change does not touch its strings, which have long left the processor's cache. */
 const SIZE = 4;
-/** The bytes that the change has in the queue. They begin with its key and end with its value, and those two fields hold lengths. */
-const QUEUED = 5;
+/**
+ * The bytes of the change: their number if they lie in the queue, and otherwise a retained view. They begin with its key and end with its
+ * value, and those two fields then hold lengths.
+ */
+const BYTES = 5;
 const FIELDS = 6;
 /**
  * The size from which a string is copied into the queue. Retained strings reach V8's old generation, which grows to four times its
  * live size before it is collected.
  */
 const QUEUED_BYTES_MIN = 4 * 1024;
+/** A smaller change is copied out of its entry, because a view and its reference would cost more than the copy. */
+const RETAINED_BYTES_MIN = 2 * 1024;
 
 export class ChangeHistory {
   #capacity: number;
   #bytesMax: number;
   #scale = 1;
   /** The change of revision r is the (r % capacity)th. */
-  #ring: (StringValue | number | null | undefined)[];
+  #ring: (StringValue | Uint8Array | number | null | undefined)[];
   readonly #queue = new ByteQueue();
   /** Revision of the last change ever recorded. */
   #last: number;
   /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
   #count = 0;
   #bytes = 0;
+  /** The changes that retain the entry which is being applied: the revision of the first one, and their total size. */
+  #retainedFrom = 0;
+  #retainedBytes = 0;
   /** The changes before a jump of the revisions, until the first one after it is forgotten. */
   #earlier: ChangeHistory | null;
 
@@ -80,9 +90,9 @@ export class ChangeHistory {
     return this.#add(type, key.length, value.length, event, size, size);
   }
 
-  /** Records a `put` whose key is followed by its value in `entry`. Both are copied, so that the history does not retain the entry. */
+  /** Records a `put` whose key is followed by its value in `view`, and copies both. */
   recordPut(
-    entry: DataView,
+    view: DataView,
     keyStart: number,
     keyBytes: number,
     valueStart: number,
@@ -90,8 +100,35 @@ export class ChangeHistory {
     event?: string,
   ): void {
     const queuedBytes = valueStart + valueBytes - keyStart;
-    this.#queue.push(entry, keyStart, queuedBytes);
+    this.#queue.push(view, keyStart, queuedBytes);
     this.#add("put", keyBytes, valueBytes, event, keyBytes + valueBytes, queuedBytes);
+  }
+
+  /** Records a SET of the entry that is being applied. `view` is on the bytes of that entry. */
+  recordSet({ data, keyStart, keyBytes, valueStart, valueBytes }: SetSpans, view: DataView): void {
+    if (valueBytes < RETAINED_BYTES_MIN || !retain(data)) {
+      this.recordPut(view, keyStart, keyBytes, valueStart, valueBytes);
+      return;
+    }
+    const bytes = data.subarray(keyStart, valueStart + valueBytes);
+    if (this.#retainedBytes === 0) this.#retainedFrom = this.#last + 1;
+    this.#retainedBytes += bytes.length;
+    this.#add("put", keyBytes, valueBytes, undefined, keyBytes + valueBytes, bytes);
+  }
+
+  /** Copies the changes of the applied entry out of it if they are only a small part of its buffer, which they would keep in memory. */
+  endEntry(): void {
+    if (this.#retainedBytes === 0) return;
+    const first = Math.max(this.#retainedFrom, this.#last - this.#count + 1);
+    for (let revision = first; revision <= this.#last; revision++) {
+      const at = this.#placeOf(revision) + BYTES;
+      const bytes = this.#ring[at];
+      if (!(bytes instanceof Uint8Array)) continue;
+      if (fillsBuffer(bytes, this.#retainedBytes)) break;
+      this.#ring[at] = pooledCopyOf(bytes);
+      release(bytes);
+    }
+    this.#retainedBytes = 0;
   }
 
   /** Replaces the change of the same revision, if that is still kept. */
@@ -99,7 +136,7 @@ export class ChangeHistory {
     if (revision <= this.#last - this.#count) return;
     const at = this.#placeOf(revision);
     this.#bytes -= this.#ring[at + SIZE] as number;
-    this.#ring.splice(at, QUEUED, type, key, value, event, 0);
+    this.#ring.splice(at, BYTES, type, key, value, event, 0);
   }
 
   #add(
@@ -108,7 +145,7 @@ export class ChangeHistory {
     value: StringValue | number | null,
     event: string | undefined,
     size: number,
-    queuedBytes: number,
+    bytes: Uint8Array | number,
   ): number {
     const ring = this.#ring;
     const at = this.#placeOf(++this.#last);
@@ -119,7 +156,7 @@ export class ChangeHistory {
     ring[at + VALUE] = value;
     ring[at + EVENT] = event;
     ring[at + SIZE] = size;
-    ring[at + QUEUED] = queuedBytes;
+    ring[at + BYTES] = bytes;
     this.#bytes += size;
     while (this.#bytes > this.#bytesMax) this.#forgetOldest();
     return this.#last;
@@ -146,7 +183,8 @@ export class ChangeHistory {
   }
 
   #queuedBytesOf(revision: number): number {
-    return this.#ring[this.#placeOf(revision) + QUEUED] as number;
+    const bytes = this.#ring[this.#placeOf(revision) + BYTES];
+    return typeof bytes === "number" ? bytes : 0;
   }
 
   /** `position` is where the bytes of the change begin in the queue, if it has any. */
@@ -157,7 +195,8 @@ export class ChangeHistory {
     assert(type !== undefined, "a kept revision has its change", { revision });
     const keyBytes = ring[at + KEY];
     if (typeof keyBytes === "number") {
-      const bytes = this.#queue.read(position, ring[at + QUEUED] as number);
+      const held = ring[at + BYTES] as Uint8Array | number;
+      const bytes = typeof held === "number" ? this.#queue.read(position, held) : held;
       const valueBytes = ring[at + VALUE] as number;
       return {
         revision,
@@ -186,8 +225,9 @@ export class ChangeHistory {
   /** Releases the bytes of the oldest change, whose fields begin at `at`. */
   #release(at: number): void {
     this.#bytes -= this.#ring[at + SIZE] as number;
-    const queuedBytes = this.#ring[at + QUEUED] as number;
-    if (queuedBytes > 0) this.#queue.dropBefore(this.#queue.start + queuedBytes);
+    const bytes = this.#ring[at + BYTES] as Uint8Array | number;
+    if (typeof bytes !== "number") release(bytes);
+    else if (bytes > 0) this.#queue.dropBefore(this.#queue.start + bytes);
     this.#earlier = null;
   }
 

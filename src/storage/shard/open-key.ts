@@ -123,7 +123,7 @@ export class OpenKey {
       } else keyspace.replace(name, entry, value, version);
       keyspace.setExpiry(name, entry, expiresAtMs, momentMs);
     }
-    shard.history.recordPut(view, set.keyStart, set.keyBytes, set.valueStart, set.valueBytes);
+    shard.history.recordSet(set, view);
     shard.observers.appliedEncodedSet(
       set,
       view,

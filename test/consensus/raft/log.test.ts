@@ -239,44 +239,9 @@ describe("what is durable", () => {
   });
 });
 
-describe("archived entries", () => {
-  const dataEntry = (index, bytes) => ({
-    kind: "data",
-    index,
-    term: 1,
-    data: new Uint8Array(bytes).fill(index),
-  });
-  const all = (log) => log.slice(log.baseIndex + 1, log.lastIndex, Number.POSITIVE_INFINITY);
-  const logOf = (entries) => {
-    const log = new RaftLog(logIndex(0), term(0));
-    for (const entry of entries) log.append(entry);
-    return log;
-  };
-
-  test("no longer retain their buffers, unlike later entries", () => {
-    const entries = [1, 2, 3].map((index) => dataEntry(index, 10_000));
-    const log = logOf(entries);
-    log.archiveTo(logIndex(2));
-    expect(all(log).map(({ data }, at) => data === entries[at].data)).toEqual([false, false, true]);
-  });
-
-  test("read the same through compaction, truncation and a reset", () => {
-    const entries = [dataEntry(1, 20_000), { kind: "noop", index: 2, term: 1 }];
-    for (let index = 3; index <= 8; index++) entries.push(dataEntry(index, 6_000));
-    const log = logOf(entries);
-    const { bytes } = log;
-    log.archiveTo(logIndex(7));
-    const read = all(log);
-    expect([read, log.bytes]).toEqual([entries, bytes]);
-    log.compactTo(logIndex(4));
-    log.truncateFrom(logIndex(7));
-    const replacement = dataEntry(7, 17_000);
-    log.append(replacement);
-    log.archiveTo(logIndex(7));
-    expect(all(log)).toEqual([...entries.slice(4, 6), replacement]);
-    log.reset(logIndex(20), term(1));
-    log.append(dataEntry(21, 17_000));
-    log.archiveTo(logIndex(21));
-    expect([all(log), read]).toEqual([[dataEntry(21, 17_000)], entries]);
-  });
+test("compaction returns the entries that it drops, and keeps the others by reference", () => {
+  const log = logWith([0, 0], [1, 1, 2]);
+  const entries = log.slice(1, 3, Number.POSITIVE_INFINITY);
+  expect(log.compactTo(logIndex(2))).toEqual(entries.slice(0, 2));
+  expect(log.slice(3, 3, Number.POSITIVE_INFINITY)[0]).toBe(entries[2]);
 });

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { allocate, release } from "../../../src/foundation/base/buffers/buffer-pool.ts";
 import { ByteSlab } from "../../../src/foundation/encoding/byte-slab.ts";
 
 describe("a ByteSlab", () => {
@@ -27,11 +28,20 @@ describe("a ByteSlab", () => {
     expect(whole).toBeLessThan(1.1 * 200_000);
   });
 
-  test("gives what is long a buffer of its own, exactly as long", () => {
+  test("gives what is long a buffer of its own", () => {
     const slab = new ByteSlab();
     slab.keep(new Uint8Array(10));
     const long = slab.keep(new Uint8Array(5_000));
-    expect(long.buffer.byteLength).toBe(5_000);
+    expect(long.buffer.byteLength).toBe(5_120);
     expect(slab.keep(new Uint8Array(10)).buffer.byteLength).toBe(1_024);
+  });
+
+  test("leaves bytes in a pooled buffer that they fill, and copies a small part of one", () => {
+    const slab = new ByteSlab();
+    const frame = allocate(64 * 1024).fill(7);
+    const [large, small] = [slab.keep(frame.subarray(100)), slab.keep(frame.subarray(0, 20_000))];
+    release(frame);
+    expect([large.buffer === frame.buffer, small.buffer === frame.buffer]).toEqual([true, false]);
+    expect([...new Set([...large, ...small])]).toEqual([7]);
   });
 });

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { pooledCopyOf, release, retain } from "../../../src/foundation/base/buffers/buffer-pool.ts";
 import { nodeId } from "../../../src/foundation/base/ids.ts";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
@@ -90,7 +91,9 @@ describe("a ByteWriter", () => {
   });
 
   test("gives in pieces, with what was lent between, exactly what one that copies gives at once", () => {
-    const lent = fc.integer({ min: 60_000, max: 70_000 }).map((bytes) => Buffer.alloc(bytes, bytes % 251));
+    const lent = fc
+      .integer({ min: 60_000, max: 70_000 })
+      .map((bytes) => pooledCopyOf(Buffer.alloc(bytes, bytes % 251)));
     const step = fc.oneof(
       fc.record({ type: fc.constant("raw" as const), bytes: fc.uint8Array({ maxLength: 40 }) }),
       fc.record({ type: fc.constant("lend" as const), bytes: lent }),
@@ -99,7 +102,7 @@ describe("a ByteWriter", () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
-        const writers = [new ByteWriter(8, true), new ByteWriter(8)] as const;
+        const writers = [new ByteWriter(8, "borrowing"), new ByteWriter(8)] as const;
         const [borrowing, copying] = writers;
         // Where something was written, and is still: nobody goes back to the middle of it.
         let marks: number[] = [];
@@ -124,6 +127,9 @@ describe("a ByteWriter", () => {
           }
           expect(borrowing.length).toBe(copying.length);
         }
+        const joined = Buffer.alloc(1 + borrowing.length);
+        borrowing.copyTo(joined, 1);
+        expect(joined.subarray(1).equals(copying.copy())).toBe(true);
         expect(Buffer.concat(borrowing.takePieces()).equals(copying.copy())).toBe(true);
         expect([borrowing.length, borrowing.isBorrowing]).toEqual([0, false]);
       }),
@@ -131,16 +137,29 @@ describe("a ByteWriter", () => {
     );
   });
 
-  test("does not copy what it borrows", () => {
-    const writer = new ByteWriter(8, true);
-    const [small, large] = [Buffer.alloc(100, 1), Buffer.alloc(100_000, 2)];
+  test("borrows only large views of pooled buffers, and retains them", () => {
+    const writer = new ByteWriter(8, "borrowing");
+    const [small, large] = [pooledCopyOf(Buffer.alloc(100, 1)), pooledCopyOf(Buffer.alloc(100_000, 2))];
     writer.lend(small);
+    writer.lend(Buffer.alloc(50_000));
     expect(writer.isBorrowing).toBe(false);
     writer.lend(large);
     expect(() => writer.view()).toThrow(/in pieces/);
     const pieces = writer.takePieces();
-    expect(pieces.map((piece) => piece.length)).toEqual([101 + 3, 100_000]);
+    expect(pieces.map((piece) => piece.length)).toEqual([50_100, 100_000]);
     expect(pieces[1]).toBe(large);
+    release(large);
+    expect(large[0]).toBe(2);
+  });
+
+  test("does not write over a pooled view that is still retained", () => {
+    const writer = new ByteWriter(8, "pooled");
+    writer.raw(Buffer.alloc(20_000, 1));
+    const view = writer.view();
+    expect(retain(view)).toBe(true);
+    writer.recycle();
+    writer.raw(Buffer.alloc(20_000, 2));
+    expect([view[0], writer.view()[0]]).toEqual([1, 2]);
   });
 
   test.each([-1, 1.5, Number.NaN, 2 ** 53])("does not write %d as a varint", (value) => {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { pooledCopyOf, release, retain } from "../../../src/foundation/base/buffers/buffer-pool.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../../src/network/transport/channel.ts";
 import {
@@ -174,7 +175,7 @@ describe("closing a link", () => {
 describe("a frame with something large in it", () => {
   test("arrives whole, and so does what was written in the same turn", async () => {
     const { world, b, channel } = await pair();
-    const large = Buffer.alloc(300_000, "0123456789abcdef");
+    const large = pooledCopyOf(Buffer.alloc(300_000, "0123456789abcdef"));
     const expected: string[] = [];
     for (const tail of ["one", "two"]) {
       const writer = channel.beginFrame(FRAME_RAFT);
@@ -182,13 +183,15 @@ describe("a frame with something large in it", () => {
       writer?.latin1(tail);
       channel.endFrame();
       const alone = new ByteWriter();
-      alone.bytes(large);
+      alone.raw(large);
       alone.latin1(tail);
       expected.push(Buffer.from(alone.view()).toString("latin1"));
     }
     sendText(channel, FRAME_RESPONSES, "after it");
+    release(large);
     await world.clock.runFor(100);
     expect(b.frames.map(({ text }) => text)).toEqual([...expected, "after it"]);
+    expect(() => retain(large)).toThrow(/a released buffer/);
   });
 });
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { allocate, isShared, release, retain } from "../../../src/foundation/base/buffers/buffer-pool.ts";
 import { ChangeHistory } from "../../../src/storage/shard/change-history.ts";
 import { drained, restored, ShardDriver } from "./shard-driver.ts";
 
@@ -54,6 +55,29 @@ describe("change history", () => {
       }
     expect(history.since(0)).toBe("compacted");
   });
+
+  it.for([
+    { valueBytes: 40_000, retainsEntry: true },
+    { valueBytes: 3_000, retainsEntry: false },
+  ])(
+    "keeps a SET of $valueBytes bytes beyond the log's release of its entry",
+    ({ valueBytes, retainsEntry }) => {
+      const history = new ChangeHistory(1, 200_000, 0);
+      const data = allocate(64 * 1024).fill("v");
+      history.recordSet(
+        { data, keyStart: 5, keyBytes: 2, valueStart: 9, valueBytes },
+        new DataView(data.buffer),
+      );
+      history.endEntry();
+      expect(isShared(data)).toBe(retainsEntry);
+      release(data);
+      expect(history.since(0)).toEqual([
+        { revision: 1, type: "put", key: "vv", value: "v".repeat(valueBytes) },
+      ]);
+      history.record("delete", "vv", null);
+      expect(() => retain(data)).toThrow(/a released buffer/);
+    },
+  );
 
   it("begins anew at the revision of a restored snapshot", () => {
     const shard = new ShardDriver();

@@ -3,7 +3,7 @@
  * Raft then checks and acknowledges them like any others, so nothing in this buffer counts towards a majority.
  * @see backlog-sender.ts
  */
-import { freeBuffer } from "../../../foundation/base/free-buffer.ts";
+import { freeBuffer } from "../../../foundation/base/buffers/free-buffer.ts";
 import type { BacklogPart, BacklogState } from "./backlog-sender.ts";
 
 export class BacklogBuffer {

@@ -6,21 +6,15 @@
 
 import { Buffer } from "node:buffer";
 import { assert } from "../../../foundation/base/assert.ts";
-import { freeBuffer } from "../../../foundation/base/free-buffer.ts";
+import { allocate, release } from "../../../foundation/base/buffers/buffer-pool.ts";
 import { FRAME_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { ByteViews } from "../../../foundation/encoding/byte-views.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
-import { SpareBuffer } from "../../../foundation/encoding/spare-buffer.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 
 /** Length and type. */
 export const FRAME_HEADER_BYTES = 5;
 const LENGTH_BYTES = 4;
-/**
- * An assembly buffer up to this size is kept for the next frame that spans chunks. A larger one may be reused
- * until the garbage collector frees it.
- */
-const ASSEMBLY_BYTES_KEPT_MAX = 256 * 1024;
 const NOTHING = Buffer.alloc(0);
 
 /**
@@ -52,19 +46,17 @@ export class FrameLengthError extends WireError {
   }
 }
 
-/** Receives a frame. `body` is a view that is valid only during the call. */
+/** Receives a frame. `body` is a view that is valid only during the call, unless it is retained. @see buffer-pool.ts */
 export type FrameHandler = (type: number, body: Uint8Array) => void;
 
 /**
  * Splits a stream into frames. A frame within one chunk is a view on it. One that spans chunks is copied once
- * into a buffer of its size. Throws {@link WireError} for a length of zero or above the limit; then the
+ * into a pooled buffer of its size. Throws {@link WireError} for a length of zero or above the limit; then the
  * stream cannot be read any further.
  */
 export class FrameReader {
   /** The whole of a longer frame is allocated only when this much of it has arrived, because its connection may be paused before. */
   upfrontBytesMax = Number.POSITIVE_INFINITY;
-  /** Whether a large assembly buffer is freed instead of being reused. A spare buffer for each of many clients would add up. */
-  freesLargeFrames = false;
   readonly #onFrame: FrameHandler;
   #frameBytesMax: number;
   #stopped = false;
@@ -73,7 +65,6 @@ export class FrameReader {
   #headerBytes = 0;
   /** Type and body of the frame that spans chunks. */
   #assembly: Buffer = NOTHING;
-  readonly #spare = new SpareBuffer();
   #assemblyLength = 0;
   #assembled = 0;
 
@@ -127,9 +118,7 @@ export class FrameReader {
     }
     this.#assemblyLength = length;
     this.#assembled = 0;
-    if (this.#assembly.length < length)
-      this.#assembly =
-        this.#spare.take(length) ?? Buffer.allocUnsafeSlow(Math.min(length, this.upfrontBytesMax));
+    this.#assembly = allocate(Math.min(length, this.upfrontBytesMax));
     this.#headerBytes = LENGTH_BYTES;
     return this.#continue(chunk, at);
   }
@@ -138,19 +127,18 @@ export class FrameReader {
     const end = Math.min(chunk.length, at + this.#assemblyLength - this.#assembled);
     if (this.#assembled + end - at > this.#assembly.length) {
       const begun = this.#assembly.subarray(0, this.#assembled);
-      this.#assembly = Buffer.allocUnsafeSlow(this.#assemblyLength);
+      this.#assembly = allocate(this.#assemblyLength);
       this.#assembly.set(begun);
+      release(begun);
     }
     this.#assembly.set(chunk.subarray(at, end), this.#assembled);
     this.#assembled += end - at;
     if (this.#assembled === this.#assemblyLength) {
       const frame = this.#assembly;
       this.#headerBytes = 0;
-      const isLarge = frame.length > ASSEMBLY_BYTES_KEPT_MAX;
-      if (isLarge) this.#assembly = NOTHING;
+      this.#assembly = NOTHING;
       this.#onFrame(frame[0] as number, frame.subarray(1, this.#assemblyLength));
-      if (isLarge && this.freesLargeFrames) freeBuffer(frame.buffer);
-      else if (isLarge) this.#spare.give(frame);
+      release(frame);
     }
     return end;
   }

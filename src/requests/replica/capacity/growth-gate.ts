@@ -35,7 +35,7 @@ const TRIAL_BYTES_MIN = 32 * 1024 * 1024;
 const ACCOUNTED_PER_PENDING_BYTE = 4;
 
 /** A write of this size counts as pending even far from the ceiling, which a burst of such writes could pass before any is applied. */
-const COUNTED_BYTES_MIN = 32 * 1024;
+export const COUNTED_BYTES_MIN = 32 * 1024;
 /** All pieces of a long string but its last are larger than this. */
 const PIECE_BYTES_MIN = 512 * 1024;
 /** The long strings that are staged on one node at a time. More would share the same bandwidth, and all finish late. */

@@ -17,6 +17,8 @@ import { BATCH_REQUESTS_MAX, BatchBuffer, type BatchOwner, RequestBatch } from "
 
 /** With this many open batches the next request is added singly, which seals them. A long loop of calls therefore meets backpressure. */
 const OPEN_BATCHES_MAX = 8;
+/** The limit for requests that are encoded from a socket's bytes. Their connection applies backpressure itself, and each large one fills a batch. */
+const RECEIVED_BATCHES_MAX = 64;
 /** A batch of this size takes no further request. */
 const BATCH_BYTES_TARGET = 24 * 1024;
 /** The number of unused buffers that a node keeps. */
@@ -74,11 +76,11 @@ export class OpenBatches {
     const isWrite = kind === "write";
     let batch = this.#withRoom[kind];
     if (isWrite && (!session.isOpen || session.isFull)) return false;
-    if (batch === null ? this.all.length === OPEN_BATCHES_MAX : isWrite && batch.session !== session.id)
+    const batchesMax = decoded === null ? RECEIVED_BATCHES_MAX : OPEN_BATCHES_MAX;
+    if (batch === null ? this.all.length >= batchesMax : isWrite && batch.session !== session.id)
       return false;
     const buffer = batch?.buffer ?? this.#context.spareBuffers.pop() ?? new BatchBuffer();
     const { writer } = buffer;
-    if (batch === null) writer.reset();
     let isEncoded = false;
     try {
       if (isWrite) encodeSessionHeader(writer, session.id, session.next, session.lowWater);
@@ -135,6 +137,7 @@ export class OpenBatches {
   /** Keeps a buffer that is no longer used for a later batch. */
   recycle(buffer: BatchBuffer): void {
     const { spareBuffers } = this.#context;
+    buffer.writer.recycle();
     if (spareBuffers.length < SPARE_BUFFERS_MAX) spareBuffers.push(buffer);
   }
 

@@ -36,7 +36,7 @@ export interface BatchOwner extends RequestOwner {
 
 /** The encoded requests of a batch, and their bookkeeping by position. Later batches reuse it, so the arrays may be longer than the batch. */
 export class BatchBuffer {
-  readonly writer = new ByteWriter(INITIAL_BYTES);
+  readonly writer = new ByteWriter(INITIAL_BYTES, "pooled");
   /** The offset at which each request ends. */
   readonly ends: number[] = [];
   readonly sequences: number[] = [];

@@ -17,7 +17,7 @@ export class EncodedCall {
   readonly count: number;
   /** The offset behind the command. */
   readonly end: number;
-  /** The log entry. It is released when {@link args} is decoded, so a command that waits for a lock does not keep it alive. */
+  /** The log entry. It is null once {@link args} has been decoded. */
   #data: Uint8Array | null;
   /** The offset of the length of argument 1. */
   readonly #keyAt: number;
@@ -69,6 +69,11 @@ export class EncodedCall {
 
   /** The name and all arguments. The first use decodes them. */
   get args(): readonly string[] {
+    return this.#args ?? this.decode();
+  }
+
+  /** Decodes and returns the arguments. The call no longer refers to its entry then. */
+  decode(): readonly string[] {
     const data = this.#data;
     if (data === null) return this.#args as string[];
     const args = listFor<string>(this.count);

@@ -1,9 +1,11 @@
 /** Applies the commands of log entries, each exactly once: a command that its session has seen gets the stored reply instead. */
+
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { LogIndex } from "../../../foundation/base/ids.ts";
 import { applyLogOp } from "../apply-log-op.ts";
 import { SKIPPED } from "../entry-steps.ts";
 import type { Victims } from "../eviction/victims.ts";
+import { EncodedCall } from "../execution/encoded-call.ts";
 import { overwritesUnfenced } from "../legacy/unfenced-overwrite.ts";
 import type { LogOp, SessionOp } from "../log-op.ts";
 import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
@@ -143,10 +145,11 @@ export class SessionCommands {
   }
 }
 
-/** Returns `op` without its encoded writes, which would keep their entry alive while it waits for a lock. */
+/** Returns `op` without any view of its entry, whose memory may be reused while the operation waits for a lock. */
 function decoded<Op extends LogOp | null>(op: Op): Op {
   if (op?.type === "transaction")
     return { ...op, steps: op.steps.map((step) => ({ ...step, command: decoded(step.command) })) };
+  if (op instanceof EncodedCall) op.decode();
   if (!(op instanceof EncodedWrite)) return op;
   const { type, key, value, ttlMs, by, condition, expectedVersion, returnOld }: EncodedWrite = op;
   if (type === "set") return { type, key, value, ttlMs, condition, expectedVersion, returnOld } as Op;

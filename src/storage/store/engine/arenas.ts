@@ -8,7 +8,7 @@
  * A slot can be divided into equal parts for smaller segments. It becomes whole again when all of them are free, so the memory that a log used
  * while it was short serves its full-sized segments later.
  */
-import { freeBuffer } from "../../../foundation/base/free-buffer.ts";
+import { freeBuffer } from "../../../foundation/base/buffers/free-buffer.ts";
 
 export const SLOT_BYTES = 256 * 1024;
 /** Smaller segments belong to logs of at most 64 KiB, for which a process does not map an arena. */

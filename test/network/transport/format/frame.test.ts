@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { retain } from "../../../../src/foundation/base/buffers/buffer-pool.ts";
 import { FRAME_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
 import { WireError } from "../../../../src/foundation/encoding/wire-error.ts";
@@ -104,7 +105,7 @@ describe("FrameReader", () => {
   });
 
   test("large frames one after the other share one buffer, and none is seen in another", () => {
-    const bodies = [1_000_000, 700_000, 1_200_000, 300_000].map((bytes, at) => Buffer.alloc(bytes, at + 1));
+    const bodies = [1_000_000, 990_000, 1_200_000, 1_190_000].map((bytes, at) => Buffer.alloc(bytes, at + 1));
     const bytes = encode(bodies.map((body) => ({ type: 9, body })));
     const buffers: ArrayBufferLike[] = [];
     const frames: Buffer[] = [];
@@ -199,17 +200,18 @@ test("a frame that has only begun takes little memory, and arrives whole", () =>
   const allocate = vi.spyOn(Buffer, "allocUnsafeSlow");
   onTestFinished(() => allocate.mockRestore());
   reader.push(bytes.subarray(0, 600));
-  expect(allocate.mock.calls).toEqual([[1_000]]);
+  expect(Math.max(...allocate.mock.calls.flat())).toBeLessThanOrEqual(1_024);
   reader.push(bytes.subarray(600, 5_000));
   reader.push(bytes.subarray(5_000));
   expect(bodies.map((body) => body.equals(sent.body))).toEqual([true]);
 });
 
-test.for([true, false])("a reader with freesLargeFrames %s treats a delivered frame accordingly", (frees) => {
+test.for([true, false])("a reassembled frame outlives its call only if it is retained (%s)", (isRetained) => {
   const bodies = [];
-  const reader = new FrameReader((_, body) => bodies.push({ body, length: body.length }));
-  reader.freesLargeFrames = frees;
+  const reader = new FrameReader((_, body) =>
+    bodies.push(isRetained && retain(body) ? body : body.subarray()),
+  );
   reader.push(Uint8Array.of(0, 0x10, 0, 1, 7));
-  reader.push(new Uint8Array(2 ** 20));
-  expect(bodies.map(({ body, length }) => [length, body.length])).toEqual([[2 ** 20, frees ? 0 : 2 ** 20]]);
+  reader.push(new Uint8Array(2 ** 20).fill(1));
+  expect(bodies.map((body) => body[0] === 1)).toEqual([isRetained]);
 });

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { ByteQueue, CHUNK_BYTES } from "../../../src/foundation/base/byte-queue.ts";
+import { ByteQueue, CHUNK_BYTES } from "../../../../src/foundation/base/buffers/byte-queue.ts";
 
 const bytesAt = (queue, position, length) =>
   Buffer.from(Uint8Array.from({ length }, (_, at) => queue + ((position + at) % 251)));

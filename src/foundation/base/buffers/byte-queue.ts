@@ -1,19 +1,13 @@
 /**
- * A first-in, first-out queue of bytes in chunks that all queues of the process reuse.
- *
- * V8 frees a buffer that has survived two minor collections only in a full one. A window of recent data, such as the tail of a log,
- * would therefore leave tens of megabytes of garbage behind it if it kept the buffers in which the data arrived. This queue copies the
- * data in and out, so those buffers die young, and no caller ever holds a view of a chunk.
+ * A first-in, first-out queue of bytes in pooled chunks. It copies the data in and out, so no caller ever holds a view of a chunk.
  */
-import { copyBytes } from "./argument-bytes.ts";
-import { assert } from "./assert.ts";
-import { writeLatin1 } from "./latin1.ts";
+
+import { copyBytes } from "../argument-bytes.ts";
+import { assert } from "../assert.ts";
+import { writeLatin1 } from "../latin1.ts";
+import { allocate, release } from "./buffer-pool.ts";
 
 export const CHUNK_BYTES = 16 * 1024;
-/** The pool of spare chunks is large enough to hold everything that one compaction of the longest log releases. */
-const SPARE_CHUNKS_MAX = (12 * 1024 * 1024) / CHUNK_BYTES;
-
-const spareChunks: DataView[] = [];
 
 /**
  * A queue of bytes that are addressed by position. A position counts the bytes that were pushed before it, so it stays valid
@@ -66,7 +60,7 @@ export class ByteQueue {
   #chunkWithRoom(): DataView {
     const chunks = this.#chunks;
     if (this.#freeBytes === 0) {
-      chunks.push(spareChunks.pop() ?? new DataView(new ArrayBuffer(CHUNK_BYTES)));
+      chunks.push(new DataView(allocate(CHUNK_BYTES).buffer));
       this.#freeBytes = CHUNK_BYTES;
     }
     return chunks[chunks.length - 1] as DataView;
@@ -93,7 +87,7 @@ export class ByteQueue {
     this.#start = position;
     for (; position - this.#base >= CHUNK_BYTES; this.#base += CHUNK_BYTES) {
       const chunk = this.#chunks.shift() as DataView;
-      if (spareChunks.length < SPARE_CHUNKS_MAX) spareChunks.push(chunk);
+      release(new Uint8Array(chunk.buffer));
     }
   }
 }

@@ -6,7 +6,7 @@ import { Random } from "../../src/foundation/base/random.ts";
 import { NO_MOMENT } from "../../src/storage/store/clock-marks.ts";
 import { countLiving, type Keyspace, NEVER_MS } from "../../src/storage/store/keyspace.ts";
 import { ENGINE_COSTS, entryBytes } from "../../src/storage/store/memory-cost.ts";
-import { bytesOf as bytesOfValue } from "../../src/storage/store/value-table.ts";
+import { bytesOf as bytesOfValue, isString } from "../../src/storage/store/value-table.ts";
 import { hashKind } from "../../src/storage/store/values/hash.ts";
 
 export function keyspaceSuite(name: string, create: () => Keyspace): void {
@@ -126,7 +126,7 @@ function changeField(keyspace, key, entry, text, version): void {
 }
 
 /** A stored value as text: a string, or the one field of a hash. */
-const shown = (value) => (typeof value === "string" ? value : `hash ${value.get("f")}`);
+const shown = (value) => (isString(value) ? value.toString() : `hash ${value.get("f")}`);
 
 /** Much faster than `expect` in a loop of this length. */
 function same(actual, expected, what): void {

@@ -248,6 +248,8 @@ export const SINCE = Object.freeze({
   loadsWithoutLeases: 8,
   /** A sender repeats the first piece of a long string while the leader is busy with other uploads. Used per connection. */
   uploadTurns: 8,
+  /** Strings of 16 KiB to a megabyte count in the limit of an MGET in a script or transaction. */
+  countedLongReads: 8,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

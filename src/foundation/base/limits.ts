@@ -33,7 +33,7 @@ export const COMMAND_STEPS_MAX = 400_000_000;
 export const ENTRY_STEPS_MAX = 480_000_000;
 /** Memory that one command may use for intermediate results, beyond the size of its shard; and that the replies of one transaction may take. */
 export const COMMAND_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
-/** Short strings that one command may read from different keys of a shard. Reading copies them. */
+/** Strings below a megabyte that one command may read from different keys of a shard. Reading copies them. */
 export const COMMAND_COPIED_BYTES_MAX = 256 * 1024 * 1024;
 /** Text of one script. */
 export const SCRIPT_BYTES_MAX = 1024 * 1024;
@@ -72,7 +72,7 @@ export const REMOVED_MEMBERS_MAX = 1_024;
 /** Pages at each end of a compressed list that stay as they are. Each change looks at them all. */
 export const LIST_DEPTH_MAX = 1_000;
 
-/** Reading a string up to this length copies it. A longer one is shared, and may keep a megabyte of memory alive while it is referenced. */
+/** Reading a string up to this length copies it. The readers of a longer one share its bytes, or one copy of them. */
 export const COPIED_BYTES_MAX = 16 * 1024;
 
 /** A key of an embedded store. With the list of a long value's blocks it must fit one block. */

@@ -7,7 +7,6 @@ import { Buffer, constants } from "node:buffer";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
-import { unshared } from "../../storage/store/flat-string.ts";
 import type { StringValue } from "../../storage/store/value-table.ts";
 
 /** The UTF-8 bytes of `text` as a binary string. */
@@ -26,7 +25,7 @@ export function binaryFromBytes(bytes: Uint8Array): string {
 /** Reads `binary` as UTF-8; a malformed sequence becomes U+FFFD, as everywhere in Node.js. */
 export function textFromBinary(binary: StringValue): string {
   if (typeof binary !== "string") return textFromPaged(binary);
-  return isAscii(binary) ? unshared(binary) : Buffer.from(binary, "latin1").toString("utf8");
+  return isAscii(binary) ? binary : Buffer.from(binary, "latin1").toString("utf8");
 }
 
 export function bytesFromBinary(binary: StringValue): Uint8Array {

@@ -1,5 +1,6 @@
 /** Finds the fields of a SET, an increment or an expiry in a log entry, without decoding its key or value. */
 
+import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { EncodedWrite } from "../shard/ops/encoded-write.ts";
 import { EXPIRE, type ExpireOp } from "../shard/ops/expire.ts";
@@ -8,14 +9,14 @@ import { SET, SET_CONDITIONS, type SetOp, WITH_TTL } from "../shard/ops/set.ts";
 
 /** A varint below this value is one byte. */
 const SHORT_LIMIT = 0x80;
-/** The largest length that a varint of two bytes holds. The store keeps longer values as strings. */
-const VALUE_BYTES_MAX = 2 ** 14 - 1;
+/** The varint of a length up to `VALUE_BYTES_MAX` has at most four bytes. */
+const LENGTH_BITS_MAX = 28;
 /** Hashing reads this far beyond a key. */
 const OVERREAD_BYTES = 4;
 
 /**
  * Reads the operation whose tag lies at offset `start` of `data`, the bytes of `reader`. Returns null, with no effect, unless it has one of the
- * usual forms, a key below 128 bytes and a value below 16 KiB.
+ * usual forms and a key below 128 bytes.
  */
 export function readEncodedWrite(
   reader: ByteReader,
@@ -40,8 +41,12 @@ export function readEncodedWrite(
   }
   const condition = SET_CONDITIONS[flags & ~WITH_TTL];
   if (condition === undefined || condition === "if-version") return null;
-  let valueBytes = data[at++] as number;
-  if (valueBytes >= SHORT_LIMIT) valueBytes += ((data[at++] as number) - 1) * SHORT_LIMIT;
+  let valueBytes = 0;
+  for (let shift = 0, byte = SHORT_LIMIT; byte >= SHORT_LIMIT; shift += 7) {
+    if (shift === LENGTH_BITS_MAX) return null;
+    byte = data[at++] ?? SHORT_LIMIT;
+    valueBytes += (byte & (SHORT_LIMIT - 1)) << shift;
+  }
   if (valueBytes > VALUE_BYTES_MAX || at + valueBytes > data.length) return null;
   const set = new EncodedWrite("set", data, keyStart, keyBytes);
   set.condition = condition;

@@ -5,10 +5,6 @@
  */
 // @public
 import { assert } from "../../foundation/base/assert.ts";
-import { COPIED_BYTES_MAX } from "../../foundation/base/limits.ts";
-
-/** A string of this length is at least half of its chunk. */
-const SHARED_WHOLE_BYTES_MIN = 1024 * 1024;
 
 /** The same binary string as one flat text. Costs O(length) if the argument was not flat. */
 export function flatConcat(left: string, right: string): string {
@@ -22,9 +18,4 @@ export function flatConcat(left: string, right: string): string {
 /** The same text, not as a part of a longer one that would stay in memory with it. */
 export function detached(text: string): string {
   return flatConcat(text.slice(0, 1), text.slice(1));
-}
-
-/** A string that was read from a keyspace, for keeping: a long one is a slice of a chunk, which it would keep in memory. */
-export function unshared(text: string): string {
-  return text.length > COPIED_BYTES_MAX && text.length < SHARED_WHOLE_BYTES_MIN ? detached(text) : text;
 }

@@ -1,6 +1,6 @@
 import { writeLatin1 } from "../../foundation/base/latin1.ts";
 
-/** A string of up to `COPIED_BYTES_MAX` bytes that lies in a log entry. A keyspace copies it without creating a string. */
+/** A string that lies in a log entry. A keyspace copies it without creating a string. */
 export class ValueBytes {
   readonly data: Uint8Array;
   readonly start: number;

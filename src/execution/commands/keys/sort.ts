@@ -21,7 +21,6 @@ import {
   scanSteps,
 } from "../../../storage/shard/metering/prices.ts";
 import { ErrorReply, FAULTS, refusal } from "../../../storage/shard/reply.ts";
-import { unshared } from "../../../storage/store/flat-string.ts";
 import { collectionKindOf, isString } from "../../../storage/store/value-table.ts";
 import { hashKind } from "../../../storage/store/values/hash.ts";
 import { listKind } from "../../../storage/store/values/list.ts";
@@ -82,7 +81,7 @@ export const SORT = defineCommand({
     const list = context.create(listKind);
     for (let at = 0; at < sorted.length; at += PIECE_MEMBERS) {
       list.pushAll(
-        sorted.slice(at, at + PIECE_MEMBERS).map((text) => unshared(text ?? "")),
+        sorted.slice(at, at + PIECE_MEMBERS).map((text) => text ?? ""),
         "right",
       );
       yield;

@@ -1,5 +1,6 @@
 /** Queries that read string values. */
 
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { readKey, readKeys, writeKey, writeKeys } from "../../../foundation/base/field-codec.ts";
 import {
   COMMAND_COPIED_BYTES_MAX,
@@ -7,6 +8,7 @@ import {
   VALUE_BYTES_MAX,
 } from "../../../foundation/base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
+import { OUTSIDE_HEAP_BYTES_MIN } from "../../store/memory-cost.ts";
 import type { StringValue } from "../../store/value-table.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUp, lookUpMany, remainingMs } from "../key-lookup.ts";
@@ -57,8 +59,8 @@ export const getManyQuery: QuerySpec<GetManyQuery> = {
     const entries = lookUpMany(shard, keys, nowMs);
     if (entries instanceof ExpiredFirst) return entries;
     if (
-      keys.length * COPIED_BYTES_MAX > COMMAND_COPIED_BYTES_MAX &&
-      copiedBytes(entries) > COMMAND_COPIED_BYTES_MAX
+      keys.length * OUTSIDE_HEAP_BYTES_MIN > COMMAND_COPIED_BYTES_MAX &&
+      copiedBytes(shard, entries) > COMMAND_COPIED_BYTES_MAX
     )
       return FAULTS["value-too-large"];
     const values = entries.map((entry, at) =>
@@ -68,10 +70,20 @@ export const getManyQuery: QuerySpec<GetManyQuery> = {
   },
 };
 
-function copiedBytes(entries: readonly (Entry | undefined)[]): number {
+/** Returns the bytes that reading `entries` copies. A long string is copied once, however often it is named, and one of a megabyte never. */
+function copiedBytes(shard: ShardState, entries: readonly (Entry | undefined)[]): number {
+  const countsLong = shard.entry.allowsOption(SINCE.countedLongReads);
+  const counted = new Set<number>();
   let bytes = 0;
-  for (const entry of entries)
-    if (entry?.isString === true && entry.valueBytes <= COPIED_BYTES_MAX) bytes += entry.valueBytes;
+  for (const entry of entries) {
+    if (entry?.isString !== true) continue;
+    const { valueBytes, createdRevision } = entry;
+    if (valueBytes > COPIED_BYTES_MAX) {
+      if (!countsLong || valueBytes >= OUTSIDE_HEAP_BYTES_MIN || counted.has(createdRevision)) continue;
+      counted.add(createdRevision);
+    }
+    bytes += valueBytes;
+  }
   return bytes;
 }
 

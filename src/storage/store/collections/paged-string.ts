@@ -53,6 +53,8 @@ export class PagedString {
   #token: object = {};
   /** The last result of {@link toString}, so that repeated reads share one copy until the garbage collector frees it. */
   #flat: WeakRef<{ readonly text: string }> | null = null;
+  /** All bytes in one piece, until the first change. It is null unless the string was made by {@link PagedString.over}. */
+  #contiguous: Uint8Array | null = null;
   readonly #expectedPages: number;
   /** The slab that is being filled. */
   #slab: Slab | null = null;
@@ -65,6 +67,17 @@ export class PagedString {
   static from(text: string): PagedString {
     const paged = new PagedString();
     paged.set(0, text);
+    return paged;
+  }
+
+  /** Returns a string whose pages are views of `bytes`, which must never change. */
+  static over(bytes: Uint8Array): PagedString {
+    const paged = new PagedString();
+    const slab = { bytes, firstPage: 0, pages: Math.ceil(bytes.length / PAGE_BYTES), replacedPages: 0 };
+    for (let start = 0; start < bytes.length; start += PAGE_BYTES)
+      paged.#pages.push({ bytes: bytes.subarray(start, start + PAGE_BYTES), owner: null, slab });
+    paged.#length = bytes.length;
+    paged.#contiguous = bytes;
     return paged;
   }
 
@@ -85,6 +98,7 @@ export class PagedString {
   slice(start: number, end: number): string {
     const length = Math.min(end, this.#length) - start;
     if (length <= 0) return "";
+    if (this.#contiguous !== null) return readLatin1(this.#contiguous, start, length);
     const pages = this.#pages.items;
     const first = (pages[start >>> PAGE_SHIFT] as Page).bytes;
     if ((start & OFFSET_MASK) + length <= first.length) return readLatin1(first, start & OFFSET_MASK, length);
@@ -131,13 +145,13 @@ export class PagedString {
     for (let bytes = this.#pages.items.length * PAGE_BYTES; bytes < length; bytes += PAGE_BYTES)
       this.#pages.push(ZERO_PAGE);
     this.#length = length;
-    this.#flat = null;
+    this.#changed();
   }
 
   /** Overwrites from `start` on, and extends the string as needed. */
   set(start: number, text: string): void {
     this.extend(start + text.length);
-    this.#flat = null;
+    this.#changed();
     for (let done = 0; done < text.length; ) {
       const offset = (start + done) & OFFSET_MASK;
       const count = Math.min(PAGE_BYTES - offset, text.length - done);
@@ -150,7 +164,7 @@ export class PagedString {
   /** As {@link set}, for bytes. */
   setBytes(start: number, source: Uint8Array): void {
     this.extend(start + source.length);
-    this.#flat = null;
+    this.#changed();
     for (let done = 0; done < source.length; ) {
       const offset = (start + done) & OFFSET_MASK;
       const count = Math.min(PAGE_BYTES - offset, source.length - done);
@@ -207,6 +221,7 @@ export class PagedString {
     copy.#pages = this.#pages.copy();
     copy.#length = this.#length;
     copy.#flat = this.#flat;
+    copy.#contiguous = this.#contiguous;
     this.#token = {};
     return copy;
   }
@@ -231,7 +246,7 @@ export class PagedString {
     }
     for (const page of next.copy().#pages.items) this.#pages.push(page);
     this.#length += next.#length;
-    this.#flat = null;
+    this.#changed();
   }
 
   /** Writes the length, and the bytes of each page without its trailing zeros. */
@@ -252,6 +267,11 @@ export class PagedString {
       paged.set(start, reader.latin1(Math.min(PAGE_BYTES, length - start)));
     paged.extend(length);
     return paged;
+  }
+
+  #changed(): void {
+    this.#flat = null;
+    this.#contiguous = null;
   }
 
   /** Returns the bytes of page `index`, owned by this string and at least `bytesMin` long. */

@@ -86,7 +86,7 @@ export class ByteAccess implements ByteKeyspace {
       const { pool, values } = this.#parts;
       const block = view.getInt32(valueAt(view, at), true);
       to.bulkBytes(pool.segmentOf(block).view, valueOffsetOf(block), values.overflowBytes(block));
-    } else to.bulk(this.#parts.values.read(segment, at) as string);
+    } else this.#parts.values.copyLarge(segment, at, to);
     return true;
   }
 

@@ -1,150 +1,118 @@
 /**
- * Strings too long to copy for each reader. Responses that wait for a slow client, sessions and scripts all share the stored string, so a
- * thousand reads of one value cost a thousand references.
+ * Strings that are too long for the value log. Each has a piece of memory of its own, outside V8's heap.
  *
- * Node.js places a decoded string of about a megabyte or more outside V8's heap. Shorter ones wait on the heap until they are that long together,
- * and are then joined into one such chunk; a value is a slice of it. Chunks are immutable, and freed by the garbage collector when the last
- * reader has finished. When a fifth of their bytes is garbage, the live values of the emptiest chunk are joined anew.
+ * A string below a megabyte stays bytes in a pooled buffer, which is released with its key. A command that reads it gets a paged string on
+ * those bytes. Such a string may be kept anywhere, so the buffer is left to the garbage collector from then on.
+ *
+ * A longer string is a binary string, which Node.js places outside the heap when it decodes one. Responses that wait for a slow client,
+ * sessions and scripts all share it, so a thousand reads cost a thousand references.
  */
+
+import { allocate, release } from "../../../foundation/base/buffers/buffer-pool.ts";
 import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
-import { detached } from "../flat-string.ts";
-import { heapBytesOf, OUTSIDE_HEAP_BYTES_MIN } from "../memory-cost.ts";
+import { PagedString } from "../collections/paged-string.ts";
+import { OUTSIDE_HEAP_BYTES_MIN } from "../memory-cost.ts";
+import { type Text, writeText } from "../value-bytes.ts";
 
-interface Chunk {
-  readonly values: Set<LargeString>;
-  readonly bytes: number;
-  liveBytes: number;
-}
+/** A string of less than {@link OUTSIDE_HEAP_BYTES_MIN} bytes. */
+export class LargeBytes {
+  readonly length: number;
+  /** The pooled buffer, which may be longer than the string. */
+  readonly bytes: Uint8Array;
+  /** The paged string that commands have been given, or null if none has read the value. */
+  paged: PagedString | null = null;
 
-export class LargeString {
-  text: string;
-  /** The chunk that holds the text, or null while the text is on the heap. */
-  chunk: Chunk | null = null;
+  constructor(text: Text) {
+    this.length = text.length;
+    this.bytes = allocate(text.length);
+    writeText(this.bytes, 0, text);
+  }
 
-  constructor(text: string) {
-    this.text = text;
+  /** A copy of the string. */
+  get text(): string {
+    return readLatin1(this.bytes, 0, this.length);
   }
 }
 
-/** The buffer in which all keyspaces assemble their chunks, unless a chunk is longer. */
-let staging: Uint8Array | null = null;
-const STAGING_BYTES = 3 * OUTSIDE_HEAP_BYTES_MIN;
+/** A string of at least {@link OUTSIDE_HEAP_BYTES_MIN} bytes. */
+export class LargeText {
+  readonly length: number;
+  text: string;
+  isOffHeap: boolean;
+
+  constructor(text: Text) {
+    this.length = text.length;
+    this.text = typeof text === "string" ? text : readLatin1(text.data, text.start, text.length);
+    this.isOffHeap = typeof text !== "string";
+  }
+}
+
+export type LargeString = LargeBytes | LargeText;
 
 export class LargeStrings {
-  readonly #chunks = new Set<Chunk>();
-  readonly #waiting = new Set<LargeString>();
-  #waitingBytes = 0;
-  #heapBytes = 0;
-  #chunkBytes = 0;
-  #garbageBytes = 0;
+  heapBytes = 0;
+  allocatedBytes = 0;
+  /** The one text that may be on the heap, because a command has computed it. */
+  #onHeap: LargeText | null = null;
 
-  get heapBytes(): number {
-    return this.#heapBytes;
-  }
-
-  get allocatedBytes(): number {
-    return this.#chunkBytes;
-  }
-
-  /** Stores a string. The newest one always stays on the heap. If it is overwritten next, as by a series of APPENDs, it is never copied. */
-  add(text: string): LargeString {
-    if (this.#waitingBytes >= OUTSIDE_HEAP_BYTES_MIN) this.#join();
-    const value = new LargeString(text);
-    this.#wait(value);
+  /** Stores a string. The newest computed text stays on the heap, so it is never copied if it is overwritten next. */
+  add(text: Text): LargeString {
+    if (text.length < OUTSIDE_HEAP_BYTES_MIN) {
+      const value = new LargeBytes(text);
+      this.allocatedBytes += value.bytes.length;
+      return value;
+    }
+    const value = new LargeText(text);
+    if (value.isOffHeap) {
+      this.allocatedBytes += value.length;
+      return value;
+    }
+    if (this.#onHeap !== null) this.#moveOffHeap(this.#onHeap);
+    this.#onHeap = value;
+    this.heapBytes += value.length;
     return value;
   }
 
-  /** Makes `value` a chunk of its own without a copy. Its text must be outside the heap already. */
-  adopt(value: LargeString): void {
-    if (value.chunk !== null) return;
-    this.#stopWaiting(value);
-    this.#addChunk(new Set([value]), value.text.length);
+  /** Returns the string for a command, which may keep it. */
+  read(value: LargeString): string | PagedString {
+    if (value instanceof LargeText) return value.text;
+    if (value.paged === null) {
+      value.paged = PagedString.over(value.bytes.subarray(0, value.length));
+      this.heapBytes += pageObjectBytesOf(value);
+    }
+    return value.paged;
   }
 
-  /** Whether the text of `value` is a whole chunk. */
-  isWholeChunk({ chunk, text }: LargeString): boolean {
-    return chunk !== null && chunk.bytes === text.length;
+  /** Records that the text of `value` is outside the heap already. */
+  adopt(value: LargeString): void {
+    if (value !== this.#onHeap) return;
+    this.#onHeap = null;
+    value.isOffHeap = true;
+    this.heapBytes -= value.length;
+    this.allocatedBytes += value.length;
   }
 
   remove(value: LargeString): void {
-    const { chunk, text } = value;
-    if (chunk === null) {
-      this.#stopWaiting(value);
+    if (value instanceof LargeText) {
+      this.adopt(value);
+      this.allocatedBytes -= value.length;
       return;
     }
-    chunk.values.delete(value);
-    chunk.liveBytes -= text.length;
-    this.#garbageBytes += text.length;
-    if (chunk.liveBytes === 0) this.#drop(chunk);
-    // One removal may leave more garbage than dissolving one chunk frees.
-    while (this.#hasTooMuchGarbage) this.#dissolve(this.#emptiest());
+    this.allocatedBytes -= value.bytes.length;
+    if (value.paged === null) release(value.bytes);
+    else this.heapBytes -= pageObjectBytesOf(value);
   }
 
-  get #hasTooMuchGarbage(): boolean {
-    return this.#garbageBytes >= OUTSIDE_HEAP_BYTES_MIN && 5 * this.#garbageBytes > this.#chunkBytes;
+  #moveOffHeap(value: LargeText): void {
+    const bytes = allocate(value.length);
+    writeLatin1(bytes, 0, value.text);
+    value.text = readLatin1(bytes, 0, value.length);
+    release(bytes);
+    this.adopt(value);
   }
+}
 
-  #wait(value: LargeString): void {
-    value.chunk = null;
-    this.#waiting.add(value);
-    this.#waitingBytes += value.text.length;
-    this.#heapBytes += heapBytesOf(value.text.length);
-  }
-
-  #stopWaiting(value: LargeString): void {
-    this.#waiting.delete(value);
-    this.#waitingBytes -= value.text.length;
-    this.#heapBytes -= heapBytesOf(value.text.length);
-  }
-
-  #join(): void {
-    const values = new Set(this.#waiting);
-    const bytes = this.#waitingBytes;
-    staging ??= new Uint8Array(STAGING_BYTES);
-    const buffer = bytes <= STAGING_BYTES ? staging : new Uint8Array(bytes);
-    let at = 0;
-    for (const { text } of values) {
-      writeLatin1(buffer, at, text);
-      at += text.length;
-    }
-    const joined = readLatin1(buffer, 0, bytes);
-    at = 0;
-    for (const value of values) {
-      this.#stopWaiting(value);
-      value.text = joined.slice(at, at + value.text.length);
-      at += value.text.length;
-    }
-    this.#addChunk(values, bytes);
-  }
-
-  #addChunk(values: Set<LargeString>, bytes: number): void {
-    const chunk: Chunk = { values, bytes, liveBytes: bytes };
-    for (const value of values) value.chunk = chunk;
-    this.#chunks.add(chunk);
-    this.#chunkBytes += bytes;
-  }
-
-  #emptiest(): Chunk {
-    let emptiest: Chunk | null = null;
-    for (const chunk of this.#chunks)
-      if (emptiest === null || chunk.liveBytes / chunk.bytes < emptiest.liveBytes / emptiest.bytes)
-        emptiest = chunk;
-    return emptiest as Chunk;
-  }
-
-  #dissolve(chunk: Chunk): void {
-    this.#drop(chunk);
-    for (const value of chunk.values) {
-      // A waiting slice would keep the whole chunk in memory.
-      value.text = detached(value.text);
-      this.#wait(value);
-      if (this.#waitingBytes >= OUTSIDE_HEAP_BYTES_MIN) this.#join();
-    }
-  }
-
-  #drop(chunk: Chunk): void {
-    this.#chunks.delete(chunk);
-    this.#chunkBytes -= chunk.bytes;
-    this.#garbageBytes -= chunk.bytes - chunk.liveBytes;
-  }
+/** The objects of a page take about a thirty-second of its size on the heap. */
+function pageObjectBytesOf({ length }: LargeBytes): number {
+  return length >>> 5;
 }

@@ -1,7 +1,9 @@
 /** The former state (the pre-image) of keys that changed before a snapshot reached them. Each key has at most one. */
+
 import { MinHeap } from "../../../foundation/base/min-heap.ts";
 import type { Entry, FrozenEntry, Keyspace } from "../keyspace.ts";
-import { kindOf, plainBytesOf } from "../value-table.ts";
+import { OUTSIDE_HEAP_BYTES_MIN } from "../memory-cost.ts";
+import { isString, kindOf, plainBytesOf } from "../value-table.ts";
 
 /** The memory of the two records that hold a pre-image, without its key and value. */
 const RECORDS_BYTES = 128;
@@ -73,13 +75,20 @@ export class PreImages {
 }
 
 function copiedBytesOf(key: string, value: FrozenEntry["value"]): number {
-  const valueBytes =
-    typeof value === "string" ? value.length : Math.min(plainBytesOf(value), COPIED_COLLECTION_BYTES_MAX);
+  // A string of this size is usually overwritten whole, so its pre-image shares no page.
+  const isWhole = typeof value === "string" || (isString(value) && value.length < OUTSIDE_HEAP_BYTES_MIN);
+  const valueBytes = isWhole ? value.length : Math.min(plainBytesOf(value), COPIED_COLLECTION_BYTES_MAX);
   return RECORDS_BYTES + key.length + valueBytes;
 }
 
-export function freeze(keyspace: Keyspace, key: string, entry: Entry, createdRevision: number): FrozenEntry {
-  const { value, version } = entry;
+export function freeze(
+  keyspace: Keyspace,
+  key: string,
+  entry: Entry,
+  createdRevision: number,
+  value = entry.value,
+): FrozenEntry {
+  const { version } = entry;
   return {
     key,
     value: kindOf(value).freeze(value),

@@ -3,7 +3,7 @@
  *
  * - a short string in the record itself;
  * - a string of up to 16 KiB in the value log;
- * - a longer string in a chunk outside the heap;
+ * - a longer string in memory of its own outside the heap;
  * - such a string that was changed in place as an object, whose pages lie outside the heap;
  * - a small collection packed like a string. It is an object only while it is being changed;
  * - a larger collection as an object on the heap, which moves most of its pages outside it.
@@ -12,10 +12,11 @@
 import { readLatin1 } from "../../../foundation/base/latin1.ts";
 import { COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { PagedString } from "../collections/paged-string.ts";
+import type { StringSink } from "../keyspace.ts";
 import { isText, type Text, writeText } from "../value-bytes.ts";
 import { bytesOf, type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
 import type { KeyLog } from "./key-log.ts";
-import { LargeString, LargeStrings } from "./large-strings.ts";
+import { LargeBytes, type LargeString, LargeStrings, LargeText } from "./large-strings.ts";
 import { accountedBytesOfPacked, isPackable, packCollection, unpackCollection } from "./packed-collection.ts";
 import {
   INLINE,
@@ -97,7 +98,10 @@ export class RecordValues {
   read(segment: Segment, at: number): StoredValue {
     const { view } = segment;
     if (placeAt(view, at) === OBJECT) return (this.#objectAt(view, at) as HeapCollection).value;
-    if (!isCollectionAt(view, at)) return this.#text(segment, at);
+    if (!isCollectionAt(view, at))
+      return placeAt(view, at) === LARGE_STRING
+        ? this.#large.read(this.#objectAt(view, at) as LargeString)
+        : this.#text(segment, at);
     const createdRevision = segment.baseRevision + revisionOffsetAt(view, at);
     let value = this.#decoded.get(createdRevision);
     if (value === undefined) {
@@ -108,6 +112,18 @@ export class RecordValues {
     return value;
   }
 
+  /** As {@link read}, but a string that was written whole is flat, and shares no pooled buffer with the keyspace. */
+  readFlat(segment: Segment, at: number): StoredValue {
+    const isFlat = placeAt(segment.view, at) !== OBJECT && !isCollectionAt(segment.view, at);
+    return isFlat ? this.#text(segment, at) : this.read(segment, at);
+  }
+
+  /** Passes a string that lies in memory of its own to `to`. */
+  copyLarge({ view }: Segment, at: number, to: StringSink): void {
+    const value = this.#objectAt(view, at) as LargeString;
+    to.bulk(value instanceof LargeBytes && value.paged !== null ? value.paged.toString() : value.text);
+  }
+
   /** Returns the accounted bytes of the value. */
   bytesOf(segment: Segment, at: number): number {
     const { view } = segment;
@@ -115,7 +131,8 @@ export class RecordValues {
     if (place === OBJECT) return bytesOf((this.#objectAt(view, at) as HeapCollection).value);
     if (isCollectionAt(view, at)) return accountedBytesOfPacked(this.#text(segment, at));
     if (place === INLINE) return inlineBytesAt(view, at);
-    return place === OVERFLOW ? this.#overflow.lengthOf(locatorAt(view, at)) : this.#text(segment, at).length;
+    if (place === OVERFLOW) return this.#overflow.lengthOf(locatorAt(view, at));
+    return (this.#objectAt(view, at) as LargeString).length;
   }
 
   /** Replaces the value. The record itself does not move. */
@@ -202,9 +219,8 @@ export class RecordValues {
   }
 
   isOffHeap({ view }: Segment, at: number): boolean {
-    return (
-      placeAt(view, at) === LARGE_STRING && this.#large.isWholeChunk(this.#objectAt(view, at) as LargeString)
-    );
+    const value = placeAt(view, at) === LARGE_STRING ? this.#objectAt(view, at) : null;
+    return value instanceof LargeText && value.isOffHeap;
   }
 
   #text({ bytes, view }: Segment, at: number): string {
@@ -237,7 +253,7 @@ export class RecordValues {
       view.setInt32(start, this.#overflow.add(segment.addressOf(at), text), true);
       setPlace(view, at, OVERFLOW, isCollection);
     } else {
-      view.setInt32(start, this.#addObject(this.#large.add(text as string)), true);
+      view.setInt32(start, this.#addObject(this.#large.add(text)), true);
       setPlace(view, at, LARGE_STRING, isCollection);
     }
     this.#shrinkToFit(segment, at, 0);
@@ -292,12 +308,10 @@ export class RecordValues {
     const object = this.#objects[index] as LargeString | HeapCollection;
     this.#objects[index] = null;
     this.#freeIndexes.push(index);
-    if (object instanceof LargeString) {
-      this.#large.remove(object);
-    } else {
+    if (object instanceof HeapCollection) {
       object.owner = NO_ADDRESS;
       this.#count(object, 0, 0);
-    }
+    } else this.#large.remove(object);
   }
 }
 

@@ -157,7 +157,8 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
     if (firstCreated <= created) return this.#preImages.takeFirst();
     const segment = this.#segment as Segment;
     const key = keyAt(segment, this.#at);
-    return freeze(this.#keyspace, key, new RecordEntry(this.#keyspace, key, segment, this.#at), created);
+    const entry = new RecordEntry(this.#keyspace, key, segment, this.#at);
+    return freeze(this.#keyspace, key, entry, created, this.#parts.values.readFlat(segment, this.#at));
   }
 
   /** Copies the current record if its value lies in a segment. Returns whether it did. */

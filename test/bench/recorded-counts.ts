@@ -18,7 +18,7 @@ export const RECORDED_CALLS = Object.freeze({
   "MGET of 16 with leases": 912,
 });
 
-export const RECORDED_COPIES = Object.freeze({ "10 kB": 19.6, "100 kB": 25 });
+export const RECORDED_COPIES = Object.freeze({ "10 kB": 7.9, "100 kB": 8.7 });
 
 /** A count far below its record means that the counter has missed the work, or that the record is outdated. */
 export function verdictOf(count: number, recorded: number): "ok" | "ROSE" | "TOO LOW" {

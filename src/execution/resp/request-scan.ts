@@ -7,24 +7,28 @@ import {
   ArgumentBytes,
   BYTE_ARGUMENTS_MAX,
   BYTE_REQUEST_BYTES_MAX,
+  BYTE_WRITE_BYTES_MAX,
 } from "../../foundation/base/argument-bytes.ts";
 import { writeLatin1 } from "../../foundation/base/latin1.ts";
 import type { RespParserLimits } from "./resp-limits.ts";
 
-/** The result of a scan. A request is `cut-off` if it is well-formed and small so far, but its end has not been received. */
-export type ScanResult = "complete" | "cut-off" | "other";
+/**
+ * The result of a scan. A request is `cut-off` if it is well-formed and small so far, but its end has not been received. It is
+ * `cut-in-argument` if the length of the missing argument is known: the scanned arguments then end with that one.
+ */
+export type ScanResult = "complete" | "cut-off" | "cut-in-argument" | "other";
 
 const CR = 13;
 const LF = 10;
 const DOLLAR = 36;
 const ZERO = 48;
-const DIGITS_MAX = 5;
+const DIGITS_MAX = 6;
 
 /** Whether every request that {@link scanRequest} accepts is within `limits`. */
 export function allowsScan(limits: RespParserLimits): boolean {
   return (
     limits.argumentsMax >= BYTE_ARGUMENTS_MAX &&
-    Math.min(limits.bulkBytesMax, limits.requestBytesMax) >= BYTE_REQUEST_BYTES_MAX &&
+    Math.min(limits.bulkBytesMax, limits.requestBytesMax) >= BYTE_WRITE_BYTES_MAX &&
     limits.lineBytesMax > DIGITS_MAX
   );
 }
@@ -57,8 +61,13 @@ export function scanRequest(args: ArgumentBytes, offset: number): ScanResult {
     starts[index] = at;
     lengths[index] = value;
     at += value + 2;
-    if (at - offset > BYTE_REQUEST_BYTES_MAX) return "other";
-    if (at > received) return "cut-off";
+    if (at - offset > BYTE_WRITE_BYTES_MAX) return "other";
+    if (at > received) {
+      args.count = index + 1;
+      args.offset = offset;
+      args.end = at;
+      return "cut-in-argument";
+    }
     if (bytes[at - 2] !== CR || bytes[at - 1] !== LF) return "other";
   }
   args.count = count;

@@ -10,6 +10,7 @@
 
 import { Buffer } from "node:buffer";
 import { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
+import { allocate, release } from "../../foundation/base/buffers/buffer-pool.ts";
 import { FREED_BYTES_MIN, freeBuffer } from "../../foundation/base/buffers/free-buffer.ts";
 import { readLatin1, readName } from "../../foundation/base/latin1.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
@@ -32,9 +33,12 @@ const NINE = 57;
 const INCOMPLETE = -1;
 const FAILED = -2;
 const DEFERRED = -3;
+const CUT_IN_LONG_ARGUMENT = -4;
 
 /** First allocation for an argument that spans chunks. */
 const BODY_BYTES_MIN = 4_096;
+/** The buffer of a request that is cut within a long argument has this much room for the options behind that argument. */
+const OPTIONS_BYTES = 128;
 /** A length with more digits than this is too large in any case. */
 const DIGITS_MAX = 15;
 
@@ -58,6 +62,13 @@ export interface LargeRequestHandler {
 /** `declined`: the request is wanted as strings. `deferred`: it is offered again by the next `push`, and nothing behind it is parsed until then. */
 export type ByteVerdict = "taken" | "declined" | "deferred";
 
+interface BegunRequest {
+  readonly buffer: Buffer;
+  /** The announced length of the argument in which the request was cut. */
+  readonly argumentBytes: number;
+  filledBytes: number;
+}
+
 /** One for all parsers. */
 const scanned = new ArgumentBytes();
 
@@ -69,6 +80,8 @@ export class RespRequestParser {
   /** A copy of the bytes that are not parsed yet: the start of a line or of a small request, or all from a deferred request on. */
   #carry: Buffer | null = null;
   #isDeferred = false;
+  /** Takes the place of the carry for a request that is cut within a long argument. The request is gathered in a pooled buffer. */
+  #begun: BegunRequest | null = null;
   #args: string[] = [];
   #argsRead = 0;
   /** Arguments that are still expected; 0 between requests. */
@@ -108,16 +121,21 @@ export class RespRequestParser {
    */
   push(chunk: Uint8Array): string | null {
     if (this.#error !== null) return this.#error;
+    let input = Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+    if (this.#begun !== null) input = input.subarray(this.#continueBegun(this.#begun, input));
+    if (this.#begun !== null) return null;
     const carry = this.#carry;
-    let input: Buffer;
-    if (carry !== null) input = chunk.length === 0 ? carry : Buffer.concat([carry, chunk]);
-    else input = Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+    if (carry !== null) input = input.length === 0 ? carry : Buffer.concat([carry, input]);
     this.#carry = null;
     this.#isDeferred = false;
     if (this.#onBytes !== null) scanned.attach(input);
     for (let at = 0; at < input.length; ) {
       const next = this.#step(input, at);
       if (next === FAILED) return this.#error;
+      if (next === CUT_IN_LONG_ARGUMENT) {
+        this.#begin(input.subarray(at));
+        return null;
+      }
       if (next < 0) {
         this.#isDeferred = next === DEFERRED;
         const isOwn = carry !== null && (this.#isDeferred || at === 0);
@@ -129,6 +147,31 @@ export class RespRequestParser {
     return null;
   }
 
+  /** Begins to gather the request that was scanned last, of which `start` has arrived. */
+  #begin(start: Buffer): void {
+    const bytes = scanned.end - scanned.offset + OPTIONS_BYTES;
+    const buffer = allocate(bytes).subarray(0, bytes);
+    const argumentBytes = scanned.lengthOf(scanned.count - 1);
+    this.#begun = { buffer, argumentBytes, filledBytes: start.copy(buffer) };
+  }
+
+  /** Adds to the request that is being gathered, and handles it if it is complete. Returns how many bytes of `input` it has used. */
+  #continueBegun(begun: BegunRequest, input: Buffer): number {
+    const { buffer, filledBytes } = begun;
+    const addedBytes = input.copy(buffer, filledBytes);
+    begun.filledBytes += addedBytes;
+    const gathered = buffer.subarray(0, begun.filledBytes);
+    scanned.attach(gathered);
+    const next = this.#step(gathered, 0);
+    const needsMore = next === INCOMPLETE || next === CUT_IN_LONG_ARGUMENT;
+    if (needsMore && addedBytes === input.length) return addedBytes;
+    this.#begun = null;
+    // The request is deferred, has another long argument, or is left to the incremental parser.
+    if (next < filledBytes) this.#carry = Buffer.from(gathered.subarray(Math.max(0, next)));
+    release(buffer);
+    return next < filledBytes ? addedBytes : next - filledBytes;
+  }
+
   /** The bytes from a deferred request on; 0 if there is none. */
   get deferredBytes(): number {
     return this.#isDeferred ? (this.#carry as Buffer).length : 0;
@@ -136,12 +179,13 @@ export class RespRequestParser {
 
   /** The announced bytes of the request that has begun. A request that is being dropped has none. */
   get announcedBytes(): number {
+    if (this.#begun !== null) return this.#begun.argumentBytes;
     return this.#argsLeft > 0 && this.#skipReason === null ? this.#requestBytes : 0;
   }
 
   /** Whether the request that has begun lacks more than `count` arguments, or one of more than `bytes`. */
   expectsMoreThan(count: number, bytes: number): boolean {
-    return this.#argsLeft > count || this.#bulkBytes > bytes;
+    return this.#argsLeft > count || (this.#begun?.argumentBytes ?? this.#bulkBytes) > bytes;
   }
 
   /** Reads one line or one argument at `at`, and returns where the next one starts. */
@@ -153,7 +197,9 @@ export class RespRequestParser {
     const onBytes = this.#onBytes;
     if (onBytes === null || scanned.bytes !== input) return this.#arrayHeader(input, at);
     const result = scanRequest(scanned, at);
-    if (result !== "complete") return result === "cut-off" ? INCOMPLETE : this.#arrayHeader(input, at);
+    if (result === "other") return this.#arrayHeader(input, at);
+    if (result !== "complete")
+      return result === "cut-in-argument" && scanned.isLong ? CUT_IN_LONG_ARGUMENT : INCOMPLETE;
     const { end } = scanned;
     const verdict = onBytes(scanned);
     // The handler may have taken the following requests too, as it does with a whole transaction.

@@ -11,6 +11,8 @@ import { listFor } from "./short-list.ts";
 /** A request with more arguments, or with more bytes, is parsed into strings. */
 export const BYTE_ARGUMENTS_MAX = 32;
 export const BYTE_REQUEST_BYTES_MAX = 32 * 1024;
+/** A single write may have this many bytes, which a connection can receive without a claim on the memory for requests in transit. */
+export const BYTE_WRITE_BYTES_MAX = 256 * 1024;
 
 /** The most digits that `positiveAt` accepts. Longer numbers might not be exact after a conversion from seconds to milliseconds. */
 const DIGITS_MAX = 12;
@@ -20,6 +22,8 @@ const LOWER_CASE_BIT = 0x20;
 const LOOP_BYTES_MAX = 256;
 /** Short requests share one string of this length. */
 const TEXT_BYTES_MIN = 4 * 1024;
+/** The slow log shows this much of an argument. */
+const SHOWN_BYTES = 128;
 
 export interface SpanWriter extends FieldWriter {
   /** As `latin1`, for `length` bytes at `start` of `view`. */
@@ -60,6 +64,11 @@ export class ArgumentBytes {
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset);
     this.#viewBytes = this.view.byteLength;
+  }
+
+  /** Whether the request is too long to share a text with others, so that {@link readText} would copy it only for itself. */
+  get isLong(): boolean {
+    return this.end - this.offset > TEXT_BYTES_MIN;
   }
 
   readText(): void {
@@ -105,6 +114,18 @@ export class ArgumentBytes {
     args[0] = this.name;
     for (let index = 1; index < this.count; index++) args[index] = this.stringAt(index);
     return args;
+  }
+
+  /**
+   * As {@link strings}, to describe a request that has been sent. Behind the argument `lastKey`, only the beginning and the length of each
+   * argument are real. The result must never be executed.
+   */
+  outline(lastKey: number): string[] {
+    return Array.from({ length: this.count }, (_, index) =>
+      index <= lastKey || this.lengthOf(index) <= SHOWN_BYTES
+        ? this.stringAt(index)
+        : readLatin1(this.bytes, this.startOf(index), SHOWN_BYTES).padEnd(this.lengthOf(index)),
+    );
   }
 
   /** Whether the argument is `word` in any case. `word` consists of lower-case letters. */

@@ -8,8 +8,9 @@
 import { SHORT_OF_MEMORY } from "../../execution/commands/replies/error-text.ts";
 import { fullName } from "../../execution/commands/subcommands.ts";
 import type { LongArguments } from "../../execution/resp/long-arguments.ts";
-import { RespRequestParser, tooLarge } from "../../execution/resp/resp-request-parser.ts";
+import { type ByteVerdict, RespRequestParser, tooLarge } from "../../execution/resp/resp-request-parser.ts";
 import { type RespVersion, RespWriter } from "../../execution/resp/resp-writer.ts";
+import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import {
@@ -128,7 +129,7 @@ export class RespConnection
     this.#parser = new RespRequestParser(
       (args) => this.#take(args),
       owner.limits,
-      (args) => (this.#finishing || this.#subscriptions !== "known" ? "declined" : this.#bytePath.take(args)),
+      (args) => this.#takeBytes(args),
       {
         onLong: (args, long) => this.#take(args, long),
         refusalOf: (argumentBytes, requestBytes) => this.#refusalOf(argumentBytes, requestBytes),
@@ -149,7 +150,7 @@ export class RespConnection
   }
 
   get pendingBytes(): number {
-    return this.#pendingBytes;
+    return this.#pendingBytes + this.#bytePath.pendingBytes;
   }
 
   get outputBytes(): number {
@@ -593,6 +594,12 @@ export class RespConnection
     this.#owner.closed(this);
   }
 
+  /** Offers the byte path a request that the parser has received whole. */
+  #takeBytes(args: ArgumentBytes): ByteVerdict {
+    this.#isRequestGranted = false;
+    return this.#finishing || this.#subscriptions !== "known" ? "declined" : this.#bytePath.take(args);
+  }
+
   /** One request from the parser. */
   #take(args: string[], long: LongArguments | null = null): void {
     if (this.#finishing) return;
@@ -654,7 +661,7 @@ export class RespConnection
     const isNew = !this.#isRequestGranted && queuedBytes === 0 && !this.#readAhead.isActive;
     const awaitsClient = incompleteBytes > 0 || this.#socketFull || this.client.waiting !== null;
     const isGranted = this.#claim.set(
-      this.#pendingBytes + incompleteBytes + this.#readAhead.bytes,
+      this.pendingBytes + incompleteBytes + this.#readAhead.bytes,
       awaitsClient,
       isNew ? incompleteBytes : 0,
     );
@@ -667,7 +674,7 @@ export class RespConnection
     const { limits } = this.#owner;
     return (
       this.#queue.size < limits.pendingRequestsMax &&
-      this.#pendingBytes < limits.pendingBytesMax &&
+      this.pendingBytes < limits.pendingBytesMax &&
       this.#parser.deferredBytes < DEFERRED_BYTES_MAX &&
       !this.outputFull &&
       // A stranger has every answer before more is read.

@@ -242,3 +242,42 @@ describe("limits", () => {
     expect(parsers.length).toBe(200);
   });
 });
+
+test("requests with long arguments are offered whole and in order, wherever they are cut and whatever becomes of them", () => {
+  const length = fc.constantFrom(0, 3, 200, 5_000, 70_000, 262_000, 300_000);
+  const request = fc.array(length, { minLength: 1, maxLength: 3 });
+  const verdicts = fc.array(fc.constantFrom("taken", "declined", "deferred"), { maxLength: 12 });
+  fc.assert(
+    fc.property(
+      fc.array(request, { maxLength: 5 }),
+      fc.array(fc.nat(), { maxLength: 20 }),
+      verdicts,
+      (lengths, cuts, planned) => {
+        const sent = lengths.map((each, at) => [
+          "SET",
+          ...each.map((count) => `${at}\r\n`.repeat(count).slice(0, count)),
+        ]);
+        const received: string[][] = [];
+        const left = [...planned];
+        const parser = new RespRequestParser(
+          (args) => received.push(args),
+          DEFAULT_RESP_PARSER_LIMITS,
+          (args) => {
+            const verdict = left.shift() ?? "taken";
+            if (verdict === "taken") received.push(args.strings());
+            return verdict;
+          },
+        );
+        for (const chunk of cut(bytes(sent.map(encode).join("")), cuts)) {
+          const lent = Buffer.from(chunk);
+          expect(parser.push(lent)).toBeNull();
+          lent.fill(0x2a);
+        }
+        while (parser.deferredBytes > 0) parser.push(new Uint8Array(0));
+        expect(received.map(encode).join("") === sent.map(encode).join("")).toBe(true);
+        expect(parser.announcedBytes).toBe(0);
+      },
+    ),
+    { numRuns: 150 },
+  );
+});

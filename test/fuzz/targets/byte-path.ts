@@ -41,7 +41,7 @@ const NUMBERS = [
   "-9223372036854775808",
 ];
 /** Around the limits of in-place overwrites, batches and reads from a socket. */
-const LENGTHS = [0, 1, 63, 64, 127, 128, 511, 512, 513, 1_000, 8_191, 8_193, 70_000];
+const LENGTHS = [0, 1, 63, 64, 127, 128, 511, 512, 513, 1_000, 8_191, 8_193, 20_000, 70_000, 262_100];
 const WORDS = ["*", "$", "\r\n", "*0\r\n", "$-1\r\n", "$0\r\n\r\n"];
 
 /** A connection runs few requests at once until it has seen that their replies are small. */

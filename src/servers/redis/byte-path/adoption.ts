@@ -38,7 +38,7 @@ export function adoptSlot(client: Client, queue: RequestQueue, adopter: Adopter,
     adopter.adopt(request);
     return request;
   };
-  const args = argumentsAt(source, offset);
+  const args = slot.outline ?? argumentsAt(source, offset);
   if (transaction !== null) {
     // MULTI and the queued commands have not waited for the shard, so they must not count as slow.
     const nowMs = client.services.clock.nowMs();
@@ -68,7 +68,11 @@ export function adoptSlot(client: Client, queue: RequestQueue, adopter: Adopter,
   request.form = slot.form;
   if (kind === "script") return withLongStrings(client, awaitSentScript(request, slot.shard), null);
   const isLogged = kind === "logged-read";
-  const completing = withLongStrings(client, request, isLogged ? null : () => request.repeat());
+  const completing = withLongStrings(
+    client,
+    request,
+    isLogged || kind === "write" ? null : () => request.repeat(),
+  );
   const reply = (value: Reply): void => {
     const refusal = entry.bytes?.refusalOf?.(value) ?? null;
     if (refusal === null) completing.reply(value);

@@ -16,7 +16,7 @@ import { countsTextOf, scriptForm } from "../../../execution/commands/replies/sc
 import { argumentsAt, rescanRequest, scanRequest } from "../../../execution/resp/request-scan.ts";
 import type { ByteVerdict } from "../../../execution/resp/resp-request-parser.ts";
 import type { RespWriter } from "../../../execution/resp/resp-writer.ts";
-import type { ArgumentBytes } from "../../../foundation/base/argument-bytes.ts";
+import { type ArgumentBytes, BYTE_REQUEST_BYTES_MAX } from "../../../foundation/base/argument-bytes.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
@@ -102,6 +102,11 @@ export class BytePath implements RingOwner {
     return this.#ring.first?.startedMs === this.#unsentSinceMs;
   }
 
+  /** The bytes of the unanswered large writes, which count in the connection's limits. */
+  get pendingBytes(): number {
+    return this.#ring.claimedBytes;
+  }
+
   /** Records that the output has been given to the socket. */
   onSent(): void {
     this.#unsentSinceMs = -1;
@@ -116,8 +121,9 @@ export class BytePath implements RingOwner {
     const requests = shardApi.byBytes;
     if (entry === undefined || requests?.isReady !== true || this.#writer.length > this.#writerBytesMax)
       return "declined";
-    if (this.#ring.size > 0 && client.services.transit.delaysPipelined(args.end - args.offset))
-      return "deferred";
+    const bytes = args.end - args.offset;
+    if (bytes > BYTE_REQUEST_BYTES_MAX && (entry.bytes === null || !entry.writes)) return "declined";
+    if (this.#ring.size > 0 && client.services.transit.delaysPipelined(bytes)) return "deferred";
     if (entry.bytes !== null) return this.#takeCommand(requests, entry, entry.bytes, args);
     if (entry.name === "evalsha") return this.#takeScript(requests, entry, args);
     if (entry.name !== "multi") return "declined";
@@ -143,8 +149,12 @@ export class BytePath implements RingOwner {
       if (!this.#orderReadsBefore(requests, slot)) return this.#wait(args);
       if (!requests.send(shard, true, command.encode, args, client.services.requestTimeoutMs, slot))
         return "declined";
+      // The write is in its batch, from which any retry is sent. Its values are not needed a second time.
+      if (args.isLong) slot.outline = args.outline(lastKey);
       this.#push(slot, "write", shard, entry, args);
-    } else if (!this.#read(requests, shard, entry, command, args, lastKey)) return "declined";
+      return this.#noteTaken(entry, slot.outline ?? args);
+    }
+    if (!this.#read(requests, shard, entry, command, args, lastKey)) return "declined";
     return this.#noteTaken(entry, args);
   }
 
@@ -201,8 +211,9 @@ export class BytePath implements RingOwner {
     return this.#ring.size === 0 ? "declined" : "deferred";
   }
 
-  #noteTaken(entry: CommandEntry, args: ArgumentBytes): "taken" {
-    if (this.#client.services.meter.sampler.isDue()) this.#sample(entry, args.strings());
+  #noteTaken(entry: CommandEntry, args: ArgumentBytes | string[]): "taken" {
+    if (this.#client.services.meter.sampler.isDue())
+      this.#sample(entry, Array.isArray(args) ? args : args.strings());
     this.#client.lastCommand = entry.name;
     return "taken";
   }
@@ -375,9 +386,13 @@ export class BytePath implements RingOwner {
     slot.shard = shard;
     slot.entry = entry;
     if (entry.bytes !== null) slot.form = entry.bytes.formFor?.(args.strings()) ?? entry.bytes.form;
-    args.readText();
-    slot.source = args.text;
-    slot.offset = args.offset - args.textStart;
+    if (slot.outline === null) {
+      args.readText();
+      slot.source = args.text;
+      slot.offset = args.offset - args.textStart;
+    }
+    const bytes = args.end - args.offset;
+    slot.claimedBytes = bytes > BYTE_REQUEST_BYTES_MAX ? bytes : 0;
     slot.startedMs = this.#arrivedMs;
     this.#ring.push();
   }

@@ -1,6 +1,6 @@
 /** Decides whether a received command may take the byte path. Every check is at least as strict as the one of the general path. */
 import type { ByteCommand } from "../../../execution/commands/command-spec.ts";
-import type { ArgumentBytes } from "../../../foundation/base/argument-bytes.ts";
+import { type ArgumentBytes, BYTE_REQUEST_BYTES_MAX } from "../../../foundation/base/argument-bytes.ts";
 import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import { DATABASE_MARK_START } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
@@ -42,17 +42,21 @@ export function admittedShard(
   args.database = client.database;
   const { shardMap } = shardApi;
   const hasOneShard = shardMap.count === 1;
-  if (!hasOneShard) args.readText();
+  const hasText = !hasOneShard && !args.isLong;
+  if (hasText) args.readText();
   let shard: ShardId | null = null;
   for (let index = firstKey; index <= lastKey; index++) {
     const start = args.starts[index] as number;
     const length = args.lengths[index] as number;
-    if (length === 0 || args.bytes[start] === DATABASE_MARK_START) return null;
+    if (length === 0 || length > BYTE_REQUEST_BYTES_MAX || args.bytes[start] === DATABASE_MARK_START)
+      return null;
     // This demands the most access that a read or a write can need.
     if (!isUnrestricted && !client.user.mayUse(args.stringAt(index), entry.writes ? "read-write" : "read"))
       return null;
     const at = start - args.textStart;
-    const own = hasOneShard ? shardMap.first : shardMap.shardOfKeyIn(args.text, at, at + length);
+    let own = shardMap.first;
+    if (hasText) own = shardMap.shardOfKeyIn(args.text, at, at + length);
+    else if (!hasOneShard) own = shardMap.shardOfKeyIn(args.stringAt(index), 0, length);
     if (shard !== null && own !== shard) return null;
     shard = own;
   }

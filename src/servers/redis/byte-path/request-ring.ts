@@ -58,6 +58,10 @@ export class RingSlot implements ReplySink {
   /** The request as it was received lies at `offset` of `source`. */
   source = "";
   offset = 0;
+  /** Replaces `source` for a long write. @see ArgumentBytes.outline */
+  outline: string[] | null = null;
+  /** The size of a large write, and 0 for any other request. */
+  claimedBytes = 0;
   /** The monotonic times of arrival and reply. `answeredMs` is 0 unless the reply had to wait for earlier ones. */
   startedMs = 0;
   answeredMs = 0;
@@ -76,7 +80,7 @@ export class RingSlot implements ReplySink {
 
   /** The arguments of the request, or of the EXEC of a transaction. Each use decodes them. */
   get sent(): readonly string[] {
-    return argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
+    return this.outline ?? argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
   }
 
   /** Whether this is a read without a place in the log, which may see later writes. */
@@ -133,6 +137,8 @@ export class RequestRing {
   written = 0;
   /** The number of unanswered reads without a place in the log. */
   reads = 0;
+  /** The sum of {@link RingSlot.claimedBytes}. */
+  claimedBytes = 0;
   readonly owner: RingOwner;
   /** The number of slots is 0 or a power of two. */
   #slots: RingSlot[] = [];
@@ -162,7 +168,9 @@ export class RequestRing {
 
   push(): void {
     this.unsettled++;
-    if (this.#at(this.size++).isUnordered) this.reads++;
+    const slot = this.#at(this.size++);
+    this.claimedBytes += slot.claimedBytes;
+    if (slot.isUnordered) this.reads++;
   }
 
   /** Removes the oldest request, whose reply has been written. */
@@ -172,6 +180,8 @@ export class RequestRing {
     slot.value = null;
     slot.copiedBytes = 0;
     slot.source = "";
+    slot.outline = null;
+    this.claimedBytes -= slot.claimedBytes;
     slot.transaction = null;
     this.#head = (this.#head + 1) & (this.#slots.length - 1);
     this.size--;
@@ -246,6 +256,7 @@ export class RequestRing {
     this.size = 0;
     this.unsettled = 0;
     this.reads = 0;
+    this.claimedBytes = 0;
     for (const slot of slots) slot.successor = this.owner.adopt(slot);
     for (const slot of slots) if (slot.isSettled) slot.reply(slot.value);
   }

@@ -99,17 +99,18 @@ export class TurnWatch implements TurnNotes {
   }
 
   begins(kind: string, name: string): void {
-    if (!this.#inCallback && this.#limitMs > 0) {
+    if (this.#limitMs === 0) return;
+    // Deferred work reports its own end.
+    if (!this.#inCallback && !this.#inDeferred) {
       this.#inCallback = true;
       this.#afterCallback(this.#onCallbackEnd);
-      this.#endOutside();
     }
-    if (this.#inTurn && name === this.#name && kind === this.#kind) {
-      this.#times++;
-      return;
-    }
-    if (this.#limitMs === 0) return;
+    const isSame = this.#inTurn && name === this.#name && kind === this.#kind;
+    if (isSame) this.#times++;
+    if (isSame && this.#leftAtMs === null) return;
     const nowMs = this.#clock.nowMs();
+    if (this.#leftAtMs !== null) this.#endOutside(nowMs - this.#leftAtMs);
+    if (isSame) return;
     if (this.#inTurn) this.#endPiece(nowMs);
     else this.#beginTurn(nowMs);
     this.#kind = kind;
@@ -124,7 +125,8 @@ export class TurnWatch implements TurnNotes {
 
   endsDeferred(): void {
     this.#inDeferred = false;
-    if (this.#inTurn && !this.#endAwaited) this.#endTurn();
+    if (this.#inTurn && this.#endAwaited) this.#leftAtMs = this.#clock.nowMs();
+    else if (this.#inTurn) this.#endTurn();
   }
 
   /** Whether the present piece of work has taken so long that {@link rename} is worth its while. */
@@ -149,9 +151,7 @@ export class TurnWatch implements TurnNotes {
   }
 
   /** Takes the time since the last callback out of the present piece, and counts it as a piece of its own. */
-  #endOutside(): void {
-    if (this.#leftAtMs === null) return;
-    const tookMs = this.#clock.nowMs() - this.#leftAtMs;
+  #endOutside(tookMs: number): void {
     this.#leftAtMs = null;
     this.#beganMs += tookMs;
     if (tookMs <= this.#longestMs) return;
@@ -171,12 +171,14 @@ export class TurnWatch implements TurnNotes {
   }
 
   #endTurn(): void {
-    this.#endOutside();
     const nowMs = this.#clock.nowMs();
-    this.#endPiece(nowMs);
+    const leftAtMs = this.#leftAtMs;
+    this.#leftAtMs = null;
     this.#inTurn = false;
     const tookMs = nowMs - this.#turnBeganMs;
     if (tookMs <= this.#limitMs) return;
+    if (leftAtMs !== null) this.#endOutside(nowMs - leftAtMs);
+    this.#endPiece(nowMs);
     this.count++;
     const turn: LongTurn = {
       beganMs: this.#turnBeganMs,

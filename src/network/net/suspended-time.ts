@@ -3,7 +3,6 @@
  * clock is only a cheap hint: it counts as far as the system's uptime confirms it, which includes suspends and cannot be set.
  */
 
-const CHECK_EVERY_MS = 5;
 /** The coarsest resolution of the uptime. It is subtracted, so that no key expires early. */
 const UPTIME_ERROR_MS = 1_000;
 
@@ -20,7 +19,6 @@ export class SuspendedTime {
   readonly #monotonicMs: () => number;
   readonly #uptimeLeadMs: number;
   #wallLeadMs: number;
-  #checkAtMs = 0;
   #totalMs = 0;
 
   constructor(monotonicMs: () => number, clocks: SuspendClocks) {
@@ -33,17 +31,12 @@ export class SuspendedTime {
 
   /** Returns the total suspended time at the monotonic time `nowMs`. It never decreases. */
   totalMs(nowMs: number): number {
-    if (nowMs >= this.#checkAtMs) this.#check(nowMs);
-    return this.#totalMs;
-  }
-
-  #check(nowMs: number): void {
-    this.#checkAtMs = nowMs + CHECK_EVERY_MS;
     const jumpMs = this.#clocks.wallMs() - nowMs - this.#wallLeadMs;
     this.#wallLeadMs += jumpMs;
-    if (jumpMs < UPTIME_ERROR_MS) return;
+    if (jumpMs < UPTIME_ERROR_MS) return this.#totalMs;
     // The uptime is read first, so that a pause between the two readings is not counted twice.
     const confirmedMs = this.#clocks.uptimeMs() - this.#monotonicMs() - this.#uptimeLeadMs - UPTIME_ERROR_MS;
     if (confirmedMs > this.#totalMs) this.#totalMs = Math.min(confirmedMs, this.#totalMs + jumpMs);
+    return this.#totalMs;
   }
 }

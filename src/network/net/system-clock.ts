@@ -10,14 +10,22 @@ import { SuspendedTime } from "./suspended-time.ts";
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 /** A timer of at least this length is set a millisecond late. That is cheaper than waking the process twice when it fires early. */
 const PADDED_MS_MIN = 50;
+/** The other clocks are compared with the monotonic one at this interval. */
+const SUSPEND_CHECK_MS = 5;
 
 /** Monotonic time from `performance.now` plus the time in suspend, wall time from `Date.now`. Its timers keep the process alive. */
 export class SystemClock implements Clock {
   readonly #suspended = new SuspendedTime(() => performance.now(), { wallMs: () => Date.now(), uptimeMs });
+  #suspendedMs = 0;
+  #checkAtMs = 0;
 
   nowMs(): number {
     const nowMs = performance.now();
-    return nowMs + this.#suspended.totalMs(nowMs);
+    if (nowMs >= this.#checkAtMs) {
+      this.#checkAtMs = nowMs + SUSPEND_CHECK_MS;
+      this.#suspendedMs = this.#suspended.totalMs(nowMs);
+    }
+    return nowMs + this.#suspendedMs;
   }
 
   wallMs(): number {

@@ -217,6 +217,11 @@ export class ByteWriter {
     this.hex64(id);
   }
 
+  /** Leaves four bytes unwritten for {@link ByteWriter.patchU32}, and returns their offset. */
+  reserveU32(): number {
+    return this.#grow(4) + this.#lentBytes;
+  }
+
   /** Writes `value` over the four bytes at `offset`, for lengths that are known only later. */
   patchU32(offset: number, value: number): void {
     const at = this.#lentBytes === 0 ? offset : this.#placeOf(offset);
@@ -311,7 +316,7 @@ export class ByteWriter {
 
   /** Discards everything from `length` on (0: all), and keeps the allocation. */
   reset(length = 0): void {
-    assert(length >= 0 && length <= this.length, "a writer is reset backwards", { length });
+    if (length !== 0) assert(length > 0 && length <= this.length, "a writer is reset backwards", { length });
     if (this.#lentBytes === 0) this.#length = length;
     else this.#resetBehindLent(length);
   }

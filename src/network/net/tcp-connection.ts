@@ -35,6 +35,10 @@ const TLS_HANDSHAKE = 0x16;
 
 const NOT_ENCRYPTED = "its connection is not encrypted: it needs the cluster secret";
 
+/** A write of up to this size is followed by a drain only if the kernel has not taken it at once. A callback costs Node.js a tick. */
+const UNREPORTED_BYTES_MAX = 512;
+const NO_BYTES = new Uint8Array(0);
+
 export class TcpConnection implements Connection {
   readonly remote: Address;
   readonly #onGone: () => void;
@@ -147,8 +151,11 @@ export class TcpConnection implements Connection {
   write(bytes: Uint8Array): boolean {
     if (!this.#socket.writable) return false;
     const isCopied = this.#keyId !== null && this.#dialTimer === null && this.#socket.writableLength === 0;
-    this.#socket.write(bytes, this.#written);
-    return isCopied || this.#socket.writableLength === 0;
+    const isSmall = bytes.length <= UNREPORTED_BYTES_MAX && this.#keyId === null;
+    this.#socket.write(bytes, isSmall ? undefined : this.#written);
+    const isTaken = this.#socket.writableLength === 0;
+    if (isSmall && !isTaken) this.#socket.write(NO_BYTES, this.#written);
+    return isCopied || isTaken;
   }
 
   writeAll(pieces: readonly Uint8Array[]): void {

@@ -42,7 +42,7 @@ export class Channel {
   #farewell = false;
   /** `body` is a view that is valid during the call only. A `WireError` thrown from here closes the channel. */
   onFrame: (type: number, body: Uint8Array) => void = () => {};
-  /** Nothing waits to be sent any more. */
+  /** @see FrameStream.onDrain */
   onDrain: () => void = () => {};
   /** A ping of this end has returned. `peerWallMs` is null if the other end does not report its clock. */
   onRoundTrip: (roundTripMs: number, peerWallMs: number | null) => void = () => {};

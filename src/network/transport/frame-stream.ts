@@ -39,6 +39,8 @@ const KEPT_BYTES_MAX = 32 * 1024;
 const SMALL_WRITES_MAX = 32;
 /** The network gets no more frames while it has so much before it: what goes ahead of them would come too late. */
 const NETWORK_BYTES_MAX = 256 * 1024;
+/** An owner waits for a drain only behind at least this many bytes, or after a refusal. Other drains are not reported. */
+const AWAITED_BYTES_MIN = 64 * 1024;
 /** How long an orderly close may take before it is cut short. */
 const LINGER_MS = 5_000;
 
@@ -91,11 +93,13 @@ export class FrameStream {
   /** The claims for the frame that is arriving and for the frames that wait to leave. Only connections of clients have them. */
   #claims: { readonly incoming: TransitClaim; readonly outgoing: TransitClaim } | null = null;
   #isPaused = false;
+  /** Whether the owner may be waiting for {@link onDrain}. */
+  #isDrainAwaited = false;
   #lastHeardMs: number;
   #lastSentMs: number;
   /** `body` is a view that is valid during the call only. A `WireError` thrown from here closes the connection. */
   onFrame: (type: number, body: Uint8Array) => void = () => {};
-  /** Nothing waits any more. */
+  /** Nothing waits any more, after much has waited or a frame was refused. */
   onDrain: () => void = () => {};
   /** Called once, never from within a call to this object. */
   onClose: (error: Error | null) => void = () => {};
@@ -113,7 +117,7 @@ export class FrameStream {
     connection.onDrain = () => {
       if (this.#inFlight.length > 0) this.#releaseSent();
       if (this.#isBehind) this.flush();
-      else this.#drained();
+      else if (this.#isDrainAwaited || this.#claims !== null) this.#drained();
     };
     connection.onClose = (error) => this.#closed(error);
   }
@@ -133,7 +137,7 @@ export class FrameStream {
 
   /** What is written now has to wait, unless it goes ahead. */
   get isHeldUp(): boolean {
-    return !this.#held.isEmpty || this.#connection.bufferedBytes >= NETWORK_BYTES_MAX;
+    return this.#held.bytes > 0 || this.#connection.bufferedBytes >= NETWORK_BYTES_MAX;
   }
 
   get nowMs(): number {
@@ -183,6 +187,7 @@ export class FrameStream {
   }
 
   #drained(): void {
+    this.#isDrainAwaited = this.bufferedBytes >= AWAITED_BYTES_MIN;
     const claim = this.#claims?.outgoing;
     if (claim !== undefined && claim.grantedBytes > 0 && this.bufferedBytes === 0) claim.release();
     this.onDrain();
@@ -210,12 +215,18 @@ export class FrameStream {
   beginFrame(type: number, manner: FrameManner = "usual"): ByteWriter | null {
     if (this.#state !== "open") return null;
     assert(this.#frameStart < 0, "one frame is written at a time", { type });
-    if (this.bufferedBytes >= this.#admitBelowBytes(type, manner)) {
+    const writtenBytes = this.#writer.length;
+    const waitingBytes = this.#connection.bufferedBytes + this.#held.bytes + writtenBytes;
+    if (
+      waitingBytes >= this.#context.options.outgoingBytesMax &&
+      waitingBytes >= this.#admitBelowBytes(type, manner)
+    ) {
+      this.#isDrainAwaited = true;
       if (type === FRAME_RAFT || type === FRAME_WATCH) this.#context.counters.framesDropped++;
       else this.#context.counters.framesRefused++;
       return null;
     }
-    if (this.#writer.length >= NETWORK_BYTES_MAX) this.#hold();
+    if (writtenBytes >= NETWORK_BYTES_MAX) this.#hold();
     const overtakes = manner === "ahead" || type === FRAME_PING || type === FRAME_PONG;
     this.#pen = overtakes && this.isHeldUp ? this.#aheadWriter() : this.#writer;
     this.#frameStart = beginFrame(this.#pen, type);
@@ -254,23 +265,26 @@ export class FrameStream {
       this.#connection.write(this.#ahead.copy());
       this.#ahead.reset();
     }
-    this.#release(NETWORK_BYTES_MAX);
-    if (this.#writer.length === 0) this.#isBehind = !this.#held.isEmpty;
-    else if (this.isHeldUp) this.#isBehind = true;
-    else this.#sendWritten();
+    const writtenBytes = this.#writer.length;
+    let networkBytes = this.#connection.bufferedBytes;
+    this.#isDrainAwaited ||= networkBytes + this.#held.bytes + writtenBytes >= AWAITED_BYTES_MIN;
+    if (this.#held.bytes > 0) {
+      this.#release(NETWORK_BYTES_MAX);
+      networkBytes = this.#connection.bufferedBytes;
+    }
+    this.#isBehind = this.#held.bytes > 0 || (writtenBytes > 0 && networkBytes >= NETWORK_BYTES_MAX);
+    if (writtenBytes > 0 && !this.#isBehind) this.#sendWritten(writtenBytes, networkBytes === 0);
   }
 
-  /** All that is left. */
-  #sendWritten(): void {
-    this.#isBehind = false;
-    const bytes = this.#writer.length;
+  /** Sends the `bytes` that are left. An idle connection usually takes them at once, and so needs no copy. */
+  #sendWritten(bytes: number, isIdle: boolean): void {
     this.#count(bytes);
-    if (this.#writer.isBorrowing) {
+    if (bytes <= WRITER_BYTES) {
+      const isFree = this.#connection.write(isIdle ? this.#writer.view() : this.#writer.copy()) || !isIdle;
+      const keptBytesMax = ++this.#smallWrites < SMALL_WRITES_MAX ? KEPT_BYTES_MAX : WRITER_BYTES;
+      this.#startOver(isFree && this.#writer.roomBytes <= keptBytesMax);
+    } else if (this.#writer.isBorrowing) {
       this.#writePieces(this.#writer.takePieces());
-    } else if (bytes <= WRITER_BYTES) {
-      this.#connection.write(this.#writer.copy());
-      const isKept = ++this.#smallWrites < SMALL_WRITES_MAX && this.#writer.roomBytes <= KEPT_BYTES_MAX;
-      this.#startOver(isKept || this.#writer.roomBytes <= WRITER_BYTES);
     } else {
       this.#smallWrites = 0;
       const isFree = this.#connection.write(this.#writer.view());
@@ -290,7 +304,7 @@ export class FrameStream {
 
   /** Hands over what is held as long as the network has less than `bytesMax` before it. */
   #release(bytesMax: number): void {
-    while (!this.#held.isEmpty && this.#connection.bufferedBytes < bytesMax) {
+    while (this.#held.bytes > 0 && this.#connection.bufferedBytes < bytesMax) {
       const before = this.#held.bytes;
       const pieces = this.#held.take();
       this.#count(before - this.#held.bytes);
@@ -336,7 +350,7 @@ export class FrameStream {
     if (this.#state !== "open") return;
     this.flush();
     this.#release(Number.POSITIVE_INFINITY);
-    if (this.#writer.length > 0) this.#sendWritten();
+    if (this.#writer.length > 0) this.#sendWritten(this.#writer.length, false);
     this.#state = "ending";
     this.#reader.stop();
     this.#connection.end();
@@ -369,7 +383,7 @@ export class FrameStream {
       const { counters } = this.#context;
       const framesBefore = counters.framesReceived;
       this.#reader.push(bytes);
-      this.#claimIncoming(counters.framesReceived !== framesBefore);
+      if (this.#claims !== null) this.#claimIncoming(counters.framesReceived !== framesBefore);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#context.counters.malformed++;
@@ -401,33 +415,26 @@ class HeldFrames {
   /** Each the bytes of some whole frames. Oldest first, from `#head` on. */
   #groups: (readonly Uint8Array[])[] = [];
   #head = 0;
-  #bytes = 0;
-
-  get isEmpty(): boolean {
-    return this.#head === this.#groups.length;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
-  }
+  /** The size of all groups, none of which is empty. */
+  bytes = 0;
 
   add(group: readonly Uint8Array[]): void {
     this.#groups.push(group);
-    this.#bytes += lengthOf(group);
+    this.bytes += lengthOf(group);
   }
 
   /** Takes out the oldest group. Only if there is one. */
   take(): readonly Uint8Array[] {
     const group = this.#groups[this.#head++] ?? [];
-    this.#bytes -= lengthOf(group);
-    if (this.isEmpty) this.clear();
+    this.bytes -= lengthOf(group);
+    if (this.#head === this.#groups.length) this.clear();
     return group;
   }
 
   clear(): void {
     this.#groups = [];
     this.#head = 0;
-    this.#bytes = 0;
+    this.bytes = 0;
   }
 }
 

@@ -38,7 +38,7 @@ export interface Connection {
   onOpen: () => void;
   /** Receives incoming data. `bytes` may be a view of a reused or shared buffer: copy what must outlive the call. */
   onData: (bytes: Uint8Array) => void;
-  /** Called when `bufferedBytes` falls back to zero. */
+  /** Called when `bufferedBytes` falls back to zero, and after any write of more than 512 bytes that has left at once. */
   onDrain: () => void;
   /** Called exactly once, whichever side has closed. `error` is null after an orderly close. */
   onClose: (error: Error | null) => void;

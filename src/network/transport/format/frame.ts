@@ -8,7 +8,6 @@ import { Buffer } from "node:buffer";
 import { assert } from "../../../foundation/base/assert.ts";
 import { allocate, release } from "../../../foundation/base/buffers/buffer-pool.ts";
 import { FRAME_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import { ByteViews } from "../../../foundation/encoding/byte-views.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 
@@ -22,8 +21,7 @@ const NOTHING = Buffer.alloc(0);
  * it starts.
  */
 export function beginFrame(writer: ByteWriter, type: number): number {
-  const start = writer.length;
-  writer.u32(0);
+  const start = writer.reserveU32();
   writer.u8(type);
   return start;
 }
@@ -31,8 +29,10 @@ export function beginFrame(writer: ByteWriter, type: number): number {
 /** Ends the frame that starts at `start`. A frame above the limit is discarded and fails an assertion. */
 export function endFrame(writer: ByteWriter, start: number): void {
   const bytes = writer.length - start;
-  if (bytes > FRAME_BYTES_MAX) writer.reset(start);
-  assert(bytes <= FRAME_BYTES_MAX, "a frame keeps below its limit", { bytes });
+  if (bytes > FRAME_BYTES_MAX) {
+    writer.reset(start);
+    assert(false, "a frame keeps below its limit", { bytes });
+  }
   writer.patchU32(start, bytes - LENGTH_BYTES);
 }
 
@@ -92,28 +92,27 @@ export class FrameReader {
 
   /** Reads the next chunk, of any size, and keeps no view of it. */
   push(chunk: Uint8Array): void {
-    const views = new ByteViews(chunk);
     let at = 0;
     while (at < chunk.length && !this.#stopped) {
       if (this.#headerBytes === LENGTH_BYTES) {
         at = this.#continue(chunk, at);
       } else if (this.#headerBytes === 0 && chunk.length - at >= LENGTH_BYTES) {
         const length = this.#checked(readU32(chunk, at), at);
-        at = this.#start(chunk, views, at + LENGTH_BYTES, length);
+        at = this.#start(chunk, at + LENGTH_BYTES, length);
       } else {
         this.#header[this.#headerBytes++] = chunk[at++] as number;
         if (this.#headerBytes === LENGTH_BYTES) {
-          at = this.#start(chunk, views, at, this.#checked(readU32(this.#header, 0), at));
+          at = this.#start(chunk, at, this.#checked(readU32(this.#header, 0), at));
         }
       }
     }
   }
 
   /** A frame of `length` bytes starts at `at`. Delivers it from the chunk, or starts to assemble it. */
-  #start(chunk: Uint8Array, views: ByteViews, at: number, length: number): number {
+  #start(chunk: Uint8Array, at: number, length: number): number {
     if (chunk.length - at >= length) {
       this.#headerBytes = 0;
-      this.#onFrame(chunk[at] as number, views.of(at + 1, at + length));
+      this.#onFrame(chunk[at] as number, chunk.subarray(at + 1, at + length));
       return at + length;
     }
     this.#assemblyLength = length;

@@ -78,7 +78,6 @@ export class GroupReads {
 
   /** Answers those that have to see no more than `applied`, one at least. False when time was up before all were. */
   serve(applied: LogIndex, isTimeUp: () => boolean): boolean {
-    if (this.#granted.length === 0) return true;
     const granted = this.#granted;
     this.#granted = [];
     for (let at = 0; at < granted.length; at++) {

@@ -2,13 +2,15 @@
  * The turns in which the groups of a node are served: whoever has something to do is marked, and at the end of the event loop's turn all
  * that were marked write together, send together, and apply as long as there is time.
  */
+
 import { release } from "../../foundation/base/buffers/buffer-pool.ts";
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
-import type { GroupWrite, LogStore } from "../log-store/log-store.ts";
+import type { GroupWrite, KeptCheckpoint, LogStore } from "../log-store/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import { entryBytes } from "../raft/log.ts";
+import type { PersistRequest } from "../raft/ready.ts";
 import type { HostProbe } from "./multi-raft-events.ts";
 import type { HostOptions } from "./options.ts";
 import type { RaftGroup } from "./raft-group.ts";
@@ -23,7 +25,7 @@ const GRACE_MS = Object.freeze({ min: 500, max: 10_000 });
 /** How frames leave this node. */
 export interface FrameFlush extends RaftFrames {
   /** A {@link flush} will follow at the end of this turn: what others write until then can leave with it. */
-  awaitFlush(): void;
+  awaitWriter(): void;
   flush(): void;
 }
 
@@ -65,6 +67,8 @@ export class GroupTurns {
   #turnScheduled = false;
   #inTurn = false;
   #closed = false;
+  /** The last reading of the clock. A turn renews it only after work that can take long: applying entries, or installing a snapshot. */
+  #nowMs = 0;
   #isTimingWrite = false;
   #grace = { ms: 0, untilMs: 0 };
   /** Where groups began, which the store has not been told yet. Always empty in memory mode. */
@@ -96,7 +100,7 @@ export class GroupTurns {
       group.isDirty = true;
       this.#dirty.push(group);
     }
-    this.#schedule();
+    if (!this.#inTurn) this.#schedule();
   }
 
   /** Runs `work` at the start of the next turn, so that what it proposes or sends leaves with that turn. */
@@ -134,7 +138,7 @@ export class GroupTurns {
   #schedule(): void {
     if (this.#turnScheduled || this.#inTurn || this.#closed) return;
     this.#turnScheduled = true;
-    this.#parts.transport.awaitFlush();
+    this.#parts.transport.awaitWriter();
     this.#parts.clock.defer(() => {
       this.#turnScheduled = false;
       this.#turn();
@@ -151,26 +155,25 @@ export class GroupTurns {
     this.#parts.turns.beginsDeferred();
     this.#parts.turns.begins("raft", "");
     this.#inTurn = true;
-    this.#runPreludes();
-    const deadlineMs = this.#parts.clock.nowMs() + this.#parts.options.applySliceMs;
-    for (let round = 0; this.#hasWork && round < ROUNDS_PER_TURN_MAX; round++) {
+    if (this.#preludes.length > 0) this.#runPreludes();
+    this.#nowMs = this.#parts.clock.nowMs();
+    const deadlineMs = this.#nowMs + this.#parts.options.applySliceMs;
+    let hasWork = this.#hasWork;
+    for (let round = 0; hasWork && round < ROUNDS_PER_TURN_MAX && this.#nowMs <= deadlineMs; round++) {
       this.#round(deadlineMs);
-      const nowMs = this.#parts.clock.nowMs();
-      if (nowMs <= deadlineMs) continue;
-      this.#noteOverrun(nowMs, nowMs - deadlineMs);
-      break;
+      hasWork = this.#hasWork;
     }
+    if (this.#nowMs > deadlineMs) this.#noteOverrun(this.#nowMs, this.#nowMs - deadlineMs);
     this.#outbox.sendAll();
     if (this.#cut.length > 0) this.#releaseCut();
     this.#parts.transport.flush();
     this.#inTurn = false;
     this.#parts.turns.endsDeferred();
-    if (this.#hasWork || this.#preludes.length > 0) this.#schedule();
+    if (hasWork || this.#dirty.length > 0 || this.#preludes.length > 0) this.#schedule();
   }
 
   #runPreludes(): void {
     const preludes = this.#preludes;
-    if (preludes.length === 0) return;
     this.#preludes = [];
     for (const work of preludes) work();
   }
@@ -198,28 +201,21 @@ export class GroupTurns {
       // The sync overlaps with applying and sending.
       this.#parts.store.startWriting?.();
     }
+    if (this.#late.size > 0) {
+      const late = [...this.#late];
+      this.#late.clear();
+      this.#apply(late, deadlineMs);
+    }
     this.#apply(dirty, deadlineMs);
     dirty.length = 0;
     this.#served = dirty;
   }
 
-  /** Applies what `groups` have, as long as there is time. Who finds none is first in the next turn. */
+  /** Applies what `groups` have, as long as there is time. A group that finds none is first in the next turn. */
   #apply(groups: readonly RaftGroup<unknown>[], deadlineMs: number): void {
-    let hasTime = true;
-    if (this.#late.size > 0) {
-      const late = [...this.#late];
-      this.#late.clear();
-      hasTime = this.#applyEach(late, hasTime, deadlineMs);
-    }
-    this.#applyEach(groups, hasTime, deadlineMs);
-  }
-
-  /** Whether there is time left. */
-  #applyEach(groups: readonly RaftGroup<unknown>[], hadTime: boolean, deadlineMs: number): boolean {
-    let hasTime = hadTime;
     for (const group of groups) {
-      if (group.closed || !group.hasWorkToApply) continue;
-      if (!hasTime) {
+      if (!group.hasWorkToApply) continue;
+      if (this.#nowMs > deadlineMs) {
         this.#late.add(group);
         continue;
       }
@@ -228,53 +224,62 @@ export class GroupTurns {
       } catch (error) {
         this.#parts.fail(group, error);
       }
-      hasTime = this.#parts.clock.nowMs() <= deadlineMs;
+      this.#nowMs = this.#parts.clock.nowMs();
     }
-    return hasTime;
   }
 
   #collect(group: RaftGroup<unknown>, writes: GroupWrite[], receipts: Receipt[]): void {
     group.beginTurn();
-    const beginning = this.#takeBeginning(group.id);
-    if (!group.raft.hasReady()) {
-      if (beginning !== null) {
-        writes.push(beginning);
-        receipts.push({ group, receipt: 0 });
+    let taken = this.#takeReady(group);
+    if (!this.#parts.store.durable) {
+      // In memory mode the log itself is the medium, so its acknowledgements need not wait for another round.
+      for (; taken !== null; taken = this.#takeReady(group)) {
+        this.#parts.counters.writes++;
+        group.raft.persisted(taken.persist.receipt);
       }
       return;
     }
+    const beginning = this.#beginnings.size === 0 ? null : this.#takeBeginning(group.id);
+    if (taken === null && beginning === null) return;
+    const persist = taken?.persist;
+    const entries = persist?.entries ?? [];
+    const installed = persist?.snapshot ?? null;
+    let bytes = 0;
+    for (const entry of entries) bytes += entryBytes(entry);
+    if (taken !== null) group.appended(bytes);
+    writes.push({
+      group: group.id,
+      base: installed ?? beginning?.base ?? null,
+      checkpoint: (installed === null ? beginning : taken)?.checkpoint ?? null,
+      entries,
+      hardState: persist?.hardState ?? beginning?.hardState ?? null,
+    });
+    receipts.push({ group, receipt: persist?.receipt ?? 0 });
+  }
+
+  /** Does what the core of `group` asks for, except writing. Returns what is to be written, or null. */
+  #takeReady(group: RaftGroup<unknown>): Unwritten | null {
     const ready = group.raft.ready();
     this.#parts.probe?.ready(group, ready);
     const checkpoint = group.takeReady(ready);
     for (const message of ready.messages)
       if (!group.acks.isRepeated(message)) this.#outbox.post(group.id, message);
     for (const node of ready.snapshotsWanted) this.#parts.onSnapshotWanted(group.id, node);
+    // `ready()` leaves only committed entries behind, for which applying checks again. A listener of a rare event may have used the core.
+    const hadEvents =
+      ready.leadership !== null ||
+      ready.configuration !== null ||
+      ready.snapshotsWanted.length > 0 ||
+      ready.readsLost.length > 0;
+    if (hadEvents && group.raft.hasReady()) this.mark(group);
     const { persist } = ready;
-    if (persist !== null) this.#countEntries(group, persist.entries);
-    if (persist !== null || beginning !== null) {
-      const installed = persist?.snapshot ?? null;
-      writes.push({
-        group: group.id,
-        base: installed ?? beginning?.base ?? null,
-        checkpoint: installed === null ? (beginning?.checkpoint ?? null) : checkpoint,
-        entries: persist?.entries ?? [],
-        hardState: persist?.hardState ?? beginning?.hardState ?? null,
-      });
-      receipts.push({ group, receipt: persist?.receipt ?? 0 });
-    }
-    if (group.raft.hasReady()) this.mark(group);
-  }
-
-  #countEntries(group: RaftGroup<unknown>, entries: readonly Entry[]): void {
-    this.#parts.counters.entriesAppended += entries.length;
-    if (!this.#parts.store.durable) return;
-    let bytes = 0;
-    for (const entry of entries) bytes += entryBytes(entry);
-    group.appended(bytes);
+    if (persist === null || (hadEvents && group.closed && !this.#parts.store.durable)) return null;
+    this.#parts.counters.entriesAppended += persist.entries.length;
+    if (persist.snapshot !== null) this.#nowMs = this.#parts.clock.nowMs();
+    return { persist, checkpoint };
   }
 
   #takeBeginning(id: GroupId): GroupWrite | null {
-    if (this.#beginnings.size === 0) return null;
     const beginning = this.#beginnings.get(id) ?? null;
     this.#beginnings.delete(id);
     return beginning;
@@ -284,7 +289,7 @@ export class GroupTurns {
     this.#parts.counters.writes++;
     this.#parts.writes.given();
     const { clock, store } = this.#parts;
-    const beganMs = store.durable && !this.#isTimingWrite ? clock.nowMs() : null;
+    const beganMs = this.#isTimingWrite ? null : clock.nowMs();
     if (beganMs !== null) this.#isTimingWrite = true;
     store.write(writes, (error) => {
       if (beganMs !== null) {
@@ -304,7 +309,7 @@ export class GroupTurns {
         } catch (thrown) {
           this.#parts.fail(group, thrown);
         }
-        if (!group.closed && group.raft.hasReady()) this.mark(group);
+        if (group.raft.hasReady()) this.mark(group);
       }
     });
   }
@@ -314,4 +319,10 @@ export class GroupTurns {
 interface Receipt {
   readonly group: RaftGroup<unknown>;
   readonly receipt: number;
+}
+
+/** What a core wants written, and what the store keeps of a snapshot that it has installed. */
+interface Unwritten {
+  readonly persist: PersistRequest;
+  readonly checkpoint: KeptCheckpoint | null;
 }

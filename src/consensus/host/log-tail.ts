@@ -30,10 +30,10 @@ export interface LogReaders {
   neededAfter(): number;
 }
 
-/** The index up to which `log` is to be cut, or null. `machineBytes`: what a snapshot of the machine would have. */
+/** The index up to which `log` is to be cut, or null. The size of `machine` is read only if the log is long enough for it to matter. */
 export function cutOfLog(
   log: TailedLog,
-  machineBytes: number,
+  machine: { readonly sizeBytes: number },
   readers: LogReaders,
   limits: TailLimits,
 ): number | null {
@@ -42,7 +42,7 @@ export function cutOfLog(
   const kept = applied - firstIndex + 1;
   const tooMany = kept > logEntriesMax;
   const tooMuch = tooMany || logBytes > logBytesMax;
-  if (!tooMuch && logBytes <= Math.max(logBytesMin, machineBytes / MACHINE_SHARE)) return null;
+  if (!tooMuch && (logBytes <= logBytesMin || logBytes <= machine.sizeBytes / MACHINE_SHARE)) return null;
   let to = applied - Math.floor((tooMany ? logEntriesMax : kept) / 2);
   if (!tooMuch) {
     to = Math.min(to, log.heldByAll, applied - limits.logEntriesMin);

@@ -459,8 +459,11 @@ export class MultiRaft {
 
   /** Steps a message that did not come in a frame. */
   #step(id: GroupId, from: NodeId, message: RaftMessage): void {
-    if (!this.enterGeneration(id, generationOf(message.term))) return;
     let group = this.#groups.get(id);
+    if (group?.raft.term !== message.term) {
+      if (!this.enterGeneration(id, generationOf(message.term))) return;
+      group = this.#groups.get(id);
+    }
     if (group === undefined) {
       if (this.#failed.has(id)) return;
       if (!this.#events.onUnknownGroup(id, from, message)) return;
@@ -474,7 +477,8 @@ export class MultiRaft {
     } catch (error) {
       this.#fail(group, error);
     }
-    if (!group.closed) this.#turns.mark(group);
+    // An acknowledgement of what is committed already leaves nothing to do.
+    if (!group.isDirty && group.needsTurn) this.#turns.mark(group);
   }
 
   /**

@@ -54,7 +54,6 @@ class ApplyQueue {
 
   /** A copy takes just the room it needs; an array that grows takes that for seventeen at once, in each turn of each group. */
   add(entries: readonly Entry[]): void {
-    if (entries.length === 0) return;
     if (this.#entries.length === 0) this.#entries = [...entries];
     else for (const entry of entries) this.#entries.push(entry);
   }
@@ -319,12 +318,19 @@ export class RaftGroup<Result> {
     if (ready.leadership !== null) this.#leadershipChanged(ready.leadership);
     const checkpoint = ready.persist?.snapshot ? this.#installSnapshot(ready.persist.snapshot.index) : null;
     for (const entry of ready.committed) this.guard.notice(entry);
-    this.#applyQueue.add(ready.committed);
-    this.#reads.takeAnswers(ready);
+    if (ready.committed.length > 0) this.#applyQueue.add(ready.committed);
+    if (ready.reads.length > 0 || ready.readsLost.length > 0) this.#reads.takeAnswers(ready);
     if (ready.configuration !== null) this.#observer.onConfiguration(this.id);
     return checkpoint;
   }
 
+  /** Whether a turn would find anything to do for this replica. */
+  get needsTurn(): boolean {
+    if (this.#closed) return false;
+    return this.raft.hasReady() || this.holdsCommands || this.#reads.areNew || this.hasWorkToApply;
+  }
+
+  /** False once the replica is closed. */
   get hasWorkToApply(): boolean {
     return this.#applyQueue.first !== undefined || (this.#reads.areGranted && !this.machineClock.isHeld);
   }
@@ -337,20 +343,23 @@ export class RaftGroup<Result> {
     let last: LogIndex | null = null;
     this.#deadlineMs = deadlineMs;
     if (this.#copy !== null) this.#installCopy(this.#copy.sink, this.#copy.at);
-    for (let entry = this.#applyQueue.first; entry !== undefined; entry = this.#applyQueue.first) {
+    let entry = this.#applyQueue.first;
+    while (entry !== undefined) {
       if (this.guard.halt?.kind === "differs") break;
       const results = entry.kind === "data" ? this.guard.apply(entry, this.#isTimeUp) : null;
       if (entry.kind === "data" && results === null) break;
       this.#applyQueue.drop(1);
       last = entry.index;
       this.#applied(entry, results);
-      if (this.#closed || this.#isTimeUp()) break;
+      entry = this.#applyQueue.first;
+      if (entry !== undefined && this.#isTimeUp()) break;
     }
     this.guard.pause();
     if (this.#closed) return true;
     if (last !== null) this.#advanceTo(last);
-    const finished = this.#applyQueue.first === undefined || this.guard.isBlocked;
-    return (this.machineClock.isHeld || this.#reads.serve(this.raft.applied, this.#isTimeUp)) && finished;
+    const finished = entry === undefined || this.guard.isBlocked;
+    const servesReads = this.#reads.areGranted && !this.machineClock.isHeld;
+    return (!servesReads || this.#reads.serve(this.raft.applied, this.#isTimeUp)) && finished;
   }
 
   /** Halts a replica whose state differs from that of the majority, and ends the copies that it sends. @see Halt.distrusted */
@@ -590,7 +599,8 @@ export class RaftGroup<Result> {
 
   #applied(entry: Entry, results: readonly (Result | LateResult<Result>)[] | null): void {
     this.#appliedTerm = entry.term;
-    const seen = entry.kind === "data" && isSkipRecord(entry.data) ? { ...entry, data: NO_COMMANDS } : entry;
+    const isSkip = results?.length === 0 && entry.kind === "data" && isSkipRecord(entry.data);
+    const seen = isSkip ? { ...entry, data: NO_COMMANDS } : entry;
     // A new leader's empty entry has no stamp: the time since the last one must not be forgotten.
     if (seen.kind === "data" && seen.data.length > 0) this.machineClock.applied(this.machine.timeMs);
     this.#observer.probe?.applied(this, seen);
@@ -607,13 +617,13 @@ export class RaftGroup<Result> {
   #advanceTo(index: LogIndex): void {
     this.raft.appliedTo(index);
     if (this.isHalted) return;
-    if (this.isReadyLeader) {
+    if (this.#ledTerm === this.#appliedTerm && this.isReadyLeader) {
       if (this.machineClock.startLeading()) this.machine.onLeading?.();
       if (this.#batchSinks.length > 0 || this.#reads.areNew) this.#observer.onDirty();
     }
-    const to = cutOfLog(this.raft, this.machine.sizeBytes, this.lagging, this.#options);
+    const to = cutOfLog(this.raft, this.machine, this.lagging, this.#options);
     if (to !== null) this.#observer.onCut(this.raft.compact(logIndex(to)));
-    this.lookAtCheckpoint();
+    this.#checkpoints?.look(index);
   }
 }
 

@@ -3,18 +3,20 @@
  * take is dropped; raft says it again. What keeps a group alive (heartbeats, votes, acknowledgements, of which a turn has at most some for each
  * group) goes ahead of the entries of large values that wait, and is taken when those are not any more.
  */
+
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
-import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import type { Channel } from "../../network/transport/channel.ts";
+import { FRAME_RAFT } from "../../network/transport/format/frame-types.ts";
 import type { FrameManner } from "../../network/transport/frame-stream.ts";
 import type { RaftMessage } from "../raft/messages.ts";
 import { encodeRaftMessage } from "../raft-codec/raft-codec.ts";
 
+/** The part of a channel that takes Raft frames. */
+export type RaftLink = Pick<Channel, "beginFrame" | "endFrame" | "isHeldUp">;
+
 export interface RaftFrames {
-  /** Starts a raft frame to `node`; null when the link is down or congested: for one that is not `usual` much later. */
-  beginFrame(node: NodeId, manner: FrameManner): ByteWriter | null;
-  /** Whether what goes to `node` now has to wait, unless it goes ahead. */
-  isHeldUp(node: NodeId): boolean;
-  endFrame(node: NodeId): void;
+  /** Returns the link to `node`, or null while it is down. */
+  channel(node: NodeId): RaftLink | null;
 }
 
 /** A frame beyond this takes no further message. A large entry thus fills its frame, whose buffer the receiver keeps as that of the entry. */
@@ -44,34 +46,40 @@ export class RaftOutbox {
   sendAll(): void {
     for (const [node, messages] of this.#waiting) {
       if (messages.length === 0) continue;
-      let sent = 0;
-      while (sent < messages.length && !this.#frames.isHeldUp(node)) {
-        const count = this.#sendFrame(node, messages, sent, "usual");
-        if (count === 0) break;
-        sent += count;
-      }
-      if (sent < messages.length) sent += this.#sendSorted(node, messages.slice(sent));
+      const link = this.#frames.channel(node);
+      const sent = link === null ? 0 : this.#send(link, messages);
       this.#counters.messagesSent += sent;
       this.#counters.messagesDropped += messages.length - sent;
       messages.length = 0;
     }
   }
 
+  /** Returns how many of `messages` the link has taken. */
+  #send(link: RaftLink, messages: readonly OutgoingMessage[]): number {
+    let sent = 0;
+    while (sent < messages.length && !link.isHeldUp) {
+      const count = this.#sendFrame(link, messages, sent, "usual");
+      if (count === 0) break;
+      sent += count;
+    }
+    return sent < messages.length ? sent + this.#sendSorted(link, messages.slice(sent)) : sent;
+  }
+
   /** The link is busy, or takes no entries: what depends on nothing before it goes first. Answers how many were sent. */
-  #sendSorted(node: NodeId, messages: readonly OutgoingMessage[]): number {
+  #sendSorted(link: RaftLink, messages: readonly OutgoingMessage[]): number {
     const free = messages.filter(({ message }) => message.type !== "append-request");
     const appends = messages.filter(({ message }) => message.type === "append-request");
-    const sentFree = this.#sendSeries(node, free, "ahead");
-    const sent = this.#sendSeries(node, appends, "usual");
+    const sentFree = this.#sendSeries(link, free, "ahead");
+    const sent = this.#sendSeries(link, appends, "usual");
     const light = appends.slice(sent).filter(({ message }) => isLight(message));
-    return sentFree + sent + this.#sendSeries(node, light, "light");
+    return sentFree + sent + this.#sendSeries(link, light, "light");
   }
 
   /** As many of `messages` as the link takes, in as many frames as that needs. */
-  #sendSeries(node: NodeId, messages: readonly OutgoingMessage[], manner: FrameManner): number {
+  #sendSeries(link: RaftLink, messages: readonly OutgoingMessage[], manner: FrameManner): number {
     let sent = 0;
     while (sent < messages.length) {
-      const count = this.#sendFrame(node, messages, sent, manner);
+      const count = this.#sendFrame(link, messages, sent, manner);
       if (count === 0) break;
       sent += count;
     }
@@ -79,17 +87,22 @@ export class RaftOutbox {
   }
 
   /** As many messages from `first` on as one frame should hold; 0 when the link takes none. */
-  #sendFrame(node: NodeId, messages: readonly OutgoingMessage[], first: number, manner: FrameManner): number {
-    const writer = this.#frames.beginFrame(node, manner);
+  #sendFrame(
+    link: RaftLink,
+    messages: readonly OutgoingMessage[],
+    first: number,
+    manner: FrameManner,
+  ): number {
+    const writer = link.beginFrame(FRAME_RAFT, manner);
     if (writer === null) return 0;
     const start = writer.length;
     let next = first;
-    while (next < messages.length && writer.length - start < FRAME_BYTES_AIM) {
+    do {
       const { group, message } = messages[next++] as OutgoingMessage;
       writer.varint(group);
       encodeRaftMessage(writer, message);
-    }
-    this.#frames.endFrame(node);
+    } while (next < messages.length && writer.length - start < FRAME_BYTES_AIM);
+    link.endFrame();
     return next - first;
   }
 }

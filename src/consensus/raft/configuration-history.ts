@@ -15,31 +15,27 @@ interface Record {
 /** The base configuration and every later one still in the log. Invariant: indexes rise, all above the base's. */
 export class ConfigurationHistory {
   #records: Record[];
+  /** The current configuration. Only this class sets it. */
+  current: Configuration;
+  /** Where the current configuration was appended; the base's index if no entry in the log changed it. */
+  currentIndex: LogIndex;
 
   constructor(base: LogIndex, configuration: Configuration) {
     this.#records = [{ index: base, configuration }];
-  }
-
-  /** The current configuration. */
-  get current(): Configuration {
-    return this.#latest().configuration;
-  }
-
-  /** Where the current configuration was appended; the base's index if no entry in the log changed it. */
-  get currentIndex(): LogIndex {
-    return this.#latest().index;
+    this.current = configuration;
+    this.currentIndex = base;
   }
 
   append(index: LogIndex, configuration: Configuration): void {
     assert(index > this.currentIndex, "configurations are appended in order", { index });
-    this.#records.push({ index, configuration });
+    this.#replace([...this.#records, { index, configuration }]);
   }
 
   /** Drops configurations at or above `index`. Returns true if this changed the current one. */
   truncateFrom(index: LogIndex): boolean {
     assert(index > this.#base().index, "the base configuration is not truncated", { index });
     const before = this.#records.length;
-    while (this.#latest().index >= index) this.#records.pop();
+    this.#replace(this.#records.filter((record) => record.index < index));
     return this.#records.length !== before;
   }
 
@@ -61,16 +57,19 @@ export class ConfigurationHistory {
   /** Moves the base up to `index`. The configuration that applies there becomes the base configuration. */
   compactTo(index: LogIndex): void {
     const configuration = this.at(index);
-    this.#records = [{ index, configuration }, ...this.#records.filter((record) => record.index > index)];
+    this.#replace([{ index, configuration }, ...this.#records.filter((record) => record.index > index)]);
   }
 
   /** Starts over from a snapshot. */
   reset(base: LogIndex, configuration: Configuration): void {
-    this.#records = [{ index: base, configuration }];
+    this.#replace([{ index: base, configuration }]);
   }
 
-  #latest(): Record {
-    return this.#records[this.#records.length - 1] as Record;
+  #replace(records: Record[]): void {
+    const { index, configuration } = records.at(-1) as Record;
+    this.#records = records;
+    this.current = configuration;
+    this.currentIndex = index;
   }
 
   #base(): Record {

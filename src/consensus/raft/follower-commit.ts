@@ -50,7 +50,7 @@ export function onCommitOffer(state: RaftState, offer: CommitOffer): void {
 /** Commits the offered entries that this follower has stored. An entry with the leader's term is the leader's entry. @see Raft §5.3 */
 export function commitOffered(state: RaftState): void {
   const offer = state.commitOffer;
-  if (offer === null || offer.term !== state.term) return;
+  if (offer === null || offer.index <= state.handedOut || offer.term !== state.term) return;
   const storedByBoth = Math.min(offer.index, state.persistence.stableIndex);
   if (storedByBoth > state.commit && state.log.termAt(storedByBoth) === offer.term)
     state.commitTo(logIndex(storedByBoth));

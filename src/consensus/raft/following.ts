@@ -22,7 +22,9 @@ const NO_TERM = toTerm(0);
  * claims to be is not believed. @see Raft §5.2
  */
 function follow(state: RaftState, from: NodeId): boolean {
-  if (state.role === "leader" || (state.leader !== null && state.leader !== from)) return false;
+  // A leader knows itself as the leader.
+  const { leader } = state;
+  if (leader !== null && leader !== from) return false;
   state.hearLeader(from);
   return true;
 }
@@ -30,23 +32,23 @@ function follow(state: RaftState, from: NodeId): boolean {
 /** The request is of our term. */
 export function onAppendRequest(state: RaftState, request: AppendRequest): void {
   if (!follow(state, request.from)) return;
-  const { log } = state;
+  const { log, commit } = state;
   const { previousIndex, previousTerm, entries } = request;
   // Up to the commit index our log is the leader's, whatever the request says about it.
-  if (previousIndex >= state.commit && !log.holds(previousIndex, previousTerm)) {
+  if (previousIndex >= commit && !log.holds(previousIndex, previousTerm)) {
     const hintIndex = log.lastIndexWithin(previousIndex, previousTerm);
     const hintTerm = log.termAt(hintIndex) ?? NO_TERM;
     refuse(state, request.from, request.session, previousIndex, hintIndex, hintTerm);
     return;
   }
   const lastNew = logIndex(previousIndex + entries.length);
-  if (previousIndex < state.commit) {
-    const compared = Math.min(entries.length, state.commit - previousIndex);
+  if (previousIndex < commit) {
+    const compared = Math.min(entries.length, commit - previousIndex);
     const last = compared === 0 ? undefined : entries[compared - 1];
     expectCommitted(state, logIndex(previousIndex + compared), last?.term ?? previousTerm);
   }
   for (const entry of entries) {
-    if (entry.index <= state.commit) continue;
+    if (entry.index <= commit) continue;
     if (entry.index <= log.lastIndex) {
       if (log.holds(entry.index, entry.term)) continue;
       // An entry that conflicts goes, and all that follow it. @see Raft §5.3
@@ -54,8 +56,8 @@ export function onAppendRequest(state: RaftState, request: AppendRequest): void 
     }
     state.appendEntry(entry);
   }
-  state.settleTombstone();
-  state.commitTo(logIndex(Math.min(request.commit, lastNew)));
+  if (state.tombstone !== null) state.settleTombstone();
+  if (request.commit > commit) state.commitTo(logIndex(Math.min(request.commit, lastNew)));
   acknowledge(state, request.from, request.session, lastNew);
 }
 

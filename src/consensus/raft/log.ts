@@ -27,8 +27,14 @@ export class RaftLog {
    */
   #bytesUpTo: number[] = [];
   #bytesAtBase = 0;
+  /** The end of the log, and {@link bytesThrough} there. Every round reads them, so they are kept instead of computed. Only this class sets them. */
+  lastIndex: LogIndex;
+  lastTerm: Term;
+  #bytesAtEnd = 0;
 
   constructor(baseIndex: LogIndex, baseTerm: Term) {
+    this.lastIndex = baseIndex;
+    this.lastTerm = baseTerm;
     this.#baseIndex = baseIndex;
     this.#baseTerm = baseTerm;
   }
@@ -41,21 +47,14 @@ export class RaftLog {
     return this.#baseTerm;
   }
 
-  get lastIndex(): LogIndex {
-    return (this.#baseIndex + this.#entries.length) as LogIndex;
-  }
-
-  get lastTerm(): Term {
-    return this.#at(this.#entries.length - 1)?.term ?? this.#baseTerm;
-  }
-
   /** Bytes of all entries held. */
   get bytes(): number {
-    return this.bytesThrough(this.lastIndex) - this.#bytesAtBase;
+    return this.#bytesAtEnd - this.#bytesAtBase;
   }
 
   /** The term of the entry at `index`; null if unknown, below the base or beyond the end. */
   termAt(index: number): Term | null {
+    if (index === this.lastIndex) return this.lastTerm;
     if (index === this.#baseIndex) return this.#baseTerm;
     return this.#at(index - this.#baseIndex - 1)?.term ?? null;
   }
@@ -77,8 +76,11 @@ export class RaftLog {
       index: entry.index,
       term: entry.term,
     });
-    this.#bytesUpTo.push(this.bytesThrough(this.lastIndex) + entryBytes(entry));
+    this.#bytesAtEnd += entryBytes(entry);
+    this.#bytesUpTo.push(this.#bytesAtEnd);
     this.#entries.push(entry);
+    this.lastIndex = entry.index;
+    this.lastTerm = entry.term;
   }
 
   /** Drops the entries at and above `index`. */
@@ -87,6 +89,9 @@ export class RaftLog {
     const kept = index - this.#baseIndex - 1;
     this.#entries.length = kept;
     this.#bytesUpTo.length = kept;
+    this.lastIndex = logIndex(index - 1);
+    this.lastTerm = this.#at(kept - 1)?.term ?? this.#baseTerm;
+    this.#bytesAtEnd = this.bytesThrough(this.lastIndex);
   }
 
   /** Entries `from` .. `to`, fewer if they exceed `bytesMax`, but at least one. */
@@ -94,6 +99,7 @@ export class RaftLog {
     assert(from > this.#baseIndex && to <= this.lastIndex, "a slice lies within the log", { from, to });
     if (from > to) return [];
     const first = from - this.#baseIndex - 1;
+    if (from === to) return [this.#entries[first] as Entry];
     const limit = this.bytesThrough(from - 1) + bytesMax;
     let low = first + 1;
     let high = to - this.#baseIndex;
@@ -142,6 +148,9 @@ export class RaftLog {
     this.#entries = [];
     this.#bytesUpTo = [];
     this.#bytesAtBase = 0;
+    this.#bytesAtEnd = 0;
+    this.lastIndex = baseIndex;
+    this.lastTerm = baseTerm;
     this.#baseIndex = baseIndex;
     this.#baseTerm = baseTerm;
   }

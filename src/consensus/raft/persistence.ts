@@ -95,10 +95,11 @@ export class Persistence {
 
   /** What has to be written now, if anything. Each item is returned once. */
   request(hardState: () => HardState): PersistRequest | null {
-    if (!this.due) return null;
+    const hasPromises = this.#promisesDue;
+    if (!hasPromises && !(this.#commitChanged && this.#commitDue)) return null;
     const log = this.#log;
     const receipt = this.#lastReceipt + 1;
-    if (this.#promisesDue) this.#lastPromisedReceipt = receipt;
+    if (hasPromises) this.#lastPromisedReceipt = receipt;
     const entries = log.slice(this.#requestedIndex + 1, log.lastIndex, Number.POSITIVE_INFINITY);
     const request: PersistRequest = {
       receipt,

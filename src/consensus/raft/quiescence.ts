@@ -55,9 +55,9 @@ export function doubtContact(state: RaftState, node: NodeId): void {
   peer.contactTick = Math.min(peer.contactTick, state.tick - electionTimeoutTicks + graceTicks);
 }
 
-/** Wakes on a message which shows that another replica is awake for a reason. */
+/** Wakes a quiesced replica on a message which shows that another replica is awake for a reason. */
 export function wakeOn(state: RaftState, message: RaftMessage): void {
-  if (state.quiesced && !isTrivial(state, message)) wake(state);
+  if (!isTrivial(state, message)) wake(state);
 }
 
 function isIdle(state: RaftState, leading: Leading): boolean {

@@ -185,14 +185,15 @@ export class Raft {
   step(message: RaftMessage): void {
     const state = this.#state;
     if (message.to !== state.self || message.from === state.self) return;
-    wakeOn(state, message);
-    if (message.term < state.term) {
+    if (state.quiesced) wakeOn(state, message);
+    const { term } = state;
+    if (message.term < term) {
       answerLowerTerm(state, message);
       return;
     }
-    if (message.term > state.term && !meetHigherTerm(state, message)) return;
+    if (message.term > term && !meetHigherTerm(state, message)) return;
     this.#dispatch(message);
-    serveLeases(state);
+    if (state.leading?.leases != null) serveLeases(state);
   }
 
   /**
@@ -328,17 +329,24 @@ export class Raft {
   /** Returns everything there is to do, each item exactly once. */
   ready(): Ready {
     const state = this.#state;
-    if (state.leading !== null) flush(state, state.leading);
-    const { leadershipChanged, configurationChanged } = state;
+    const { leading } = state;
+    if (leading?.flushDue === true) flush(state, leading);
+    const { leadershipChanged, configurationChanged, readsGranted, readsLost, snapshotsWanted } = state;
     state.leadershipChanged = false;
     state.configurationChanged = false;
+    const hasAnswers = readsGranted.length + readsLost.length + snapshotsWanted.length > 0;
+    if (hasAnswers) {
+      state.readsGranted = [];
+      state.readsLost = [];
+      state.snapshotsWanted = [];
+    }
     return {
       persist: state.persistence.request(this.#hardState),
       messages: state.outbox.take(),
       committed: this.#takeCommitted(),
-      reads: this.#takeReads(),
-      readsLost: this.#takeReadsLost(),
-      snapshotsWanted: this.#takeSnapshotsWanted(),
+      reads: hasAnswers ? readsGranted : NOTHING,
+      readsLost: hasAnswers ? readsLost : NOTHING,
+      snapshotsWanted: hasAnswers ? snapshotsWanted : NOTHING,
       leadership: leadershipChanged ? { role: state.role, term: state.term, leader: state.leader } : null,
       configuration: configurationChanged ? state.configuration : null,
     };
@@ -350,9 +358,12 @@ export class Raft {
     state.persistence.confirm(receipt);
     state.outbox.release(receipt);
     countOwnVote(state, receipt);
-    if (state.leading !== null) onOwnLogDurable(state, state.leading);
-    else commitOffered(state);
-    serveLeases(state);
+    const { leading } = state;
+    if (leading === null) commitOffered(state);
+    else {
+      onOwnLogDurable(state, leading);
+      if (leading.leases !== null) serveLeases(state);
+    }
   }
 
   /** The state machine has applied everything up to `index`. */
@@ -513,8 +524,8 @@ export class Raft {
 
   /** The last entry that is committed and durable here, and so may be returned. */
   #deliverable(): number {
-    const { commit, persistence } = this.#state;
-    return Math.min(commit, persistence.stableIndex);
+    const { commit, handedOut, persistence } = this.#state;
+    return commit === handedOut ? commit : Math.min(commit, persistence.stableIndex);
   }
 
   #takeCommitted(): readonly Entry[] {
@@ -524,26 +535,5 @@ export class Raft {
     const entries = state.log.slice(state.handedOut + 1, upTo, state.options.committedBytesPerReadyMax);
     state.handedOut = (entries[entries.length - 1] as Entry).index;
     return entries;
-  }
-
-  #takeReads(): Ready["reads"] {
-    const { readsGranted } = this.#state;
-    if (readsGranted.length === 0) return NOTHING;
-    this.#state.readsGranted = [];
-    return readsGranted;
-  }
-
-  #takeReadsLost(): Ready["readsLost"] {
-    const { readsLost } = this.#state;
-    if (readsLost.length === 0) return NOTHING;
-    this.#state.readsLost = [];
-    return readsLost;
-  }
-
-  #takeSnapshotsWanted(): Ready["snapshotsWanted"] {
-    const { snapshotsWanted } = this.#state;
-    if (snapshotsWanted.length === 0) return NOTHING;
-    this.#state.snapshotsWanted = [];
-    return snapshotsWanted;
   }
 }

@@ -44,6 +44,8 @@ export function appendConfiguration(state: RaftState, leading: Leading, entry: M
  * overwritten, unless one of this term stands above it. @see Raft §5.4.2, Figure 8
  */
 export function advanceCommit(state: RaftState, leading: Leading): void {
+  // The last of the acknowledgements for an entry usually finds the whole log committed.
+  if (leading.leases === null && state.commit === state.log.lastIndex) return;
   const agreed = jointIndex(state.configuration, leading.matches);
   const stored = leading.hasStandby ? heldTwice(leading, agreed) : agreed;
   const held = leading.leases === null ? stored : leading.leases.committable(stored);
@@ -135,7 +137,7 @@ function sendWhatIsLacking(state: RaftState, peer: Progress): void {
 
 /** One append request from `peer.next` on; asks for a snapshot instead where the log does not reach back so far. */
 function sendAppend(state: RaftState, peer: Progress): void {
-  const { log } = state;
+  const { log, commit } = state;
   const previousIndex = logIndex(peer.next - 1);
   const previousTerm = log.termAt(previousIndex);
   if (previousTerm === null) {
@@ -156,7 +158,7 @@ function sendAppend(state: RaftState, peer: Progress): void {
     peer.inflights.add(last, log.bytesBetween(previousIndex, last));
     peer.next = logIndex(last + 1);
   }
-  if (peer.sentCommit < state.commit) peer.sentCommit = state.commit;
+  if (peer.sentCommit < commit) peer.sentCommit = commit;
   state.send({
     type: "append-request",
     from: state.self,
@@ -166,7 +168,7 @@ function sendAppend(state: RaftState, peer: Progress): void {
     previousIndex,
     previousTerm,
     entries,
-    commit: state.commit,
+    commit,
   });
 }
 
@@ -224,7 +226,7 @@ export function onAppendResponse(state: RaftState, leading: Leading, response: A
     leading.mark(peer);
   if (!news) return;
   advanceCommit(state, leading);
-  if (state.leading === leading) handOverIfCaughtUp(state, leading, peer);
+  if (leading.transfer !== null && state.leading === leading) handOverIfCaughtUp(state, leading, peer);
 }
 
 /**

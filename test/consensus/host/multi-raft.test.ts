@@ -83,10 +83,8 @@ function host(clock: VirtualClock, store: LogStore, heard = new Heard(), limits:
     random: new Random(1, 1),
     store,
     transport: {
-      beginFrame: () => null,
-      isHeldUp: () => false,
-      endFrame: () => {},
-      awaitFlush: () => heard.flushes.push("awaited"),
+      channel: () => null,
+      awaitWriter: () => heard.flushes.push("awaited"),
       flush: () => heard.flushes.push("done"),
       lastHeardMs: () => heard.atMs,
       ask: (node) => heard.asked.push(node),

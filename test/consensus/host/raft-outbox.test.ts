@@ -43,11 +43,15 @@ class Link {
   readonly frames: Uint8Array[] = [];
   #writer = new ByteWriter();
 
-  isHeldUp(): boolean {
+  channel(): this {
+    return this;
+  }
+
+  get isHeldUp(): boolean {
     return this.isBusy;
   }
 
-  beginFrame(_node: string, manner: FrameManner): ByteWriter | null {
+  beginFrame(_type: number, manner: FrameManner): ByteWriter | null {
     if (!this.open && !(manner !== "usual" && this.ajar)) return null;
     this.manners.push(manner);
     this.#writer = new ByteWriter();

@@ -41,10 +41,8 @@ async function leading(works: (turn: number) => void, workMs = WORK_MS) {
     random: new Random(1, 1),
     store: new VolatileLogStore(),
     transport: {
-      beginFrame: () => null,
-      isHeldUp: () => false,
-      endFrame: () => {},
-      awaitFlush: () => {},
+      channel: () => null,
+      awaitWriter: () => {},
       flush: () => {},
       lastHeardMs: () => null,
       ask: () => {},

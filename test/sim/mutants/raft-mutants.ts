@@ -207,7 +207,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/consensus/raft/following.ts",
-        find: "  if (previousIndex >= state.commit && !log.holds(previousIndex, previousTerm)) {",
+        find: "  if (previousIndex >= commit && !log.holds(previousIndex, previousTerm)) {",
         replace: "  if (previousIndex > log.lastIndex) {",
       },
     ],
@@ -232,12 +232,12 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/consensus/raft/raft.ts",
-        find: "    if (message.term < state.term) {",
+        find: "    if (message.term < term) {",
         replace: '    if (message.term < state.term && message.type !== "append-request") {',
       },
       {
         file: "src/consensus/raft/following.ts",
-        find: '  if (state.role === "leader" || (state.leader !== null && state.leader !== from)) return false;',
+        find: "  if (leader !== null && leader !== from) return false;",
         replace: '  if (state.role === "leader") return false;',
       },
     ],

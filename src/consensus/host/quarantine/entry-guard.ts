@@ -123,7 +123,7 @@ export class EntryGuard<Result> {
     if (recovery === undefined)
       return machine.prepare?.(index, data, isTimeUp) === false ? null : machine.apply(index, data);
     if (this.#suspects.size !== 0 && this.#suspects.has(index)) return this.#applySuspect(entry, recovery);
-    if (isSkipRecord(data)) return this.#passRecord(entry, recovery);
+    if (this.#records.length !== 0 && isSkipRecord(data)) return this.#passRecord(entry, recovery);
     if (index <= this.#heldAtStart) journal?.mark({ group, index, step: WHOLE_ENTRY, skips: 0 });
     let isPrepared = false;
     try {

@@ -25,7 +25,6 @@ import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { resolveSwimOptions } from "../../../network/swim/options.ts";
 import type { SwimEvent } from "../../../network/swim/output.ts";
-import { FRAME_RAFT } from "../../../network/transport/format/frame-types.ts";
 import { ShardService } from "../../../requests/replica/shard-service.ts";
 import { KnownLeaders } from "../../../requests/routing/known-leaders.ts";
 import type { NodePorts } from "../node-ports.ts";
@@ -231,15 +230,7 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps, leases
     background: base.background,
     random: random.groups,
     store: ports.store,
-    transport: {
-      beginFrame: (peer, manner) => links.channel(peer)?.beginFrame(FRAME_RAFT, manner) ?? null,
-      isHeldUp: (peer) => links.channel(peer)?.isHeldUp ?? false,
-      endFrame: (peer) => links.channel(peer)?.endFrame(),
-      awaitFlush: () => links.awaitWriter(),
-      flush: () => links.flush(),
-      lastHeardMs: (peer) => links.lastHeardMs(peer),
-      ask: (peer) => links.ask(peer),
-    },
+    transport: links,
     raftOptions: resolveRaftOptions({ electionTimeoutTicks: options.electionTimeoutTicks }),
     options: {
       ...DEFAULT_HOST_OPTIONS,

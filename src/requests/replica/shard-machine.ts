@@ -74,7 +74,7 @@ export interface ShardHost {
   /** Whether the bytes of an entry stay unchanged until it has been applied. The frequent operations are then applied from those bytes. */
   readonly hasImmutableEntries: boolean;
   /** @see CacheMachine.countsLoggedReads */
-  countsLoggedReads(): boolean;
+  readonly countsLoggedReads: () => boolean;
   /** The rules of the entries that this replica proposes as leader; null while the cluster version allows none. */
   rulesOf(pendingBytes: number): EntryRules | null;
   /** The clock marks for those entries; null: the logged ones are recent enough. */
@@ -97,8 +97,8 @@ export interface ShardHost {
   onRestored(): void;
   /** The state was replaced by a snapshot: revisions may have jumped. */
   onReplaced(): void;
-  /** The replica may hold more or less than before: an entry was applied, or a snapshot has replaced it. */
-  onHolding(): void;
+  /** The replica may hold more or less than before: an entry was applied, or a snapshot has replaced it. @see Capacity.changed */
+  onHolding(plainBytes: number): void;
   /** @see StateMachine.onLeading */
   onLeading(): void;
   /** The entry that is being applied has split off a child. */
@@ -242,7 +242,7 @@ export class ShardMachine implements StateMachine<Reply> {
   apply(index: LogIndex, data: Uint8Array): readonly (Reply | LateReply)[] {
     if (this.#next === null) this.#turns?.begins("apply", "");
     this.#held.begin(data.length, this.#host.isWatched());
-    this.cache.countsLoggedReads = this.#host.countsLoggedReads();
+    this.cache.countsLoggedReads = this.#host.countsLoggedReads;
     const batch =
       this.#next !== null && this.#nextIndex === index
         ? this.#next
@@ -254,8 +254,6 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#host.onCommands(batch.commands);
     this.#appliedAfter ??= this.cache.sequence;
     const { layoutVersion } = this.cache;
-    const split = this.cache.splitter.state;
-    const merge = this.cache.merger.state;
     const wasRecorded = this.cache.recordsUntilMs !== 0;
     if (wasRecorded) this.tap?.beforeEntry();
     if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
@@ -263,15 +261,17 @@ export class ShardMachine implements StateMachine<Reply> {
     else if (batch.rules.version < SINCE.wallClockExpiry && data.length > 0) this.cache.clockMarks = null;
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.rules);
     if (wasRecorded || this.cache.recordsUntilMs !== 0) this.tap?.afterEntry();
-    const changesLayout = this.cache.layoutVersion !== layoutVersion;
+    const { hasResharded } = this.cache;
+    const changesLayout = hasResharded && this.cache.layoutVersion !== layoutVersion;
     if (this.#held.messages.count > 0 || changesLayout)
       this.#host.onMessages(this.#held.messages.take(), changesLayout);
     this.#held.release(this.#host);
-    if (this.cache.splitter.state !== split || this.cache.merger.state !== merge) this.#announceLayout();
-    this.#host.onHolding();
+    if (hasResharded) this.#announceLayout();
+    this.#host.onHolding(this.cache.wasPlain ? data.length : Number.POSITIVE_INFINITY);
     if (this.questions.size !== 0) this.questions.look(this.cache);
     if (this.lockQuestions.size !== 0) this.lockQuestions.look(this.cache);
-    if (this.#turns?.isNotable === true) this.#turns.rename(namesOf(batch.commands));
+    const isShort = this.cache.wasPlain && data.length <= DECODED_BYTES_PER_MS;
+    if (!isShort && this.#turns?.isNotable === true) this.#turns.rename(namesOf(batch.commands));
     this.#applied = { index, commands: batch.commands, replies };
     return replies;
   }
@@ -346,7 +346,7 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#host.onRestored();
     this.#host.onReplaced();
     this.#announceLayout();
-    this.#host.onHolding();
+    this.#host.onHolding(Number.POSITIVE_INFINITY);
   }
 
   #recovery(): MachineRecovery<Reply> {

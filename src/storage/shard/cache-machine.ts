@@ -12,8 +12,9 @@ import type { LogIndex } from "../../foundation/base/ids.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedKeys } from "../store/computed-index.ts";
+import { DividedKeyspace } from "../store/engine/divided-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
-import type { ExpiryItem } from "../store/keyspace.ts";
+import type { ExpiryItem, Keyspace } from "../store/keyspace.ts";
 import { costsAt, entryBytes, type MemoryCosts } from "../store/memory-cost.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change } from "./change.ts";
@@ -43,6 +44,7 @@ import { ShardMerger } from "./merge/shard-merger.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
 import type { ObserverList } from "./observers/observer-list.ts";
 import type { ShardObserver } from "./observers/shard-observer.ts";
+import { EncodedWrite } from "./ops/encoded-write.ts";
 import { type CacheOptions, resolveCacheOptions } from "./options.ts";
 import { ScanCursors } from "./queries/scan-cursors.ts";
 import { getQuery } from "./queries/strings.ts";
@@ -67,6 +69,9 @@ import { type PendingTransactions, TwoPhaseParticipant } from "./transactions/tw
 export { ExpiredFirst } from "./expired-first.ts";
 export type { CacheStatistics } from "./statistics.ts";
 
+/** The longest machine time between two sweeps, while entries are applied. */
+const SWEEP_MS = 100;
+
 export class CacheMachine {
   readonly #shard: ShardState;
   readonly #cursors = new ScanCursors();
@@ -82,9 +87,17 @@ export class CacheMachine {
   /** Which command of an entry is running, and which are skipped. */
   readonly steps = new EntrySteps();
   /** Whether reads in log entries (transactions, scripts) count as hits and misses here. All replicas run them, and only one should count. */
-  countsLoggedReads = true;
+  countsLoggedReads: () => boolean = () => true;
+  /** Whether the last entry has changed the state of a split or a merge, or the layout. */
+  hasResharded = false;
+  /** Whether the last entry had only SETs, increments and expiries. Its time and its growth are then in proportion to its bytes. */
+  wasPlain = false;
   readonly #sessionCommands: SessionCommands;
   #commandsChanging = 0;
+  /** The keyspace and the machine time of the last sweep, and the number of keys after the last entry. */
+  #swept: { readonly keyspace: Keyspace; size: number; readonly atMs: number };
+  /** Whether {@link prepare} has found the next entry to be plain, or has worked ahead for it. */
+  #next: "unknown" | "plain" | "prepared" = "unknown";
   #recorder: ShardObserver | null = null;
 
   /**
@@ -104,6 +117,7 @@ export class CacheMachine {
     });
     const shard = new ShardState(resolveCacheOptions(options), createComponents, meter, runner, commands);
     this.#shard = shard;
+    this.#swept = { keyspace: shard.keyspace, size: 0, atMs: 0 };
     this.#asked = { shard: this.#shard, cursors: this.#cursors, isAlone: true };
     this.victims = new Victims(this.#shard);
     this.#transactions = new TwoPhaseParticipant(shard, shard.claimed, this.steps);
@@ -130,6 +144,10 @@ export class CacheMachine {
     commands: readonly SessionOp[],
     isTimeUp: () => boolean,
   ): boolean {
+    const isPlain =
+      this.#next !== "prepared" && this.#shard.split.pending === null && hasOnlyEncodedWrites(commands);
+    this.#next = isPlain ? "plain" : "prepared";
+    if (isPlain) return true;
     if (!this.splitter.prepare(commands, isTimeUp)) return false;
     return this.#precomputations.prepare(index, stampMs, commands, this.#transactions, isTimeUp);
   }
@@ -151,41 +169,65 @@ export class CacheMachine {
       applied: shard.appliedIndex,
     });
     shard.appliedIndex = index;
-    const { hits, misses } = shard;
+    const { hits, misses, split, merge, layoutVersion } = shard;
     if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;
     const replies = listFor<Reply | LateReply>(commands.length);
     shard.beginEntry(rules);
-    if (rules.version >= SINCE.scaledLimits) shard.history.scaleTo(rules.limitScale);
+    if (rules.version >= SINCE.scaledLimits && rules.limitScale !== shard.history.scale)
+      shard.history.scaleTo(rules.limitScale);
     const sessionCommands = this.#sessionCommands;
     const prefetch = new KeyPrefetch(commands);
+    const hadWaits = this.waits.count !== 0;
+    let { revision } = shard;
     for (let at = 0; at < commands.length; at++) {
-      const { revision } = shard;
-      shard.entryMeter.beginCommand();
+      if (at > 0) shard.entryMeter.beginCommand();
       const sent = commands[at] as SessionOp;
       prefetch.advanceTo(at, shard.keyspace.byBytes);
       replies[at] = this.steps.command(at, revision)
         ? sessionCommands.apply(index, sent)
         : sessionCommands.skip(index, sent);
-      if (shard.revision !== revision) this.#commandsChanging++;
+      const revisionBefore = revision;
+      revision = shard.revision;
+      if (revision !== revisionBefore) this.#commandsChanging++;
       shard.observers.commandEnded();
-      if (this.waits.count !== 0) this.waits.serve();
-      shard.removeDroppedGuards();
+      const servesWaits = this.waits.count !== 0;
+      if (servesWaits) this.waits.serve();
+      if (shard.removeDroppedGuards() || servesWaits) revision = shard.revision;
     }
     shard.history.endEntry();
-    this.merger.endEntry();
-    this.splitter.endEntry();
-    if (!this.countsLoggedReads) {
+    const isReplaced = shard.keyspace !== this.#swept.keyspace;
+    if (isReplaced || shard.isResharding || shard.keyspace instanceof DividedKeyspace) {
+      this.merger.endEntry();
+      this.splitter.endEntry();
+      revision = shard.revision;
+    }
+    this.hasResharded =
+      shard.split !== split || shard.merge !== merge || shard.layoutVersion !== layoutVersion;
+    if ((shard.hits !== hits || shard.misses !== misses) && !this.countsLoggedReads()) {
       shard.hits = hits;
       shard.misses = misses;
     }
     if (shard.recordsUntilMs !== 0 && shard.recordsUntilMs < shard.machineTimeMs) shard.recordsUntilMs = 0;
-    this.steps.end(shard.revision);
+    this.steps.end(revision);
     shard.entry.end();
-    this.#precomputations.forget();
+    if (this.#next === "prepared") this.#precomputations.forget();
+    this.wasPlain = this.#next === "plain" && !this.hasResharded && !hadWaits;
+    this.#next = "unknown";
     shard.keyspace.maintain();
+    const { keyspace, size, atMs } = this.#swept;
+    const isSweepDue =
+      shard.keyspace !== keyspace || keyspace.size < size || shard.machineTimeMs - atMs >= SWEEP_MS;
+    if (isSweepDue || this.hasResharded) this.#sweep();
+    else this.#swept.size = keyspace.size;
+    return replies;
+  }
+
+  /** Frees what scans and eviction hold of a keyspace that has been replaced or has shrunk, and what they have not used for long. */
+  #sweep(): void {
+    const shard = this.#shard;
+    this.#swept = { keyspace: shard.keyspace, size: shard.keyspace.size, atMs: shard.machineTimeMs };
     this.#cursors.sweep(shard);
     this.victims.sweep();
-    return replies;
   }
 
   /**
@@ -389,7 +431,7 @@ export class CacheMachine {
     applyRecord(shard, record);
     this.merger.unite();
     shard.keyspace.maintain();
-    this.#cursors.sweep(shard);
+    this.#sweep();
   }
 
   /** For such a copy: runs a query, or a script that cannot write, at `clockMs` and within the limits of a log entry. */
@@ -548,4 +590,10 @@ export class CacheMachine {
     }
     shard.appliedIndex = Math.min(shard.appliedIndex, index - 1);
   }
+}
+
+/** Whether all `commands` are plain SETs, increments or expiries, which never need work ahead. */
+function hasOnlyEncodedWrites(commands: readonly SessionOp[]): boolean {
+  for (const { command } of commands) if (!(command instanceof EncodedWrite)) return false;
+  return true;
 }

@@ -36,7 +36,8 @@ const RETAINED_BYTES_MIN = 2 * 1024;
 export class ChangeHistory {
   #capacity: number;
   #bytesMax: number;
-  #scale = 1;
+  /** The last argument of {@link scaleTo}. */
+  scale = 1;
   /** The change of revision r is the (r % capacity)th. */
   #ring: (StringValue | Uint8Array | number | null | undefined)[];
   readonly #queue = new ByteQueue();
@@ -67,10 +68,9 @@ export class ChangeHistory {
 
   /** Keeps `scale` times as much as it was created for. @see limit-scale.ts */
   scaleTo(scale: number): void {
-    if (scale === this.#scale) return;
-    const capacity = (this.#capacity / this.#scale) * scale;
-    this.#bytesMax = (this.#bytesMax / this.#scale) * scale;
-    this.#scale = scale;
+    const capacity = (this.#capacity / this.scale) * scale;
+    this.#bytesMax = (this.#bytesMax / this.scale) * scale;
+    this.scale = scale;
     while (this.#count > capacity || this.#bytes > this.#bytesMax) this.#forgetOldest();
     const ring = new Array(capacity * FIELDS).fill(undefined);
     for (let revision = this.#last - this.#count + 1; revision <= this.#last; revision++)

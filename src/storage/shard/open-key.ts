@@ -22,6 +22,8 @@ export class OpenKey {
   readonly #shard: ShardState;
   /** The write whose record is selected in `keyspace.byBytes`, or null if the key is reached by its name. */
   #encoded: EncodedWrite | null = null;
+  /** The expiry that the selected record had when the key was opened. */
+  #formerExpiryMs = NEVER_MS;
   #name = "";
   #entry: Entry | undefined;
 
@@ -31,10 +33,11 @@ export class OpenKey {
     if (op instanceof EncodedWrite && mayUseBytes(shard, op)) {
       const record = shard.keyspace.byBytes;
       this.exists = selectRecord(record, op);
+      if (this.exists) this.#formerExpiryMs = record.expiresAtMs;
       // A hash may have ended with its last field.
       if (
         !this.exists ||
-        Math.min(record.expiresAtMs, shard.keyspace.fieldExpiries.nextMs) > shard.machineTimeMs
+        Math.min(this.#formerExpiryMs, shard.keyspace.fieldExpiries.nextMs) > shard.machineTimeMs
       ) {
         if (this.exists) shard.touch(record);
         this.#encoded = op;
@@ -85,8 +88,8 @@ export class OpenKey {
   writeString(op: { readonly value: StringValue }, expiresAtMs: number | null, momentMs?: number): number {
     const shard = this.#shard;
     const encoded = this.#encoded;
-    if (encoded !== null && expiresAtMs !== null && this.#copyString(encoded, expiresAtMs))
-      return shard.revision;
+    const version = encoded === null || expiresAtMs === null ? null : this.#copyString(encoded, expiresAtMs);
+    if (version !== null) return version;
     const entry = this.resolve();
     this.#entry = storeCarried(shard, this.#name, entry, op.value);
     if (expiresAtMs !== null && (this.exists || expiresAtMs !== NEVER_MS))
@@ -103,25 +106,25 @@ export class OpenKey {
     if (expiresAtMs !== NEVER_MS) shard.note(this.#name, "expire");
   }
 
-  /** Copies the value from the log entry to the store. Returns false, and changes nothing, if the key holds a collection. */
-  #copyString(set: EncodedWrite, expiresAtMs: number): boolean {
+  /** Copies the value from the log entry to the store, and returns its version. Returns null, and changes nothing, if the key holds a collection. */
+  #copyString(set: EncodedWrite, expiresAtMs: number): number | null {
     const shard = this.#shard;
     const { keyspace } = shard;
     const view = set.view as DataView;
     const version = shard.revision + 1;
-    const momentMs = shard.momentAt(expiresAtMs);
-    if (this.exists && keyspace.byBytes.overwrite(view, set.valueStart, set.valueBytes, version))
-      keyspace.byBytes.setExpiry(expiresAtMs, momentMs);
-    else {
+    if (this.exists && keyspace.byBytes.overwrite(view, set.valueStart, set.valueBytes, version)) {
+      if (expiresAtMs !== NEVER_MS || this.#formerExpiryMs !== NEVER_MS)
+        keyspace.byBytes.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));
+    } else {
       let entry = this.resolve();
-      if (entry?.isString === false) return false;
+      if (entry?.isString === false) return null;
       const name = this.#name;
       const value = new ValueBytes(set.data, set.valueStart, set.valueBytes);
       if (entry === undefined) {
         shard.absences.end(name);
         entry = keyspace.insert(name, value, version, version, shard.heatOfNewKey(name));
       } else keyspace.replace(name, entry, value, version);
-      keyspace.setExpiry(name, entry, expiresAtMs, momentMs);
+      keyspace.setExpiry(name, entry, expiresAtMs, shard.momentAt(expiresAtMs));
     }
     shard.history.recordSet(set, view);
     shard.observers.appliedEncodedSet(
@@ -131,7 +134,7 @@ export class OpenKey {
       expiresAtMs === NEVER_MS ? null : expiresAtMs,
       !this.exists,
     );
-    return true;
+    return version;
   }
 }
 

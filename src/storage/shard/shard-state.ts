@@ -1,4 +1,4 @@
-import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX, SINCE } from "../../foundation/base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { databaseOf, nameIn } from "../../foundation/base/databases.ts";
 import { SCRIPTS_KEPT_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
@@ -238,7 +238,12 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   /** The costs by which the node keeps its limits. Its log may show an upgrade before its cluster map does, and the data may need the room. */
   get reportedCosts(): MemoryCosts {
-    return costsAt(Math.max(this.options.clusterVersion(), this.entry.highestVersion));
+    const { highestVersion } = this.entry;
+    return costsAt(
+      highestVersion === CLUSTER_VERSION_MAX
+        ? highestVersion
+        : Math.max(this.options.clusterVersion(), highestVersion),
+    );
   }
 
   /** The size of the shard by {@link ShardState.costs}. */
@@ -447,14 +452,15 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     if (guard !== undefined) this.#droppedGuards.push(guard);
   }
 
-  /** Removes the guards that a command has dropped. Called after the command, which may itself have been working on them. */
-  removeDroppedGuards(): void {
-    if (this.#droppedGuards.length === 0) return;
+  /** Removes the guards that a command has dropped. Called after the command, which may itself have been working on them. Returns whether there were any. */
+  removeDroppedGuards(): boolean {
+    if (this.#droppedGuards.length === 0) return false;
     for (const guard of this.#droppedGuards.splice(0)) {
       const entry = this.keyspace.get(guard);
       // As an expiry, so that replicas of Redis are told although the command does not name the guard.
       if (entry !== undefined) this.#remove(guard, entry, "expire", UNTOLD);
     }
+    return true;
   }
 
   /** Removes every key of every database, in O(1): running snapshots keep the old keyspace. */

@@ -105,8 +105,8 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/storage/shard/open-key.ts",
-        find: "    keyspace.byBytes.setExpiry(expiresAtMs, momentMs);\n",
-        replace: "    expiresAtMs === NEVER_MS || keyspace.byBytes.setExpiry(expiresAtMs, momentMs);\n",
+        find: "expiresAtMs !== NEVER_MS || this.#formerExpiryMs !== NEVER_MS",
+        replace: "expiresAtMs !== NEVER_MS",
       },
     ],
     world: "partitions",

@@ -68,15 +68,17 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
       const replica = node.shards.group(shard);
       return replica?.isLeader === true && !replica.isReplayingLeader;
     },
-    rulesOf: (pendingBytes) =>
-      version.allows(SINCE.meteredEntries)
-        ? {
-            version: version.current,
-            scriptSteps: scriptStepsOf(node.control.map),
-            limitScale: limitScaleOf(node.control.map?.shardCount ?? SHARDS_MAX),
-            ...capacity.gate.limitsOf(shard, sizeAt(cache(), version.current), pendingBytes),
-          }
-        : null,
+    rulesOf: (pendingBytes) => {
+      if (!version.allows(SINCE.meteredEntries)) return null;
+      const { current } = version;
+      const { map } = node.control;
+      return {
+        version: current,
+        scriptSteps: scriptStepsOf(map),
+        limitScale: limitScaleOf(map?.shardCount ?? SHARDS_MAX),
+        ...capacity.gate.limitsOf(shard, sizeAt(cache(), current), pendingBytes),
+      };
+    },
     marksOf: () => shardClocks.marksFor(shard),
     allowsKeyBlocks: () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks),
     allowsFollowerCommit: () => version.allows(SINCE.followerCommit),
@@ -93,8 +95,8 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
     },
     onRestored: () => node.messages.logged?.backlog.reset(shard),
     onReplaced: () => watches.onReplicaChanged(shard),
-    onHolding: () => {
-      capacity.changed(shard, cache());
+    onHolding: (plainBytes) => {
+      capacity.changed(shard, cache(), plainBytes);
       tasks.wake();
     },
     onLeading: () => {

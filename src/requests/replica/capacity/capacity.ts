@@ -46,6 +46,8 @@ const ASK_EVERY_MS = 200;
 const HOLD_MS = 2_000;
 /** A pace ends unless it is renewed within this time. */
 const PACE_MS = 1_000;
+/** While this much memory is free, plain entries of this size together wait for the next count. A sweep counts them within 100 ms. */
+const UNCOUNTED = Object.freeze({ bytesMax: 64 * 1024, freeBytesMin: 64 * 1024 * 1024 });
 const HINTS_EVERY_MS = 1_000;
 /** The interval at which data beside the shards is checked. Its growth causes no wake-up. */
 const BESIDE_CHECK_MS = 1_000;
@@ -109,6 +111,8 @@ export class Capacity {
   readonly #heldBack = new Set<ShardId>();
   readonly #counters = { asks: 0, callsFailed: 0, hintsSent: 0, hintsReceived: 0 };
   #checkScheduled = false;
+  /** The bytes of plain entries that may still be applied before the next count. */
+  #bytesUntilCount = 0;
   /** The cluster version when all replicas were last counted. Their sizes depend on it, and a starting node learns it after it has opened them. */
   #countedVersion = 0;
   /** The limit was passed, and has not been left by far since. */
@@ -245,13 +249,25 @@ export class Capacity {
     return this.#memory.takes(bytes);
   }
 
-  /** The replica of `shard` on this node has changed. Called for every applied entry. */
-  changed(shard: ShardId, cache: CacheMachine): void {
-    if (!this.counts && !this.gate.isPaced) return;
+  /**
+   * Counts the replica of `shard` after a change. `plainBytes` is the size of an entry that grows it only in proportion, and otherwise
+   * infinite. A node without a limit, and with much free memory, counts such entries together.
+   */
+  changed(shard: ShardId, cache: CacheMachine, plainBytes = Number.POSITIVE_INFINITY): void {
+    this.#bytesUntilCount -= plainBytes;
+    if (this.#bytesUntilCount > 0) return;
+    const { isLimited } = this.#limits;
+    if (!isLimited && !this.#memory.isBounded && !this.gate.isPaced) return;
     this.#count(shard, cache);
     if (this.#awaitedRelief !== null && this.usedShare >= SPLIT_FILL) this.#paceGrowth(this.#awaitedRelief);
-    if (this.limits.volatile !== null) this.#followExhaustion();
-    if (this.#checkScheduled || !this.limits.isOver(this.held)) return;
+    if (this.#limits.volatile !== null) this.#followExhaustion();
+    const hasMuchRoom =
+      !isLimited &&
+      !this.gate.isPaced &&
+      this.#awaitedRelief === null &&
+      this.#memory.freeBytes > UNCOUNTED.freeBytesMin;
+    this.#bytesUntilCount = hasMuchRoom ? UNCOUNTED.bytesMax : 0;
+    if (!isLimited || this.#checkScheduled || !this.#limits.isOver(this.held)) return;
     this.#checkScheduled = true;
     this.#node.clock.defer(() => {
       this.#checkScheduled = false;
@@ -271,6 +287,7 @@ export class Capacity {
 
   /** Counts the replicas and enforces the limits. Returns the delay until its next run. */
   #sweep(): number {
+    this.#bytesUntilCount = 0;
     this.gate.sweep();
     this.gate.allowed = null;
     this.#awaitedRelief = null;
@@ -367,7 +384,7 @@ export class Capacity {
     // The keys of a retired shard count in its parent, and a merge must not cause eviction.
     if (cache.merger.state.isRetired) this.held.update(shard, 0, 0, 0);
     else this.held.update(shard, cache.accountedBytes, cache.entryCount, cache.heapBytes);
-    if (this.limits.volatile !== null) this.#expiring.update(shard, cache);
+    if (this.#limits.volatile !== null) this.#expiring.update(shard, cache);
   }
 
   #followShare(): void {

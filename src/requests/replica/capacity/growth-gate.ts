@@ -239,11 +239,12 @@ export class GrowthGate {
     const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.replicaCount));
     const share = Math.max(SHARE_BYTES_MIN, this.#processMemory.freeBytes / sharers);
     const replyBytesMax = Math.max(SHARE_BYTES_MIN, share / 2);
-    const excess = this.#excess(shard, size);
-    if (this.#isOnHold(shard))
-      return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax, excess };
+    const isOnHold = this.#isOnHold(shard);
+    const { freeBytes } = this.#memory;
+    const excess = this.#excess(shard, size, isOnHold, freeBytes);
+    if (isOnHold) return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax, excess };
     const foreseen = (this.#expected.get(shard) ?? 0) + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
-    const bytes = Math.min(ceiling.bytes - this.#held.bytes, this.#memory.freeBytes, share + foreseen);
+    const bytes = Math.min(ceiling.bytes - this.#held.bytes, freeBytes, share + foreseen);
     return {
       bytesMax: size.accountedBytes + Math.max(0, bytes),
       keysMax: size.entryCount + Math.max(0, ceiling.entries - this.#held.entries),
@@ -286,11 +287,16 @@ export class GrowthGate {
    * How far this node is above its ceiling; undefined if it is not. The excess of another node that is full is unknown, so the growth of the
    * shards that are on hold stands for it.
    */
-  #excess(shard: ShardId, { accountedBytes, entryCount }: ShardSize): Holding | undefined {
+  #excess(
+    shard: ShardId,
+    { accountedBytes, entryCount }: ShardSize,
+    isOnHold: boolean,
+    freeBytes: number,
+  ): Holding | undefined {
     const { ceiling } = this.limits;
-    let bytes = Math.max(0, this.#held.bytes - ceiling.bytes, -this.#memory.freeBytes);
+    let bytes = Math.max(0, this.#held.bytes - ceiling.bytes, -freeBytes);
     let entries = Math.max(0, this.#held.entries - ceiling.entries);
-    if (this.#isOnHold(shard)) {
+    if (isOnHold) {
       const now = { bytes: accountedBytes, entries: entryCount };
       this.#sizesOnHold.set(shard, { first: this.#sizesOnHold.get(shard)?.first ?? now, now });
       const sizes = [...this.#sizesOnHold].filter(([each]) => this.#isOnHold(each));

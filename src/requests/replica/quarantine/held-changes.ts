@@ -110,6 +110,7 @@ export class HeldChanges implements ShardObserver {
 
   /** Delivers the held changes to the listeners, after the entry has succeeded. */
   release(to: ChangeListeners): void {
+    if (this.#count === 0 && this.#overflow === null && this.#paged.size === 0) return;
     const held = this.#held;
     for (let at = 0; at < this.#count; at++) {
       const next = held[at];

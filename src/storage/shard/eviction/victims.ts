@@ -380,7 +380,7 @@ class ClockHand {
     return this.#step(this.#cursor);
   }
 
-  /** Drops the reference to a keyspace that has been replaced, so that its memory is freed. Called after every applied entry. */
+  /** Drops the reference to a keyspace that has been replaced, so that its memory is freed. Called after an entry that has replaced it. */
   sweep(): void {
     if (this.#cursor === null || this.#shard.keyspace === this.#keyspace) return;
     this.#cursor = null;

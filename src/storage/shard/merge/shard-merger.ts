@@ -107,7 +107,7 @@ export class ShardMerger {
     return true;
   }
 
-  /** Called at the end of each entry. Carries out the pending merge unless a transaction holds keys. */
+  /** Called at the end of each entry while the shard is resharding. Carries out the pending merge unless a transaction holds keys. */
   endEntry(): void {
     const shard = this.#shard;
     const { pending } = shard.merge;

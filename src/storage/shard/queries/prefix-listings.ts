@@ -70,7 +70,7 @@ export class PrefixListings {
     return page;
   }
 
-  /** Frees idle listings, and those of a keyspace that was replaced, split or merged. Is called after every applied entry. */
+  /** Frees idle listings, and those of a keyspace that was replaced, split or merged. Is called between entries. */
   sweep({ keyspace, layoutVersion, machineTimeMs }: ListedShard): void {
     if (this.#keyspace === null) return;
     const isReplaced = keyspace !== this.#keyspace || layoutVersion !== this.#layoutVersion;

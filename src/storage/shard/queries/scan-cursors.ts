@@ -48,7 +48,7 @@ export class ScanCursors {
     }
   }
 
-  /** Drops the reference to a keyspace that has been replaced, and abandoned transfers, so that their memory is freed. Called after every applied entry. */
+  /** Drops the reference to a keyspace that has been replaced, and abandoned transfers, so that their memory is freed. Called between entries. */
   sweep(shard: ListedShard): void {
     const { keyspace, machineTimeMs } = shard;
     this.prefixes.sweep(shard);

@@ -57,7 +57,8 @@ export class SessionCommands {
     if (session === undefined) return this.#refuse("session-expired");
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
-    shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
+    const { largeReplyBytes } = session;
+    if (largeReplyBytes > 0) shard.entryMeter.noteStoredReplies(largeReplyBytes);
     if (command.type === "follow-split") followLayout(shard, session, command.layoutVersion);
     const refused = this.#passesFence(session, command)
       ? null
@@ -132,8 +133,9 @@ export class SessionCommands {
     this.#shard.observers.beforeSessionChange(session);
     session.lastUsedIndex = index;
     session.acknowledge(lowWater);
-    if (sequence < session.lowWater) return this.#refuse("already-acknowledged");
-    if (sequence - session.lowWater >= this.#shard.sessionWindow) return this.#refuse("session-overrun");
+    const unacknowledged = sequence - session.lowWater;
+    if (unacknowledged < 0) return this.#refuse("already-acknowledged");
+    if (unacknowledged >= this.#shard.sessionWindow) return this.#refuse("session-overrun");
     const stored = session.replyTo(sequence);
     if (stored !== undefined) this.commandsReplayed++;
     return stored;

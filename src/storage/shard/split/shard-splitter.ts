@@ -100,7 +100,7 @@ export class ShardSplitter {
     return true;
   }
 
-  /** Called at the end of each entry. Carries out the pending split unless a transaction holds keys. */
+  /** Called at the end of each entry while the shard is resharding. Carries out the pending split unless a transaction holds keys. */
   endEntry(): void {
     const shard = this.#shard;
     const { pending, past } = shard.split;

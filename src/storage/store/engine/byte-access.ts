@@ -101,7 +101,8 @@ export class ByteAccess implements ByteKeyspace {
     const { view } = this.#segment;
     const at = offsetOf(this.#address);
     if (isCollectionAt(view, at) || this.#parts.hasSnapshots()) return false;
-    if (placeAt(view, at) === OVERFLOW && length <= COPIED_BYTES_MAX) {
+    const place = placeAt(view, at);
+    if (place === OVERFLOW && length <= COPIED_BYTES_MAX) {
       const { values, totals } = this.#parts;
       totals.valueBytes += length - values.bytesOf(this.#segment, at);
       values.write(
@@ -113,13 +114,16 @@ export class ByteAccess implements ByteKeyspace {
       setVersion(view, at, version);
       return true;
     }
-    if (placeAt(view, at) !== INLINE) return false;
+    if (place !== INLINE) return false;
     const target = valueAt(view, at);
-    const unusedBytes = at + recordBytesAt(view, at) - target - length;
-    if (length > INLINE_BYTES_MAX || unusedBytes < 0 || unusedBytes > SLACK_BYTES) return false;
-    this.#parts.totals.valueBytes += length - inlineBytesAt(view, at);
+    const addedBytes = length - inlineBytesAt(view, at);
+    if (addedBytes !== 0) {
+      const unusedBytes = at + recordBytesAt(view, at) - target - length;
+      if (length > INLINE_BYTES_MAX || unusedBytes < 0 || unusedBytes > SLACK_BYTES) return false;
+      this.#parts.totals.valueBytes += addedBytes;
+      setPlace(view, at, INLINE, false, length);
+    }
     copyBytes(value, start, view, target, length);
-    setPlace(view, at, INLINE, false, length);
     setVersion(view, at, version);
     return true;
   }

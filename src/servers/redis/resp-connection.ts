@@ -535,7 +535,7 @@ export class RespConnection
 
   /** Parses one slice per turn. It does not wait for the claim, because these bytes are in memory already. */
   #parseReadAhead(): void {
-    const slice = this.#takesRequests ? this.#readAhead.shift() : null;
+    const slice = this.#takesRequests(this.pendingBytes, this.#socketFull) ? this.#readAhead.shift() : null;
     if (slice === null) return;
     this.#arrivedMs = this.#owner.services.clock.nowMs();
     this.#parse(slice);
@@ -655,39 +655,42 @@ export class RespConnection
   }
 
   /** Claims memory for the requests that this connection has or is reading. Returns whether it may read on. */
-  #claimTransit(): boolean {
+  #claimTransit(heldBytes: number, isSocketFull: boolean, readsAhead: boolean): boolean {
     const queuedBytes = this.client.transaction?.bytes ?? 0;
     const incompleteBytes = this.#finishing ? 0 : this.#parser.announcedBytes + queuedBytes;
-    const isNew = !this.#isRequestGranted && queuedBytes === 0 && !this.#readAhead.isActive;
-    const awaitsClient = incompleteBytes > 0 || this.#socketFull || this.client.waiting !== null;
-    const isGranted = this.#claim.set(
-      this.pendingBytes + incompleteBytes + this.#readAhead.bytes,
-      awaitsClient,
-      isNew ? incompleteBytes : 0,
-    );
+    const isNew = !this.#isRequestGranted && queuedBytes === 0 && !readsAhead;
+    const awaitsClient = incompleteBytes > 0 || isSocketFull || this.client.waiting !== null;
+    const isGranted = this.#claim.set(heldBytes + incompleteBytes, awaitsClient, isNew ? incompleteBytes : 0);
     this.#isRequestGranted ||= isGranted && incompleteBytes > 0;
     // A connection that is closing drops what it reads.
     return isGranted || this.#finishing;
   }
 
-  get #takesRequests(): boolean {
+  #takesRequests(pendingBytes: number, isSocketFull: boolean): boolean {
     const { limits } = this.#owner;
+    const { size } = this.#queue;
     return (
-      this.#queue.size < limits.pendingRequestsMax &&
-      this.pendingBytes < limits.pendingBytesMax &&
+      size < limits.pendingRequestsMax &&
+      pendingBytes < limits.pendingBytesMax &&
       this.#parser.deferredBytes < DEFERRED_BYTES_MAX &&
-      !this.outputFull &&
+      this.#longAnswer === null &&
+      !isSocketFull &&
       // A stranger has every answer before more is read.
-      (this.#queue.size === 0 || !this.#isUnauthenticated)
+      (size === 0 || !this.#isUnauthenticated)
     );
   }
 
   #applyBackpressure(): void {
     if (this.#dead) return;
     const readAhead = this.#readAhead;
-    if (this.#socketFull) readAhead.awaitClient();
+    const isSocketFull = this.#socketFull;
+    if (isSocketFull) readAhead.awaitClient();
     else readAhead.endStall();
-    const wanted = this.#claimTransit() && (readAhead.isActive ? readAhead.wantsInput : this.#takesRequests);
+    const { pendingBytes } = this;
+    const readsAhead = readAhead.isActive;
+    const wanted =
+      this.#claimTransit(pendingBytes + (readsAhead ? readAhead.bytes : 0), isSocketFull, readsAhead) &&
+      (readsAhead ? readAhead.wantsInput : this.#takesRequests(pendingBytes, isSocketFull));
     if (wanted === this.#reading) return;
     this.#reading = wanted;
     if (wanted) this.#resumedMs = this.#owner.services.clock.nowMs();

@@ -223,7 +223,7 @@ export class RequestQueue implements RequestOwner {
   /** Resets this connection's use of the allowance for a new turn of the event loop, and continues with its requests. */
   beginTurn(): void {
     this.#steps = 0;
-    this.advance();
+    if (this.#head !== null) this.advance();
   }
 
   /** Writes what can be written and starts what may start. Called again when the output has drained. */

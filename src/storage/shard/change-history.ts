@@ -1,7 +1,7 @@
 /**
  * The last changes of a shard, kept so that a watcher that lost its connection can continue. Limited in
  * number and bytes. One flat array instead of objects, so that recording a change allocates nothing and
- * touches one place in memory. A large value stays in the log entry that has carried it, which the history retains.
+ * touches one place in memory. The history retains the buffer of a large value: its log entry, or the buffer in the store.
  */
 
 import { assert } from "../../foundation/base/assert.ts";
@@ -46,9 +46,8 @@ export class ChangeHistory {
   /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
   #count = 0;
   #bytes = 0;
-  /** The changes that retain the entry which is being applied: the revision of the first one, and their total size. */
-  #retainedFrom = 0;
-  #retainedBytes = 0;
+  /** The entry that is being applied, if changes retain it: the revision of the first one, and their total size. */
+  #retained: { readonly entry: Uint8Array; readonly from: number; bytes: number } | null = null;
   /** The changes before a jump of the revisions, until the first one after it is forgotten. */
   #earlier: ChangeHistory | null;
 
@@ -111,24 +110,33 @@ export class ChangeHistory {
       return;
     }
     const bytes = data.subarray(keyStart, valueStart + valueBytes);
-    if (this.#retainedBytes === 0) this.#retainedFrom = this.#last + 1;
-    this.#retainedBytes += bytes.length;
+    this.#retained ??= { entry: data, from: this.#last + 1, bytes: 0 };
+    this.#retained.bytes += bytes.length;
+    this.recordShared(bytes, keyBytes, valueBytes);
+  }
+
+  /** Records a `put` whose key begins and whose value ends `bytes`. The history takes over the caller's reference to their buffer. */
+  recordShared(bytes: Uint8Array, keyBytes: number, valueBytes: number): void {
     this.#add("put", keyBytes, valueBytes, undefined, keyBytes + valueBytes, bytes);
   }
 
   /** Copies the changes of the applied entry out of it if they are only a small part of its buffer, which they would keep in memory. */
   endEntry(): void {
-    if (this.#retainedBytes === 0) return;
-    const first = Math.max(this.#retainedFrom, this.#last - this.#count + 1);
-    for (let revision = first; revision <= this.#last; revision++) {
+    const retained = this.#retained;
+    if (retained === null) return;
+    this.#retained = null;
+    if (fillsBuffer(retained.entry, retained.bytes)) return;
+    for (
+      let revision = Math.max(retained.from, this.#last - this.#count + 1);
+      revision <= this.#last;
+      revision++
+    ) {
       const at = this.#placeOf(revision) + BYTES;
       const bytes = this.#ring[at];
-      if (!(bytes instanceof Uint8Array)) continue;
-      if (fillsBuffer(bytes, this.#retainedBytes)) break;
+      if (!(bytes instanceof Uint8Array) || bytes.buffer !== retained.entry.buffer) continue;
       this.#ring[at] = pooledCopyOf(bytes);
       release(bytes);
     }
-    this.#retainedBytes = 0;
   }
 
   /** Replaces the change of the same revision, if that is still kept. */

@@ -5,9 +5,12 @@
  */
 
 import { copyBytes } from "../../foundation/base/argument-bytes.ts";
+import { pooledCopyOf } from "../../foundation/base/buffers/buffer-pool.ts";
 import { parseInt64 } from "../../foundation/base/integer-text.ts";
+import { COPIED_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "../store/integer-bytes.ts";
 import { type ByteKeyspace, type Entry, NEVER_MS } from "../store/keyspace.ts";
+import { OUTSIDE_HEAP_BYTES_MIN } from "../store/memory-cost.ts";
 import { ValueBytes } from "../store/value-bytes.ts";
 import type { StringValue } from "../store/value-table.ts";
 import { EncodedWrite } from "./ops/encoded-write.ts";
@@ -112,6 +115,7 @@ export class OpenKey {
     const { keyspace } = shard;
     const view = set.view as DataView;
     const version = shard.revision + 1;
+    let shared: Uint8Array | null = null;
     if (this.exists && keyspace.byBytes.overwrite(view, set.valueStart, set.valueBytes, version)) {
       if (expiresAtMs !== NEVER_MS || this.#formerExpiryMs !== NEVER_MS)
         keyspace.byBytes.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));
@@ -119,14 +123,19 @@ export class OpenKey {
       let entry = this.resolve();
       if (entry?.isString === false) return null;
       const name = this.#name;
-      const value = new ValueBytes(set.data, set.valueStart, set.valueBytes);
+      shared = sharedCopyOf(set);
+      const value =
+        shared === null
+          ? new ValueBytes(set.data, set.valueStart, set.valueBytes)
+          : new ValueBytes(shared, set.valueStart - set.keyStart, set.valueBytes, true);
       if (entry === undefined) {
         shard.absences.end(name);
         entry = keyspace.insert(name, value, version, version, shard.heatOfNewKey(name));
       } else keyspace.replace(name, entry, value, version);
       keyspace.setExpiry(name, entry, expiresAtMs, shard.momentAt(expiresAtMs));
     }
-    shard.history.recordSet(set, view);
+    if (shared === null) shard.history.recordSet(set, view);
+    else shard.history.recordShared(shared, set.keyBytes, set.valueBytes);
     shard.observers.appliedEncodedSet(
       set,
       view,
@@ -136,6 +145,15 @@ export class OpenKey {
     );
     return version;
   }
+}
+
+/**
+ * Copies the key and the value of `set` into a pooled buffer, if the store keeps such a value in a buffer of its own. The history shares that
+ * buffer, so it takes no memory for a value that is still stored.
+ */
+function sharedCopyOf({ data, keyStart, valueStart, valueBytes }: EncodedWrite): Uint8Array | null {
+  const hasOwnBuffer = valueBytes > COPIED_BYTES_MAX && valueBytes < OUTSIDE_HEAP_BYTES_MIN;
+  return hasOwnBuffer ? pooledCopyOf(data.subarray(keyStart, valueStart + valueBytes)) : null;
 }
 
 /** Whether neither an observer nor a load guard needs the name of the key that `write` changes. */

@@ -5,8 +5,11 @@ export class ValueBytes {
   readonly data: Uint8Array;
   readonly start: number;
   readonly length: number;
+  /** Whether `data` is a pooled buffer that holds little else, so that a keyspace may retain it instead of copying. */
+  readonly isRetainable: boolean;
 
-  constructor(data: Uint8Array, start: number, length: number) {
+  constructor(data: Uint8Array, start: number, length: number, isRetainable = false) {
+    this.isRetainable = isRetainable;
     this.data = data;
     this.start = start;
     this.length = length;

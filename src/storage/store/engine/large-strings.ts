@@ -1,14 +1,15 @@
 /**
  * Strings that are too long for the value log. Each has a piece of memory of its own, outside V8's heap.
  *
- * A string below a megabyte stays bytes in a pooled buffer, which is released with its key. A command that reads it gets a paged string on
+ * A string below a megabyte stays bytes in a pooled buffer, which is released with its key, and which the history of
+ * changes shares. A command that reads it gets a paged string on
  * those bytes. Such a string may be kept anywhere, so the buffer is left to the garbage collector from then on.
  *
  * A longer string is a binary string, which Node.js places outside the heap when it decodes one. Responses that wait for a slow client,
  * sessions and scripts all share it, so a thousand reads cost a thousand references.
  */
 
-import { allocate, release } from "../../../foundation/base/buffers/buffer-pool.ts";
+import { allocate, release, retain } from "../../../foundation/base/buffers/buffer-pool.ts";
 import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
 import { PagedString } from "../collections/paged-string.ts";
 import { OUTSIDE_HEAP_BYTES_MIN } from "../memory-cost.ts";
@@ -17,14 +18,18 @@ import { type Text, writeText } from "../value-bytes.ts";
 /** A string of less than {@link OUTSIDE_HEAP_BYTES_MIN} bytes. */
 export class LargeBytes {
   readonly length: number;
-  /** The pooled buffer, which may be longer than the string. */
+  /** A retained view of the string in a pooled buffer. */
   readonly bytes: Uint8Array;
   /** The paged string that commands have been given, or null if none has read the value. */
   paged: PagedString | null = null;
 
   constructor(text: Text) {
     this.length = text.length;
-    this.bytes = allocate(text.length);
+    if (typeof text !== "string" && text.isRetainable && retain(text.data)) {
+      this.bytes = text.data.subarray(text.start, text.start + text.length);
+      return;
+    }
+    this.bytes = allocate(text.length).subarray(0, text.length);
     writeText(this.bytes, 0, text);
   }
 
@@ -59,7 +64,7 @@ export class LargeStrings {
   add(text: Text): LargeString {
     if (text.length < OUTSIDE_HEAP_BYTES_MIN) {
       const value = new LargeBytes(text);
-      this.allocatedBytes += value.bytes.length;
+      this.allocatedBytes += value.bytes.buffer.byteLength;
       return value;
     }
     const value = new LargeText(text);
@@ -77,7 +82,7 @@ export class LargeStrings {
   read(value: LargeString): string | PagedString {
     if (value instanceof LargeText) return value.text;
     if (value.paged === null) {
-      value.paged = PagedString.over(value.bytes.subarray(0, value.length));
+      value.paged = PagedString.over(value.bytes);
       this.heapBytes += pageObjectBytesOf(value);
     }
     return value.paged;
@@ -98,7 +103,7 @@ export class LargeStrings {
       this.allocatedBytes -= value.length;
       return;
     }
-    this.allocatedBytes -= value.bytes.length;
+    this.allocatedBytes -= value.bytes.buffer.byteLength;
     if (value.paged === null) release(value.bytes);
     else this.heapBytes -= pageObjectBytesOf(value);
   }

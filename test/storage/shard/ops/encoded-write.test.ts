@@ -4,6 +4,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { BatchBuilder } from "../../../../src/consensus/host/batch-builder.ts";
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";
+import { release } from "../../../../src/foundation/base/buffers/buffer-pool.ts";
 import { logIndex } from "../../../../src/foundation/base/ids.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
@@ -23,7 +24,7 @@ import { NEWEST_RULES } from "../../../support/entry-rules.ts";
 import { BOOT, NODE, setCommand } from "../shard-driver.ts";
 
 const KEYS = ["a", "key:2", "k".repeat(127), "k".repeat(128), "crema:load:{a}", "tag:x", "\xe9\x00"];
-const LENGTHS = [0, 1, 8, 9, 20, 24, 33, 64, 64, 64, 127, 128, 500, 512, 513, 3_000, 16_383, 16_384];
+const LENGTHS = [0, 1, 8, 9, 20, 24, 33, 64, 64, 64, 127, 128, 500, 512, 513, 3_000, 16_384, 16_385, 40_000];
 const STEPS = [1, 1, 1, -1, 0, 9, -200, 5_000, 2 ** 49 - 1, 2 ** 49, 2 ** 52];
 const NUMBERS = [
   "0",
@@ -148,6 +149,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
       expect(encoded.machine.apply(logIndex(index), data)).toEqual(
         decoding.machine.apply(logIndex(index), data),
       );
+      release(data);
       const [ours, theirs] = [encoded.machine.cache, decoding.machine.cache];
       expect([ours.digest(), ours.accountedBytes, ours.statistics]).toEqual([
         theirs.digest(),
@@ -274,4 +276,28 @@ test("a key that a pending placement rule would move is refused, however a repli
       MISPLACED,
     ]);
   }
+});
+
+test("operations that wait for a lock do not read their entry after the log has released it", () => {
+  const machine = new ShardMachine({
+    host: { ...NO_HOST, hasImmutableEntries: true },
+    commands: SHARD_COMMANDS,
+  });
+  let index = 0;
+  const run = (command, session = 1) => {
+    const data = entryOf(++index, [{ session, sequence: session * index, lowWater: session, command }]);
+    machine.apply(logIndex(index), data);
+    release(data);
+  };
+  const id = { shard: 0, session: 7, sequence: 1 };
+  const steps = ["hash", "text"].map((key) => ({ command: { type: "delete", keys: [key] }, query: null }));
+  const value = "v".repeat(3_000);
+  run({ type: "open-session", node: NODE, boot: BOOT }, 0);
+  run({ type: "prepare", id, waits: true, predicts: false, steps, conditions: [] });
+  run({ type: "call", args: ["hset", "hash", "field", value] });
+  run(setCommand("text", value));
+  expect(machine.cache.entryCount).toBe(0);
+  run({ type: "end", id, commits: true });
+  expect(machine.cache.query({ type: "call", args: ["hget", "hash", "field"] }, null)).toBe(value);
+  expect(machine.cache.query({ type: "get", key: "text" }, null)).toBe(value);
 });

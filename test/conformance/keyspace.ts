@@ -28,7 +28,7 @@ export function keyspaceSuite(name: string, create: () => Keyspace): void {
       ].entries()) {
         const entry = keyspace.insert(key, value, 2 ** 52 + at, at + 1, 7);
         const found = keyspace.get(key);
-        expect(found.value === value).toBe(true);
+        expect(found.value.toString() === value).toBe(true);
         expect([found.isString, found.valueBytes, found.hasExpiry]).toEqual([true, value.length, false]);
         expect([found.version, found.createdRevision, found.heat]).toEqual([2 ** 52 + at, at + 1, 7]);
         keyspace.remove(key, entry);

@@ -150,7 +150,7 @@ export class RespRequestParser {
   /** Begins to gather the request that was scanned last, of which `start` has arrived. */
   #begin(start: Buffer): void {
     const bytes = scanned.end - scanned.offset + OPTIONS_BYTES;
-    const buffer = allocate(bytes).subarray(0, bytes);
+    const buffer = allocate(bytes).subarray(0, bytes) as Buffer;
     const argumentBytes = scanned.lengthOf(scanned.count - 1);
     this.#begun = { buffer, argumentBytes, filledBytes: start.copy(buffer) };
   }

@@ -248,7 +248,7 @@ export const SINCE = Object.freeze({
   loadsWithoutLeases: 8,
   /** A sender repeats the first piece of a long string while the leader is busy with other uploads. Used per connection. */
   uploadTurns: 8,
-  /** Strings of 16 KiB to a megabyte count in the limit of an MGET in a script or transaction. */
+  /** An MGET in a script or transaction is refused before it copies more long strings than a script may hold. */
   countedLongReads: 8,
 });
 

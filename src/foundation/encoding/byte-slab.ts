@@ -4,7 +4,6 @@
  * collection, several times the cost of a copy.
  */
 
-import type { Buffer } from "node:buffer";
 import { allocate, fillsBuffer, release, retain } from "../base/buffers/buffer-pool.ts";
 import { ByteViews } from "./byte-views.ts";
 
@@ -16,7 +15,7 @@ const SHARING_BYTES_MAX = SLAB_BYTES_MAX / 8;
 
 export class ByteSlab {
   /** The slab that is being filled, of which this object holds one reference. */
-  #slab: { readonly bytes: Buffer; readonly views: ByteViews } | null = null;
+  #slab: { readonly bytes: Uint8Array; readonly views: ByteViews } | null = null;
   #used = 0;
   #slabBytes = SLAB_BYTES_MIN / 2;
 

@@ -337,8 +337,8 @@ export class ByteWriter {
       const begins = at + this.#lentBytes - bytes.length;
       if (begins < length) break;
       this.#lent.pop();
-      release(bytes);
       this.#lentBytes -= bytes.length;
+      release(bytes);
     }
     this.#length = length - this.#lentBytes;
   }
@@ -362,7 +362,7 @@ export class ByteWriter {
   #enlarge(count: number): void {
     const wanted = this.#length + count + Math.floor(count * SLACK_SHARE);
     const bytes = Math.max(wanted, this.#initialBytes, this.#buffer.length * 2);
-    const larger = this.#memory === "pooled" ? allocate(bytes) : Buffer.allocUnsafeSlow(bytes);
+    const larger = this.#memory === "pooled" ? (allocate(bytes) as Buffer) : Buffer.allocUnsafeSlow(bytes);
     this.#buffer.copy(larger, 0, 0, this.#length);
     if (this.#memory === "pooled") release(this.#buffer);
     this.#buffer = larger;

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { pooledCopyOf, release, retain } from "../../../src/foundation/base/buffers/buffer-pool.ts";
+import { allocate, pooledCopyOf, release, retain } from "../../../src/foundation/base/buffers/buffer-pool.ts";
 import { nodeId } from "../../../src/foundation/base/ids.ts";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
@@ -150,6 +150,15 @@ describe("a ByteWriter", () => {
     expect(pieces[1]).toBe(large);
     release(large);
     expect(large[0]).toBe(2);
+  });
+
+  test("is empty after a reset that frees what it had borrowed", () => {
+    const writer = new ByteWriter(8, "borrowing");
+    const huge = allocate(16 * 1024 * 1024);
+    writer.lend(huge);
+    release(huge);
+    writer.reset();
+    expect([huge.length, writer.length, writer.isBorrowing]).toEqual([0, 0, false]);
   });
 
   test("does not write over a pooled view that is still retained", () => {

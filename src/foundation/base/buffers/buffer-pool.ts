@@ -7,7 +7,7 @@
  * The rules of ownership are:
  * - The first owner writes each byte once. Bytes that another owner may have seen never change.
  * - A view that is passed to a function is valid during that call. A function that keeps the view must {@link retain} it, or copy it.
- * - A view must not be read after its {@link release}. A missing release is harmless: the garbage collector then frees the buffer.
+ * - A view must not be used after its {@link release}, not even for its length. A missing release is harmless: the garbage collector then frees the buffer.
  * @see docs/decisions/0004-request-costs.md
  */
 
@@ -23,32 +23,38 @@ const RARE = Object.freeze({ bytesMin: 1024 * 1024, capacities: 3 });
 const SPARE_BYTES_MAX = 12 * 1024 * 1024;
 const POISON = 0xdb;
 
+/** The part of Node.js' `Buffer` that is used here. It only allocates, so pure modules may depend on it. */
+declare const Buffer: { allocUnsafeSlow(bytes: number): Uint8Array };
+
 interface PooledBuffer {
-  readonly bytes: Buffer;
+  readonly bytes: Uint8Array;
   references: number;
 }
 
-const pooled = new WeakMap<ArrayBufferLike, PooledBuffer>();
+/** The property by which the memory of a view leads to its record. A `WeakMap` of a million stored values would lengthen every full collection. */
+const RECORD = Symbol("pooled buffer");
+type Memory = ArrayBufferLike & { [RECORD]?: PooledBuffer };
+
 /** The buffers without references, oldest first: all together, and by capacity. */
 const spares = new Set<PooledBuffer>();
 const sparesByCapacity = new Map<number, PooledBuffer[]>();
 let spareBytes = 0;
 let poisonsReleased = false;
 
-/** Returns a whole buffer of at least `bytes`, with arbitrary contents. The caller owns its only reference. */
-export function allocate(bytes: number): Buffer {
+/** Returns a whole `Buffer` of at least `bytes`, with arbitrary contents. The caller owns its only reference. */
+export function allocate(bytes: number): Uint8Array {
   const capacity = capacityFor(bytes);
   let buffer = takeSpare(capacity);
   if (buffer === undefined) {
     buffer = { bytes: Buffer.allocUnsafeSlow(capacity), references: 0 };
-    pooled.set(buffer.bytes.buffer, buffer);
+    (buffer.bytes.buffer as Memory)[RECORD] = buffer;
   }
   buffer.references = 1;
   return buffer.bytes;
 }
 
 /** Returns a copy of `bytes` in a buffer of its own. The caller owns its only reference. */
-export function pooledCopyOf(bytes: Uint8Array): Buffer {
+export function pooledCopyOf(bytes: Uint8Array): Uint8Array {
   const copy = allocate(bytes.length).subarray(0, bytes.length);
   copy.set(bytes);
   return copy;
@@ -56,7 +62,7 @@ export function pooledCopyOf(bytes: Uint8Array): Buffer {
 
 /** Adds a reference to the buffer of `view`. Returns false if that buffer is not pooled, so that its bytes may change. */
 export function retain(view: Uint8Array): boolean {
-  const buffer = pooled.get(view.buffer);
+  const buffer = (view.buffer as Memory)[RECORD];
   if (buffer === undefined) return false;
   assert(buffer.references > 0, "a released buffer is not retained again");
   buffer.references++;
@@ -65,7 +71,7 @@ export function retain(view: Uint8Array): boolean {
 
 /** Gives up one reference to the buffer of `view`. It has no effect on a buffer that is not pooled. */
 export function release(view: Uint8Array): void {
-  const buffer = pooled.get(view.buffer);
+  const buffer = (view.buffer as Memory)[RECORD];
   if (buffer === undefined || --buffer.references > 0) return;
   assert(buffer.references === 0, "each reference to a buffer is released once");
   if (poisonsReleased) buffer.bytes.fill(POISON);
@@ -74,7 +80,7 @@ export function release(view: Uint8Array): void {
 
 /** Whether the buffer of `view` has more than one owner. */
 export function isShared(view: Uint8Array): boolean {
-  return (pooled.get(view.buffer)?.references ?? 0) > 1;
+  return ((view.buffer as Memory)[RECORD]?.references ?? 0) > 1;
 }
 
 /** Whether `usedBytes` of the buffer of `view` justify keeping all of it for long. Smaller parts must be copied out instead. */

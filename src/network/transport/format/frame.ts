@@ -64,7 +64,7 @@ export class FrameReader {
   /** Bytes of the length that have arrived; LENGTH_BYTES while a frame is being assembled. */
   #headerBytes = 0;
   /** Type and body of the frame that spans chunks. */
-  #assembly: Buffer = NOTHING;
+  #assembly: Uint8Array = NOTHING;
   #assemblyLength = 0;
   #assembled = 0;
 

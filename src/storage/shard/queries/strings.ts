@@ -5,6 +5,8 @@ import { readKey, readKeys, writeKey, writeKeys } from "../../../foundation/base
 import {
   COMMAND_COPIED_BYTES_MAX,
   COPIED_BYTES_MAX,
+  SCRIPT_DATA_BYTES_MAX,
+  SCRIPT_MEMORY_BYTES_MAX,
   VALUE_BYTES_MAX,
 } from "../../../foundation/base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
@@ -58,10 +60,7 @@ export const getManyQuery: QuerySpec<GetManyQuery> = {
   answer({ shard }, { keys }, nowMs) {
     const entries = lookUpMany(shard, keys, nowMs);
     if (entries instanceof ExpiredFirst) return entries;
-    if (
-      keys.length * OUTSIDE_HEAP_BYTES_MIN > COMMAND_COPIED_BYTES_MAX &&
-      copiedBytes(shard, entries) > COMMAND_COPIED_BYTES_MAX
-    )
+    if (keys.length * OUTSIDE_HEAP_BYTES_MIN > COMMAND_COPIED_BYTES_MAX && copiesTooMuch(shard, entries))
       return FAULTS["value-too-large"];
     const values = entries.map((entry, at) =>
       entry?.isString === true ? stringReply(shard, keys[at] as string, entry) : null,
@@ -70,21 +69,28 @@ export const getManyQuery: QuerySpec<GetManyQuery> = {
   },
 };
 
-/** Returns the bytes that reading `entries` copies. A long string is copied once, however often it is named, and one of a megabyte never. */
-function copiedBytes(shard: ShardState, entries: readonly (Entry | undefined)[]): number {
-  const countsLong = shard.entry.allowsOption(SINCE.countedLongReads);
+/**
+ * Whether reading `entries` would copy too much. A long string is copied once, however often it is named, and one of a megabyte never. Long
+ * ones are refused only where the reply would exceed the limit of its connection or its script afterwards.
+ */
+function copiesTooMuch(shard: ShardState, entries: readonly (Entry | undefined)[]): boolean {
   const counted = new Set<number>();
-  let bytes = 0;
+  let shortBytes = 0;
+  let longBytes = 0;
   for (const entry of entries) {
     if (entry?.isString !== true) continue;
     const { valueBytes, createdRevision } = entry;
-    if (valueBytes > COPIED_BYTES_MAX) {
-      if (!countsLong || valueBytes >= OUTSIDE_HEAP_BYTES_MIN || counted.has(createdRevision)) continue;
+    if (valueBytes <= COPIED_BYTES_MAX) shortBytes += valueBytes;
+    else if (valueBytes < OUTSIDE_HEAP_BYTES_MIN && !counted.has(createdRevision)) {
       counted.add(createdRevision);
+      longBytes += valueBytes;
     }
-    bytes += valueBytes;
   }
-  return bytes;
+  if (shortBytes > COMMAND_COPIED_BYTES_MAX) return true;
+  if (!shard.entry.isApplying) return longBytes > COMMAND_COPIED_BYTES_MAX;
+  return (
+    longBytes > SCRIPT_MEMORY_BYTES_MAX + SCRIPT_DATA_BYTES_MAX && shard.entry.allows(SINCE.countedLongReads)
+  );
 }
 
 /** Reply: [value or null when it is not a string, version, remaining milliseconds or -1], or null. */

@@ -15,6 +15,9 @@ import { PagedString } from "../collections/paged-string.ts";
 import { OUTSIDE_HEAP_BYTES_MIN } from "../memory-cost.ts";
 import { type Text, writeText } from "../value-bytes.ts";
 
+/** What the objects of a pooled buffer and of its view take on the heap. */
+const BUFFER_OBJECT_BYTES = 400;
+
 /** A string of less than {@link OUTSIDE_HEAP_BYTES_MIN} bytes. */
 export class LargeBytes {
   readonly length: number;
@@ -65,6 +68,7 @@ export class LargeStrings {
     if (text.length < OUTSIDE_HEAP_BYTES_MIN) {
       const value = new LargeBytes(text);
       this.allocatedBytes += value.bytes.buffer.byteLength;
+      this.heapBytes += BUFFER_OBJECT_BYTES;
       return value;
     }
     const value = new LargeText(text);
@@ -104,6 +108,7 @@ export class LargeStrings {
       return;
     }
     this.allocatedBytes -= value.bytes.buffer.byteLength;
+    this.heapBytes -= BUFFER_OBJECT_BYTES;
     if (value.paged === null) release(value.bytes);
     else this.heapBytes -= pageObjectBytesOf(value);
   }

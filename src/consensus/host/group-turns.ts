@@ -233,7 +233,7 @@ export class GroupTurns {
     let taken = this.#takeReady(group);
     if (!this.#parts.store.durable) {
       // In memory mode the log itself is the medium, so its acknowledgements need not wait for another round.
-      for (; taken !== null; taken = this.#takeReady(group)) {
+      for (; taken !== null && !group.closed; taken = this.#takeReady(group)) {
         this.#parts.counters.writes++;
         group.raft.persisted(taken.persist.receipt);
       }
@@ -273,7 +273,7 @@ export class GroupTurns {
       ready.readsLost.length > 0;
     if (hadEvents && group.raft.hasReady()) this.mark(group);
     const { persist } = ready;
-    if (persist === null || (hadEvents && group.closed && !this.#parts.store.durable)) return null;
+    if (persist === null) return null;
     this.#parts.counters.entriesAppended += persist.entries.length;
     if (persist.snapshot !== null) this.#nowMs = this.#parts.clock.nowMs();
     return { persist, checkpoint };

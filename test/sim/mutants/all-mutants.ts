@@ -4,6 +4,7 @@
 
 import { ASSURANCE_MUTANTS } from "./assurance-mutants.ts";
 import { BACKUP_MUTANTS } from "./backup-mutants.ts";
+import { BUFFER_MUTANTS } from "./buffer-mutants.ts";
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CATCH_UP_MUTANTS } from "./catch-up-mutants.ts";
 import { CHANGE_MUTANTS } from "./change-mutants.ts";
@@ -53,6 +54,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...RECOVERY_MUTANTS,
   ...HISTORY_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...BUFFER_MUTANTS,
   ...CACHE_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...CROSS_SHARD_MUTANTS,

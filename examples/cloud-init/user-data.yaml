@@ -92,6 +92,8 @@ write_files:
       TimeoutStartSec=infinity
       # glibc then returns freed buffers of 2 MiB or more to the system. Otherwise it keeps hundreds of MiB after large requests.
       Environment=MALLOC_MMAP_THRESHOLD_=2097152
+      # The first setting would otherwise make glibc shrink and regrow its heap all the time.
+      Environment=MALLOC_TRIM_THRESHOLD_=16777216
       EnvironmentFile=/etc/crema/crema-node.env
       # Root reads the secret, and hands it to this service alone.
       LoadCredential=cluster.key:/etc/crema/cluster.key

@@ -28,6 +28,8 @@ FROM node:26-slim
 ENV NODE_ENV=production
 # glibc then returns freed buffers of 2 MiB or more to the system. Otherwise it keeps hundreds of MiB after large requests.
 ENV MALLOC_MMAP_THRESHOLD_=2097152
+# The first setting would otherwise make glibc shrink and regrow its heap all the time.
+ENV MALLOC_TRIM_THRESHOLD_=16777216
 WORKDIR /opt/crema-node
 COPY --from=build /build/package.json ./package.json
 COPY --from=build /build/node_modules ./node_modules

@@ -29,10 +29,13 @@ const valueIn = (text: string, name: string): string =>
   new RegExp(`^${name}=(.*)$`, "m").exec(text)?.[1] ?? `${name} is not set`;
 
 describe("the unit for systemd", () => {
-  it("gives glibc the threshold that the manual names, and so does the image", () => {
-    const [setting] = /MALLOC_MMAP_THRESHOLD_=\d+/.exec(readSource("docs/guides/deploying.md"));
-    expect(unit).toContain(`\nEnvironment=${setting}\n`);
-    expect(readSource("examples/container/Dockerfile")).toContain(`\nENV ${setting}\n`);
+  it("gives glibc the thresholds that the manual names, and so does the image", () => {
+    const settings = readSource("docs/guides/deploying.md").match(/MALLOC_\w+=\d+/g);
+    expect(settings).toHaveLength(2);
+    for (const setting of settings) {
+      expect(unit).toContain(`\nEnvironment=${setting}\n`);
+      expect(readSource("examples/container/Dockerfile")).toContain(`\nENV ${setting}\n`);
+    }
   });
 
   it.for(["alone", "with durable.conf"])(

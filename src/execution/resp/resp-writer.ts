@@ -1,11 +1,12 @@
 /**
  * Encodes replies for Redis clients, in RESP2 or RESP3. The output consists of binary strings (one code unit per byte). Short parts are
  * first gathered as bytes and become one string, because each joined string would be an object until it is sent. Long parts are joined
- * without a copy.
+ * without a copy, and a value in a pooled buffer stays there.
  */
 
 import { Buffer } from "node:buffer";
 import { copyBytes } from "../../foundation/base/argument-bytes.ts";
+import { release, retain } from "../../foundation/base/buffers/buffer-pool.ts";
 import { scoreDigits } from "../../foundation/base/double-text.ts";
 import { readLatin1, writeLatin1 } from "../../foundation/base/latin1.ts";
 import type { PagedString } from "../../storage/store/collections/paged-string.ts";
@@ -13,6 +14,9 @@ import type { StringValue } from "../../storage/store/value-table.ts";
 
 /** The protocol a client speaks; 2 until it says HELLO 3. */
 export type RespVersion = 2 | 3;
+
+/** A part of the output. Bytes are a retained view of a pooled buffer, which the caller of {@link RespWriter.take} releases. */
+export type OutputPiece = StringValue | Uint8Array;
 
 /** Beyond this a new string starts, so that no string comes near V8's limit of 2^29 code units. */
 const PIECE_BYTES_MAX = 1024 * 1024;
@@ -41,7 +45,7 @@ let pageView = new DataView(pageBytes.buffer);
 export class RespWriter {
   /** May change between two replies, never within one. */
   version: RespVersion = 2;
-  #pieces: StringValue[] = [];
+  #pieces: OutputPiece[] = [];
   #text = "";
   #piecesBytes = 0;
   #gatheredBytes = 0;
@@ -83,6 +87,12 @@ export class RespWriter {
   /** The piece shares the pages of `value`, so its bytes are copied only as the socket takes them. */
   longBulk(value: PagedString): void {
     this.#bulkPiece(value.copy());
+  }
+
+  /** As {@link bulk}, for a view of a pooled buffer. The piece retains the buffer instead of copying it. */
+  pooledBulk(bytes: Uint8Array): void {
+    retain(bytes);
+    this.#bulkPiece(bytes);
   }
 
   /** As {@link bulk}, for `length` bytes at `start` of `from`. */
@@ -194,7 +204,7 @@ export class RespWriter {
   }
 
   /** Returns what was written, in order, and starts again. Empty if nothing was written. */
-  take(): StringValue[] {
+  take(): OutputPiece[] {
     this.#takeGathered();
     this.#seal();
     const taken = this.#pieces;
@@ -209,8 +219,10 @@ export class RespWriter {
     this.#takeGathered();
     let last: StringValue = this.#text;
     while (this.#piecesBytes > length) {
-      last = this.#pieces.pop() as StringValue;
-      this.#piecesBytes -= last.length;
+      const piece = this.#pieces.pop() as OutputPiece;
+      this.#piecesBytes -= piece.length;
+      if (piece instanceof Uint8Array) release(piece);
+      else last = piece;
     }
     this.#text = last.slice(0, length - this.#piecesBytes);
   }
@@ -248,7 +260,7 @@ export class RespWriter {
     this.#gatheredBytes = at + 2;
   }
 
-  #bulkPiece(value: StringValue): void {
+  #bulkPiece(value: OutputPiece): void {
     this.#header(DOLLAR, value.length, 0);
     this.#takeGathered();
     this.#seal();

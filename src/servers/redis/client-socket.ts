@@ -8,7 +8,8 @@ export interface ClientSocket {
   readonly localPort?: number | undefined;
   readonly writableLength: number;
   on(event: "drain" | "end" | "error" | "close", listener: (error?: unknown) => void): void;
-  write(text: string, encoding: "latin1"): void;
+  /** `onWritten` is called when the socket no longer reads `data`. */
+  write(data: string | Uint8Array, encoding: "latin1", onWritten?: () => void): void;
   cork(): void;
   uncork(): void;
   pause(): void;

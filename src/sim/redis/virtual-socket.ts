@@ -3,6 +3,7 @@
  * buffer that is overwritten afterwards. A slow client leaves replies in the send buffer, so the server has to apply backpressure.
  */
 import { Buffer } from "node:buffer";
+import { readLatin1 } from "../../foundation/base/latin1.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { ClientSocket } from "../../servers/redis/client-socket.ts";
@@ -28,6 +29,10 @@ export class VirtualSocket implements ClientSocket {
   readonly #listeners = new Map<string, () => void>();
   #input = "";
   #output = "";
+  /** The writes behind `#output`. They are read only when they are due, so that a buffer that is released too early shows its poison. */
+  readonly #writes: { readonly data: string | Uint8Array; readonly onWritten: (() => void) | undefined }[] =
+    [];
+  #writesBytes = 0;
   #isInputDue = false;
   #isPaused = false;
   #state: "open" | "ending" | "closed" = "open";
@@ -41,7 +46,7 @@ export class VirtualSocket implements ClientSocket {
   }
 
   get writableLength(): number {
-    return this.#output.length;
+    return this.#output.length + this.#writesBytes;
   }
 
   /** Queues `text` from the client for delivery to the server. */
@@ -54,9 +59,10 @@ export class VirtualSocket implements ClientSocket {
     this.#listeners.set(event, listener);
   }
 
-  write(text: string): void {
-    if (this.#output === "") this.#scheduleOutput();
-    this.#output += text;
+  write(data: string | Uint8Array, _encoding: "latin1", onWritten?: () => void): void {
+    if (this.writableLength === 0) this.#scheduleOutput();
+    this.#writes.push({ data, onWritten });
+    this.#writesBytes += data.length;
   }
 
   /** Does nothing, because the writes of one turn are sent together anyway. */
@@ -75,7 +81,7 @@ export class VirtualSocket implements ClientSocket {
 
   end(): void {
     if (this.#state === "open") this.#state = "ending";
-    if (this.#output === "") this.destroy();
+    if (this.writableLength === 0) this.destroy();
   }
 
   /** Resets the connection, from either side. Bytes in transit are lost. */
@@ -109,13 +115,22 @@ export class VirtualSocket implements ClientSocket {
   #scheduleOutput(): void {
     this.#world.setTimer(this.#random.nextFloat() * this.#readMsMax, () => {
       if (this.#state === "closed") return;
+      this.#readWrites();
       const text = this.#fragmentOf(this.#output);
       this.#output = this.#output.slice(text.length);
       this.#peer.onData(text);
-      if (this.#output !== "") this.#scheduleOutput();
+      if (this.writableLength > 0) this.#scheduleOutput();
       else if (this.#state === "ending") this.destroy();
       else this.#emit("drain", ENTRY.drained);
     });
+  }
+
+  #readWrites(): void {
+    for (const { data, onWritten } of this.#writes.splice(0)) {
+      this.#output += typeof data === "string" ? data : readLatin1(data, 0, data.length);
+      onWritten?.();
+    }
+    this.#writesBytes = 0;
   }
 
   #fragmentOf(text: string): string {

@@ -97,9 +97,10 @@ export interface KeyspaceSnapshot {
   close(): void;
 }
 
-/** Receives a string value: as bytes that are valid during the call, or as a binary string. */
+/** Receives a string value: as bytes that are valid during the call, as a view of a pooled buffer that it may retain, or as a binary string. */
 export interface StringSink {
   bulkBytes(view: DataView, start: number, length: number): void;
+  pooledBulk(bytes: Uint8Array): void;
   bulk(value: string): void;
 }
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { RespWriter } from "../../../src/execution/resp/resp-writer.ts";
+import { isShared, pooledCopyOf } from "../../../src/foundation/base/buffers/buffer-pool.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 
 function written(write: (writer: RespWriter) => void, version: 2 | 3 = 2): string {
@@ -55,6 +56,19 @@ test("large values keep their place among small ones, and no piece comes near th
   );
   expect(Math.max(...pieces.map((piece) => piece.length))).toBeLessThanOrEqual(large.length);
   expect(pieces.length).toBeGreaterThan(4);
+});
+
+test("a pooled value stays in its buffer, which the writer retains until the reply is taken or discarded", () => {
+  const value = pooledCopyOf(Buffer.alloc(20_000, "v"));
+  const writer = new RespWriter();
+  writer.simple("OK");
+  writer.pooledBulk(value);
+  writer.truncate(5);
+  expect(isShared(value)).toBe(false);
+  writer.pooledBulk(value);
+  expect(isShared(value)).toBe(true);
+  const [head, body, end] = writer.take();
+  expect([head, body === value, end]).toEqual(["+OK\r\n$20000\r\n", true, "\r\n"]);
 });
 
 test("taking leaves nothing behind", () => {

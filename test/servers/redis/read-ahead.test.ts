@@ -47,6 +47,8 @@ class PipelineSocket extends EventEmitter {
 
   pause = () => Object.assign(this, { isPaused: true });
   resume = () => Object.assign(this, { isPaused: false });
+  cork() {}
+  uncork() {}
   end() {}
 
   destroy() {

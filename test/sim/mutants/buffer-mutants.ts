@@ -31,4 +31,11 @@ export const BUFFER_MUTANTS: readonly Mutant[] = Object.freeze([
       replace: "fillsBuffer(bytes)",
     },
   ),
+  {
+    name: "reply-does-not-retain-its-value",
+    what: "A reply refers to the buffer of a stored value without retaining it, so sending the reply releases the store's reference.",
+    edits: [{ file: "src/execution/resp/resp-writer.ts", find: "    retain(bytes);\n", replace: "" }],
+    world: "redis",
+    caughtBy: ["redis", "replicas-equal"],
+  },
 ]);

@@ -1,9 +1,9 @@
 /**
  * Strings that are too long for the value log. Each has a piece of memory of its own, outside V8's heap.
  *
- * A string below a megabyte stays bytes in a pooled buffer, which is released with its key, and which the history of
- * changes shares. A command that reads it gets a paged string on
- * those bytes. Such a string may be kept anywhere, so the buffer is left to the garbage collector from then on.
+ * A string below a megabyte stays bytes in a pooled buffer, which is released with its key, and which the history of changes and the
+ * replies of the byte path share. Any other command that reads it gets a paged string on those bytes. Such a string may be kept anywhere,
+ * so the buffer is left to the garbage collector from then on.
  *
  * A longer string is a binary string, which Node.js places outside the heap when it decodes one. Responses that wait for a slow client,
  * sessions and scripts all share it, so a thousand reads cost a thousand references.

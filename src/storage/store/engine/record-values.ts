@@ -121,7 +121,8 @@ export class RecordValues {
   /** Passes a string that lies in memory of its own to `to`. */
   copyLarge({ view }: Segment, at: number, to: StringSink): void {
     const value = this.#objectAt(view, at) as LargeString;
-    to.bulk(value instanceof LargeBytes && value.paged !== null ? value.paged.toString() : value.text);
+    if (value instanceof LargeBytes) to.pooledBulk(value.bytes);
+    else to.bulk(value.text);
   }
 
   /** Returns the accounted bytes of the value. */

@@ -7,18 +7,18 @@
 const RISE_MAX = 1.05;
 
 export const RECORDED_CALLS = Object.freeze({
-  SET: 3_676,
-  GET: 833,
-  "MGET of 16": 1_531,
-  "MULTI of HSET and EXPIRE": 4_974,
-  "EVALSHA of a rate limiter": 5_524,
-  "BullMQ job": 62_255,
-  "SET under a watch": 3_796,
-  "GET with leases": 331,
-  "MGET of 16 with leases": 912,
+  SET: 2_460,
+  GET: 666,
+  "MGET of 16": 1_363,
+  "MULTI of HSET and EXPIRE": 3_905,
+  "EVALSHA of a rate limiter": 4_476,
+  "BullMQ job": 58_945,
+  "SET under a watch": 2_549,
+  "GET with leases": 290,
+  "MGET of 16 with leases": 870,
 });
 
-export const RECORDED_COPIES = Object.freeze({ "10 kB": 7.9, "100 kB": 8.7 });
+export const RECORDED_COPIES = Object.freeze({ "10 kB": 7.9, "100 kB": 8.8 });
 
 /** A count far below its record means that the counter has missed the work, or that the record is outdated. */
 export function verdictOf(count: number, recorded: number): "ok" | "ROSE" | "TOO LOW" {

@@ -15,11 +15,9 @@ import { readShardId } from "../../foundation/encoding/id-codec.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
-import { shardCountIn } from "../../foundation/sharding/layout-version.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_REQUESTS, FRAME_RESPONSES } from "../../network/transport/format/frame-types.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
-import { withoutReferences } from "../../storage/shard/long-strings/references.ts";
 import { type Reply, replyBytes } from "../../storage/shard/reply.ts";
 import { decodeReply, encodeReply } from "../../storage/shard/reply-codec.ts";
 import { readLayoutVersion } from "../../storage/shard/split/split-state.ts";
@@ -32,6 +30,7 @@ import type { Replicas } from "../replica/shard-service.ts";
 import { ACCEPTED, AcceptedReads, TIME_LEFT } from "./accepted-reads.ts";
 import { BatchResponder } from "./batches/batch-responder.ts";
 import { BATCH_REQUESTS_MAX, RequestBatch } from "./batches/request-batch.ts";
+import { failureFor, layoutFor, replyFor } from "./legacy/older-responses.ts";
 import { OutstandingRequests } from "./outstanding-requests.ts";
 import type { PendingRequest, RequestKind } from "./pending-request.ts";
 import { NOT_TOLD } from "./read-floor.ts";
@@ -330,9 +329,8 @@ export class Forwarding {
       // An optional trailing field: the format of cluster version 1 ends with the reply.
       writer.varint(index);
     } else {
-      // Nobody replies for a shard that a merge has ended.
-      if (channel.terms.protocol < SINCE.shardMerges) writer.u8(1 + FAILURES.indexOf(failure));
-      else this.#writeStatus(channel, writer, 1 + FAILURES.indexOf(failure));
+      // A failure carries the layout too, because no request succeeds on a shard that a merge has ended.
+      this.#writeStatus(channel, writer, 1 + FAILURES.indexOf(failure), true);
       if (failure === "not-leader") {
         this.counters.redirected++;
         const hint = this.#leaders.get(groupOfShard(shard));
@@ -357,12 +355,10 @@ export class Forwarding {
     return true;
   }
 
-  #writeStatus(channel: Channel, writer: ByteWriter, status: number): void {
-    const { newestLayout } = this.#shards;
-    const { protocol } = channel.terms;
-    const tellsLayout = newestLayout > 0 && protocol >= SINCE.shardSplits;
-    writer.u8(tellsLayout ? status | HAS_LAYOUT : status);
-    if (tellsLayout) writer.varint(protocol < SINCE.shardMerges ? shardCountIn(newestLayout) : newestLayout);
+  #writeStatus(channel: Channel, writer: ByteWriter, status: number, isFailure = false): void {
+    const layout = layoutFor(channel.terms.protocol, this.#shards.newestLayout, isFailure);
+    writer.u8(layout > 0 ? status | HAS_LAYOUT : status);
+    if (layout > 0) writer.varint(layout);
   }
 
   #outstandingOn(channel: Channel): OutstandingRequests<Sent> {
@@ -555,11 +551,7 @@ class RemoteAnswer implements AttemptSink, Answer {
       this.dropped("too-large");
       return;
     }
-    if (this.#channel.terms.protocol >= SINCE.wholeLongStrings) this.value = reply;
-    // A transaction has been applied, so only its step with the long string may fail.
-    else
-      this.value =
-        !this.isRead && Array.isArray(reply) ? reply.map(withoutReferences) : withoutReferences(reply);
+    this.value = replyFor(this.#channel.terms.protocol, reply, this.isRead);
     this.bytes = bytes;
     this.index = index;
     this.span?.ended(null);
@@ -567,15 +559,7 @@ class RemoteAnswer implements AttemptSink, Answer {
   }
 
   dropped(why: AttemptFailure): void {
-    if (why === "paced" && this.#channel.terms.protocol < SINCE.pacedWrites) {
-      this.dropped("out-of-order");
-      return;
-    }
-    // An older release does not know this failure; `busy` also ends its request at once.
-    const isUnknown = why === "quarantined" && this.#channel.terms.protocol < SINCE.skippedEntries;
-    this.failure = isUnknown ? "busy" : why;
-    // A release without rounds does not know this failure either, and sends its write again after `not-leader`.
-    if (why === "out-of-order" && this.#round === NO_ROUND) this.failure = "not-leader";
+    this.failure = failureFor(this.#channel.terms.protocol, why, this.#round !== NO_ROUND);
     const isRetried =
       this.#isResent ||
       why === "not-leader" ||

@@ -1,5 +1,5 @@
 /** Reads whole strings and writes parts of them, whether they are flat or paged. */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { COPIED_BYTES_MAX, STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { PagedString } from "../store/collections/paged-string.ts";
 import { flatConcat } from "../store/flat-string.ts";
@@ -28,10 +28,11 @@ export interface StringEdit {
 }
 
 /** Returns `value` as a binary string, or the error for a collection or for a string that no reply can carry. @see tooLongToRead */
-export function wholeString(value: StoredValue, namesSize = false): string | ErrorReply {
+export function wholeString(value: StoredValue, gate?: VersionGate): string | ErrorReply {
   if (typeof value === "string") return value;
   if (!(value instanceof PagedString)) return FAULTS["wrong-type"];
-  return value.length > VALUE_BYTES_MAX ? tooLongToRead(value.length, namesSize) : value.toString();
+  if (value.length <= VALUE_BYTES_MAX) return value.toString();
+  return tooLongToRead(value.length, gate?.allows(SINCE.wholeLongStrings) === true);
 }
 
 /** As {@link wholeString}, for a value that is only returned to the caller. A long string becomes a reference. */

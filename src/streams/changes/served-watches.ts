@@ -16,6 +16,7 @@ import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import type { Replicas } from "../../requests/replica/shard-service.ts";
 import type { Change, KeyNote } from "../../storage/shard/change.ts";
 import { LeaderlessReplicas } from "./legacy/leaderless-replicas.ts";
+import { followsLayout, missesLayout } from "./legacy/older-watchers.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import {
   type EndReason,
@@ -232,12 +233,7 @@ export class ServedWatches {
     const { protocol } = channel.terms;
     const missed = next === 0 ? [] : machine.cache.changesSince(next - 1);
     const state = sourceStateOf(machine.cache);
-    const isAhead = ({ revision }: { readonly revision: number }): boolean =>
-      next !== 0 && revision >= next - 1;
-    const missesSplit = state.splits.some(isAhead) && protocol < SINCE.shardSplits;
-    const missesMerge =
-      (state.merges.some(isAhead) || machine.cache.merger.state.isRetired) && protocol < SINCE.shardMerges;
-    if (missed === "compacted" || missesSplit || missesMerge) {
+    if (missed === "compacted" || missesLayout(protocol, next, machine.cache)) {
       this.#end(link, id, "compacted");
       return;
     }
@@ -254,9 +250,9 @@ export class ServedWatches {
 
   /** Notifies the watchers of `shard` that it may have split or merged. */
   onLayout(shard: ShardId, state: SourceState): void {
-    const needed = state.halvings > 0 ? SINCE.shardMerges : SINCE.shardSplits;
     for (const subscription of this.#byShard.get(shard)?.subscriptions ?? []) {
-      if (subscription.link.channel.terms.protocol >= needed) this.#sendStart(subscription, state);
+      if (followsLayout(subscription.link.channel.terms.protocol, state))
+        this.#sendStart(subscription, state);
       else this.#end(subscription.link, subscription.id, "compacted");
     }
   }

@@ -34,7 +34,7 @@ export const DELEX = defineCommand({
     if (!isString(value)) return refusal("ERR Key should be of string type if conditions are specified");
     const comparison = comparisonOf(context.arg(2));
     if (comparison === undefined) return refusal("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
-    const text = wholeString(value, context.allows(SINCE.wholeLongStrings));
+    const text = wholeString(value, context);
     return text instanceof ErrorReply
       ? text
       : deleteIf(context, passes({ comparison, operand: context.arg(3) }, text));

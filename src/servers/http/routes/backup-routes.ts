@@ -7,7 +7,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { allShards } from "../../../execution/commands/shared/scatter-gather.ts";
 import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
-import { databaseOf } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId, ShardId } from "../../../foundation/base/ids.ts";
 import { versionFloor } from "../../../foundation/base/version-floor.ts";
@@ -36,6 +35,7 @@ import { badRequest, failureAnswer, HttpFailure, INTERNAL_FAILURE } from "../htt
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
+import { checkRestorable } from "../legacy/restorable-contents.ts";
 import { ResponseSink } from "../response-sink.ts";
 
 /** Blocks being put back at once by one node; each is held in memory meanwhile. */
@@ -206,23 +206,7 @@ function restoringSome(services: HttpServices): Route["run"] {
     const sources = block.holdsLibraries ? checked(() => decodeBackupLibraries(block)) : null;
     const entries =
       sources === null && block.extra === undefined ? checked(() => decodeBackupEntries(block)) : [];
-    if (sources !== null && !shardApi.allows(SINCE.functions))
-      throw badRequest(
-        `function libraries need a cluster whose members all run ${firstRelease(SINCE.functions)}`,
-      );
-    if (!shardApi.allows(SINCE.collections) && entries.some(({ value }) => typeof value !== "string"))
-      throw badRequest(`collections need a cluster whose members all run ${firstRelease(SINCE.collections)}`);
-    if (
-      !shardApi.allows(SINCE.fieldExpiry) &&
-      entries.some(({ value }) => typeof value !== "string" && "hasExpiries" in value && value.hasExpiries)
-    )
-      throw badRequest(
-        `hash fields that expire need a cluster whose members all run ${firstRelease(SINCE.fieldExpiry)}`,
-      );
-    if (!shardApi.allows(SINCE.databases) && entries.some(({ key }) => databaseOf(key) !== 0))
-      throw badRequest(
-        `databases other than 0 need a cluster whose members all run ${firstRelease(SINCE.databases)}`,
-      );
+    checkRestorable(shardApi, sources !== null, entries);
     if (restoring >= RESTORE_BLOCKS_MAX) {
       const message = `this node is already restoring ${restoring} blocks`;
       throw new CremaError("CREMA_BUSY", message, { retryable: true, retryAfterMs: 1_000 });

@@ -176,7 +176,7 @@ export class ShardContext {
   /** As {@link ShardContext.findString}, for a command that needs all bytes at once. */
   findWholeString(key: string): string | undefined | ErrorReply {
     const value = this.findString(key);
-    return isString(value) ? wholeString(value, this.allows(SINCE.wholeLongStrings)) : value;
+    return isString(value) ? wholeString(value, this) : value;
   }
 
   /** Bounds the memory of a command that holds many values, such as SORT or BITOP. A key that is read again gets the same copy. */

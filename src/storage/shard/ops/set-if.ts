@@ -1,4 +1,3 @@
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { choiceAt, readValue, writeValue } from "../../../foundation/base/field-codec.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { wholeString } from "../string-values.ts";
@@ -49,7 +48,7 @@ export const setIfOp: LogOpSpec<SetIfOp> = {
   apply(shard, op, index) {
     const { key, returnOld } = op.set;
     const entry = shard.live(key);
-    const old = entry && wholeString(entry.value, shard.entry.allows(SINCE.wholeLongStrings));
+    const old = entry && wholeString(entry.value, shard.entry);
     if (old !== undefined && typeof old !== "string") return old;
     const holds = passes(op, old);
     if (typeof holds !== "boolean") return holds;

@@ -255,17 +255,13 @@ export class Capacity {
    */
   changed(shard: ShardId, cache: CacheMachine, plainBytes = Number.POSITIVE_INFINITY): void {
     this.#bytesUntilCount -= plainBytes;
-    if (this.#bytesUntilCount > 0) return;
     const { isLimited } = this.#limits;
-    if (!isLimited && !this.#memory.isBounded && !this.gate.isPaced) return;
+    if (!isLimited && !this.gate.isPaced && (this.#bytesUntilCount > 0 || !this.#memory.isBounded)) return;
     this.#count(shard, cache);
     if (this.#awaitedRelief !== null && this.usedShare >= SPLIT_FILL) this.#paceGrowth(this.#awaitedRelief);
     if (this.#limits.volatile !== null) this.#followExhaustion();
     const hasMuchRoom =
-      !isLimited &&
-      !this.gate.isPaced &&
-      this.#awaitedRelief === null &&
-      this.#memory.freeBytes > UNCOUNTED.freeBytesMin;
+      !isLimited && this.#awaitedRelief === null && this.#memory.freeBytes > UNCOUNTED.freeBytesMin;
     this.#bytesUntilCount = hasMuchRoom ? UNCOUNTED.bytesMax : 0;
     if (!isLimited || this.#checkScheduled || !this.#limits.isOver(this.held)) return;
     this.#checkScheduled = true;

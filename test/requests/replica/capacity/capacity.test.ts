@@ -407,3 +407,17 @@ test("nodes that began without limits and are told to evict keep what is used, a
   for (const of of cluster.members) expect(bytesOn(of)).toBeLessThanOrEqual(60_000);
   expect(new Set(cluster.members.map(keysOn)).size).toBe(1);
 });
+
+test("a new limit holds from the next write on, although a node without one counts small writes together", async () => {
+  const cluster = new VirtualCluster(81);
+  const memory = { heapBytes: 1e9, allBytes: 1e9 };
+  const { node } = cluster.start(1, [], { shards: 1 }, { store: new VolatileLogStore(), memory });
+  expect(await cluster.until(() => cluster.ready, 5_000)).toBe(true);
+  const fill = async () => {
+    await node.cache.put("first", "value");
+    await node.capacity.changeLimits({ maxMemoryBytes: 0, maxEntries: 5, evictionPolicy: "none" });
+    for (const key of names("key", 20)) await node.cache.put(key, "value");
+  };
+  expect(await cluster.settle(fill().catch(({ code }) => code))).toBe("CREMA_CAPACITY");
+  expect(node.shards.machine(0).cache.entryCount).toBe(5);
+});

@@ -11,6 +11,11 @@ import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
 
 const WHOLE_LIMIT_MS = 30_000;
+/**
+ * With most members gone, the system group's leader may miss the gossip about a death. It then waits out a suspicion that nobody confirms,
+ * which takes 24 s, and the 10 s before a removal.
+ */
+const REMOVAL_LIMIT_MS = 60_000;
 const ANSWER_LIMIT_MS = 10_000;
 /** A leave takes only as long as gossip needs to spread its message. */
 const LEAVE_LIMIT_MS = 2_000;
@@ -58,7 +63,7 @@ export const membersWithoutData: Scenario = {
       LEAVE_LIMIT_MS,
     );
     world.measure("leave (ms)", leaveMs);
-    await world.whole("the cluster removes them", WHOLE_LIMIT_MS);
+    await world.whole("the cluster removes them", REMOVAL_LIMIT_MS);
     world.demand(world.electionsSince(killedAtMs, terms).size === 0, "their loss causes no election");
     const refused = world.refusedSince(killedAtMs).filter(({ error }) => error !== null);
     world.demand(refused.length === 0, "their loss fails no request of another node");

@@ -24,8 +24,8 @@ const TIGHT_USED_RATIO_MIN = 0.75;
  * would spend half of its processor time on full collections.
  */
 const TIGHT_BYTES_MAX = 512 * MEBIBYTE;
-/** The largest average entry size for slow heap growth. Large values need the fast growth. @see heap-growth.ts */
-const TIGHT_ENTRY_BYTES_MAX = 16 * 1_024;
+/** The largest average entry size for slow heap growth. Larger values arrive as strings, and need the fast growth. @see heap-growth.ts */
+const TIGHT_ENTRY_BYTES_MAX = 256 * 1_024;
 
 type Gauges = Readonly<Record<string, number>>;
 

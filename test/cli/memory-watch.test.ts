@@ -29,6 +29,7 @@ test("garbage is not collected for a small gain, during a snapshot, or if that w
 
 test.each([
   { ratio: 0.9, mebibytes: 240, keys: 200_000, percent: 25 },
+  { ratio: 0.9, mebibytes: 120, keys: 3_000, percent: 25 },
   { ratio: 0.5, mebibytes: 120, keys: 100_000, percent: 300 },
   { ratio: 0.98, mebibytes: 900, keys: 120_000, percent: 300 },
   { ratio: 0.9, mebibytes: 4_000, keys: 4e6, percent: 300 },

@@ -114,11 +114,7 @@ export class FrameStream {
       this.onFrame(type, body);
     }, frameBytesMax);
     connection.onData = (bytes) => this.#receive(bytes);
-    connection.onDrain = () => {
-      if (this.#inFlight.length > 0) this.#releaseSent();
-      if (this.#isBehind) this.flush();
-      else if (this.#isDrainAwaited || this.#claims !== null) this.#drained();
-    };
+    connection.onDrain = () => this.#onConnectionDrain();
     connection.onClose = (error) => this.#closed(error);
   }
 
@@ -184,6 +180,16 @@ export class FrameStream {
     const claim = this.#claims?.outgoing;
     if (claim !== undefined && claim.wantedBytes === claim.grantedBytes)
       claim.set(Math.min(claim.grantedBytes, this.bufferedBytes), true);
+  }
+
+  #onConnectionDrain(): void {
+    if (this.#inFlight.length > 0) this.#releaseSent();
+    if (this.#isBehind) {
+      this.flush();
+      // The connection reports no further drain if the remainder was small and has left at once.
+      if (this.#state !== "open" || this.bufferedBytes > 0) return;
+    }
+    if (this.#isDrainAwaited || this.#claims !== null) this.#drained();
   }
 
   #drained(): void {

@@ -41,7 +41,7 @@ function stream(takes: boolean) {
     frames.flush();
     return writes.at(-1) as Uint8Array;
   };
-  return { send };
+  return { send, frames, connection };
 }
 
 test("frames are written into the same bytes while the network takes them at once", () => {
@@ -78,4 +78,15 @@ test("a large buffer is not kept for small frames", () => {
   const { send } = stream(true);
   const first = send(500 * KIB, 1);
   expect(send(10 * KIB, 2).buffer).not.toBe(first.buffer);
+});
+
+test("the owner hears of the drain although the last bytes leave at once, which the connection does not report", () => {
+  const { send, frames, connection } = stream(true);
+  let drains = 0;
+  frames.onDrain = () => drains++;
+  connection.bufferedBytes = 1024 * KIB;
+  expect(send(10, 1)).toBeUndefined();
+  connection.bufferedBytes = 0;
+  connection.onDrain();
+  expect([frames.bufferedBytes, drains]).toEqual([0, 1]);
 });

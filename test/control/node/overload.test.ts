@@ -4,6 +4,7 @@ import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
 import { TransitBudget } from "../../../src/foundation/scheduler/transit-budget.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { IncrementalQueries } from "../../../src/requests/replica/incremental-queries.ts";
+import { Attempt } from "../../../src/requests/routing/cross-shard/attempt.ts";
 import { ITEMS_PER_TURN } from "../../../src/storage/shard/cross-shard/trial.ts";
 import { Workspace } from "../../../src/storage/shard/cross-shard/workspace.ts";
 import { connectTo } from "../../support/simulated-redis.ts";
@@ -293,6 +294,35 @@ describe("cross-shard execution", () => {
     expect((await cluster.settle(sent)).at(-1)).toEqual([1, ...writes.map(() => "OK")]);
     expect(Math.max(...perTurn)).toBe(ITEMS_PER_TURN);
   });
+
+  test.for([
+    { batchesMs: [2_000, 2_000], expected: "CREMA_TIMEOUT" },
+    { batchesMs: [50, 2_950], expected: 0 },
+  ])(
+    "gives $expected to a write that has waited for batches of $batchesMs ms",
+    async ({ batchesMs, expected }) => {
+      const { cluster, node } = await fleet(1, { machines: 1 });
+      const { commit } = Attempt.prototype;
+      const spy = vi.spyOn(Attempt.prototype, "commit");
+      onTestFinished(() => spy.mockRestore());
+      for (const batchMs of batchesMs)
+        spy.mockImplementationOnce(async function (...args) {
+          await new Promise((resolve) => cluster.clock.setTimer(batchMs, resolve));
+          return commit.apply(this, args);
+        });
+      const call = { type: "call", args: ["sunionstore", "k:a", "k:b"] };
+      const write = (timeoutMs) =>
+        promisedReply((sink) => node.router.write(ANY_SHARD, call, timeoutMs, sink)).catch(
+          ({ code }) => code,
+        );
+      const sent = [write(20_000)];
+      await cluster.run(10);
+      sent.push(write(20_000));
+      await cluster.run(batchesMs[0] + 200);
+      sent.push(write(batchesMs[1] + 1_000), write(20_000));
+      expect(await cluster.settle(Promise.all(sent))).toEqual([0, 0, expected, 0]);
+    },
+  );
 
   test("does not start a read whose caller has given up", async () => {
     const { cluster, node } = await fleet(1, { machines: 1 });

@@ -106,11 +106,13 @@ export class CrossShardExecutor implements CrossShardApi {
     let singles = 0;
     const { clock } = this.#deps;
     let beganMs = clock.nowMs();
+    let earlierBatchMs = 0;
     while (queue.length > 0) {
       const nowMs = clock.nowMs();
-      const futile = queue.findIndex((job) => !isFutile(job, nowMs, nowMs - beganMs));
+      const futile = queue.findIndex((job) => !isFutile(job, nowMs, nowMs - beganMs, earlierBatchMs));
       for (const { sink } of this.#take(queue, futile < 0 ? queue.length : futile)) sink.fail(timedOut());
       if (queue.length === 0) break;
+      earlierBatchMs = nowMs - beganMs;
       beganMs = nowMs;
       const jobsMax = singles > 0 ? 1 : BATCH_JOBS_MAX;
       const batch = nextBatch(queue, jobsMax);
@@ -356,10 +358,15 @@ function onlyReads({ steps }: Job): boolean {
   return steps.every(({ command }) => command === null);
 }
 
-/** Whether a queued job is a read that nobody waits for, or that would time out if it took twice `batchMs`. */
-function isFutile(job: QueuedJob, nowMs: number, batchMs: number): boolean {
-  const neededMs = Math.min(2 * batchMs, job.timeoutMs / 2);
-  return (job.deadlineMs - nowMs < neededMs || job.sink.isAbandoned?.() === true) && onlyReads(job);
+/**
+ * Whether a queued job would time out if it took twice as long as the last batch, or is a read that nobody waits for. A write is judged by
+ * the faster of the last two batches, so that a single stall, as in a failover, refuses none.
+ */
+function isFutile(job: QueuedJob, nowMs: number, lastBatchMs: number, earlierBatchMs: number): boolean {
+  const isRead = onlyReads(job);
+  if (isRead && job.sink.isAbandoned?.() === true) return true;
+  const batchMs = isRead ? lastBatchMs : Math.min(lastBatchMs, earlierBatchMs);
+  return job.deadlineMs - nowMs < Math.min(2 * batchMs, job.timeoutMs / 2);
 }
 
 function asCremaError(cause: unknown): CremaError {

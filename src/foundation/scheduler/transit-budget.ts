@@ -30,9 +30,11 @@ const PROGRESS = Object.freeze({ bytesMin: MIB, withinMs: 10_000 });
 const REPLY_GRACE_MS = 1_000;
 /**
  * Once a claim has waited for this long, the newest are granted first. The oldest clients may have given up, which cannot be seen before
- * their requests are read. They still take turns beyond the pool.
+ * their requests are read, or may do so while their requests run.
  */
 const NEWEST_FIRST_AFTER_MS = 2_000;
+/** A claim that has waited for this long is the next beyond the pool. Its client is patient, or has gone and costs only the reading. */
+const STARVED_AFTER_MS = 10_000;
 const CHECK_MS = 250;
 
 /** The connection for which a {@link TransitClaim} is made. */
@@ -220,11 +222,17 @@ export class TransitBudget {
     const doublings = (this.#clock.nowMs() - this.backedUpMs) / BACKED_UP_POOL.doublingMs;
     const poolBytes = Math.min(this.#poolBytes, BACKED_UP_POOL.bytes * 2 ** doublings);
     if (this.#pooledBytes + claim.wantedBytes - claim.grantedBytes <= poolBytes) return true;
-    const [oldest = claim] = this.#waiting;
-    if (this.#beyondPool !== null || oldest !== claim) return false;
+    if (this.#beyondPool !== null || !this.#mayExceedPool(claim)) return false;
     this.#beyondPool = claim;
     this.#pooledBytes -= claim.grantedBytes;
     return true;
+  }
+
+  #mayExceedPool(claim: TransitClaim): boolean {
+    const [oldest = claim] = this.#waiting;
+    if (oldest === claim) return true;
+    const waitedMs = this.#clock.nowMs() - oldest.waitingSinceMs;
+    return waitedMs > NEWEST_FIRST_AFTER_MS && waitedMs <= STARVED_AFTER_MS;
   }
 
   #grant(claim: TransitClaim): void {

@@ -142,14 +142,18 @@ test.for([
   expect(events).toEqual(row.closed);
 });
 
-test("the newest claims go first once the oldest has waited for long, which keeps its turn beyond the pool", async () => {
+test.for([
+  [1_000, ["old granted", "middle granted"]],
+  [2_500, ["new granted", "middle granted"]],
+  [10_500, ["new granted", "old granted"]],
+])("the newest claims go first under overload, but none starves: after %i ms", async ([waitMs, expected]) => {
   const { clock, events, claim } = budgetOf();
   const claims = ["pooled", "beyond", "old", "middle", "new"].map(claim);
   for (const each of claims) each.set(30 * MIB, false);
-  await clock.runFor(2_500);
+  await clock.runFor(waitMs);
   for (const each of claims.slice(0, 2)) each.release();
   await clock.runFor(1);
-  expect(events).toEqual(["new granted", "old granted"]);
+  expect(events).toEqual(expected);
 });
 
 test("the pool is small while writes wait for their shard, and then grows again", async () => {

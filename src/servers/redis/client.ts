@@ -244,6 +244,7 @@ export class Client {
   /** Publishes `message` directly, and returns the number of its subscribers. */
   publish(message: Message): number {
     const count = this.services.messages.publish(message);
+    this.services.publishers.published(count);
     if (count > 0 && this.shardApi.allows(SINCE.loggedMessages)) this.hasMessagesInFlight = true;
     return count;
   }

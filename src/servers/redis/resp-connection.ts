@@ -29,12 +29,14 @@ import { isHeldByPause } from "./commands/client-pause.ts";
 import { lateMs, recordLateCommand } from "./late-commands.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
+import { DepartureCheck, OVERDUE_REQUEST } from "./pipeline/departure-check.ts";
 import { type LongRequests, LongRequestTurn } from "./pipeline/long-requests.ts";
 import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
 import { ReadAhead, type ReadAheadOwner } from "./read-ahead.ts";
 import { Request } from "./request.ts";
 import type { RespLimits } from "./resp-options.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
+import { isPublish } from "./transactions/publications.ts";
 import { queuedForm } from "./transactions/transaction.ts";
 import type { TurnAllowance } from "./turn-allowance.ts";
 import { holdValue, UnsentOutput } from "./unsent-output.ts";
@@ -86,12 +88,14 @@ export class RespConnection
   readonly #parser: RespRequestParser;
   readonly #queue: RequestQueue;
   readonly #longTurn: LongRequestTurn;
+  readonly #departure: DepartureCheck;
   readonly #bytePath: BytePath;
   readonly #writer = new RespWriter();
   readonly #unsent: UnsentOutput;
   readonly #readAhead: ReadAhead;
   /** Whether the client has ended its side behind the input that was read ahead. */
   #isEndPending = false;
+  #hasClientEnded = false;
   /** The claim for the requests that are being read, wait for their replies, or are queued in a transaction. */
   readonly #claim: TransitClaim;
   /** Whether the claim has covered the request that is being read. */
@@ -104,7 +108,6 @@ export class RespConnection
   #heldLongAnswer: HeldReply<null> | null = null;
   /** Who has more to write once the client has read. */
   #awaitingRoom: (() => void)[] = [];
-  #pendingBytes = 0;
   #arrivedMs = 0;
   #reading = true;
   #resumedMs = 0;
@@ -141,6 +144,7 @@ export class RespConnection
     this.#claim = owner.services.transit.claim(this);
     this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
     this.#longTurn = new LongRequestTurn(owner.longRequests, () => this.#queue.advance());
+    this.#departure = new DepartureCheck(owner.services.clock, () => this.#onDepartureChecked());
     this.client = new Client(id, owner.services, this);
     this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
     socket.on("drain", () => this.#onDrain());
@@ -150,7 +154,7 @@ export class RespConnection
   }
 
   get pendingBytes(): number {
-    return this.#pendingBytes + this.#bytePath.pendingBytes;
+    return this.#queue.argumentBytes + this.#bytePath.pendingBytes;
   }
 
   get outputBytes(): number {
@@ -230,9 +234,10 @@ export class RespConnection
   }
 
   holdsBack(request: Request): boolean {
-    if (this.#subscriptions === "announced") return true;
+    if (this.#subscriptions === "announced" || this.#departure.holdsBack(request)) return true;
     if (this.#subscriptions === "new" && !request.entry.spec.name.endsWith("subscribe")) return true;
-    const { pause, transit } = this.#owner.services;
+    const { pause, transit, publishers } = this.#owner.services;
+    if (isPublish(request) && publishers.holdsBack(this.#queue)) return true;
     if (this.#queue.oldestRunning !== null && transit.delaysPipelined(request.argumentBytes)) return true;
     if (!pause.isActive || !isHeldByPause(request))
       return this.#longTurn.holdsBack(request, this.isAbandoned);
@@ -304,7 +309,6 @@ export class RespConnection
   }
 
   adopt(request: Request): void {
-    this.#pendingBytes += request.argumentBytes;
     this.#queue.adopt(request);
   }
 
@@ -320,7 +324,6 @@ export class RespConnection
 
   #write(request: Request): void {
     const { stats, times, clock } = this.#owner.services;
-    this.#pendingBytes -= request.argumentBytes;
     if (request.entry !== PROTOCOL_ERROR && request.form !== queuedForm) {
       const nowMs = clock.nowMs();
       const tookMs = nowMs - request.startedMs - request.waitedMs;
@@ -391,8 +394,22 @@ export class RespConnection
   }
 
   onGranted(): void {
+    const { clock, requestTimeoutMs } = this.#owner.services;
     this.#isRequestGranted = true;
+    this.#departure.isDue ||=
+      this.#parser.announcedBytes > UNCLAIMED_BYTES_MAX &&
+      clock.nowMs() - this.#claim.waitingSinceMs > requestTimeoutMs;
     this.#applyBackpressure();
+  }
+
+  #onDepartureChecked(): void {
+    if (this.#dead) return;
+    if (this.#hasClientEnded) {
+      this.#queue.dropWaiting();
+      this.#pushError(OVERDUE_REQUEST);
+    }
+    this.#queue.advance();
+    this.#owner.flushSoon(this);
   }
 
   onTooSlow(): void {
@@ -425,7 +442,7 @@ export class RespConnection
     );
     this.finish();
     const error = `ERR the pipeline is too long: more than ${bytesMax} bytes were sent without reading replies; this command and all later ones were not run`;
-    this.#push(new Request(this.client, PROTOCOL_ERROR, [error], this.#arrivedMs, this.#queue));
+    this.#pushError(error);
   }
 
   #releaseTransit(): void {
@@ -577,6 +594,7 @@ export class RespConnection
   #onEnd(): void {
     this.#isEndPending = this.#readAhead.bytes > 0;
     if (this.#isEndPending) return;
+    this.#hasClientEnded = true;
     const silentMs = this.#owner.services.clock.nowMs() - Math.max(this.#arrivedMs, this.#resumedMs);
     this.isAbandoned ||= this.#reading && silentMs >= GIVEN_UP_MS;
     if (this.client.waiting === null) this.finish();
@@ -597,7 +615,8 @@ export class RespConnection
   /** Offers the byte path a request that the parser has received whole. */
   #takeBytes(args: ArgumentBytes): ByteVerdict {
     this.#isRequestGranted = false;
-    return this.#finishing || this.#subscriptions !== "known" ? "declined" : this.#bytePath.take(args);
+    if (this.#finishing || this.#subscriptions !== "known" || this.#departure.isDue) return "declined";
+    return this.#bytePath.take(args);
   }
 
   /** One request from the parser. */
@@ -632,14 +651,18 @@ export class RespConnection
   }
 
   #refuseSkipped(error: string): void {
-    if (!this.#finishing)
-      this.#push(new Request(this.client, PROTOCOL_ERROR, [error], this.#arrivedMs, this.#queue));
+    if (!this.#finishing) this.#pushError(error);
+  }
+
+  /** Adds `error` to the output behind the replies of the earlier requests. */
+  #pushError(error: string): void {
+    this.#push(new Request(this.client, PROTOCOL_ERROR, [error], this.#arrivedMs, this.#queue));
   }
 
   #push(request: Request): void {
     this.#isRequestGranted = false;
+    this.#departure.received(request);
     this.#bytePath.handOver();
-    this.#pendingBytes += request.argumentBytes;
     this.#queue.push(request);
   }
 
@@ -650,7 +673,7 @@ export class RespConnection
       { client: this.client.id, address: this.remoteAddress, error },
       "protocol error",
     );
-    this.#push(new Request(this.client, PROTOCOL_ERROR, [`ERR ${error}`], this.#arrivedMs, this.#queue));
+    this.#pushError(`ERR ${error}`);
     this.finish();
   }
 
@@ -690,7 +713,9 @@ export class RespConnection
     const readsAhead = readAhead.isActive;
     const wanted =
       this.#claimTransit(pendingBytes + (readsAhead ? readAhead.bytes : 0), isSocketFull, readsAhead) &&
-      (readsAhead ? readAhead.wantsInput : this.#takesRequests(pendingBytes, isSocketFull));
+      (readsAhead
+        ? readAhead.wantsInput
+        : this.#takesRequests(pendingBytes, isSocketFull) || this.#departure.needsInput);
     if (wanted === this.#reading) return;
     this.#reading = wanted;
     if (wanted) this.#resumedMs = this.#owner.services.clock.nowMs();

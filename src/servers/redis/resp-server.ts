@@ -39,6 +39,7 @@ import { LatencyEvents } from "./latency-events.ts";
 import { listen, type SharedListen } from "./listen.ts";
 import type { Logger } from "./logger.ts";
 import { MessageTexts } from "./messages/message-texts.ts";
+import { PublisherTurns } from "./messages/publisher-turns.ts";
 import { Monitors } from "./monitors.ts";
 import { PauseGate } from "./pause-gate.ts";
 import { LongRequests } from "./pipeline/long-requests.ts";
@@ -264,6 +265,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       tuning: options.tuning,
       messages: options.messages,
       messageTexts: new MessageTexts(),
+      publishers: new PublisherTurns(clock, options.messages),
       pushLimits: this.limits,
       trackingTable,
       commands,

@@ -23,6 +23,7 @@ import type { CommandTimes } from "./command-times.ts";
 import type { LatencyEvents } from "./latency-events.ts";
 import type { Logger } from "./logger.ts";
 import type { MessageTexts } from "./messages/message-texts.ts";
+import type { PublisherTurns } from "./messages/publisher-turns.ts";
 import type { PushLimits } from "./messages/push-line.ts";
 import type { Monitors } from "./monitors.ts";
 import type { PauseGate } from "./pause-gate.ts";
@@ -59,6 +60,7 @@ export interface RespServices {
   readonly tuning: RuntimeConfig;
   readonly messages: PubSubApi;
   readonly messageTexts: MessageTexts;
+  readonly publishers: PublisherTurns;
   readonly pushLimits: PushLimits;
   readonly trackingTable: TrackingTable;
   readonly commands: CommandTable;

@@ -98,6 +98,8 @@ const ANSWER_BYTES_PRESUMED = 1024 * 1024;
  * be answered no sooner and delay other clients. Replies of the peak size must fit half of `outputBytesMax`.
  */
 export class RequestQueue implements RequestOwner {
+  /** The bytes of the arguments of all requests in the queue. */
+  argumentBytes = 0;
   readonly #handler: RequestHandler;
   readonly #limits: RequestQueueLimits;
   readonly #allowance: TurnAllowance;
@@ -239,6 +241,7 @@ export class RequestQueue implements RequestOwner {
   dropWaiting(): void {
     const from = this.#cursor;
     if (from === null) return;
+    for (let at: Request | null = from; at !== null; at = at.next) this.argumentBytes -= at.argumentBytes;
     let last = this.#head === from ? null : this.#head;
     let kept = 0;
     for (let at = last; at !== null && at !== from; at = at.next) {
@@ -255,6 +258,7 @@ export class RequestQueue implements RequestOwner {
 
   #append(request: Request): void {
     this.#size++;
+    this.argumentBytes += request.argumentBytes;
     if (this.#tail === null) this.#head = request;
     else this.#tail.next = request;
     this.#tail = request;
@@ -291,6 +295,7 @@ export class RequestQueue implements RequestOwner {
         this.#copies.reset();
       }
       this.#size--;
+      this.argumentBytes -= request.argumentBytes;
       this.#running--;
       this.#isExclusiveRunning = false;
       if (request === this.#chainEnd) this.#chainEnd = null;

@@ -67,7 +67,7 @@ export class GroupTurns {
   #turnScheduled = false;
   #inTurn = false;
   #closed = false;
-  /** The last reading of the clock. A turn renews it only after work that can take long: applying entries, or installing a snapshot. */
+  /** The last reading of the clock. A turn renews it only after work that can take long: its preludes, applying entries, or installing a snapshot. */
   #nowMs = 0;
   #isTimingWrite = false;
   #grace = { ms: 0, untilMs: 0 };
@@ -153,10 +153,10 @@ export class GroupTurns {
     }
     this.#parts.counters.turns++;
     this.#parts.turns.beginsDeferred();
-    this.#parts.turns.begins("raft", "");
+    this.#nowMs = this.#parts.clock.nowMs();
+    this.#parts.turns.begins("raft", "", this.#nowMs);
     this.#inTurn = true;
     if (this.#preludes.length > 0) this.#runPreludes();
-    this.#nowMs = this.#parts.clock.nowMs();
     const deadlineMs = this.#nowMs + this.#parts.options.applySliceMs;
     let hasWork = this.#hasWork;
     for (let round = 0; hasWork && round < ROUNDS_PER_TURN_MAX && this.#nowMs <= deadlineMs; round++) {
@@ -176,6 +176,7 @@ export class GroupTurns {
     const preludes = this.#preludes;
     this.#preludes = [];
     for (const work of preludes) work();
+    this.#nowMs = this.#parts.clock.nowMs();
   }
 
   get #hasWork(): boolean {

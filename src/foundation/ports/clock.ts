@@ -8,6 +8,8 @@ export interface Timer {
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary origin; fractions allowed. Never steps. */
   nowMs(): number;
+  /** The last result of {@link nowMs}, if the clock keeps it. It saves a reading where an earlier time does no harm. */
+  readonly latestMs?: number;
   /** Wall-clock milliseconds since 1970; may step either way. Only for display and for absolute expiry. */
   wallMs(): number;
   /** Calls `callback` once, `delayMs` from now or later. */

@@ -22,10 +22,10 @@ export interface LongTurn {
 /** What is said of each piece of work. */
 export interface TurnNotes {
   /**
-   * Work called `kind name` begins. Both are constants: they are only put together when somebody has to be told. Costs a look at the clock, and
-   * nothing when the same work was begun before.
+   * Work called `kind name` begins. Both are constants: they are only put together when somebody has to be told. Costs a look at the clock,
+   * unless the same work was begun before, or the caller has just read `nowMs`.
    */
-  begins(kind: string, name: string): void;
+  begins(kind: string, name: string, nowMs?: number): void;
   /** What begins from here on is deferred work at the end of a turn, up to {@link endsDeferred}. That saves a look for where the turn ends. */
   beginsDeferred(): void;
   endsDeferred(): void;
@@ -98,7 +98,7 @@ export class TurnWatch implements TurnNotes {
     this.#listeners.push(listener);
   }
 
-  begins(kind: string, name: string): void {
+  begins(kind: string, name: string, givenMs?: number): void {
     if (this.#limitMs === 0) return;
     // Deferred work reports its own end.
     if (!this.#inCallback && !this.#inDeferred) {
@@ -108,7 +108,7 @@ export class TurnWatch implements TurnNotes {
     const isSame = this.#inTurn && name === this.#name && kind === this.#kind;
     if (isSame) this.#times++;
     if (isSame && this.#leftAtMs === null) return;
-    const nowMs = this.#clock.nowMs();
+    const nowMs = givenMs ?? this.#clock.nowMs();
     if (this.#leftAtMs !== null) this.#endOutside(nowMs - this.#leftAtMs);
     if (isSame) return;
     if (this.#inTurn) this.#endPiece(nowMs);

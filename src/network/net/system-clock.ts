@@ -15,6 +15,7 @@ const SUSPEND_CHECK_MS = 5;
 
 /** Monotonic time from `performance.now` plus the time in suspend, wall time from `Date.now`. Its timers keep the process alive. */
 export class SystemClock implements Clock {
+  latestMs = 0;
   readonly #suspended = new SuspendedTime(() => performance.now(), { wallMs: () => Date.now(), uptimeMs });
   #suspendedMs = 0;
   #checkAtMs = 0;
@@ -25,7 +26,8 @@ export class SystemClock implements Clock {
       this.#checkAtMs = nowMs + SUSPEND_CHECK_MS;
       this.#suspendedMs = this.#suspended.totalMs(nowMs);
     }
-    return nowMs + this.#suspendedMs;
+    this.latestMs = nowMs + this.#suspendedMs;
+    return this.latestMs;
   }
 
   wallMs(): number {

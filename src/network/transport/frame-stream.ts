@@ -343,7 +343,9 @@ export class FrameStream {
     this.#givenBytes += bytes;
     this.#context.counters.writes++;
     this.#context.counters.bytesSent += bytes;
-    this.#lastSentMs = this.#context.clock.nowMs();
+    // An earlier time only causes an earlier ping.
+    const { clock } = this.#context;
+    this.#lastSentMs = clock.latestMs ?? clock.nowMs();
   }
 
   #aheadWriter(): ByteWriter {

@@ -48,7 +48,7 @@ export class Request extends CommandCall implements CommandContext {
   readonly client: Client;
   readonly entry: CommandEntry;
   /** As the client has sent them: the command's name, then its arguments; binary strings. */
-  readonly sent: readonly string[];
+  sent: readonly string[];
   /** The same, but once it runs its keys have the names that they have in its database. */
   args: readonly string[];
   /** The values for which `args` has stand-ins. */
@@ -93,7 +93,7 @@ export class Request extends CommandCall implements CommandContext {
   /** How long it waited until somebody wrote, or its time was over: that does not make it slow. */
   waitedMs = 0;
   /** Bytes of all arguments. */
-  readonly argumentBytes: number;
+  argumentBytes: number;
   /** How {@link Request.value} is written. */
   form: ReplyForm = plainForm;
   value: Reply = null;

@@ -23,21 +23,23 @@ import { type Reply, replyMemoryBytes } from "../../storage/shard/reply.ts";
 import { isString } from "../../storage/store/value-table.ts";
 import { admit } from "./admission.ts";
 import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
+import { ByteRequest } from "./byte-path/byte-request.ts";
+import { writeQueued } from "./byte-path/byte-transaction.ts";
 import { Client, type ClientConnection, type ClientRequest, type ClientServices } from "./client.ts";
 import type { ClientSocket, SocketOpener } from "./client-socket.ts";
+import type { CommandEntry } from "./command-table.ts";
 import { isHeldByPause } from "./commands/client-pause.ts";
-import { lateMs, recordLateCommand } from "./late-commands.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
 import { DepartureCheck, OVERDUE_REQUEST } from "./pipeline/departure-check.ts";
 import { type LongRequests, LongRequestTurn } from "./pipeline/long-requests.ts";
 import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
 import { ReadAhead, type ReadAheadOwner } from "./read-ahead.ts";
+import { ReplyCounts } from "./reply-counts.ts";
 import { Request } from "./request.ts";
 import type { RespLimits } from "./resp-options.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
 import { isPublish } from "./transactions/publications.ts";
-import { queuedForm } from "./transactions/transaction.ts";
 import type { TurnAllowance } from "./turn-allowance.ts";
 import { holdValue, UnsentOutput } from "./unsent-output.ts";
 
@@ -90,6 +92,7 @@ export class RespConnection
   readonly #longTurn: LongRequestTurn;
   readonly #departure: DepartureCheck;
   readonly #bytePath: BytePath;
+  readonly #counts: ReplyCounts;
   readonly #writer = new RespWriter();
   readonly #unsent: UnsentOutput;
   readonly #readAhead: ReadAhead;
@@ -109,6 +112,8 @@ export class RespConnection
   /** Who has more to write once the client has read. */
   #awaitingRoom: (() => void)[] = [];
   #arrivedMs = 0;
+  /** The arrival time of the oldest request whose reply is in the output and has not been sent; -1 if there is none. */
+  #unsentSinceMs = -1;
   #reading = true;
   #resumedMs = 0;
   /** `due`: the output has been withheld for as long as it may be. */
@@ -146,6 +151,7 @@ export class RespConnection
     this.#longTurn = new LongRequestTurn(owner.longRequests, () => this.#queue.advance());
     this.#departure = new DepartureCheck(owner.services.clock, () => this.#onDepartureChecked());
     this.client = new Client(id, owner.services, this);
+    this.#counts = new ReplyCounts(this.client);
     this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
     socket.on("drain", () => this.#onDrain());
     socket.on("end", () => this.#onEnd());
@@ -154,7 +160,7 @@ export class RespConnection
   }
 
   get pendingBytes(): number {
-    return this.#queue.argumentBytes + this.#bytePath.pendingBytes;
+    return this.#queue.argumentBytes;
   }
 
   get outputBytes(): number {
@@ -201,13 +207,12 @@ export class RespConnection
   /** Takes no more requests, answers those it has, then closes. Idempotent. */
   finish(): void {
     while (this.#hasDeferred) {
-      this.#bytePath.handOver();
+      this.#queue.decode();
       this.#parse(NO_BYTES);
     }
     if (this.#finishing) return;
     this.#finishing = true;
     this.#readAhead.clear();
-    this.#bytePath.handOver();
     this.client.waiting?.stop();
     this.#owner.flushSoon(this);
   }
@@ -254,13 +259,13 @@ export class RespConnection
   }
 
   hasRunningWrite(): boolean {
-    this.#bytePath.handOver();
     return this.#queue.runningWrites().some((request) => request !== this.client.waitingRequest);
   }
 
   start(request: Request): void {
     const { client } = this;
     const { spec } = request.entry;
+    this.#counts.flush();
     this.#owner.services.turns.begins("command", spec.name);
     client.lastCommand = spec.subcommands === undefined ? spec.name : fullName(spec, request.args);
     if (client.replyMode !== "on") {
@@ -298,7 +303,7 @@ export class RespConnection
     });
   }
 
-  brokenBy({ entry }: Pick<ClientRequest, "entry">, error: unknown): CremaError {
+  brokenBy({ entry }: ClientRequest, error: unknown): CremaError {
     const command = entry.spec.name;
     this.#owner.logger.error({ client: this.client.id, command, error }, "command failed");
     return new CremaError("CREMA_INTERNAL", "internal error; see the node's log", { cause: error });
@@ -308,8 +313,14 @@ export class RespConnection
     this.#owner.flushSoon(this);
   }
 
-  adopt(request: Request): void {
-    this.#queue.adopt(request);
+  answeredAtOnce(entry: CommandEntry): void {
+    this.#counts.addPlain(entry, this.#arrivedMs);
+    this.#noteWritten(this.#arrivedMs);
+  }
+
+  #noteWritten(startedMs: number): void {
+    if (this.#unsentSinceMs < 0) this.#unsentSinceMs = startedMs;
+    if (!this.flushPending) this.#owner.flushSoon(this);
   }
 
   deliver(request: Request): void {
@@ -323,20 +334,12 @@ export class RespConnection
   }
 
   #write(request: Request): void {
-    const { stats, times, clock } = this.#owner.services;
-    if (request.entry !== PROTOCOL_ERROR && request.form !== queuedForm) {
-      const nowMs = clock.nowMs();
-      const tookMs = nowMs - request.startedMs - request.waitedMs;
-      stats.record(request, tookMs);
-      this.client.rate.add(1, nowMs);
-      if (request.entry.usesData) this.#count(request, tookMs);
-      if (request.entry.index >= 0) times.record(request.entry.spec, request.args, tookMs);
-      if (tookMs >= lateMs(this.#owner.services))
-        recordLateCommand(this.client, request, request.startedMs + request.waitedMs, nowMs);
-    }
+    this.#counts.add(request);
+    this.#noteWritten(request.startedMs);
     if (this.#dead) return;
-    this.#owner.flushSoon(this);
-    if (request.errorText !== null) stats.recordError(request.errorText);
+    if (request instanceof ByteRequest && request.transaction !== null)
+      writeQueued(this.#writer, request.transaction);
+    if (request.errorText !== null) this.#owner.services.stats.recordError(request.errorText);
     if (request.silent) return;
     if (request.errorText !== null) {
       this.#writer.error(request.errorText);
@@ -353,14 +356,6 @@ export class RespConnection
       this.#owner.logger.error({ client: this.client.id, command, error }, "failed to write a reply");
       this.destroy();
     }
-  }
-
-  /** A request that was rejected for its arguments or its user's rights is neither a read nor a write. */
-  #count(request: Request, tookMs: number): void {
-    const counts = this.#owner.services.meter.counts.redis;
-    const { isFailure } = request;
-    if (isFailure) counts.failures++;
-    if (isFailure || !request.isRejected) counts.record(request.countsAsWrite, tookMs);
   }
 
   /** Writes some more of the long answer. */
@@ -471,9 +466,9 @@ export class RespConnection
 
   /** Writes what has gathered, in one write, or what one turn has time for; ends the connection when that was the last of it. */
   flush(): void {
+    this.#counts.flush();
     if (this.#dead) return;
     this.#owner.services.turns.begins("reply to", this.client.lastCommand);
-    this.#bytePath.deliver();
     if (this.#subscriptions === "new") this.#announceSubscriptions();
     if (this.#subscriptions === "known" && !this.#withholdOutput()) this.#send();
     if (this.#longAnswer !== null && this.#socketFull) this.#holdLongAnswer(this.#longAnswer);
@@ -497,10 +492,12 @@ export class RespConnection
   /** Returns whether the output waits for the rest of its pipeline or transaction. A write to the socket costs more than several requests. */
   #withholdOutput(): boolean {
     if (this.#withholding === "due" || this.#hasMore) return false;
+    const { oldest, isEncoded } = this.#queue;
     const expectsMore =
-      this.#bytePath.isWithinPipeline ||
       this.#hasDeferred ||
-      this.#queue.oldestRunning?.entry.name === "exec";
+      (isEncoded
+        ? oldest?.startedMs === this.#unsentSinceMs
+        : this.#queue.oldestRunning?.entry.name === "exec");
     if (
       !expectsMore ||
       this.#writer.length === 0 ||
@@ -521,7 +518,7 @@ export class RespConnection
   #send(): void {
     if (this.#writer.length === 0 && this.#unsent.bytes === 0) return;
     this.#withholding = "none";
-    this.#bytePath.onSent();
+    this.#unsentSinceMs = -1;
     const sentBytes = this.#unsent.send(this.#writer.take());
     if (sentBytes === 0) return;
     const { stats } = this.#owner.services;
@@ -567,7 +564,6 @@ export class RespConnection
   #parse(chunk: Uint8Array): void {
     this.#bytePath.beginInput(this.#arrivedMs, this.#parser.deferredBytes > 0);
     const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
-    this.#bytePath.endInput();
     if (error !== null && !this.#finishing) this.#rejectProtocol(error);
   }
 
@@ -605,7 +601,6 @@ export class RespConnection
     this.#dead = true;
     this.isAbandoned = true;
     this.#linger?.cancel();
-    this.#bytePath.handOver();
     this.#queue.dropWaiting();
     this.#longTurn.end(true);
     this.#releaseTransit();
@@ -662,7 +657,6 @@ export class RespConnection
   #push(request: Request): void {
     this.#isRequestGranted = false;
     this.#departure.received(request);
-    this.#bytePath.handOver();
     this.#queue.push(request);
   }
 

@@ -48,8 +48,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "if (this.#ring.reads === 0) return true;",
-      replace: "if (this.#ring.reads >= 0) return true;",
+      find: "if (reads === null) return true;",
+      replace: "if (reads === null || requests.isReady) return true;",
     },
   ),
   mutant(
@@ -58,7 +58,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "isLocal && !ring.hasOrdered(slot.keys)",
+      find: "isLocal && !hasOrdered(oldest, read.keys)",
       replace: "isLocal",
     },
   ),
@@ -79,15 +79,17 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A reply is written when its entry is applied, although an earlier request of its connection is unanswered.",
     "redis",
     {
-      file: "src/servers/redis/byte-path/request-ring.ts",
-      find: "    if (isNext) owner.onNextSettled();\n",
+      file: "src/servers/redis/pipeline/request-queue.ts",
+      find: "    if (request === this.oldest) this.advance();\n",
       replace:
-        "    if (!isNext && slot.form === this.#at(this.written).form) {\n" +
-        "      const next = this.#at(this.written);\n" +
-        "      const [early, late] = [this.#slots.indexOf(slot), this.#slots.indexOf(next)];\n" +
-        "      [this.#slots[late], this.#slots[early]] = [slot, next];\n" +
+        "    const first = this.oldest;\n" +
+        "    if (this.isEncoded && first?.next === request && first.form === request.form) {\n" +
+        "      first.next = request.next;\n" +
+        "      request.next = first;\n" +
+        "      this.oldest = request;\n" +
+        "      if (this.#tail === request) this.#tail = first;\n" +
         "    }\n" +
-        "    owner.onNextSettled();\n",
+        "    if (request === this.oldest) this.advance();\n",
     },
   ),
   mutant(
@@ -106,8 +108,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "this.#ring.nextToWrite !== slot",
-      replace: "this.#ring.nextToWrite === null",
+      find: "this.queue.oldest !== request",
+      replace: "this.queue.oldest === null",
     },
   ),
   mutant(

@@ -1,8 +1,8 @@
 /**
  * A transaction on the byte path. If MULTI, its commands and EXEC have been received together, and all commands have a byte encoding and use
- * one shard, they are encoded as one log operation and take one slot of the ring. The connection never enters the MULTI state.
+ * one shard, they are encoded as one log operation and wait in the queue as one request. The connection never enters the MULTI state.
  */
-import { okForm, type ReplyForm } from "../../../execution/commands/replies/reply-forms.ts";
+import { okForm, type ReplyForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { argumentsAt, scanRequest } from "../../../execution/resp/request-scan.ts";
 import type { RespWriter } from "../../../execution/resp/resp-writer.ts";
 import {
@@ -12,7 +12,6 @@ import {
 } from "../../../foundation/base/argument-bytes.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
-import type { Reply } from "../../../storage/shard/reply.ts";
 import { encodeStepHeader, encodeTransactionHeader } from "../../../storage/shard-codec/log-op-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -95,16 +94,19 @@ export function encodeTransaction({ steps }: ByteTransaction, to: SpanWriter): t
   return true;
 }
 
-/** Writes the replies to MULTI, to the queued commands and to EXEC. `replies` contains no error. */
-export function writeReplies(
-  writer: RespWriter,
-  { steps }: ByteTransaction,
-  replies: readonly Reply[],
-): void {
+/** Writes the replies to MULTI and to the queued commands. */
+export function writeQueued(writer: RespWriter, { steps }: ByteTransaction): void {
   okForm(writer, null);
   for (let left = steps.length; left > 0; left--) queuedForm(writer, null);
-  writer.array(steps.length);
-  for (let at = 0; at < steps.length; at++) (steps[at] as ByteStep).form(writer, replies[at] ?? null);
+}
+
+/** Returns the form of the reply to EXEC, for results without an error. */
+export function resultsForm({ steps }: ByteTransaction): ReplyForm {
+  return (writer, value) => {
+    const replies = replyArray(value);
+    writer.array(steps.length);
+    for (let at = 0; at < steps.length; at++) (steps[at] as ByteStep).form(writer, replies[at] ?? null);
+  };
 }
 
 /** Returns the commands as the general path would have queued them. MULTI begins at `start` of `source`. */

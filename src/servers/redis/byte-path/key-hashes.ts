@@ -3,11 +3,11 @@ import type { ArgumentBytes } from "../../../foundation/base/argument-bytes.ts";
 
 export class KeyHashes {
   count = 0;
-  /** The array is reused, so only its first `count` elements are valid. */
+  /** Only the first `count` elements are valid. An empty array would grow to sixteen for the first key. */
   readonly #hashes: number[] = [0];
 
   /** Adds the arguments from `first` to `last`. */
-  add({ bytes, starts, lengths }: ArgumentBytes, first: number, last: number): void {
+  add({ bytes, starts, lengths }: ArgumentBytes, first: number, last: number): this {
     for (let index = first; index <= last; index++) {
       const start = starts[index] as number;
       const end = start + (lengths[index] as number);
@@ -16,6 +16,7 @@ export class KeyHashes {
       // V8 stores an integer of 30 bits without allocating.
       this.#hashes[this.count++] = hash >> 2;
     }
+    return this;
   }
 
   intersects(other: KeyHashes): boolean {
@@ -24,3 +25,5 @@ export class KeyHashes {
     return false;
   }
 }
+
+export const NO_KEY_HASHES: KeyHashes = new KeyHashes();

@@ -1,6 +1,9 @@
 /**
  * The requests of one connection, in order of arrival. They start in this order, as soon as their footprints allow, and their replies are
  * written in this order. @see footprint.ts
+ *
+ * The byte path starts and orders its requests itself, and adds them while the queue has no others. They get footprints only when a request
+ * of the general path follows them.
  */
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { LOGGED_REPLY_BYTES_MAX } from "../../../requests/contracts/request-api.ts";
@@ -57,6 +60,12 @@ function copies({ entry: { spec } }: Request): boolean {
   return command?.effort !== undefined && (command.copies === true || command.makes !== undefined);
 }
 
+/** A running request whose arguments are still the bytes that were received. */
+export interface EncodedRequest extends Request {
+  /** Sets its arguments and its footprint. */
+  decode(): void;
+}
+
 /** The callbacks by which the queue starts requests and writes replies on its connection. */
 export interface RequestHandler {
   /** Begins `request`; it may settle before this returns. Never throws. */
@@ -100,21 +109,24 @@ const ANSWER_BYTES_PRESUMED = 1024 * 1024;
 export class RequestQueue implements RequestOwner {
   /** The bytes of the arguments of all requests in the queue. */
   argumentBytes = 0;
+  /** The number of requests whose replies are not written yet. */
+  size = 0;
+  /** The oldest of them. */
+  oldest: Request | null = null;
+  /** Whether all of them are {@link EncodedRequest}s that have not been decoded. */
+  isEncoded = false;
   readonly #handler: RequestHandler;
   readonly #limits: RequestQueueLimits;
   readonly #allowance: TurnAllowance;
-  /** The oldest request whose answer is not written. */
-  #head: Request | null = null;
   #tail: Request | null = null;
   /** The oldest request that has not started. */
   #cursor: Request | null = null;
-  #size = 0;
   /** The number of requests that have started and whose replies are not written yet. */
   #running = 0;
   /** The number of running reads that already have their reply. */
   #settledReads = 0;
   readonly #footprints = new RunningFootprints(() => this.#started().map(({ footprint }) => footprint));
-  readonly #copies = new CopyWindow(() => this.turnTimeMs());
+  readonly #copies = new CopyWindow(() => this.#allowance.turnTimeMs());
   #isExclusiveRunning = false;
   /** The request at the cursor has had to wait for a conflict. */
   #hasWaited = false;
@@ -140,14 +152,9 @@ export class RequestQueue implements RequestOwner {
     this.#allowance = allowance;
   }
 
-  /** Requests whose answers are not written yet. */
-  get size(): number {
-    return this.#size;
-  }
-
-  /** The oldest request whose answer is not written, if it has started. */
+  /** The oldest request, if it has started and has a footprint. */
   get oldestRunning(): Request | null {
-    return this.#running === 0 ? null : this.#head;
+    return this.#running === 0 || this.isEncoded ? null : this.oldest;
   }
 
   /** The writes that have started, and have no result yet. */
@@ -162,42 +169,43 @@ export class RequestQueue implements RequestOwner {
 
   /** Takes the next request, and starts it if it may start. */
   push(request: Request): void {
+    this.decode();
     this.#append(request);
     this.#cursor ??= request;
     this.advance();
   }
 
-  /** Takes a request that the byte path has started, with its footprint. The queue holds no request that has not started. */
-  adopt(request: Request): void {
+  /** Takes a request that the byte path has started. The queue must be empty or {@link isEncoded}. */
+  pushEncoded(request: EncodedRequest): void {
     this.#append(request);
     this.#running++;
-    this.#footprints.add(request.footprint);
+    this.isEncoded = true;
   }
 
-  /** Whether a request may start outside the queue, beside `running` others. If so, the turn is charged for it. */
-  admitsBeside(running: number, argumentCount: number): boolean {
-    if (!this.#hasRoom(running) || !this.#allowance.allows(this.#steps)) return false;
+  /** Gives the requests of the byte path their footprints. That path then adds no more until the queue is empty. */
+  decode(): void {
+    if (!this.isEncoded) return;
+    this.isEncoded = false;
+    for (const request of this.#started() as readonly EncodedRequest[]) {
+      request.decode();
+      this.#footprints.add(request.footprint);
+    }
+  }
+
+  /** Whether the byte path may start another request. If so, the turn is charged for it. */
+  admitsEncoded(argumentCount: number): boolean {
+    if (!this.#hasRoom() || !this.#allowance.allows(this.#steps)) return false;
     this.#steps += requestSteps(argumentCount);
     this.#allowance.spend(requestSteps(argumentCount));
     return true;
-  }
-
-  /** @see TurnAllowance.turnTimeMs */
-  turnTimeMs(): number {
-    return this.#allowance.turnTimeMs();
-  }
-
-  /** Updates the estimates that limit how many requests run at once. */
-  noteAnswerSize(bytes: number): void {
-    this.#answerBytesPeak = Math.max(bytes, this.#answerBytesPeak - this.#answerBytesPeak / 128);
-    this.#answerBytesLately = Math.max(bytes, this.#answerBytesLately * 0.75);
   }
 
   settled(request: Request): void {
     this.#copies.settled(request);
     this.#handler.onSettled?.(request);
     const bytes = request.answerBytes;
-    this.noteAnswerSize(bytes);
+    this.#answerBytesPeak = Math.max(bytes, this.#answerBytesPeak - this.#answerBytesPeak / 128);
+    this.#answerBytesLately = Math.max(bytes, this.#answerBytesLately * 0.75);
     this.#answerBytes += bytes;
     if (this.#answerBytes > this.#limits.outputBytesMax) this.#handler.overflow();
     if (request.footprint.path === "read") {
@@ -206,9 +214,9 @@ export class RequestQueue implements RequestOwner {
         request.hasReadLate ||= wasOvertaken(request, this.#started(request.next));
     }
     if (!request.writes) this.#settledReads++;
-    if (request !== this.#head || this.#handler.outputFull) this.#handler.holdReply?.(request);
-    if (request === this.#head) this.advance();
-    else request.answeredMs = this.turnTimeMs();
+    if (request !== this.oldest || this.#handler.outputFull) this.#handler.holdReply?.(request);
+    if (request === this.oldest) this.advance();
+    else request.answeredMs = this.#allowance.turnTimeMs();
   }
 
   reroute(request: Request, path: Path): void {
@@ -225,7 +233,7 @@ export class RequestQueue implements RequestOwner {
   /** Resets this connection's use of the allowance for a new turn of the event loop, and continues with its requests. */
   beginTurn(): void {
     this.#steps = 0;
-    if (this.#head !== null) this.advance();
+    if (this.oldest !== null) this.advance();
   }
 
   /** Writes what can be written and starts what may start. Called again when the output has drained. */
@@ -242,40 +250,40 @@ export class RequestQueue implements RequestOwner {
     const from = this.#cursor;
     if (from === null) return;
     for (let at: Request | null = from; at !== null; at = at.next) this.argumentBytes -= at.argumentBytes;
-    let last = this.#head === from ? null : this.#head;
+    let last = this.oldest === from ? null : this.oldest;
     let kept = 0;
     for (let at = last; at !== null && at !== from; at = at.next) {
       last = at;
       kept++;
     }
-    if (last === null) this.#head = null;
+    if (last === null) this.oldest = null;
     else last.next = null;
     this.#tail = last;
     this.#cursor = null;
     this.#hasWaited = false;
-    this.#size = kept;
+    this.size = kept;
   }
 
   #append(request: Request): void {
-    this.#size++;
+    this.size++;
     this.argumentBytes += request.argumentBytes;
-    if (this.#tail === null) this.#head = request;
+    if (this.#tail === null) this.oldest = request;
     else this.#tail.next = request;
     this.#tail = request;
   }
 
-  #started(from = this.#head): readonly Request[] {
+  #started(from = this.oldest): readonly Request[] {
     const started: Request[] = [];
     for (let at = from; at !== null && at !== this.#cursor; at = at.next) started.push(at);
     return started;
   }
 
   #deliverSettled(): void {
-    while (this.#head?.settled && this.#head !== this.#cursor) {
-      const request = this.#head;
+    while (this.oldest?.settled && this.oldest !== this.#cursor) {
+      const request = this.oldest;
       if (this.#handler.outputFull) {
         // The time that a client takes to read does not count as latency.
-        if (request.answeredMs === 0) request.answeredMs = this.turnTimeMs();
+        if (request.answeredMs === 0) request.answeredMs = this.#allowance.turnTimeMs();
         return;
       }
       if (!this.#turnHasTime()) return;
@@ -287,19 +295,19 @@ export class RequestQueue implements RequestOwner {
         continue;
       }
       if (request.hasReadLate) this.#repeatReadsBehind(request);
-      this.#head = request.next;
+      this.oldest = request.next;
       // A request that the garbage collector has promoted would keep all later ones alive.
       request.next = null;
-      if (this.#head === null) {
+      if (this.oldest === null) {
         this.#tail = null;
         this.#copies.reset();
       }
-      this.#size--;
+      this.size--;
       this.argumentBytes -= request.argumentBytes;
       this.#running--;
       this.#isExclusiveRunning = false;
       if (request === this.#chainEnd) this.#chainEnd = null;
-      this.#footprints.delete(request.footprint);
+      if (!this.isEncoded) this.#footprints.delete(request.footprint);
       this.#handler.deliver(request);
     }
   }
@@ -313,7 +321,7 @@ export class RequestQueue implements RequestOwner {
   }
 
   #resendOldest(): boolean {
-    const oldest = this.#head;
+    const oldest = this.oldest;
     const resend = oldest === null || this.#resends.size === 0 ? undefined : this.#resends.get(oldest);
     if (oldest === null || resend === undefined) return false;
     this.#resends.delete(oldest);
@@ -325,7 +333,7 @@ export class RequestQueue implements RequestOwner {
   #startNext(): boolean {
     const request = this.#cursor;
     if (request === null || this.#isExclusiveRunning || !this.#copies.admits(request)) return false;
-    if (!this.#hasRoom(this.#running) || !this.#turnHasTime() || this.#mustWait(request)) return false;
+    if (!this.#hasRoom() || !this.#turnHasTime() || this.#mustWait(request)) return false;
     if (this.#handler.holdsBack?.(request) === true) return false;
     const { footprint } = request;
     this.#isExclusiveRunning = footprint.path === "exclusive";
@@ -382,7 +390,8 @@ export class RequestQueue implements RequestOwner {
     this.#allowance.spend(steps);
   }
 
-  #hasRoom(running: number): boolean {
+  #hasRoom(): boolean {
+    const running = this.#running;
     if (running === 0) return true;
     const { runningRequestsMax, outputHighWaterBytes, outputBytesMax } = this.#limits;
     return (

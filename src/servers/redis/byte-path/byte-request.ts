@@ -1,0 +1,237 @@
+/**
+ * A request that the byte path has sent to its shard. It waits in the connection's queue like any other, but keeps its arguments as they
+ * were received. They are decoded only if a request of the general path joins the queue, or if the outcome is anything but a small reply.
+ */
+
+import { keyListOf } from "../../../execution/commands/command-facts.ts";
+import {
+  LIST_FORMS,
+  type ListForm,
+  type ReplyForm,
+  replyArray,
+} from "../../../execution/commands/replies/reply-forms.ts";
+import { isPlainResult } from "../../../execution/commands/replies/script-reply.ts";
+import { argumentsAt } from "../../../execution/resp/request-scan.ts";
+import type { RespWriter } from "../../../execution/resp/resp-writer.ts";
+import type { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { ByteRequests } from "../../../requests/contracts/request-api.ts";
+import { hasReference } from "../../../storage/shard/long-strings/references.ts";
+import { PackedReply, type Reply } from "../../../storage/shard/reply.ts";
+import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
+import type { Client } from "../client.ts";
+import type { CommandEntry } from "../command-table.ts";
+import { loggedReadSink } from "../pipeline/logged-read.ts";
+import { commandFootprint } from "../pipeline/request-footprint.ts";
+import type { EncodedRequest, RequestQueue } from "../pipeline/request-queue.ts";
+import { Request } from "../request.ts";
+import { awaitSentScript } from "../scripts/script-orders.ts";
+import { Execution } from "../transactions/execution.ts";
+import { type ByteTransaction, queuedCommands, resultsForm } from "./byte-transaction.ts";
+import { type KeyHashes, NO_KEY_HASHES } from "./key-hashes.ts";
+
+const REPLY_BYTES_MAX = 32 * 1024;
+/** The memory that each element of a reply takes beside its text. */
+const ELEMENT_BYTES = 32;
+const NOT_DECODED: readonly string[] = [];
+
+/**
+ * - `read`: a query that has no place in the log.
+ * - `following-read`: a read after READONLY that runs as a linearizable one. @see Request.followsWrite
+ * - `logged-read`: a read that precedes a write of its key. Its reply is that of a transaction. @see pipeline/logged-read.ts
+ * - `write`: a command or a transaction.
+ */
+export type ByteRequestKind = "read" | "following-read" | "logged-read" | "write" | "script";
+
+export interface ByteRequestOwner {
+  readonly queue: RequestQueue;
+  /** Copies the reply of `request` to the output, if all earlier replies are there. Returns its size, or 0 if it was not copied. */
+  copyReply(request: ByteRequest, source: StringSource, shard: ShardId): number;
+}
+
+export class ByteRequest extends Request implements EncodedRequest {
+  readonly acceptsPacked = true;
+  kind: ByteRequestKind;
+  readonly shard: ShardId;
+  /** Set if this EXEC stands for all requests from MULTI on. */
+  transaction: ByteTransaction | null = null;
+  /** The request as it was received lies at `offset` of `source`. */
+  source = "";
+  offset = 0;
+  /** Replaces `source` for a long write. @see ArgumentBytes.outline */
+  outline: string[] | null = null;
+  /** The hashes of the keys. A write omits them if no read precedes it, unless its connection reads locally. */
+  keys: KeyHashes = NO_KEY_HASHES;
+  /** `sent`: the first outcome is awaited. `plain`: it was a small reply, which needed no decoding. `general`: it was anything else. */
+  state: "sent" | "plain" | "general" = "sent";
+  readonly #path: ByteRequestOwner;
+  #plainBytes = 0;
+
+  constructor(
+    client: Client,
+    entry: CommandEntry,
+    kind: ByteRequestKind,
+    shard: ShardId,
+    startedMs: number,
+    path: ByteRequestOwner,
+  ) {
+    super(client, entry, NOT_DECODED, startedMs, path.queue);
+    this.kind = kind;
+    this.shard = shard;
+    this.#path = path;
+  }
+
+  /** The arguments of the request, or of the EXEC of a transaction. Each use decodes them. */
+  get received(): readonly string[] {
+    return this.outline ?? argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
+  }
+
+  /** Whether this is a read without a place in the log, which may see later writes. */
+  get isUnordered(): boolean {
+    return this.kind === "read" || this.kind === "following-read";
+  }
+
+  override get answerBytes(): number {
+    return this.state === "plain" ? this.#plainBytes : super.answerBytes;
+  }
+
+  decode(): void {
+    const { client, entry, kind, transaction } = this;
+    const args = this.received;
+    this.sent = args;
+    this.args = args;
+    this.enter(client.database);
+    this.followsWrite = kind === "following-read";
+    const keys =
+      transaction === null
+        ? keyListOf(entry.spec, args)
+        : this.#commandsOf(transaction).flatMap((each) => keyListOf(each.entry.spec, each.args));
+    this.footprint =
+      kind === "read"
+        ? commandFootprint(client, entry, args, false)
+        : { path: this.followsWrite ? "read" : "log", sequence: null, keys };
+  }
+
+  copyFrom(source: StringSource, shard: ShardId): boolean {
+    if (this.sent !== NOT_DECODED || this.entry.bytes?.readsStrings !== true || this.#wasOvertaken)
+      return false;
+    this.#plainBytes = this.#path.copyReply(this, source, shard);
+    return this.#plainBytes > 0;
+  }
+
+  override reply(value: Reply): void {
+    if (this.state === "sent" && this.#takePlain(value)) return;
+    const unpacked = value instanceof PackedReply ? value.unpack() : value;
+    if (this.state === "sent") this.#generalSink().reply(unpacked);
+    else super.reply(unpacked);
+  }
+
+  override fail(error: CremaError): void {
+    if (this.state === "sent") this.#generalSink().fail(error);
+    else super.fail(error);
+  }
+
+  override onLateRead(): void {
+    this.#path.queue.decode();
+    super.onLateRead();
+  }
+
+  override repeat(): void {
+    this.state = "general";
+    super.repeat();
+  }
+
+  /** Settles the request if `value` can be written as it is, and returns whether it did. */
+  #takePlain(value: Reply): boolean {
+    const { kind, transaction } = this;
+    const isCopied = this.#plainBytes > 0;
+    const bytes = isCopied ? this.#plainBytes : sizeOf(value);
+    const isPlain =
+      bytes <= REPLY_BYTES_MAX && (kind === "script" ? isPlainResult(value) : !this.#wasOvertaken);
+    if (!isCopied && !isPlain) return false;
+    this.state = "plain";
+    this.#plainBytes = bytes;
+    if (kind === "following-read") this.client.services.shardApi.byBytes?.raiseReadFloor(this.shard);
+    if (isCopied) this.form = copiedForm;
+    else if (transaction !== null) this.form = resultsForm(transaction);
+    else if (value instanceof PackedReply) this.form = packedForm(this.form, value);
+    super.reply(kind === "logged-read" ? (replyArray(value)[0] ?? null) : value);
+    return true;
+  }
+
+  /**
+   * Whether a later read of one of these keys already has its reply. A lock on another key may have delayed this read, which could then show
+   * the newer value. The queue repeats the later read in that case.
+   */
+  get #wasOvertaken(): boolean {
+    if (this.keys.count <= 1 || !this.isUnordered) return false;
+    for (let later = this.next; later instanceof ByteRequest; later = later.next)
+      if (later.settled && later.isUnordered && later.keys.intersects(this.keys)) return true;
+    return false;
+  }
+
+  /** Returns the sink that the general path would have given to the shard. */
+  #generalSink(): ReplySink {
+    const { client, entry, kind, transaction } = this;
+    this.state = "general";
+    this.#path.queue.decode();
+    if (transaction !== null) {
+      const execution = new Execution(this, this.#commandsOf(transaction));
+      execution.awaitSent(transaction.steps.map(({ form }) => form));
+      return withLongStrings(client, execution, null);
+    }
+    if (kind === "script") return withLongStrings(client, awaitSentScript(this, this.shard), null);
+    const completing = withLongStrings(client, this, this.isUnordered ? () => this.repeat() : null);
+    const reply = (value: Reply): void => {
+      const refusal = entry.bytes?.refusalOf?.(value) ?? null;
+      if (refusal === null) completing.reply(value);
+      else this.refuse(refusal);
+    };
+    return kind === "logged-read"
+      ? loggedReadSink(this, ([value = null]) => reply(value))
+      : { ...completing, reply };
+  }
+
+  #commandsOf(transaction: ByteTransaction): ReturnType<typeof queuedCommands> {
+    return queuedCommands(transaction, this.source, this.offset, this.database);
+  }
+}
+
+/** The form of a reply that is in the output already. */
+const copiedForm: ReplyForm = () => {};
+
+function packedForm(form: ReplyForm, { count, page }: PackedReply): ReplyForm {
+  return (writer) => {
+    (LIST_FORMS.get(form) as ListForm).begin(writer, count);
+    // A script has another writer, but its calls never take the byte path.
+    (writer as RespWriter).packedBulks(page);
+  };
+}
+
+/** Returns a sink that fetches the long strings to which a reply refers before it passes the reply to `sink`. */
+function withLongStrings({ services }: Client, sink: ReplySink, repeat: (() => void) | null): ReplySink {
+  return {
+    reply(value) {
+      if (!hasReference(value)) sink.reply(value);
+      else
+        (services.shardApi.byBytes as ByteRequests).complete(value, services.requestTimeoutMs, sink, repeat);
+    },
+    fail: (error) => sink.fail(error),
+  };
+}
+
+/** Returns the memory that `value` takes. It is infinite if the value contains an error, a long string or a reference to one. */
+function sizeOf(value: Reply): number {
+  if (typeof value === "string") return value.length;
+  if (typeof value !== "object" || value === null) return 0;
+  if (!Array.isArray(value))
+    return value instanceof PackedReply
+      ? value.page.length + value.count * ELEMENT_BYTES
+      : Number.POSITIVE_INFINITY;
+  let bytes = value.length * ELEMENT_BYTES;
+  for (let at = 0; at < value.length && bytes <= REPLY_BYTES_MAX; at++) {
+    const each: Reply = value[at];
+    bytes += typeof each === "string" ? each.length : sizeOf(each);
+  }
+  return bytes;
+}

@@ -257,7 +257,10 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/library/eventual-api/legacy/unprepared-keyspace-writes.ts":
     "src/library/eventual-api/remote-keyspaces.ts",
   "src/execution/lua/legacy/unmetered-allowance.ts": "src/execution/lua/runtime/interpreter.ts",
-  "src/execution/scripts/legacy/locked-key-check.ts": "src/execution/scripts/script-run.ts",
+  "src/execution/scripts/legacy/older-script-run.ts": "src/execution/scripts/lua-scripts.ts",
+  "src/execution/commands/legacy/short-strings.ts": "src/execution/commands/shared/string-limit.ts",
+  "src/storage/shard/legacy/older-operations.ts": "src/storage/shard/supported-operations.ts",
+  "src/keyspaces/eventual/legacy/older-survey.ts": "src/keyspaces/eventual/answering.ts",
   "src/control/status/legacy/old-findings.ts": "src/control/status/health/health-reports.ts",
   "src/storage/shard/legacy/effect-recorder.ts": "src/storage/shard/cache-machine.ts",
   "src/storage/shard/legacy/stored-encoding.ts": "src/storage/shard/queries/object.ts",

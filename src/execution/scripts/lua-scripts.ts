@@ -27,6 +27,7 @@ import { Lexer } from "../lua/syntax/lexer.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { CallCounts } from "./call-report.ts";
 import { CompiledCache } from "./compiled-cache.ts";
+import { OlderScriptRun } from "./legacy/older-script-run.ts";
 import { LuaLibraries } from "./lua-libraries.ts";
 import { redisLibrary, resumableRedisCalls } from "./redis-library.ts";
 import { failureTextOf, returnedErrorOf } from "./script-error.ts";
@@ -203,16 +204,16 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const tools = this.#readyTools();
     tools.libraries.useVersion(shard.entry.allows(SINCE.scriptInspection));
     const shardApi = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
-    const run = new ScriptRun(order, limits, shardApi, this.#rights, this.#counts);
+    const Run = shard.entry.allows(SINCE.removalsAtLimit) ? ScriptRun : OlderScriptRun;
+    const run = new Run(order, limits, shardApi, this.#rights, this.#counts);
     this.#run = run;
     const result = new ScriptResult(run);
     const { interpreter } = tools.engine;
-    const isAtomic = shard.entry.allows(SINCE.atomicLimits);
-    const mayLeave = order.shardCount > 1 && shard.entry.allows(SINCE.crossShardExecution);
+    const { isAtomic } = run;
     // A transaction has a journal of its own, and cannot move to another shard. A trial is discarded instead of undone.
     const isInTransaction = hasOpenJournal(shard);
     const writesDirectly = !isInTransaction && !limits.isReadOnly && order.execute === undefined;
-    let journal = writesDirectly && (isAtomic || mayLeave) ? new UndoJournal(shard) : null;
+    let journal = writesDirectly && run.needsJournal ? new UndoJournal(shard) : null;
     const undo = (reply: ErrorReply): ErrorReply => {
       journal?.rollBack();
       journal = null;

@@ -1,6 +1,6 @@
 /** One run of a script: what its commands may do, and how they are carried out. */
 
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import {
   COMMAND_BYTES_MAX,
   KEY_BYTES_MAX,
@@ -35,7 +35,6 @@ import { parseInteger } from "../commands/shared/number-arguments.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
 import type { LuaValue } from "../lua/runtime/value.ts";
 import { type CallCounts, CallReport } from "./call-report.ts";
-import { LockedKeyCheck } from "./legacy/locked-key-check.ts";
 import { LuaReplyWriter, tableWith, VALUE_BYTES } from "./lua-reply-writer.ts";
 import { ScriptCall } from "./script-call.ts";
 import {
@@ -65,7 +64,7 @@ const DENIED = Object.freeze({
     "ERR The user executing the script can't access at least one of the channels mentioned in the command arguments",
 });
 const SLEEPS_TOO_LONG = `ERR a script sleeps for ${SLEEP_SECONDS_MAX} seconds at most`;
-const ELSEWHERE =
+export const ELSEWHERE =
   "CROSSSLOT Script attempted to access a key on another shard: declare all keys, with one {hash tag}";
 
 /** What its commands may not do, whoever runs it. */
@@ -89,7 +88,7 @@ export class ScriptRun {
   readonly report: CallReport | null;
   /** It has declared no key, and used none: it could as well begin anew on another shard. */
   #isUnbound: boolean;
-  #hasWritten = false;
+  protected hasWritten = false;
   /** Of the current command. */
   #ignoresReply = false;
   #grantedBytes = 0;
@@ -97,13 +96,10 @@ export class ScriptRun {
   readonly #shardBytes: number;
   /** The one that its next command concerns. */
   #database: number;
-  readonly #command: ScriptOrder;
-  #lockedKeys: LockedKeyCheck | null = null;
-  readonly #limits: RunLimits;
-  readonly #shardApi: ScriptShardApi;
+  protected readonly order: ScriptOrder;
+  protected readonly limits: RunLimits;
+  protected readonly shardApi: ScriptShardApi;
   readonly #rights: ScriptRights;
-  /** Memory is short, and commands are refused by what they add. Otherwise a shortage refuses every command that needs memory. */
-  readonly #isGrowthLimited: boolean;
   /** The growth limit of a script on one full shard, and otherwise null. The trial of a cross-shard script has its own limit. */
   readonly #growthLimit: ScriptGrowthLimit | null;
 
@@ -114,17 +110,31 @@ export class ScriptRun {
     rights: ScriptRights,
     counts: CallCounts,
   ) {
-    this.#command = command;
+    this.order = command;
     this.report = command.tells === undefined ? null : new CallReport(counts, command.tells === "calls");
     this.#database = command.database;
     this.#isUnbound = command.keys.length === 0;
-    this.#limits = limits;
-    this.#shardApi = shardApi;
+    this.limits = limits;
+    this.shardApi = shardApi;
     this.#shardBytes = shardApi.shard.copiedBytes;
     this.#rights = rights;
-    this.#isGrowthLimited = !limits.mayGrow && shardApi.allows(SINCE.removalsAtLimit);
     this.#growthLimit =
-      this.#isGrowthLimited && command.execute === undefined ? new ScriptGrowthLimit(shardApi.shard) : null;
+      this.isGrowthLimited && command.execute === undefined ? new ScriptGrowthLimit(shardApi.shard) : null;
+  }
+
+  /** Whether a script that exceeds a limit is rolled back. */
+  get isAtomic(): boolean {
+    return true;
+  }
+
+  /** Whether the writes of the script may have to be undone. */
+  get needsJournal(): boolean {
+    return true;
+  }
+
+  /** Whether memory is short, so that commands are refused by what they add. */
+  protected get isGrowthLimited(): boolean {
+    return !this.limits.mayGrow;
   }
 
   /** Runs `named`, the data command that `args` name, if any. Returns a value or an error. `ignoresReply`: the script cannot see the value. */
@@ -135,7 +145,7 @@ export class ScriptRun {
     ignoresReply: boolean,
   ): LuaValue | ScriptFailure {
     this.#ignoresReply = ignoresReply;
-    const command = availableCommand(named, this.#shardApi);
+    const command = availableCommand(named, this.shardApi);
     const begun = this.#begin(command, args, interpreter);
     if (begun instanceof ScriptCall) begun.advance(FURTHER_STEPS, false);
     return this.#end(command, args, begun, interpreter);
@@ -146,14 +156,14 @@ export class ScriptRun {
     args: readonly string[],
     interpreter: Interpreter,
   ): Generator<undefined, LuaValue | ScriptFailure> {
-    const command = availableCommand(scriptCommand(args[0] as string), this.#shardApi);
+    const command = availableCommand(scriptCommand(args[0] as string), this.shardApi);
     const begun = this.#begin(command, args, interpreter);
     while (begun instanceof ScriptCall && !begun.advance(FURTHER_STEPS, true)) yield;
     return this.#end(command, args, begun, interpreter);
   }
 
   #begin(command: ScriptCommand | undefined, args: readonly string[], interpreter: Interpreter): Begun {
-    const { entryMeter } = this.#shardApi.shard;
+    const { entryMeter } = this.shardApi.shard;
     entryMeter.beginScriptCommand(COMMAND_STEPS);
     const bytes = totalLength(args);
     // This is the price of checking, hashing and copying the arguments.
@@ -169,7 +179,7 @@ export class ScriptRun {
     begun: Begun,
     interpreter: Interpreter,
   ): LuaValue | ScriptFailure {
-    const { entryMeter } = this.#shardApi.shard;
+    const { entryMeter } = this.shardApi.shard;
     const name = args[0] as string;
     const result =
       begun instanceof ScriptCall ? this.#resultOf(begun, command?.writes === true, interpreter) : begun;
@@ -191,19 +201,19 @@ export class ScriptRun {
     if (!arityAllows(command.arity, args.length)) return new ScriptFailure(WRONG_NUMBER);
     const database = this.#database;
     const named = database === 0 ? args : argumentsIn(database, spec, args);
-    const tooLarge = sizeRefusalOf(command, args, bytes, database, this.#shardApi);
-    const refusal = tooLarge === null ? this.#refusalOf(command, args, named) : this.#limit(tooLarge);
+    const tooLarge = sizeRefusalOf(command, args, bytes, database, this.shardApi);
+    const refusal = tooLarge === null ? this.#refusalOf(command, args, named) : this.limit(tooLarge);
     if (refusal !== null) return new ScriptFailure(refusal);
     this.#growthLimit?.limit(command);
     interpreter.spend(COMMAND_STEPS);
     for (let at = 0; at < args.length; at++) interpreter.allocate((args[at] as string).length);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
     interpreter.spend(searched);
-    this.#shardApi.shard.entryMeter.prepay(searched);
+    this.shardApi.shard.entryMeter.prepay(searched);
     const given = command.writes ? this.#storable(named) : named;
-    if (command.direct !== null && this.#command.execute === undefined)
+    if (command.direct !== null && this.order.execute === undefined)
       return this.#runDirectly(command, command.direct, given, interpreter);
-    const call = new ScriptCall(spec, given, this.#shardApi, database);
+    const call = new ScriptCall(spec, given, this.shardApi, database);
     spec.run(call);
     return call;
   }
@@ -215,7 +225,7 @@ export class ScriptRun {
     args: readonly string[],
     interpreter: Interpreter,
   ): Begun {
-    const api = this.#shardApi;
+    const api = this.shardApi;
     const op: CallOp = isTimed
       ? { type: "call", args, resolved: direct, atMs: Math.floor(api.wallMs()) }
       : { type: "call", args, resolved: direct };
@@ -225,13 +235,13 @@ export class ScriptRun {
       failed.reply(reply);
       return failed;
     }
-    this.#hasWritten ||= writes;
+    this.hasWritten ||= writes;
     return this.#told(replyFormOf(direct, args), reply, interpreter);
   }
 
   /** Returns `args` in a form that keeps no larger string of the script alive once it is stored. A declared key needs no copy. */
   #storable(args: readonly string[]): readonly string[] {
-    const { keys } = this.#command;
+    const { keys } = this.order;
     let stored: string[] | null = null;
     for (let at = 0; at < args.length; at++) {
       const text = args[at] as string;
@@ -244,26 +254,25 @@ export class ScriptRun {
   }
 
   #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
-    if (this.#isGrowthLimited && !this.#hasWritten && call.errorText === SHORT_OF_MEMORY)
+    if (this.isGrowthLimited && !this.hasWritten && call.errorText === SHORT_OF_MEMORY)
       return new ScriptFailure(SHORT_OF_MEMORY);
     if (call.errorText !== null)
-      return new ScriptFailure(call.exceedsLimit ? this.#limit(call.errorText) : call.errorText, "failed");
-    this.#hasWritten ||= writes;
+      return new ScriptFailure(call.exceedsLimit ? this.limit(call.errorText) : call.errorText, "failed");
+    this.hasWritten ||= writes;
     this.#database = call.selected ?? call.database;
     return this.#told(call.form, call.value, interpreter);
   }
 
-  /** Ends the script at the limit that `text` names. Returns `text`, as an ordinary error, if the entry's version has no rollback. */
-  #limit(text: string): string {
-    if (this.#shardApi.allows(SINCE.atomicLimits)) throw new LimitExceeded(rolledBack(text));
-    return text;
+  /** Ends the script at the limit that `text` names. */
+  protected limit(text: string): string {
+    throw new LimitExceeded(rolledBack(text));
   }
 
   /** What scripts have besides the commands about data. */
   #carryOutOther(name: string, args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
     if (name === "publish" || name === "spublish") return this.#publish(name, args, interpreter);
     if (name === "wait") return this.#wait(args, interpreter);
-    if (this.#isInspection(name)) {
+    if (this.isInspection(name)) {
       const spec = BUILT_IN_COMMANDS[name];
       const refusal = arityAllows(spec.arity, args.length) ? this.#denialOf(spec, args) : WRONG_NUMBER;
       return refusal === null
@@ -276,13 +285,13 @@ export class ScriptRun {
     );
   }
 
-  #isInspection(name: string): name is "info" | "pubsub" {
-    return (name === "info" || name === "pubsub") && this.#shardApi.allows(SINCE.scriptInspection);
+  protected isInspection(name: string): name is "info" | "pubsub" {
+    return name === "info" || name === "pubsub";
   }
 
   /** Replicas would get different replies. So the script moves to the node that received it, and only its writes are replicated. */
   #inspect(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
-    const { execute, inspect } = this.#command;
+    const { execute, inspect } = this.order;
     if (execute === undefined) throw new OtherShardsNeeded();
     if (inspect === undefined) return new ScriptFailure(NOT_ALLOWED);
     for (const arg of args) interpreter.allocate(arg.length);
@@ -298,22 +307,21 @@ export class ScriptRun {
       return value;
     }
     if (form === plainForm && (value === null || typeof value === "number")) {
-      this.#grantFor(VALUE_BYTES, interpreter);
+      this.grantFor(VALUE_BYTES, interpreter);
       interpreter.allocate(VALUE_BYTES);
       return value ?? (this.isResp3 ? undefined : false);
     }
     const writer = new LuaReplyWriter(this.isResp3);
     form(writer, value);
-    this.#grantFor(writer.bytes + writer.meteredBytes, interpreter);
+    this.grantFor(writer.bytes + writer.meteredBytes, interpreter);
     interpreter.allocate(writer.bytes);
     if (interpreter.isMetered) interpreter.allocate(writer.meteredBytes);
     return writer.value;
   }
 
   /** A script may read stored data and write it again without using up its own memory, up to the size of that data. */
-  #grantFor(replyBytes: number, interpreter: Interpreter): void {
-    if (!this.#shardApi.allows(SINCE.largerScripts)) return;
-    const storedBytes = this.#command.copiedBytes?.() ?? this.#shardBytes;
+  protected grantFor(replyBytes: number, interpreter: Interpreter): void {
+    const storedBytes = this.order.copiedBytes?.() ?? this.#shardBytes;
     const bytes = Math.min(2 * replyBytes, Math.min(SCRIPT_DATA_BYTES_MAX, storedBytes) - this.#grantedBytes);
     this.#grantedBytes += bytes;
     interpreter.grantBytes(bytes);
@@ -360,23 +368,25 @@ export class ScriptRun {
   ): LuaValue | ScriptFailure {
     const [, channel = "", text = ""] = args;
     if (args.length !== 3) return new ScriptFailure(WRONG_NUMBER);
-    if (this.#limits.isReadOnly) return new ScriptFailure(READ_ONLY);
-    if (channel.length > KEY_BYTES_MAX) return new ScriptFailure(this.#limit(channelTooLong(channel.length)));
-    if (text.length > VALUE_BYTES_MAX) return new ScriptFailure(this.#limit(valueTooLarge(text.length)));
+    if (this.limits.isReadOnly) return new ScriptFailure(READ_ONLY);
+    if (channel.length > KEY_BYTES_MAX) return new ScriptFailure(this.limit(channelTooLong(channel.length)));
+    if (text.length > VALUE_BYTES_MAX) return new ScriptFailure(this.limit(valueTooLarge(text.length)));
     const denial = this.#denialOf(BUILT_IN_COMMANDS[name], args);
     if (denial !== null) return new ScriptFailure(denial);
     interpreter.spend(COMMAND_STEPS);
     interpreter.allocate(channel.length + text.length);
     this.messages.push([name, channel, text]);
-    const { isConfined, execute } = this.#command;
-    const staysOnShard = (this.#ignoresReply || isConfined === true) && execute === undefined;
-    if (staysOnShard || !this.#shardApi.allows(SINCE.scriptInspection)) return 0;
-    return this.#inspect([name, channel], interpreter);
+    return this.countsSubscribers() ? this.#inspect([name, channel], interpreter) : 0;
+  }
+
+  protected countsSubscribers(): boolean {
+    const { isConfined, execute } = this.order;
+    return !(this.#ignoresReply || isConfined === true) || execute !== undefined;
   }
 
   /** What a command may have to go through that is not quick on large collections. */
   #collectionBytes(spec: CommandSpec, args: readonly string[]): number {
-    const { keyspace } = this.#shardApi.shard;
+    const { keyspace } = this.shardApi.shard;
     let bytes = 0;
     forEachKey(spec, args, (key) => {
       const entry = keyspace.get(key);
@@ -388,8 +398,8 @@ export class ScriptRun {
   /** Whether the caller may run a command with these arguments; null: there is no such command. */
   mayRun(args: readonly string[]): boolean | null {
     const name = (args[0] as string).toLowerCase();
-    const command = availableCommand(scriptCommand(name), this.#shardApi);
-    if (name === "publish" || name === "spublish" || name === "wait" || this.#isInspection(name))
+    const command = availableCommand(scriptCommand(name), this.shardApi);
+    if (name === "publish" || name === "spublish" || name === "wait" || this.isInspection(name))
       return this.#denialOf(BUILT_IN_COMMANDS[name], [name, args[1] ?? ""]) === null;
     if (command === undefined) return isRedisCommand(name) ? this.#rights.mayAll : null;
     return this.#denialOf(command.spec, args) === null;
@@ -401,38 +411,45 @@ export class ScriptRun {
     if (command.isForbidden) return NOT_ALLOWED;
     if (command.mayBlock && spec.mayWait?.(args) === true)
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
-    if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
-    // Redis refuses a command for lack of memory only before the first write.
-    if (!this.#limits.mayGrow && command.needsMemory && !this.#isGrowthLimited)
-      return this.#hasWritten ? this.#limit(SHORT_OF_MEMORY) : SHORT_OF_MEMORY;
-    if (this.#command.execute !== undefined) return this.#denialOf(spec, args);
-    if (command.concernsAllShards && this.#shardApi.shardMap.count > 1) {
-      if (this.#shardApi.allows(SINCE.crossShardExecution)) throw new OtherShardsNeeded();
-      return `ERR ${spec.name} concerns all shards, and a script works on one`;
-    }
+    if (this.limits.isReadOnly && command.writes) return this.order.onCopy?.writeRefusal ?? READ_ONLY;
+    return this.refusalOfUse(command, args, named);
+  }
+
+  /** Why a command that is allowed in this script cannot use its keys; null when it can. */
+  protected refusalOfUse(
+    command: ScriptCommand,
+    args: readonly string[],
+    named: readonly string[],
+  ): string | null {
+    const { spec } = command;
+    if (this.order.execute !== undefined) return this.#denialOf(spec, args);
+    if (command.concernsAllShards && this.shardApi.shardMap.count > 1) return this.leaveShard(spec.name);
     let refusal: string | null = null;
-    if (command.hasOneKey) refusal = this.#refusalOfPlace(named[1] as string);
+    if (command.hasOneKey) refusal = this.refusalOfPlace(named[1] as string);
     else
       forEachKey(spec, named, (key) => {
-        refusal ??= this.#refusalOfPlace(key);
+        refusal ??= this.refusalOfPlace(key);
       });
     return refusal ?? this.#denialOf(spec, args);
   }
 
-  /** Why a key cannot be used that lies elsewhere, or belongs to somebody; null when it can. */
-  #refusalOfPlace(key: string): string | null {
+  /**
+   * Why a key cannot be used that lies elsewhere; null when it can. A script claims its whole shard, so every other claim that exists while
+   * it runs is queued behind it and holds nothing.
+   */
+  protected refusalOfPlace(key: string): string | null {
     // Whoever was asked has found the shard by the keys that are declared.
-    if (key !== this.#command.keys[0] && this.#shardApi.shardOf(key) !== this.#command.shard) {
-      if (this.#isUnbound) throw new WrongShard(this.#shardApi.shardOf(key));
-      if (this.#shardApi.allows(SINCE.crossShardExecution)) throw new OtherShardsNeeded();
-      return ELSEWHERE;
+    if (key !== this.order.keys[0] && this.shardApi.shardOf(key) !== this.order.shard) {
+      if (this.#isUnbound) throw new WrongShard(this.shardApi.shardOf(key));
+      return this.leaveShard(null);
     }
     this.#isUnbound = false;
-    const { shard } = this.#shardApi;
-    // A script claims its whole shard, so every other claim that exists while it runs is queued behind it and holds nothing.
-    if (shard.entry.allows(SINCE.exactKeyLocks)) return null;
-    this.#lockedKeys ??= new LockedKeyCheck(shard, this.#command.keys);
-    return this.#lockedKeys.refusalOf(key);
+    return null;
+  }
+
+  /** Ends the script, which then runs again across shards. It needs all shards for `command`, or another one for a key if that is null. */
+  protected leaveShard(_command: string | null): string {
+    throw new OtherShardsNeeded();
   }
 
   #denialOf(spec: CheckedCommand, args: readonly string[]): string | null {

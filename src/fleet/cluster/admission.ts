@@ -18,6 +18,7 @@ import type { Rpc } from "../../network/transport/rpc.ts";
 import {
   decodeMap,
   encodeMap,
+  memberAt,
   readBoots,
   readIdentity,
   withMachineName,
@@ -124,17 +125,15 @@ export class Admission {
     const { system, version } = this.#parts;
     // No more than is in force: an older member would have to read it.
     const proved = Math.min(speaks, version.current);
-    const { machineName: _, ...unnamed } = member;
-    const { worker, ...alone } = unnamed;
-    const knowsWorkers = version.allows(SINCE.workers);
-    if (!knowsWorkers && worker !== undefined && worker.number > 1)
+    const listed = memberAt(version.current, member);
+    if (listed.worker === undefined && (member.worker?.number ?? 1) > 1)
       throw new CremaError("CREMA_NOT_READY", "further workers can join only after 'crema upgrade'", {
         retryable: true,
       });
     if (member.weight === 0 && !version.allows(SINCE.membersWithoutData)) throw needsUpgrade();
     const command = {
       type: "add-member",
-      member: version.allows(SINCE.machineNames) ? member : knowsWorkers ? unnamed : alone,
+      member: listed,
       formerBoots,
       speaks: proved,
     } as const;

@@ -299,9 +299,9 @@ export function versionOf(command: MapCommand): number {
   if (command.type === "change-shared") return SINCE.sharedSettings;
   if (command.type === "begin-recovery") return SINCE.automaticRecovery;
   if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
-  if ("member" in command && command.member.machineName !== undefined) return SINCE.machineNames;
-  if ("member" in command && leadershipFlags(command.member) !== 0) return SINCE.slowMembers;
-  if ("member" in command && command.member.worker !== undefined) return SINCE.workers;
+  const addition =
+    "member" in command ? MEMBER_ADDITIONS.findLast(({ isUsed }) => isUsed(command.member)) : undefined;
+  if (addition !== undefined) return addition.since;
   if (
     command.type === "set-shard-target" ||
     command.type === "double-shards" ||
@@ -383,17 +383,59 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
   }
 }
 
+/** Fields that a cluster version has added to a member. They follow the other fields of its map commands. */
+interface MemberAddition {
+  readonly since: number;
+  readonly isUsed: (member: MemberIdentity) => boolean;
+  readonly without: (member: MemberIdentity) => MemberIdentity;
+  readonly write: (writer: ByteWriter, member: MemberIdentity) => void;
+  readonly read: (reader: ByteReader, member: MemberIdentity) => MemberIdentity;
+}
+
+/** The additions in the order of their versions, which is also their order in a command. */
+const MEMBER_ADDITIONS: readonly MemberAddition[] = [
+  {
+    since: SINCE.workers,
+    isUsed: ({ worker }) => worker !== undefined,
+    without: ({ worker: _, ...member }) => member,
+    write: writeWorker,
+    read: withWorker,
+  },
+  {
+    since: SINCE.slowMembers,
+    isUsed: (member) => leadershipFlags(member) !== 0,
+    without: ({ avoidsLeadership: _, slowness: __, ...member }) => member,
+    write: (writer, member) => writer.u8(leadershipFlags(member)),
+    read: (reader, member) => withFlags(reader, member, reader.u8()),
+  },
+  {
+    since: SINCE.machineNames,
+    isUsed: ({ machineName }) => machineName !== undefined,
+    without: ({ machineName: _, ...member }) => member,
+    write: (writer, { machineName = "" }) => writer.utf8(machineName),
+    read: withMachineName,
+  },
+];
+
+/** Returns `member` without the fields that a map of cluster version `version` cannot list. */
+export function memberAt(version: number, member: MemberIdentity): MemberIdentity {
+  return MEMBER_ADDITIONS.reduce(
+    (rest, { since, without }) => (since > version ? without(rest) : rest),
+    member,
+  );
+}
+
+function additionsAt(version: number): readonly MemberAddition[] {
+  return MEMBER_ADDITIONS.filter(({ since }) => since <= version);
+}
+
 function writeAdditions(writer: ByteWriter, member: MemberIdentity, since: number): void {
-  if (since >= SINCE.workers) writeWorker(writer, member);
-  if (since >= SINCE.slowMembers) writer.u8(leadershipFlags(member));
-  if (since >= SINCE.machineNames) writer.utf8(member.machineName ?? "");
+  for (const { write } of additionsAt(since)) write(writer, member);
 }
 
 /** Adds the fields of a member that follow in a command of cluster version `since`. */
 function withAdditions(reader: ByteReader, identity: MemberIdentity, since: number): MemberIdentity {
-  const member = since >= SINCE.workers ? withWorker(reader, identity) : identity;
-  const flagged = since >= SINCE.slowMembers ? withFlags(reader, member, reader.u8()) : member;
-  return since >= SINCE.machineNames ? withMachineName(reader, flagged) : flagged;
+  return additionsAt(since).reduce((member, { read }) => read(reader, member), identity);
 }
 
 /** Reads a machine name, and adds it to `identity` unless it is empty. */

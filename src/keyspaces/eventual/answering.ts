@@ -9,6 +9,7 @@ import { branchOf, recordDigest } from "../crdt/range-digests.ts";
 import type { Collection } from "./collection.ts";
 import type { Exchanges } from "./exchanges.ts";
 import { answerLacking } from "./legacy/lacking-records.ts";
+import { olderSurvey } from "./legacy/older-survey.ts";
 import { answerOptimisticWrite } from "./legacy/optimistic-writes.ts";
 import { ASK_TAKE } from "./offers.ts";
 import {
@@ -71,9 +72,8 @@ export function serveReplica(
   );
   exchanges.handle(ASK_SURVEY, ({ hasAllMs, clockMs }, from, speaks) => {
     if (clockMs !== null) replica.checkFloor(clockMs);
-    const whole = surveyed(from, hasAllMs);
-    const survey = speaks < SINCE.stampInquiries ? { ...whole, latest: new Map() } : whole;
-    return speaks < SINCE.eventualConfirmations ? { ...survey, syncedMs: null } : survey;
+    const survey = surveyed(from, hasAllMs);
+    return speaks >= SINCE.stampInquiries ? survey : olderSurvey(survey, speaks);
   });
   exchanges.handle(ASK_READ, ([id, group]) => {
     const collection = refreshed(id);

@@ -27,11 +27,12 @@ import { askEveryShard } from "../../requests/contracts/every-shard.ts";
 import { faultError, promisedReply, promisedResult } from "../../requests/contracts/promised-reply.ts";
 import type { EmbeddedApi, RequestApi } from "../../requests/contracts/request-api.ts";
 import { keyError } from "../../requests/replica/request-limits.ts";
-import { clearing, KEEP_TTL, type LogOp } from "../../storage/shard/log-op.ts";
+import { KEEP_TTL, type LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { Consistency, TransactionStep } from "../../storage/shard/shard-api.ts";
 import { readUnordered } from "../../storage/shard/shard-api.ts";
+import { clearing } from "../../storage/shard/supported-operations.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import {
   asSum,

@@ -5,10 +5,11 @@ import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
-import { type CountedQuery, type Query, uncounted } from "../../storage/shard/query.ts";
+import type { CountedQuery, Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import type { Consistency } from "../../storage/shard/shard-api.ts";
 import { readUnordered } from "../../storage/shard/shard-api.ts";
+import { uncounted } from "../../storage/shard/supported-operations.ts";
 import type { HttpServices } from "./http-services.ts";
 
 export class KeyRequests {

@@ -7,7 +7,6 @@
  * to hold them in V8, and they never keep a network buffer alive (docs/decisions/0004).
  */
 // @public
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type * as locks from "./locks/lock-ops.ts";
 import type { LogOpOf } from "./log-op-spec.ts";
 import type * as merges from "./merge/merge-ops.ts";
@@ -25,12 +24,6 @@ export type LogOp =
   | LogOpOf<(typeof merges)[keyof typeof merges]>
   | LogOpOf<(typeof splits)[keyof typeof splits]>
   | LogOpOf<(typeof transactions)[keyof typeof transactions]>;
-
-/** Empties one database of a shard, or all of them (null), in the quickest way that all members know. */
-export function clearing(gate: VersionGate, database: number | null): LogOp {
-  if (database !== null && gate.allows(SINCE.databases)) return { type: "clear-database", database };
-  return { type: gate.allows(SINCE.clearAll) ? "clear-all" : "clear" };
-}
 
 /** A command with what makes it apply once. */
 export interface SessionOp {

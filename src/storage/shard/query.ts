@@ -10,4 +10,3 @@ export type Query = QueryOf<(typeof all)[keyof typeof all]>;
 export type { CountedQuery } from "./queries/uncounted.ts";
 /** By which a question for the encoding of a value is answered. */
 export { ENCODING_LIMITS, type EncodingLimits } from "./queries/value-encoding.ts";
-export { uncounted } from "./without-counting.ts";

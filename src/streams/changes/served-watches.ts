@@ -16,7 +16,7 @@ import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import type { Replicas } from "../../requests/replica/shard-service.ts";
 import type { Change, KeyNote } from "../../storage/shard/change.ts";
 import { LeaderlessReplicas } from "./legacy/leaderless-replicas.ts";
-import { followsLayout, missesLayout } from "./legacy/older-watchers.ts";
+import { followsLayout, missesLayout, readableState } from "./legacy/older-watchers.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import {
   type EndReason,
@@ -296,7 +296,7 @@ export class ServedWatches {
   #sendStart({ link, id }: Subscription, state: SourceState): boolean {
     const writer = this.#beginOrEnd(link, OP_STARTED, id);
     if (writer === null) return false;
-    writeSourceState(writer, state, link.channel.terms.protocol);
+    writeSourceState(writer, readableState(link.channel.terms.protocol, state));
     link.channel.endFrame();
     return true;
   }

@@ -76,13 +76,11 @@ export function sourceStateOf({ revision, splitter, merger }: CacheMachine): Sou
   };
 }
 
-/** Leaves out what a watcher that speaks `protocol` cannot read. */
-export function writeSourceState(writer: ByteWriter, state: SourceState, protocol: number): void {
+export function writeSourceState(writer: ByteWriter, state: SourceState): void {
   const { revision, splits, halvings, merges } = state;
-  const tellsMerges = halvings > 0 && protocol >= SINCE.shardMerges;
   writer.varint(revision);
-  if (tellsMerges || (splits.length > 0 && protocol >= SINCE.shardSplits)) writePastSplits(writer, splits);
-  if (!tellsMerges) return;
+  if (halvings > 0 || splits.length > 0) writePastSplits(writer, splits);
+  if (halvings === 0) return;
   writer.varint(halvings);
   writePastMerges(writer, merges);
 }

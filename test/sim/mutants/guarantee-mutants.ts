@@ -8,8 +8,10 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/execution/scripts/script-run.ts",
-        find: "    if (shard.entry.allows(SINCE.exactKeyLocks)) return null;\n",
-        replace: "",
+        find: "    this.#isUnbound = false;\n",
+        replace:
+          "    this.#isUnbound = false;\n" +
+          '    if (this.shardApi.shard.isClaimed(key) && !this.order.keys.includes(key)) return "BUSY the key is locked";\n',
       },
     ],
     world: "scripts",

@@ -1,6 +1,7 @@
 /** Layer 1 of a node: its identity, its lifecycle, and its links to peers. */
 
 import type { Standing } from "../../../consensus/host/standing.ts";
+import { memberAt } from "../../../fleet/cluster/cluster-codec.ts";
 import type { MemberIdentity } from "../../../fleet/cluster/cluster-map.ts";
 import { StoreVersion } from "../../../fleet/cluster/store-version.ts";
 import type { LogLevel } from "../../../fleet/member/node-events.ts";
@@ -8,7 +9,7 @@ import { NodeEvents } from "../../../fleet/member/node-events.ts";
 import type { Address } from "../../../foundation/base/address.ts";
 import { formatAddress } from "../../../foundation/base/address.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
-import { ClusterVersion, SINCE } from "../../../foundation/base/cluster-version.ts";
+import { ClusterVersion } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, ClusterId, NodeId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { NodeOptions } from "../../../foundation/config/options.ts";
@@ -127,10 +128,6 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     }),
   );
   const serverPorts = { respPort: 0, httpPort: 0 };
-  const leadership = (): Pick<MemberIdentity, "avoidsLeadership" | "slowness"> => ({
-    ...(options.avoidLeadership && version.allows(SINCE.slowMembers) ? { avoidsLeadership: true } : {}),
-    ...(standing.slowness === undefined ? {} : { slowness: standing.slowness }),
-  });
   const linkIdentity = (): Identity => {
     const identity = { node: nodeId, boot, clusterId: above.listener.clusterId(), address: ownAddress.value };
     const timeline = above.listener.timeline();
@@ -183,10 +180,19 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
       const address = ownAddress.value;
       const name = options.name === "" ? formatAddress(address) : options.name;
       const { zone, weight, machine } = options;
-      const named = machine !== "" && version.allows(SINCE.machineNames) ? { machineName: machine } : {};
-      const alone = { nodeId, boot, address, name, zone, weight, ...named, ...serverPorts, ...leadership() };
-      if (worker === undefined || !version.allows(SINCE.workers)) return alone;
-      return { ...alone, worker: { machine: worker.machine, number: worker.number } };
+      return memberAt(version.current, {
+        nodeId,
+        boot,
+        address,
+        name,
+        zone,
+        weight,
+        ...serverPorts,
+        ...(options.avoidLeadership ? { avoidsLeadership: true } : {}),
+        ...(standing.slowness === undefined ? {} : { slowness: standing.slowness }),
+        ...(machine === "" ? {} : { machineName: machine }),
+        ...(worker === undefined ? {} : { worker: { machine: worker.machine, number: worker.number } }),
+      });
     },
     linkIdentity,
     waitFor: (condition, timeoutMs) => waitFor(clock, condition, timeoutMs),

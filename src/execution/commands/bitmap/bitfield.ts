@@ -7,13 +7,13 @@ import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
 import { valueBytes } from "../../../storage/shard/growth.ts";
-import { BIT_OFFSET_TOO_LARGE } from "../../../storage/shard/metering/limit-replies.ts";
 import { copySteps } from "../../../storage/shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../../storage/shard/reply.ts";
 import { type Patch, stringBytesMax } from "../../../storage/shard/string-values.ts";
 import type { StringValue } from "../../../storage/store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { STRING_LIMIT } from "../shared/differences.ts";
+import { stringLimitOf } from "../shared/string-limit.ts";
 
 const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range");
 const TYPE_INVALID = refusal(
@@ -48,13 +48,8 @@ export const BITFIELD = defineCommand({
     };
   },
   run(context): Reply {
-    const steps = context.allows(SINCE.longStrings)
-      ? parseSteps(context.args, STRING_BYTES_MAX)
-      : parseSteps(
-          context.args,
-          VALUE_BYTES_MAX,
-          context.allows(SINCE.atomicLimits) ? BIT_OFFSET_TOO_LARGE : OFFSET_INVALID,
-        );
+    const { bytesMax, offsetTooLarge } = stringLimitOf(context);
+    const steps = parseSteps(context.args, bytesMax, offsetTooLarge);
     if (steps instanceof ErrorReply) return steps;
     const key = context.arg(1);
     const value = context.findString(key) ?? "";

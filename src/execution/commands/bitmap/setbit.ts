@@ -1,12 +1,11 @@
 /** Single bits: SETBIT and GETBIT. */
 
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import { BIT_OFFSET_TOO_LARGE } from "../../../storage/shard/metering/limit-replies.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { integerForm, type ReplyForm } from "../replies/reply-forms.ts";
 import { STRING_LIMIT } from "../shared/differences.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
+import { stringLimitOf } from "../shared/string-limit.ts";
 
 export const SETBIT = defineCommand({
   name: "setbit",
@@ -25,10 +24,10 @@ export const SETBIT = defineCommand({
   run(context) {
     const offset = parseBitOffset(context.arg(2));
     const value = context.arg(3);
-    const isTooLarge =
-      offset !== null && offset >= VALUE_BYTES_MAX * 8 && !context.shardApi.allows(SINCE.longStrings);
-    if (isTooLarge && context.isScripted === true && context.shardApi.allows(SINCE.atomicLimits))
-      context.reply(BIT_OFFSET_TOO_LARGE);
+    const { bytesMax, offsetTooLarge } = stringLimitOf(context.shardApi);
+    const isTooLarge = offset !== null && offset >= bytesMax * 8;
+    if (isTooLarge && context.isScripted === true && offsetTooLarge !== undefined)
+      context.reply(offsetTooLarge);
     else if (offset === null || isTooLarge) context.refuse(BIT_OFFSET_INVALID);
     else if (value !== "0" && value !== "1") context.refuse("ERR bit is not an integer or out of range");
     else {

@@ -1,8 +1,8 @@
 /** RENAME and RENAMENX: move a value with its expiry to another key. */
 
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
-import { uncounted } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
+import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";

@@ -1,9 +1,9 @@
 /** TTL, PTTL, EXPIRETIME and PEXPIRETIME: how long, or until when, a key lives. -1: for ever, -2: not at all. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { supported } from "../../../storage/shard/supported-operations.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
@@ -54,10 +54,9 @@ function momentSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
     run(context) {
       const { shardApi, consistency, timeoutMs } = context;
       const key = context.arg(1);
-      const type = shardApi.allows(SINCE.wallClockExpiry) ? "expiry" : "ttl";
       shardApi.read(
         shardApi.shardOf(key),
-        { type, key },
+        supported(shardApi, { type: "expiry", key }),
         consistency,
         timeoutMs,
         new MomentSink(context, form),

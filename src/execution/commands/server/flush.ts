@@ -1,6 +1,6 @@
 /** FLUSHALL and FLUSHDB: remove every key, or every key of one database, on every shard. ASYNC and SYNC are accepted; the answer always means done. */
 
-import { clearing } from "../../../storage/shard/log-op.ts";
+import { clearing } from "../../../storage/shard/supported-operations.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { SYNTAX_ERROR } from "../replies/error-text.ts";

@@ -1,7 +1,7 @@
 /** GET and its variants GETDEL, GETSET and GETEX. */
 
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
-import { uncounted } from "../../../storage/shard/query.ts";
+import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { keyCommand } from "../key-command.ts";

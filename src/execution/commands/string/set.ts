@@ -2,7 +2,7 @@
 
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { KEEP_TTL, NO_TTL } from "../../../storage/shard/log-op.ts";
-import { uncounted } from "../../../storage/shard/query.ts";
+import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import type { ValueTest } from "../../../storage/shard/value-test.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";

@@ -1,14 +1,14 @@
 /** Commands on the length and parts of a string: STRLEN, GETRANGE, SUBSTR, SETRANGE and APPEND. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import { uncounted } from "../../../storage/shard/query.ts";
+import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { NOT_AN_INTEGER, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from "../replies/error-text.ts";
 import { bulkForm, integerForm } from "../replies/reply-forms.ts";
 import { STRING_LIMIT } from "../shared/differences.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
+import { stringLimitOf } from "../shared/string-limit.ts";
 
 export const STRLEN = defineCommand({
   name: "strlen",
@@ -78,7 +78,7 @@ export const SETRANGE = defineCommand({
       return;
     }
     const offset = clamped(given);
-    const bytesMax = context.shardApi.allows(SINCE.longStrings) ? STRING_BYTES_MAX : VALUE_BYTES_MAX;
+    const { bytesMax } = stringLimitOf(context.shardApi);
     if (offset < 0) context.refuse(OFFSET_OUT_OF_RANGE);
     else if (value === "")
       context.readKey(key, uncounted(context.shardApi, { type: "length", key }), integerForm);

@@ -13,7 +13,7 @@ import type {
   TransactionStep,
 } from "../../../storage/shard/shard-api.ts";
 import { readUnordered } from "../../../storage/shard/shard-api.ts";
-import { uncounted } from "../../../storage/shard/without-counting.ts";
+import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import { type FoundValue, foundOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { writeSequentially } from "../legacy/sequential-writes.ts";

@@ -88,14 +88,22 @@ function isSmall(command: LogOp, version: VersionGate): boolean {
     case "run-script":
     case "transaction":
       return commandBytes(command) <= REQUEST_BYTES_MAX;
+    default:
+      return version.allows(SINCE.batchedCalls) && isSmallCall(command);
+  }
+}
+
+/** Whether `command` is a small operation of a lock or a rate limit. */
+function isSmallCall(command: LogOp): boolean {
+  switch (command.type) {
     case "delete-if-version":
     case "take-tokens":
-      return command.key.length <= REQUEST_BYTES_MAX && version.allows(SINCE.batchedCalls);
+      return command.key.length <= REQUEST_BYTES_MAX;
     case "acquire-lock":
-      return command.name.length <= REQUEST_BYTES_MAX && version.allows(SINCE.batchedCalls);
+      return command.name.length <= REQUEST_BYTES_MAX;
     case "renew-lock":
     case "release-lock":
-      return version.allows(SINCE.batchedCalls);
+      return true;
     default:
       return false;
   }

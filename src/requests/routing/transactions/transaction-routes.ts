@@ -51,10 +51,8 @@ export function startTransaction(
   const hasLongValues =
     sizes.some((bytes) => bytes > VALUE_BYTES_MAX) && steps.some(({ command }) => hasLongValue(command));
   if (hasLongValues) {
-    const refused = firstLimitError(
-      router,
-      router.allows(SINCE.wholeLongStrings) ? parts.map(withoutLongValues) : parts,
-    );
+    if (!router.allows(SINCE.wholeLongStrings)) return firstLimitError(router, parts);
+    const refused = firstLimitError(router, parts.map(withoutLongValues));
     if (refused === null && !mayLeave) {
       const { extraMs = 0, ...options } = optionsOf(steps, sizes);
       const deadlineMs = router.writes.nowMs + Math.min(EXTRA_MS_MAX, timeoutMs + extraMs);
@@ -62,7 +60,6 @@ export function startTransaction(
       upload(router, { ...job, parts, options, timeoutMs, deadlineMs }).then(retrying.reply, retrying.fail);
       return null;
     }
-    if (!router.allows(SINCE.wholeLongStrings)) return refused;
   }
   const needsStaging =
     (hasLongValues || sizes.some((bytes) => bytes > COMMAND_BYTES_MAX)) &&

@@ -14,7 +14,7 @@ import { isLeaseOwner } from "../../../storage/shard/locks/key-leases.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import type { SetOp } from "../../../storage/shard/ops/set.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import { uncounted } from "../../../storage/shard/without-counting.ts";
+import { uncounted } from "../../../storage/shard/supported-operations.ts";
 
 /** The timeout of each request about a guard. It is well below the 4 s for which the client's lease lasts. */
 const TIMEOUT_MS = 1_000;

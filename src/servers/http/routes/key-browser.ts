@@ -3,13 +3,12 @@
  */
 
 import { replyArray, replyNumber } from "../../../execution/commands/replies/reply-forms.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { askEveryShard } from "../../../requests/contracts/every-shard.ts";
-import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
+import { supported } from "../../../storage/shard/supported-operations.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
@@ -129,7 +128,7 @@ class KeyBrowser {
   /** The counts come from any replica, so they are there without a majority too. */
   async databases({ caller }: HttpRequest): Promise<DatabaseList> {
     const { shardApi } = this.#services;
-    const query: Query = { type: shardApi.allows(SINCE.databases) ? "key-counts" : "count" };
+    const query = supported(shardApi, { type: "key-counts" });
     const replies = await askEveryShard(shardApi, (shard) => this.#keys.readShard(shard, query, "local"));
     const sums: number[] = [];
     for (const reply of replies)

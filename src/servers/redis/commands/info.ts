@@ -3,12 +3,12 @@
 import { defineCommand, NO_KEYS } from "../../../execution/commands/define-command.ts";
 import { replyArray, replyNumber, verbatimForm } from "../../../execution/commands/replies/reply-forms.ts";
 import { allShards } from "../../../execution/commands/shared/scatter-gather.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { DATABASES } from "../../../foundation/base/databases.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { supported } from "../../../storage/shard/supported-operations.ts";
 import {
   type DatabaseCounts,
   human,
@@ -50,10 +50,8 @@ export const INFO = defineCommand<Request>({
       reply(request, sections, "unknown");
       return;
     }
-    const withExpiries = shardApi.allows(SINCE.expiryCounts);
-    const count = new KeyCount(request, sections, shards, withExpiries);
-    const older = shardApi.allows(SINCE.databases) ? "key-counts" : "count";
-    const query = { type: withExpiries ? "expiry-counts" : older } as const;
+    const query = supported(shardApi, { type: "expiry-counts" });
+    const count = new KeyCount(request, sections, shards, query.type === "expiry-counts");
     for (const shard of allShards(shardApi)) shardApi.read(shard, query, "local", COUNT_TIMEOUT_MS, count);
   },
 });

@@ -16,3 +16,10 @@ export function missesLayout(protocol: number, next: number, { splitter, merger 
   if (merger.state.isRetired || merger.state.past.some(isAhead)) return true;
   return protocol < SINCE.shardSplits && splitter.state.past.some(isAhead);
 }
+
+/** Returns `state` without what a watcher that speaks `protocol` cannot read. */
+export function readableState(protocol: number, state: SourceState): SourceState {
+  if (protocol >= SINCE.shardMerges) return state;
+  const splits = protocol >= SINCE.shardSplits ? state.splits : [];
+  return { revision: state.revision, splits, halvings: 0, merges: [] };
+}

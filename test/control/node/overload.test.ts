@@ -5,7 +5,7 @@ import { TransitBudget } from "../../../src/foundation/scheduler/transit-budget.
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { IncrementalQueries } from "../../../src/requests/replica/incremental-queries.ts";
 import { Attempt } from "../../../src/requests/routing/cross-shard/attempt.ts";
-import { ITEMS_PER_TURN } from "../../../src/storage/shard/cross-shard/trial.ts";
+import { ITEMS_PER_TURN, Trial } from "../../../src/storage/shard/cross-shard/trial.ts";
 import { Workspace } from "../../../src/storage/shard/cross-shard/workspace.ts";
 import { connectTo } from "../../support/simulated-redis.ts";
 import { connected } from "../../support/virtual-client.ts";
@@ -323,6 +323,29 @@ describe("cross-shard execution", () => {
       expect(await cluster.settle(Promise.all(sent))).toEqual([0, 0, expected, 0]);
     },
   );
+
+  test("checks several expensive reads together, and runs each in a turn of its own", async () => {
+    const { cluster, node } = await fleet(1, { machines: 1 });
+    const connection = connectTo(cluster, cluster.members[0]);
+    const members = range(20_000).map((at) => `m${at}`);
+    for (const key of ["set:0", "set:1"]) await cluster.settle(connection.ask(["SADD", key, ...members]));
+    const perTurn = [0];
+    const { run } = Trial.prototype;
+    const spy = vi.spyOn(Trial.prototype, "run").mockImplementation(function (...args) {
+      if (perTurn[0]++ === 0) cluster.clock.defer(() => perTurn.unshift(0));
+      return run.apply(this, args);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const query = { type: "call", args: ["sinter", "set:0", "set:1"] };
+    const reads = range(6).map(() =>
+      promisedReply((sink) => node.router.read(ANY_SHARD, query, "linearizable", 5_000, sink)),
+    );
+    expect((await cluster.settle(Promise.all(reads))).map(({ length }) => length)).toEqual(
+      Array(6).fill(20_000),
+    );
+    expect(node.router.crossShard.counters.commits).toBeOneOf([2, 3]);
+    expect(Math.max(...perTurn)).toBe(1);
+  });
 
   test("does not start a read whose caller has given up", async () => {
     const { cluster, node } = await fleet(1, { machines: 1 });

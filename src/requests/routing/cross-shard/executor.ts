@@ -24,6 +24,11 @@ import { CrossShardWaits } from "./waits.ts";
 
 const QUEUED_JOBS_MAX = 100_000;
 const BATCH_JOBS_MAX = 128;
+/**
+ * A batch takes no further job after one share of work, or after this many if it only reads and holds no locks. Its check may wait for
+ * the locks of writers, and expensive reads would starve if each had to wait by itself. @see Trial.shares
+ */
+const READ_SHARES_MAX = 8;
 /** The maximum number of failed attempts whose extra time extends the deadline of the batch. */
 const EXTENDED_ATTEMPTS_MAX = 3;
 /** After a conflict, a family takes locks first for this long. Competition for these locks renews that time. */
@@ -183,7 +188,7 @@ export class CrossShardExecutor implements CrossShardApi {
       try {
         // The locks are those of the former shards, which cannot split or merge until they are released.
         if (isOutdated()) continue;
-        const replies = await this.#try(attempt, batch, [...keys]);
+        const replies = await this.#try(attempt, batch, [...keys], holds !== null);
         if (isOutdated()) continue;
         attempt.reportProgress();
         const parts = attempt.trial.parts();
@@ -224,24 +229,32 @@ export class CrossShardExecutor implements CrossShardApi {
     }
   }
 
-  async #try(attempt: Attempt, batch: QueuedJob[], keys: readonly string[]): Promise<Reply[]> {
+  async #try(
+    attempt: Attempt,
+    batch: QueuedJob[],
+    keys: readonly string[],
+    hasLocks: boolean,
+  ): Promise<Reply[]> {
     const { trial } = attempt;
     const { shardMap } = this.#deps.router;
+    const isReadOnly = batch.every(onlyReads);
     // A local read is not checked afterwards, so it must copy its keys at one moment.
-    const perTurn = batch.every(onlyReads) ? keys.length : ITEMS_PER_TURN;
+    const perTurn = isReadOnly ? keys.length : ITEMS_PER_TURN;
     await attempt.drive(trial.prefetch(keys.slice(0, perTurn)));
     for (let at = perTurn; at < keys.length; at += perTurn) {
       await nextTurn(this.#deps.clock);
       await attempt.drive(trial.prefetch(keys.slice(at, at + perTurn)));
     }
     const replies: Reply[] = [];
+    const sharesMax = isReadOnly && !hasLocks ? READ_SHARES_MAX : 1;
     for (const queued of batch) {
+      if (trial.shares > 1) await nextTurn(this.#deps.clock);
       const plan = shardMap.hasChanged
         ? replanJob(queued, queued.shardCount, shardMap, this.#deps.commands)
         : null;
       const reply = await attempt.drive(trial.run(plan?.job ?? queued));
       replies.push(plan === null || reply === null ? reply : plan.merge(reply));
-      if (trial.isFull) break;
+      if (trial.shares > sharesMax) break;
     }
     batch.length = replies.length;
     return replies;

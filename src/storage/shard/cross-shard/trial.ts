@@ -12,7 +12,7 @@ import { ScriptTrials } from "./script-trial.ts";
 import type { Assumption, Task } from "./task.ts";
 import { namedKeys, type PlannedPart, Workspace, type WorkspaceDeps } from "./workspace.ts";
 
-/** A trial takes no further job after about 40 ms of work, or this many written bytes. */
+/** A share of a trial is about 40 ms of work, or this many written bytes. */
 const STEPS_MAX = 2_000_000;
 /** A large job that writes pauses after this many of its keys or steps. Its commit detects what has changed meanwhile. */
 export const ITEMS_PER_TURN = 2_048;
@@ -31,9 +31,10 @@ export class Trial {
     this.#workspace = new Workspace(deps);
   }
 
-  get isFull(): boolean {
+  /** The work so far, in shares that one turn of the event loop has time for. */
+  get shares(): number {
     const { steps, writtenBytes } = this.#workspace;
-    return steps + (this.#scripts?.steps ?? 0) > STEPS_MAX || writtenBytes > WRITTEN_BYTES_MAX;
+    return Math.max((steps + (this.#scripts?.steps ?? 0)) / STEPS_MAX, writtenBytes / WRITTEN_BYTES_MAX);
   }
 
   /** Whether the writes so far may use the reserve of a full node. */

@@ -25,6 +25,18 @@ export const TEMPLATES: readonly Template[] = COMMAND_SPECS.flatMap(
   },
 );
 
+/** These wait, or send more than one reply. */
+const NOT_REQUEST_AND_REPLY =
+  /^(?:[ps]?(?:un)?subscribe|monitor|p?sync|replconf|wait|debug|client reply|client pause|multi)$/;
+/** The commands that get one reply at once. */
+export const REQUEST_TEMPLATES = TEMPLATES.filter(
+  ({ words }) => !NOT_REQUEST_AND_REPLY.test(words.join(" ")),
+);
+
+export function isAboutData({ family }: Template): boolean {
+  return family === "read" || family === "write" || family === "keyspace";
+}
+
 /** The values that arguments take. */
 export interface Values {
   key(group: string): string;

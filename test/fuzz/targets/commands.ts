@@ -10,7 +10,15 @@ import { UNVERSIONED_RULES } from "../../../src/storage/shard/current-entry.ts";
 import { openRespDoor } from "../../servers/redis/resp-fixture.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { DiscardingClient } from "../commands/discarding-client.ts";
-import { describe, generate, mutate, pick, TEMPLATES, type Template } from "../commands/generator.ts";
+import {
+  describe,
+  generate,
+  isAboutData,
+  mutate,
+  pick,
+  REQUEST_TEMPLATES,
+  type Template,
+} from "../commands/generator.ts";
 import { IS_TRACED, ReplicaPair } from "../commands/replica-pair.ts";
 import { ExtremeValues, fillCommands } from "../commands/values.ts";
 import type { Target } from "../target.ts";
@@ -31,18 +39,12 @@ const SHAPES = [
   [12, 70_000],
   [2, 500_000],
 ] as const;
-/** These wait, or send more than one reply. */
-const NOT_REQUEST_AND_REPLY =
-  /^(?:[ps]?(?:un)?subscribe|monitor|p?sync|replconf|wait|debug|client reply|client pause|multi)$/;
 const LOOP = "for i = 1, ARGV[1] do redis.pcall(unpack(ARGV, 2)) end";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc");
 
-const usable = TEMPLATES.filter(({ words }) => !NOT_REQUEST_AND_REPLY.test(words.join(" ")));
-const ofData = usable.filter(
-  ({ family }) => family === "read" || family === "write" || family === "keyspace",
-);
+const ofData = REQUEST_TEMPLATES.filter(isAboutData);
 
 function heapInUse(): number {
   collectGarbage();
@@ -95,7 +97,7 @@ export const target: Target = {
       const [count, bytes] = pick(random, SHAPES);
       for (const command of fillCommands(random, count, bytes)) await send([command]);
       for (let done = 0; done < REQUESTS && pair.machine.accountedBytes < 2 * LIMITS.bytesMax; done++) {
-        const template = pick(random, random.nextBelow(8) === 0 ? usable : ofData);
+        const template = pick(random, random.nextBelow(8) === 0 ? REQUEST_TEMPLATES : ofData);
         await send(requestOf(template, values, random, isMetered));
         if (random.nextBelow(12) === 0) pair.compareAndRestore();
       }

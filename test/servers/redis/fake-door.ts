@@ -566,6 +566,8 @@ export class FakeAdmin implements AdminApi {
     list: async () => [],
     kill: async () => 0,
     unblock: async () => false,
+    pause: async () => {},
+    unpause: async () => {},
     redirect: async () => null,
   };
 

@@ -6,6 +6,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
+import { MixCounter } from "./mix.ts";
 import { type Ports, SENDERS } from "./senders.ts";
 import { type Interface, WORKLOADS } from "./workloads.ts";
 
@@ -32,7 +33,8 @@ export interface PhaseResult {
 
 const order: Order = JSON.parse(process.argv[2]);
 const workload = WORKLOADS[order.workload];
-let [requests, successes] = [0, 0];
+let requests = 0;
+const successes = new MixCounter(workload.period ?? 1);
 /** The deliveries and restarts of the receivers. */
 const counts = new Float64Array(new SharedArrayBuffer(16));
 let errors: Record<string, number> = {};
@@ -51,7 +53,7 @@ async function call(): Promise<void> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
     try {
       await sender.send(caller, number);
-      successes++;
+      successes.add(number);
       break;
     } catch (error) {
       const kind = error.code ?? error.message.replace(/\d+/g, "N").slice(0, 60);
@@ -64,7 +66,9 @@ async function call(): Promise<void> {
 
 /** Returns the successful requests per second while `work` runs. */
 async function rateDuring(work: () => Promise<unknown>): Promise<number> {
-  const done = () => (workload.receivers === undefined ? successes : counts[0] / workload.receivers.count);
+  const { receivers } = workload;
+  const done = () => (receivers === undefined ? successes.count : counts[0] / receivers.count);
+  successes.reset();
   const [before, beganMs] = [done(), performance.now()];
   await work();
   return (1_000 * (done() - before)) / (performance.now() - beganMs);

@@ -23,6 +23,8 @@ export interface Workload {
   readonly busyCallers: number;
   /** The most requests in flight. Further arrivals count as offered, but are not sent. */
   readonly callersMax: number;
+  /** The number of requests after which their kinds repeat, if they differ. */
+  readonly period?: number;
   /** Returns the commands that store the workload's data. */
   readonly data?: () => Iterable<RedisRequest>;
   readonly redis?: (number: number) => RedisRequest;
@@ -53,6 +55,7 @@ function* inBatches(head: readonly string[], count: number, item: (at: number) =
 function readsAndWrites(name: string, keys: number, value: Buffer) {
   const keyOf = (number: number): string => `${name}:${(number >> 1) % keys}`;
   return {
+    period: 2,
     data: () => range(keys).map((at) => set(keyOf(2 * at), value)),
     redis: (number) => (number % 2 === 0 ? set(keyOf(number), value) : commands(["GET", keyOf(number)])),
     http: (number) =>
@@ -87,6 +90,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   "set algebra": {
     busyCallers: 4,
     callersMax: 500,
+    period: 4,
     data: () =>
       range(2).flatMap((set) => [
         ...inBatches(["SADD", `set:${set}`], 20_000, (at) => [`${at + 10_000 * set}`]),

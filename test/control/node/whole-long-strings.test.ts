@@ -146,6 +146,17 @@ test("a write follows its key over a split, and later calls on that key stay beh
   expect(brief(await cluster.settle(cache.consistentGet("k")))).toBe("LONG");
 });
 
+test("a write succeeds beside another upload to its shard, although each exceeds the shard's share of the free memory", async () => {
+  const processMemory = { heapBytes: 60 * MIB, allBytes: 60 * MIB };
+  const { cluster, nodes, keys, onKey } = await fleet(7, { maxMemoryBytes: 48 * MIB }, 3, { processMemory });
+  const [key] = keys;
+  const growth = { bytes: LONG.length, entries: 0 };
+  const content = { steps: [], members: LONG.slice(0, MIB), target: { slot: 0, key } };
+  expect(await onKey(key, { type: "stage", id: 1, piece: 0, keepMs: 60_000, growth, ...content })).toBe(1);
+  const send = await connect(cluster, nodes[1]);
+  expect(await send(["SET", key, LONG], `GET ${key}`)).toEqual(["OK", "LONG"]);
+});
+
 test("a write is refused without a change if it exceeds the memory, the longest string or the cluster version", async () => {
   const options = { shards: 2, evictionPolicy: "none", maxMemoryBytes: 24 * MIB };
   const { cluster, node } = await splitFleet(6, { machines: 1, options });

@@ -72,11 +72,17 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
       if (!version.allows(SINCE.meteredEntries)) return null;
       const { current } = version;
       const { map } = node.control;
+      const state = cache();
       return {
         version: current,
         scriptSteps: scriptStepsOf(map),
         limitScale: limitScaleOf(map?.shardCount ?? SHARDS_MAX),
-        ...capacity.gate.limitsOf(shard, sizeAt(cache(), current), pendingBytes),
+        ...capacity.gate.limitsOf(
+          shard,
+          sizeAt(state, current),
+          pendingBytes,
+          state.transactions.stagedGrowth,
+        ),
       };
     },
     marksOf: () => shardClocks.marksFor(shard),

@@ -231,9 +231,10 @@ export class GrowthGate {
 
   /**
    * What `shard`, which holds `size` now, may hold after the entries that are proposed next. The limits are absolute, so entries in flight share
-   * them. `pendingBytes`: of its commands that are not applied yet.
+   * them. `pendingBytes`: of its commands that are not applied yet. `stagedBytes`: the growth of its staged parts, which counts against the
+   * limit of each further piece.
    */
-  limitsOf(shard: ShardId, size: ShardSize, pendingBytes: number): EntryLimits {
+  limitsOf(shard: ShardId, size: ShardSize, pendingBytes: number, stagedBytes = 0): EntryLimits {
     const { ceiling } = this.limits;
     // Entries of other shards grow at the same time, under other leaders too. Together they must not end the process.
     const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.replicaCount));
@@ -243,7 +244,8 @@ export class GrowthGate {
     const { freeBytes } = this.#memory;
     const excess = this.#excess(shard, size, isOnHold, freeBytes);
     if (isOnHold) return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax, excess };
-    const foreseen = (this.#expected.get(shard) ?? 0) + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
+    const foreseen =
+      (this.#expected.get(shard) ?? 0) + stagedBytes + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
     const bytes = Math.min(ceiling.bytes - this.#held.bytes, freeBytes, share + foreseen);
     return {
       bytesMax: size.accountedBytes + Math.max(0, bytes),

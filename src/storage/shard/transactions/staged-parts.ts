@@ -37,6 +37,13 @@ export class StagedParts {
     return this.#parts.size;
   }
 
+  /** Returns the growth that all parts but `id` have announced. A piece is accepted only if its part fits beside that. */
+  growthBeside(id: number | null): number {
+    let bytes = 0;
+    for (const [other, { pieces }] of this.#parts) if (other !== id) bytes += pieces[0]?.growth.bytes ?? 0;
+    return bytes;
+  }
+
   /** Returns the bytes of long strings that have arrived for all parts but `id`, and those that their first pieces have announced. */
   valueBytesBeside(id: number | null): {
     readonly parts: number;
@@ -64,9 +71,7 @@ export class StagedParts {
       if (part !== undefined) part.untilMs = 0;
       return 1;
     }
-    let { bytes } = op.growth;
-    for (const [id, { pieces }] of this.#parts)
-      if (id !== op.id && bytes > 0) bytes += pieces[0]?.growth.bytes ?? 0;
+    const bytes = op.growth.bytes > 0 ? op.growth.bytes + this.growthBeside(op.id) : 0;
     const entries = op.growth.entries;
     if (!shard.hasRoomFor(entries)) return FAULTS["shard-full"];
     return (

@@ -43,6 +43,7 @@ export type PendingTransactions = Pick<
   | "decidedSince"
   | "abandonedPieces"
   | "stagedBeside"
+  | "stagedGrowth"
   | "stagedValue"
 >;
 
@@ -184,6 +185,11 @@ export class TwoPhaseParticipant implements WaitingCalls {
   /** @see StagedParts.valueBytesBeside */
   stagedBeside(id: number | null): ReturnType<StagedParts["valueBytesBeside"]> {
     return this.#staged.valueBytesBeside(id);
+  }
+
+  /** The bytes by which all staged parts may make the shard grow. */
+  get stagedGrowth(): number {
+    return this.#staged.growthBeside(null);
   }
 
   /** Staged parts that are overdue at `machineMs`, and with which no transaction is prepared. Any `stage` operation drops them. */

@@ -7,7 +7,7 @@ import { loneMessages } from "../servers/redis/lone-messages.ts";
 import { encodeRequest, RespTestClient } from "../servers/redis/resp-client.ts";
 
 /** Returns a function that opens a connection. A connection is a function that sends commands in one write, and resolves to their replies. */
-export async function redisOf(node) {
+export async function redisOf(node, limits = {}) {
   const ignore = () => {};
   const server = await openRespServer({
     listen: async () => ({ host: "virtual", port: 0 }),
@@ -19,7 +19,7 @@ export async function redisOf(node) {
     logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
     requestTimeoutMs: 60_000,
     // Otherwise a new connection runs only a few requests at once.
-    limits: { outputHighWaterBytes: 2 ** 36, outputBytesMax: 2 ** 40 },
+    limits: { outputHighWaterBytes: 2 ** 36, outputBytesMax: 2 ** 40, ...limits },
   });
   return () => {
     const ends = [1, 0].map(

@@ -46,6 +46,8 @@ export interface BytePathOwner {
   readonly writerBytesMax: number;
   /** Called for a read that has just arrived, and whose reply is in the output without a request in the queue. */
   answeredAtOnce(entry: CommandEntry): void;
+  /** Sends the output at the end of this turn, and then continues with the queue. */
+  advanceLater(): void;
 }
 
 export class BytePath implements ByteRequestOwner {
@@ -103,6 +105,8 @@ export class BytePath implements ByteRequestOwner {
     const start = this.#writer.length;
     if (start > this.#owner.writerBytesMax) return 0;
     this.#copyStrings(source, shard, request.entry, rescanRequest(request.source, request.offset));
+    // The queue delivers no request while the output is full, not even the one whose reply has filled it.
+    if (this.#writer.length > start) this.#owner.advanceLater();
     return this.#writer.length - start;
   }
 

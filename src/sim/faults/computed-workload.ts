@@ -59,7 +59,8 @@ export class ComputedWorkload implements CheckedWorkload {
 
   draw(random: Random): ProgramStep {
     const [row, other] = random.shuffle([...this.#rows]) as [Row, Row];
-    const choice = random.nextBelow(42);
+    const choice = random.nextBelow(44);
+    if (choice >= 42) return this.#drawImmediateInvalidation(row);
     if (choice >= 40) return this.#drawEvictedInvalidation(random, row);
     if (choice < 22) return this.#drawLoad(random, choice < 16 ? [row] : [row, other]);
     if (choice < 28) return (program) => this.#read(program, row);
@@ -141,6 +142,25 @@ export class ComputedWorkload implements CheckedWorkload {
             await this.#invalidate(program, row.lateTag);
             await Promise.all(fillers.map((key) => outcomeOf(filler.put(key, 0, { ttlMs: 2 * POLL_MS }))));
             await sleep(program.process, POLL_MS);
+            addTags([row.lateTag]);
+            return version;
+          },
+          { tags: [row.tag], ttlMs: 5_000 },
+        ),
+      );
+      await this.#read(program, row);
+    };
+  }
+
+  /** A tag is invalidated at the very start of a short load, where only the rounding of clocks decides which came first. */
+  #drawImmediateInvalidation(row: Row): ProgramStep {
+    return async (program) => {
+      await outcomeOf(
+        rowsOf(program).getOrSet(
+          row.key,
+          async ({ addTags }) => {
+            const { version } = row;
+            await this.#invalidate(program, row.lateTag);
             addTags([row.lateTag]);
             return version;
           },

@@ -55,6 +55,11 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     find: "Math.max(this.marksCompleteSinceMs, setAtMs)",
     replace: "Math.min(this.marksCompleteSinceMs, setAtMs)",
   }),
+  mutant("mark-age-taken-as-exact", "An invalidation in the first millisecond of a load counts as older.", {
+    file: "src/library/api/computed/tags.ts",
+    find: "ageMs - CLOCK_RESOLUTION_MS >",
+    replace: "ageMs >",
+  }),
   mutant("full-node-refuses-invalidation", "A tag cannot be invalidated while its mark does not fit.", {
     file: "src/library/api/computed/tags.ts",
     find: "!isFull || !router.allows(SINCE.removalsAtLimit)",

@@ -34,6 +34,8 @@ import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 const AT_ONCE = 100;
 /** The clock of a shard may run faster than that of a program by this factor. */
 const CLOCK_RATE_MAX = 1.0025;
+/** The clock of a shard counts whole milliseconds, so the age of a mark may be too high by almost this much. */
+const CLOCK_RESOLUTION_MS = 1;
 
 /** The tags of one load. */
 export class LoadTags {
@@ -62,7 +64,7 @@ export class LoadTags {
       this.#added(tags).map(async (tag) => {
         await Promise.all([this.requests.transact([this.registration(tag)]), this.#index([tag])]);
         const ageMs = await this.ageOf(tag);
-        return ageMs > (clock.nowMs() - begunMs) * CLOCK_RATE_MAX;
+        return ageMs - CLOCK_RESOLUTION_MS > (clock.nowMs() - begunMs) * CLOCK_RATE_MAX;
       }),
     );
     return areOlder.every(Boolean);

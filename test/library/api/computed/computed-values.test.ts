@@ -127,6 +127,23 @@ describe.each([2, 3])("at cluster version %i", (version) => {
     expect([await slow.finish(), await world.settle(joined)]).toEqual(["old", "new"]);
   });
 
+  test("a tag that the loader adds counts in the first millisecond of the load, which a shard's clock does not resolve", async () => {
+    const { cluster, node, settle } = await open({}, version);
+    const pass = (delayMs: number) =>
+      new Promise<void>((resolve) => cluster.clock.setTimer(delayMs, resolve));
+    for (let tenths = 0; tenths < 10; tenths++) {
+      const key = `quick:${tenths}`;
+      const load = async ({ addTags }) => {
+        await node.invalidateTag(key);
+        await pass(0.5);
+        addTags([key]);
+        return "old";
+      };
+      await settle(pass(tenths / 10).then(() => node.getOrSet(key, load)));
+      expect(await settle(node.contains(key)), key).toBe(false);
+    }
+  });
+
   test("tag records end with their values, however these end", async () => {
     const { cluster, client, node, settle } = await open({}, version);
     await settle(client.getOrSet("expires", () => 1, { ttlMs: 300, tags: ["a"] }));

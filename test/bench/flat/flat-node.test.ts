@@ -59,6 +59,13 @@ it.each([0, 1, PARTS.length - 1, PARTS.length])(
   },
 );
 
+it("waits for the rest of a value that is received in two pieces", async () => {
+  const [client] = await clientsOf(0);
+  const values = Array.from({ length: 50 }, (_, at) => String(at).padEnd(10_000, "x"));
+  await client.pipeline(values.map((value, at) => ["set", `key:${at}`, value])).exec();
+  expect(await Promise.all(values.map((_, at) => client.get(`key:${at}`)))).toEqual(values);
+});
+
 it("refuses other commands, and keys that the user may not use", async () => {
   const [client] = await clientsOf(PARTS.length);
   await expect(client.del("key:1")).rejects.toThrow("unsupported");

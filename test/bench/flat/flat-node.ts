@@ -82,8 +82,8 @@ export class FlatNode {
     args.attach(bytes);
     for (; at < bytes.length; at = args.end) {
       const result = scanRequest(args, at);
-      if (result === "cut-off") break;
       if (result === "other") throw new Error("a flat node takes only small, well-formed requests");
+      if (result !== "complete") break;
       const isWrite = args.count > 2;
       const refusal = this.#refusalOf(isWrite);
       const shard = this.#mark(this.#shards[refusal === null ? this.#shardOfKey() : 0]);

@@ -61,12 +61,11 @@ const rows = given.stages.map(({ name }) => [name]);
 try {
   for (const { start } of given.stages) clusters.push(await start());
   for (const work of WORKLOADS)
-    for (const cluster of clusters) await timeUs(cluster, work, given.warmUpSeconds / WORKLOADS.length);
+    for (const at of clusters.keys()) await timeUs(at, work, given.warmUpSeconds / WORKLOADS.length);
   for (const work of WORKLOADS) {
     const times = clusters.map((): number[] => []);
     for (let round = 0; round < given.rounds; round++)
-      for (const [at, cluster] of clusters.entries())
-        times[at].push(await timeUs(cluster, work, given.seconds));
+      for (const at of clusters.keys()) times[at].push(await timeUs(at, work, given.seconds));
     for (const [at, row] of rows.entries()) row.push(median(times[at]).toFixed(1));
   }
 } finally {
@@ -74,8 +73,7 @@ try {
   await Promise.all(clusters.map((cluster) => cluster.close()));
 }
 for (const [at, { calls }] of given.stages.entries()) rows[at].push((await calls?.())?.toFixed(0) ?? "");
-const headings = WORKLOADS.map(({ command, pipeline }) => `${command}, P=${pipeline}`);
-console.log(table(["stage", ...headings, "calls of a SET"], rows));
+console.log(table(["stage", ...WORKLOADS.map(headingOf), "calls of a SET"], rows));
 
 function readArguments() {
   const { values } = parseArgs({
@@ -96,18 +94,22 @@ function readArguments() {
   };
 }
 
-async function timeUs(
-  { ports, pids, expectRunning }: Cluster,
-  work: RespWork,
-  seconds: number,
-): Promise<number> {
+function headingOf({ command, pipeline }: RespWork): string {
+  return `${command}, P=${pipeline}`;
+}
+
+async function timeUs(stage: number, work: RespWork, seconds: number): Promise<number> {
+  const { ports, pids, expectRunning } = clusters[stage];
   const samples: CpuSample[] = [];
   const sample = () => void samples.push(sampleCpu(pids));
   // The first moments open the connections and renew the leases.
   const duration = { warmUpSeconds: 0.15, seconds };
   const outcome = await worker
     .measure({ type: "measure", work, ports, duration }, { onBegin: sample, onEnd: sample })
-    .finally(expectRunning);
+    .finally(expectRunning)
+    .catch((cause) => {
+      throw new Error(`${given.stages[stage].name} failed under ${headingOf(work)}`, { cause });
+    });
   return (1e6 * cpuUse(samples[0], samples[1]).own * outcome.seconds) / outcome.operations;
 }
 

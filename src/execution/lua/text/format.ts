@@ -11,6 +11,10 @@ export interface Directive {
 }
 
 const TWO_TO_64 = 2n ** 64n;
+/** A width has at most two digits. */
+const WIDTH_MAX = 99;
+const SPACES = " ".repeat(WIDTH_MAX);
+const ZEROS = "0".repeat(WIDTH_MAX);
 
 export function formatNumber(value: number, directive: Directive): string {
   const { letter, precision } = directive;
@@ -31,11 +35,14 @@ export function formatNumber(value: number, directive: Directive): string {
   }
 }
 
+/** Pads `text` to the directive's width. `padStart` and `padEnd` would return a rope, which takes twice the heap that a script is charged for. */
 export function padded(text: string, { flags, width }: Directive, mayUseZeros: boolean): string {
-  if (flags.includes("-")) return text.padEnd(width);
-  if (!mayUseZeros || !flags.includes("0")) return text.padStart(width);
+  const missing = width - text.length;
+  if (missing <= 0) return text;
+  if (flags.includes("-")) return [text, SPACES.slice(0, missing)].join("");
+  if (!mayUseZeros || !flags.includes("0")) return [SPACES.slice(0, missing), text].join("");
   const prefix = /^(?:[-+ ]|0[xX])?/.exec(text)?.[0] ?? "";
-  return prefix + text.slice(prefix.length).padStart(width - prefix.length, "0");
+  return [prefix, ZEROS.slice(0, missing), text.slice(prefix.length)].join("");
 }
 
 function formatFraction(value: number, directive: Directive): string {

@@ -16,6 +16,8 @@ import { RunOver } from "./one-history.ts";
 
 const REQUEST_EVERY_MS = 100;
 const KEYS = 32;
+/** A member can be found slow for delays that ended this long ago. Such a verdict belongs to the time before the episode. */
+const VERDICT_LAG_MS = 4_000;
 const BASELINE_MS = 6_000;
 const MOVED_WITHIN_MS = 15_000;
 const MEASURED_MS = 10_000;
@@ -35,6 +37,8 @@ export async function playSlowMember(episode: Episode): Promise<void> {
   const shards = view.groups.filter((group) => group !== SYSTEM_GROUP);
   if (view.groups.some((group) => view.votersOf(group).length < 3)) return;
   await untilBalanced(episode, "leaderships return after the faults");
+  await fleet.clock.runUntil(() => false, VERDICT_LAG_MS);
+  await untilBalanced(episode, "leaderships return after a late verdict");
   const cause = pick(
     random,
     SLOW_CAUSES.filter((each) => durable || each !== "disk"),

@@ -60,7 +60,7 @@ export class ComputedWorkload implements CheckedWorkload {
   draw(random: Random): ProgramStep {
     const [row, other] = random.shuffle([...this.#rows]) as [Row, Row];
     const choice = random.nextBelow(44);
-    if (choice >= 42) return this.#drawImmediateInvalidation(row);
+    if (choice >= 42) return (program) => this.#invalidateDuringLoad(program, row);
     if (choice >= 40) return this.#drawEvictedInvalidation(random, row);
     if (choice < 22) return this.#drawLoad(random, choice < 16 ? [row] : [row, other]);
     if (choice < 28) return (program) => this.#read(program, row);
@@ -132,43 +132,33 @@ export class ComputedWorkload implements CheckedWorkload {
   #drawEvictedInvalidation(random: Random, row: Row): ProgramStep {
     const slot = random.nextBelow(1_000);
     const fillers = Array.from({ length: FILLERS }, (_, at) => `{${slot}}${at}`);
-    return async (program) => {
-      const filler = program.cache.namespace<number>("filler");
-      await outcomeOf(
-        rowsOf(program).getOrSet(
-          row.key,
-          async ({ addTags }) => {
-            const { version } = row;
-            await this.#invalidate(program, row.lateTag);
-            await Promise.all(fillers.map((key) => outcomeOf(filler.put(key, 0, { ttlMs: 2 * POLL_MS }))));
-            await sleep(program.process, POLL_MS);
-            addTags([row.lateTag]);
-            return version;
-          },
-          { tags: [row.tag], ttlMs: 5_000 },
-        ),
-      );
-      await this.#read(program, row);
-    };
+    return (program) =>
+      this.#invalidateDuringLoad(program, row, async () => {
+        const filler = program.cache.namespace<number>("filler");
+        await Promise.all(fillers.map((key) => outcomeOf(filler.put(key, 0, { ttlMs: 2 * POLL_MS }))));
+        await sleep(program.process, POLL_MS);
+      });
   }
 
-  /** A tag is invalidated at the very start of a short load, where only the rounding of clocks decides which came first. */
-  #drawImmediateInvalidation(row: Row): ProgramStep {
-    return async (program) => {
-      await outcomeOf(
-        rowsOf(program).getOrSet(
-          row.key,
-          async ({ addTags }) => {
-            const { version } = row;
-            await this.#invalidate(program, row.lateTag);
-            addTags([row.lateTag]);
-            return version;
-          },
-          { tags: [row.tag], ttlMs: 5_000 },
-        ),
-      );
-      await this.#read(program, row);
-    };
+  /**
+   * Invalidates a tag at the very start of the load that adds it, and then reads the row. Without `prolong`, the load is so short that only
+   * the rounding of clocks decides which came first.
+   */
+  async #invalidateDuringLoad(program: Program, row: Row, prolong?: () => Promise<void>): Promise<void> {
+    await outcomeOf(
+      rowsOf(program).getOrSet(
+        row.key,
+        async ({ addTags }) => {
+          const { version } = row;
+          await this.#invalidate(program, row.lateTag);
+          await prolong?.();
+          addTags([row.lateTag]);
+          return version;
+        },
+        { tags: [row.tag], ttlMs: 5_000 },
+      ),
+    );
+    await this.#read(program, row);
   }
 
   #invalidate({ cache, source, name }: Program, tag: string): Promise<void> {

@@ -10,7 +10,7 @@
 
 import { Buffer } from "node:buffer";
 import { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
-import { allocate, release } from "../../foundation/base/buffers/buffer-pool.ts";
+import { allocate, pooledCopyOf, release, retain } from "../../foundation/base/buffers/buffer-pool.ts";
 import { FREED_BYTES_MIN, freeBuffer } from "../../foundation/base/buffers/free-buffer.ts";
 import { readLatin1, readName } from "../../foundation/base/latin1.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
@@ -77,7 +77,10 @@ export class RespRequestParser {
   readonly #limits: RespParserLimits;
   readonly #onRequest: (args: string[]) => void;
   readonly #onBytes: ((args: ArgumentBytes) => ByteVerdict) | null;
-  /** A copy of the bytes that are not parsed yet: the start of a line or of a small request, or all from a deferred request on. */
+  /**
+   * A copy of the bytes that are not parsed yet: the start of a line or of a small request, or all from a deferred request on. Its buffer is
+   * pooled, because under overload most input waits here long enough to need a full garbage collection.
+   */
   #carry: Buffer | null = null;
   #isDeferred = false;
   /** Takes the place of the carry for a request that is cut within a long argument. The request is gathered in a pooled buffer. */
@@ -125,8 +128,16 @@ export class RespRequestParser {
     if (this.#begun !== null) input = input.subarray(this.#continueBegun(this.#begun, input));
     if (this.#begun !== null) return null;
     const carry = this.#carry;
-    if (carry !== null) input = input.length === 0 ? carry : Buffer.concat([carry, input]);
     this.#carry = null;
+    if (carry === null) return this.#parse(input, false);
+    const joined = input.length === 0 ? carry : appended(carry, input);
+    const error = this.#parse(joined, true);
+    release(joined);
+    return error;
+  }
+
+  /** Parses `input`, and carries over what is left. `isOwn` says that `input` is in a pooled buffer of this parser. */
+  #parse(input: Buffer, isOwn: boolean): string | null {
     this.#isDeferred = false;
     if (this.#onBytes !== null) scanned.attach(input);
     for (let at = 0; at < input.length; ) {
@@ -138,8 +149,9 @@ export class RespRequestParser {
       }
       if (next < 0) {
         this.#isDeferred = next === DEFERRED;
-        const isOwn = carry !== null && (this.#isDeferred || at === 0);
-        this.#carry = isOwn ? input.subarray(at) : Buffer.from(input.subarray(at));
+        const rest = input.subarray(at);
+        const isKept = isOwn && (this.#isDeferred || at === 0) && retain(rest);
+        this.#carry = isKept ? rest : (pooledCopyOf(rest) as Buffer);
         return null;
       }
       at = next;
@@ -167,7 +179,7 @@ export class RespRequestParser {
     if (needsMore && addedBytes === input.length) return addedBytes;
     this.#begun = null;
     // The request is deferred, has another long argument, or is left to the incremental parser.
-    if (next < filledBytes) this.#carry = Buffer.from(gathered.subarray(Math.max(0, next)));
+    if (next < filledBytes) this.#carry = pooledCopyOf(gathered.subarray(Math.max(0, next))) as Buffer;
     release(buffer);
     return next < filledBytes ? addedBytes : next - filledBytes;
   }
@@ -368,6 +380,15 @@ export class RespRequestParser {
 /** Returns the error for `what`, which exceeds `limit`. */
 export function tooLarge(what: string, limit: number): string {
   return `ERR ${what} is too large: at most ${limit} are allowed`;
+}
+
+/** Returns `carry` followed by `input`, in a new pooled buffer. `carry` is released. */
+function appended(carry: Buffer, input: Buffer): Buffer {
+  const bytes = carry.length + input.length;
+  const joined = allocate(bytes).subarray(0, bytes) as Buffer;
+  input.copy(joined, carry.copy(joined));
+  release(carry);
+  return joined;
 }
 
 /** The integer in `input` from `from` to `to`, parsed as strictly as in Redis; NaN if it is none. */

@@ -281,3 +281,27 @@ test("requests with long arguments are offered whole and in order, wherever they
     { numRuns: 150 },
   );
 });
+
+test("the input behind deferred requests waits in buffers that are reused", () => {
+  const buffers = new Set();
+  let offers = 0;
+  let taken = 0;
+  const parser = new RespRequestParser(
+    () => expect.unreachable(),
+    DEFAULT_RESP_PARSER_LIMITS,
+    (args) => {
+      if (++offers % 2 === 0) return "deferred";
+      buffers.add(args.bytes.buffer);
+      taken += Number(args.stringAt(2) === "v".repeat(10_000));
+      return "taken";
+    },
+  );
+  const chunk = bytes(encode(["SET", "key", "v".repeat(10_000)]).repeat(3));
+  for (let round = 0; round < 100; round++) {
+    parser.push(chunk);
+    parser.push(chunk);
+    while (parser.deferredBytes > 0) parser.push(new Uint8Array(0));
+  }
+  expect(taken).toBe(600);
+  expect(buffers.size).toBeLessThan(5);
+});

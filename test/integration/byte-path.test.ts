@@ -330,6 +330,24 @@ test("slow requests are logged without leaving the byte path", async () => {
   expect(await onBytePath(client)).toBe(before + 1);
 });
 
+test("the slow log has the length of a long value, whether its write has succeeded or failed", async () => {
+  const [node] = await new TestCluster().start(1, { shards: "1" });
+  const client = await connect(node.respPort);
+  await client.ask("SET", "opens", "session");
+  await client.ask("CONFIG", "SET", "slowlog-log-slower-than", "0");
+  const before = await onBytePath(client);
+  const [key, value] = ["k".repeat(130), "v".repeat(10_000)];
+  await client.ask("SET", key, value, "EX", "100");
+  client.write(encodeRequest("HSET", key, "field", value));
+  expect(await client.rawReply()).toMatch(/^-WRONGTYPE/);
+  const shown = [`${"k".repeat(128)}... (2 more bytes)`, `${"v".repeat(128)}... (9872 more bytes)`];
+  expect((await client.ask("SLOWLOG", "GET", "2")).map((entry) => entry[3])).toEqual([
+    ["HSET", shown[0], "field", shown[1]],
+    ["SET", ...shown, "EX", "100"],
+  ]);
+  expect(await onBytePath(client)).toBeGreaterThan(before);
+});
+
 test.each(["false", "true"])(
   "with --read-leases=%s, an MGET that cannot be copied to its end is answered and counted once",
   async (leases) => {

@@ -38,6 +38,12 @@ export interface SpanWriter extends FieldWriter {
  */
 export type ArgumentEncoder = (args: ArgumentBytes, to: SpanWriter) => boolean;
 
+export interface RequestOutline {
+  readonly args: readonly string[];
+  /** The lengths that the arguments had before they were truncated. */
+  readonly lengths: readonly number[];
+}
+
 export class ArgumentBytes {
   /** Number of arguments, including the command's name. */
   count = 0;
@@ -116,16 +122,17 @@ export class ArgumentBytes {
     return args;
   }
 
-  /**
-   * As {@link strings}, to describe a request that has been sent. Behind the argument `lastKey`, only the beginning and the length of each
-   * argument are real. The result must never be executed.
-   */
-  outline(lastKey: number): string[] {
-    return Array.from({ length: this.count }, (_, index) =>
-      index <= lastKey || this.lengthOf(index) <= SHOWN_BYTES
-        ? this.stringAt(index)
-        : readLatin1(this.bytes, this.startOf(index), SHOWN_BYTES).padEnd(this.lengthOf(index)),
-    );
+  /** Describes a request that has been sent. The arguments behind `lastKey` are truncated, so the result must never be executed. */
+  outline(lastKey: number): RequestOutline {
+    const args = listFor<string>(this.count);
+    const lengths = listFor<number>(this.count);
+    for (let index = 0; index < this.count; index++) {
+      const length = this.lengthOf(index);
+      const keptBytes = index <= lastKey ? length : Math.min(length, SHOWN_BYTES);
+      args[index] = readLatin1(this.bytes, this.startOf(index), keptBytes);
+      lengths[index] = length;
+    }
+    return { args, lengths };
   }
 
   /** Whether the argument is `word` in any case. `word` consists of lower-case letters. */

@@ -13,6 +13,8 @@ export interface SlowRequest {
   readonly atMs: number;
   readonly tookMs: number;
   readonly args: readonly string[];
+  /** The original lengths of the arguments, if `args` has only as much of each as is shown. */
+  readonly lengths?: readonly number[] | undefined;
   /** Of its client. */
   readonly address: string;
   readonly name: string;
@@ -96,12 +98,12 @@ export class SlowLog {
     this.#entries = [];
   }
 
-  keep({ atMs, tookMs, args, address, name }: SlowRequest): void {
+  keep({ atMs, tookMs, args, lengths, address, name }: SlowRequest): void {
     this.#entries.push([
       this.#nextId++,
       Math.floor(atMs / 1_000),
       Math.round(tookMs * 1_000),
-      shortened(args),
+      shortened(args, lengths),
       address,
       name,
     ]);
@@ -109,14 +111,16 @@ export class SlowLog {
   }
 }
 
-function shortened(args: readonly string[]): readonly string[] {
-  if (args.length <= ARGUMENTS_MAX) return args.map(shortenedArgument);
-  const shown = args.slice(0, ARGUMENTS_MAX - 1).map(shortenedArgument);
+function shortened(args: readonly string[], lengths: SlowRequest["lengths"]): readonly string[] {
+  const shorten = (argument: string, at: number): string =>
+    shortenedArgument(argument, lengths?.[at] ?? argument.length);
+  if (args.length <= ARGUMENTS_MAX) return args.map(shorten);
+  const shown = args.slice(0, ARGUMENTS_MAX - 1).map(shorten);
   return [...shown, `... (${args.length - shown.length} more arguments)`];
 }
 
-function shortenedArgument(argument: string): string {
-  const more = argument.length - ARGUMENT_BYTES_MAX;
+function shortenedArgument(argument: string, length: number): string {
+  const more = length - ARGUMENT_BYTES_MAX;
   if (more <= 0) return argument;
   // A copy: a part of a string keeps the whole of it in memory.
   const shown = Buffer.from(argument.slice(0, ARGUMENT_BYTES_MAX), "latin1").toString("latin1");

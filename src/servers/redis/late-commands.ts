@@ -9,6 +9,8 @@ export interface AnsweredCommand {
   readonly entry: CommandEntry;
   /** The arguments as the client has sent them. They are read only if the command was slow. */
   readonly sent: readonly string[];
+  /** @see SlowRequest.lengths */
+  readonly sentLengths?: readonly number[] | undefined;
   /** The monotonic time of its result if the reply then had to wait, and otherwise 0. */
   readonly answeredMs: number;
 }
@@ -40,6 +42,7 @@ export function recordLateCommand(
     atMs: shardApi.wallMs(),
     tookMs,
     args: entry.spec.redact?.(sent) ?? sent,
+    lengths: command.sentLengths,
     address: client.connection.remoteAddress,
     name: client.name,
   });

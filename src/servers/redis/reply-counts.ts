@@ -69,8 +69,10 @@ export class ReplyCounts {
     const { services } = this.#client;
     this.addPlain(entry, startedMs);
     const tookMs = this.#nowMs - startedMs;
-    if (tookMs >= lateMs(services))
-      recordLateCommand(this.#client, { entry, answeredMs, sent: request.received }, startedMs, this.#nowMs);
+    if (tookMs >= lateMs(services)) {
+      const command = { entry, answeredMs, sent: request.received, sentLengths: request.sentLengths };
+      recordLateCommand(this.#client, command, startedMs, this.#nowMs);
+    }
     if (request.kind === "script") countCommands(this.#client, countsTextOf(request.value));
     if (transaction !== null)
       for (const step of transaction.steps) services.stats.recordBytePath(step.entry, tookMs, 1);

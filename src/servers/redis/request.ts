@@ -169,6 +169,11 @@ export class Request extends CommandCall implements CommandContext {
     return this.outcome === "failed" || (this.errorText !== null && /^(?:OOM|BUSY) /.test(this.errorText));
   }
 
+  /** The original lengths of the arguments, if `sent` has only their beginnings. */
+  get sentLengths(): readonly number[] | undefined {
+    return undefined;
+  }
+
   /** Bytes of the answer, roughly: what it holds in memory until it is written. */
   get answerBytes(): number {
     const { value } = this;

@@ -129,7 +129,7 @@ export class BytePath implements ByteRequestOwner {
       // The write is in its batch, from which any retry is sent. Its values are not needed a second time.
       if (args.isLong) write.outline = args.outline(lastKey);
       this.#push(write, args);
-      return this.#noteTaken(entry, write.outline ?? args);
+      return this.#noteTaken(entry, write.outline?.args ?? args);
     }
     if (!this.#read(requests, shard, entry, command, args, lastKey)) return "declined";
     return this.#noteTaken(entry, args);
@@ -189,9 +189,9 @@ export class BytePath implements ByteRequestOwner {
     return this.queue.size === 0 ? "declined" : "deferred";
   }
 
-  #noteTaken(entry: CommandEntry, args: ArgumentBytes | string[]): "taken" {
+  #noteTaken(entry: CommandEntry, args: ArgumentBytes | readonly string[]): "taken" {
     if (this.#client.services.meter.sampler.isDue())
-      this.#sample(entry, Array.isArray(args) ? args : args.strings());
+      this.#sample(entry, "strings" in args ? args.strings() : args);
     this.#client.lastCommand = entry.name;
     return "taken";
   }

@@ -13,6 +13,7 @@ import {
 import { isPlainResult } from "../../../execution/commands/replies/script-reply.ts";
 import { argumentsAt } from "../../../execution/resp/request-scan.ts";
 import type { RespWriter } from "../../../execution/resp/resp-writer.ts";
+import type { RequestOutline } from "../../../foundation/base/argument-bytes.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { ByteRequests } from "../../../requests/contracts/request-api.ts";
@@ -59,7 +60,7 @@ export class ByteRequest extends Request implements EncodedRequest {
   source = "";
   offset = 0;
   /** Replaces `source` for a long write. @see ArgumentBytes.outline */
-  outline: string[] | null = null;
+  outline: RequestOutline | null = null;
   /** The hashes of the keys. A write omits them if no read precedes it, unless its connection reads locally. */
   keys: KeyHashes = NO_KEY_HASHES;
   /** `sent`: the first outcome is awaited. `plain`: it was a small reply, which needed no decoding. `general`: it was anything else. */
@@ -83,12 +84,16 @@ export class ByteRequest extends Request implements EncodedRequest {
 
   /** The arguments of the request, or of the EXEC of a transaction. Each use decodes them. */
   get received(): readonly string[] {
-    return this.outline ?? argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
+    return this.outline?.args ?? argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
   }
 
   /** Whether this is a read without a place in the log, which may see later writes. */
   get isUnordered(): boolean {
     return this.kind === "read" || this.kind === "following-read";
+  }
+
+  override get sentLengths(): readonly number[] | undefined {
+    return this.outline?.lengths;
   }
 
   override get answerBytes(): number {

@@ -26,6 +26,11 @@ const TIGHT_USED_RATIO_MIN = 0.75;
 const TIGHT_BYTES_MAX = 512 * MEBIBYTE;
 /** The largest average entry size for slow heap growth. Larger values arrive as strings, and need the fast growth. @see heap-growth.ts */
 const TIGHT_ENTRY_BYTES_MAX = 256 * 1_024;
+/**
+ * Garbage of large requests may fill this much of the memory that the limit reserves for data, and that no data uses yet. A busy node with
+ * little data would otherwise block for several collections a second, far below the size of its container.
+ */
+const LENT_BYTES_MAX = 128 * MEBIBYTE;
 
 type Gauges = Readonly<Record<string, number>>;
 
@@ -57,13 +62,15 @@ export class MemoryWatch {
 
   sample(gauges: Gauges): void {
     const { cache_accounted_bytes: accountedBytes = 0, cache_replica_keys: keys = 0 } = gauges;
+    const usedRatio = gauges.capacity_used_ratio ?? 0;
     this.#growth.isTight =
-      (gauges.capacity_used_ratio ?? 0) >= TIGHT_USED_RATIO_MIN &&
+      usedRatio >= TIGHT_USED_RATIO_MIN &&
       accountedBytes <= Math.min(TIGHT_BYTES_MAX, keys * TIGHT_ENTRY_BYTES_MAX);
     if (this.#isSecondDue || this.#hasBecomeTight(gauges)) this.#collect();
     this.#isSecondDue = this.#collectIfDropped(gauges);
     const { transit_bytes: transitBytes = 0, cache_heap_bytes: heapBytes = 0 } = gauges;
-    if (transitBytes > 0 && heapBytes <= HEAP_DATA_BYTES_MAX) this.#transit.watch(accountedBytes);
+    if (transitBytes > 0 && heapBytes <= HEAP_DATA_BYTES_MAX)
+      this.#transit.watch(accountedBytes + lentBytes(accountedBytes, usedRatio));
     else this.#transit.stop();
   }
 
@@ -95,6 +102,12 @@ export class MemoryWatch {
     this.#collect();
     return true;
   }
+}
+
+/** Returns the part of the unused capacity that garbage may fill. */
+function lentBytes(dataBytes: number, usedRatio: number): number {
+  if (usedRatio <= 0 || usedRatio >= 1) return 0;
+  return Math.min(LENT_BYTES_MAX, dataBytes / usedRatio - dataBytes);
 }
 
 let collector: (() => void) | null = null;

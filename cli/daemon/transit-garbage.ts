@@ -40,7 +40,7 @@ export class TransitGarbage {
     this.#process = sizes;
   }
 
-  /** Looks frequently until {@link stop}. The node holds `dataBytes` at present. */
+  /** Looks frequently until {@link stop}. The node holds `dataBytes` at present, or has room for them. */
   watch(dataBytes: number): void {
     this.#dataBytes = dataBytes;
     this.#timer ??= setInterval(() => this.#look(), LOOK_INTERVAL_MS).unref();

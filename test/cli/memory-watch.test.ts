@@ -1,6 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { HeapGrowth } from "../../cli/daemon/heap-growth.ts";
 import { MemoryWatch } from "../../cli/daemon/memory-watch.ts";
+import { TransitGarbage } from "../../cli/daemon/transit-garbage.ts";
 
 const MIB = 2 ** 20;
 
@@ -57,4 +58,20 @@ test("one collection follows when memory first becomes tight, so that the lower 
     return collections;
   });
   expect(counts).toEqual([0, 0, 1, 1, 1, 1, 1]);
+});
+
+test.each([
+  { data: 32, ratio: 1 / 8, allowed: 160 },
+  { data: 192, ratio: 3 / 4, allowed: 256 },
+  { data: 260, ratio: 1.02, allowed: 260 },
+  { data: 0, ratio: 0, allowed: 0 },
+])("with $data MiB at $ratio of the limit, garbage in transit is judged as for $allowed MiB", (row) => {
+  const watch = vi.spyOn(TransitGarbage.prototype, "watch").mockImplementation(() => {});
+  onTestFinished(() => watch.mockRestore());
+  new MemoryWatch({ isTight: false }, () => {}).sample({
+    capacity_used_ratio: row.ratio,
+    cache_accounted_bytes: row.data * MIB,
+    transit_bytes: MIB,
+  });
+  expect(watch.mock.calls).toEqual([[row.allowed * MIB]]);
 });

@@ -70,7 +70,7 @@ export class MemoryWatch {
     this.#isSecondDue = this.#collectIfDropped(gauges);
     const { transit_bytes: transitBytes = 0, cache_heap_bytes: heapBytes = 0 } = gauges;
     if (transitBytes > 0 && heapBytes <= HEAP_DATA_BYTES_MAX)
-      this.#transit.watch(accountedBytes + lentBytes(accountedBytes, usedRatio));
+      this.#transit.watch(accountedBytes + lentBytes(accountedBytes, usedRatio, transitBytes));
     else this.#transit.stop();
   }
 
@@ -104,10 +104,10 @@ export class MemoryWatch {
   }
 }
 
-/** Returns the part of the unused capacity that garbage may fill. */
-function lentBytes(dataBytes: number, usedRatio: number): number {
-  if (usedRatio <= 0 || usedRatio >= 1) return 0;
-  return Math.min(LENT_BYTES_MAX, dataBytes / usedRatio - dataBytes);
+/** Returns the part of the unused capacity that garbage may fill. Requests and replies in transit come first, as one may be as large as the limit. */
+function lentBytes(dataBytes: number, usedRatio: number, transitBytes: number): number {
+  const limitBytes = usedRatio > 0 ? dataBytes / usedRatio : 0;
+  return Math.max(0, Math.min(LENT_BYTES_MAX, limitBytes - dataBytes - transitBytes));
 }
 
 let collector: (() => void) | null = null;

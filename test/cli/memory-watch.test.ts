@@ -61,17 +61,18 @@ test("one collection follows when memory first becomes tight, so that the lower 
 });
 
 test.each([
-  { data: 32, ratio: 1 / 8, allowed: 160 },
-  { data: 192, ratio: 3 / 4, allowed: 256 },
-  { data: 260, ratio: 1.02, allowed: 260 },
-  { data: 0, ratio: 0, allowed: 0 },
-])("with $data MiB at $ratio of the limit, garbage in transit is judged as for $allowed MiB", (row) => {
+  { data: 32, ratio: 1 / 8, transit: 16, allowed: 160 },
+  { data: 32, ratio: 1 / 8, transit: 250, allowed: 32 },
+  { data: 192, ratio: 3 / 4, transit: 16, allowed: 240 },
+  { data: 260, ratio: 1.02, transit: 16, allowed: 260 },
+  { data: 0, ratio: 0, transit: 16, allowed: 0 },
+])("$data MiB at $ratio of the limit, and $transit MiB in transit, count as $allowed MiB", (row) => {
   const watch = vi.spyOn(TransitGarbage.prototype, "watch").mockImplementation(() => {});
   onTestFinished(() => watch.mockRestore());
   new MemoryWatch({ isTight: false }, () => {}).sample({
     capacity_used_ratio: row.ratio,
     cache_accounted_bytes: row.data * MIB,
-    transit_bytes: MIB,
+    transit_bytes: row.transit * MIB,
   });
   expect(watch.mock.calls).toEqual([[row.allowed * MIB]]);
 });

@@ -19,6 +19,7 @@ import { keyText, valueText } from "./job.ts";
 import { LIMITER } from "./load/deeds.ts";
 import { RECORDED_CALLS, verdictOf } from "./recorded-counts.ts";
 import { table } from "./table.ts";
+import { waitUntil } from "./wait-until.ts";
 
 const USAGE = `npm run bench -- calls [options]
   --checkout DIR  the built checkout whose nodes run; default this one
@@ -28,6 +29,7 @@ const USAGE = `npm run bench -- calls [options]
 const KEYS = Array.from({ length: 16 }, (_, number) => keyText(number));
 const VALUE = valueText(0);
 const IDLE_MS = 2_000;
+const LEASED_WITHIN_MS = 10_000;
 
 interface Context {
   readonly follower: CremaProcess;
@@ -112,6 +114,7 @@ async function runOnNewCluster(workloads: readonly Workload[], readLeases: boole
           for (let at = 0; at < times; at++) await operation(KEYS[at % KEYS.length]);
         };
         await repeat(2 * KEYS.length);
+        if (readLeases) await untilLeased(follower, () => repeat(1));
         record(name, await callsDuring(cluster, () => repeat(given.operations)), idle);
       };
       await run({ follower, redis, count });
@@ -121,6 +124,16 @@ async function runOnNewCluster(workloads: readonly Workload[], readLeases: boole
     redis.disconnect();
     await cluster.close();
   }
+}
+
+/** Repeats `read` until a lease covers it. The first request for a lease only enables leases in the shard, and a later one is granted. */
+function untilLeased(follower: CremaProcess, read: () => Promise<void>): Promise<void> {
+  const leasedReads = async () => (await follower.metrics())("crema_leased_reads_total");
+  return waitUntil("the follower has a read lease", LEASED_WITHIN_MS, async () => {
+    const before = await leasedReads();
+    await read();
+    return (await leasedReads()) > before ? null : "its last read asked the leader";
+  });
 }
 
 interface Sample {

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { Worker } from "node:worker_threads";
+import { unitEnvironment } from "../../drill/machine.ts";
 import { RespClient } from "../../integration/resp-client.ts";
 import { Authority } from "../../support/certificates.ts";
 import { startCrema } from "../clusters/crema.ts";
@@ -37,6 +38,8 @@ const PARTS = [
 
 expectBuilt();
 exitInOrder();
+// The size of the container holds with the allocator settings of the unit.
+Object.assign(process.env, unitEnvironment());
 const given = understood(() => {
   const text = (standard: string) => ({ type: "string", default: standard }) as const;
   const { values } = parseArgs({

@@ -254,7 +254,8 @@ test("the dashboard shows all of these requests", async () => {
 });
 
 test("a failure that no member has seen is counted", async () => {
-  await Promise.all(nodes.slice(1, 3).map((node) => node.close()));
+  // After a graceful stop the remaining member would serve, and writes would fail only until the client has found it.
+  await Promise.all(nodes.slice(1, 3).map((node) => node.terminate()));
   const failures = () =>
     [nodes[0], nodes[3]].reduce((sum, node) => sum + node.metrics().counters.request_failures_total, 0);
   // The first report may go to a member whose connection has not closed yet.

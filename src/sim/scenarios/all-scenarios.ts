@@ -8,6 +8,7 @@ import { busyBackup } from "./backups/busy-backup.ts";
 import { faultyBucket } from "./backups/faulty-bucket.ts";
 import { fleetFromBucket } from "./backups/fleet-from-bucket.ts";
 import { shardRefill } from "./backups/shard-refill.ts";
+import { staggeredStop } from "./backups/staggered-stop.ts";
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clientOutlivesCluster } from "./client-outlives.ts";
 import { clonedDisk } from "./cloned-disk.ts";
@@ -120,6 +121,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   shardRefill,
   fleetFromBucket,
   faultyBucket,
+  staggeredStop,
   busyBackup,
   busyConsumer,
   eventualKeyspaces,

@@ -7,7 +7,7 @@ import { isRestoring, RESTORING } from "../../fleet/cluster/settings/restore-sta
 import { Backoff } from "../../foundation/base/backoff.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
+import { type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { quorumLoss } from "../../requests/routing/group-quorum.ts";
@@ -102,19 +102,22 @@ export class AutomaticBackups {
       this.#timer ??= this.#node.clock.setTimer(0, () => this.#tick());
   }
 
-  /** Tries until `deadlineMs` to store every write acknowledged so far. Resolves with the reason if that has failed. */
+  /**
+   * Tries until `deadlineMs` to store every write acknowledged so far. Resolves with the reason if that has failed. If the cluster removes
+   * this node meanwhile, it gives up and resolves with null, because other members then answer for the shards.
+   */
   async flush(request: "flush" | "final", deadlineMs: number): Promise<string | null> {
     const node = this.#node;
     const { clock, control, lifecycle } = node;
     if (this.#stores.backupTo === null || !this.#isAllowed || isRestoring(control.map)) return null;
-    for (;;) {
-      const response = await this.#ask(request, Math.max(TICK_MS, deadlineMs - clock.nowMs()));
+    const wasListed = control.isListed;
+    for (let attempt = 0; ; attempt++) {
+      const response = await this.#ask(request, Math.max(TICK_MS, deadlineMs - clock.nowMs()), attempt);
       const { outcome, failure } =
         response instanceof Error
           ? { outcome: "failed", failure: this.#known.failure ?? response.message }
           : response;
-      // A node that the cluster has removed has handed everything over.
-      if (outcome === "done" || !control.isListed) return null;
+      if (outcome === "done" || control.isListed !== wasListed) return null;
       if (quorumLoss(node, SYSTEM_GROUP) !== null) return "the cluster has lost its majority";
       if (outcome === "refused" || lifecycle.isClosed || clock.nowMs() >= deadlineMs)
         return failure ?? "it was not completed within --drain-timeout";
@@ -228,16 +231,25 @@ export class AutomaticBackups {
     return this.#task?.work instanceof Archiver ? this.#task.work : null;
   }
 
+  /** A removed node may hear of no new leader, so it tries the last one that it knows and the voters in turn. */
+  #presumedLeader(attempt: number): NodeId | null {
+    const { control, leaderOf } = this.#node;
+    const known = leaderOf(SYSTEM_GROUP);
+    if (control.isListed) return known;
+    const candidates = [known, ...(control.map?.systemVoters ?? [])];
+    return candidates[attempt % candidates.length] ?? null;
+  }
+
   /** Sends `request` to the system leader, and returns its response or the error. The wait ends when another node leads. */
-  async #ask(request: WriterRequest, timeoutMs: number): Promise<WriterResponse | Error> {
+  async #ask(request: WriterRequest, timeoutMs: number, attempt = 0): Promise<WriterResponse | Error> {
     const node = this.#node;
     const unavailable = (message: string) => new CremaError("CREMA_NOT_READY", message, { retryable: true });
-    const leader = node.leaderOf(SYSTEM_GROUP);
+    const leader = this.#presumedLeader(attempt);
     if (leader === null) return unavailable("the system group has no leader");
     const sentAtMs = node.clock.nowMs();
     let isOver = false;
     const isPointless = (): boolean =>
-      isOver || node.lifecycle.isClosed || node.leaderOf(SYSTEM_GROUP) !== leader;
+      isOver || node.lifecycle.isClosed || this.#presumedLeader(attempt) !== leader;
     const response = await Promise.race([
       this.#writer.send(leader, request, timeoutMs).catch((error: Error) => error),
       node

@@ -3,6 +3,7 @@
  * writer reads that member's copy of every collection that differs from its own.
  */
 
+import type { Address } from "../../foundation/base/address.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
@@ -43,14 +44,14 @@ export class MemberRecords {
     calls.handle(RECORDS, ([id, ...cursor]) => this.#page(id, cursor));
   }
 
-  /** Yields the records of `member` that are newer than this node's. */
-  async *of(member: NodeId): AsyncGenerator<KeyedRecord> {
-    const roots = await this.#calls.call(member, COLLECTIONS, null);
+  /** Yields the records of a member that are newer than this node's. `member` returns the target of the next call. */
+  async *of(member: () => NodeId | Address): AsyncGenerator<KeyedRecord> {
+    const roots = await this.#calls.call(member(), COLLECTIONS, null);
     for (const [id, root] of roots) {
       const own = this.#replica.collections.get(id);
       if (own?.digests.root.join() === root) continue;
       for (let cursor: Cursor = [0, null]; ; ) {
-        const page: wire.ValueOf<typeof RECORDS.response> = await this.#calls.call(member, RECORDS, [
+        const page: wire.ValueOf<typeof RECORDS.response> = await this.#calls.call(member(), RECORDS, [
           id,
           ...cursor,
         ]);

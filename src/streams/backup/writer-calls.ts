@@ -1,10 +1,12 @@
 /** The requests of any member to the node that writes the automatic backups, and that node's responses. */
 
+import type { Address } from "../../foundation/base/address.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall } from "../../network/transport/call.ts";
+import type { Identity } from "../../network/transport/format/handshake-codec.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import type { Archiver } from "./archive/archiver.ts";
 import type { BackupNode } from "./cut.ts";
@@ -48,16 +50,16 @@ export class WriterCalls {
     this.#calls = calls;
     this.#archiver = archiver;
     this.#records = new MemberRecords(node.eventual.replica, calls);
-    calls.handle(BACKUP, (request, from) => this.#respond(request, from.node));
+    calls.handle(BACKUP, (request, from) => this.#respond(request, from));
     calls.handle(BACKUP_AGE, async (flushes, from) => {
-      const { outcome, ageMs } = await this.#respond(flushes ? "flush" : "status", from.node);
+      const { outcome, ageMs } = await this.#respond(flushes ? "flush" : "status", from);
       return outcome === "done" ? ageMs : null;
     });
   }
 
   /** Sends a request to the writer. Rejects with a `CremaError` if `leader` does not respond or writes no backups, or a full backup fails. */
   async send(leader: NodeId, request: WriterRequest, timeoutMs: number): Promise<WriterResponse> {
-    if (leader === this.#node.nodeId) return this.#respond(request, leader);
+    if (leader === this.#node.nodeId) return this.#respond(request, null);
     const isOld =
       (this.#node.gossip.member(leader)?.meta.protocolMax ?? SINCE.backupClaims) < SINCE.backupClaims;
     if (!isOld || request === "full" || request === "take-over")
@@ -67,17 +69,23 @@ export class WriterCalls {
     return { ageMs: Math.max(0, ageMs), failure: null, outcome: "done" };
   }
 
-  async #respond(request: WriterRequest, from: NodeId): Promise<WriterResponse> {
+  /** `from` is null for a request of this node. */
+  async #respond(request: WriterRequest, from: Identity | null): Promise<WriterResponse> {
     const { nodeId, clock } = this.#node;
     const archiver = this.#archiver();
     if (archiver === null) throw notWriting(nodeId);
     if (request === "full" || request === "take-over") await archiver.writeFull(request === "take-over");
-    const records = request === "final" && from !== nodeId ? this.#records.of(from) : [];
+    const records = request === "final" && from !== null ? this.#records.of(() => this.#targetOf(from)) : [];
     const hasFailed = (request === "flush" || request === "final") && !(await archiver.flush(records));
     const { asOfMs, failure } = archiver.health();
     const ageMs = asOfMs === null ? null : clock.nowMs() - asOfMs;
     if (!hasFailed) return { ageMs, failure, outcome: "done" };
     return { ageMs, failure, outcome: archiver.isRefused ? "refused" : "failed" };
+  }
+
+  /** A member has no link once it is removed, which may happen during its final backup. */
+  #targetOf({ node, address }: Identity): NodeId | Address {
+    return this.#node.links.addressOf(node) === null ? address : node;
   }
 }
 

@@ -99,12 +99,51 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/streams/backup/automatic-backups.ts",
-        find: 'outcome === "done" || !control.isListed',
-        replace: 'outcome === "done" || control.isListed',
+        find: 'outcome === "done" || control.isListed !== wasListed',
+        replace: 'outcome === "done" || control.isListed === wasListed',
       },
     ],
     world: "faulty-bucket",
     caughtBy: ["backup-age"],
+  },
+  {
+    name: "removed-node-skips-final-backup",
+    what: "A removed node ends without a final backup, although the stopping members have refused its eventual records.",
+    edits: [
+      {
+        file: "src/control/node/lifecycle/last-writes.ts",
+        find: "!(await handOver())",
+        replace: "(await handOver()) && !isRemoved",
+      },
+    ],
+    world: "staggered-stop",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "fleet-forgets-removed-members",
+    what: "The last members end while a removed one still needs them for its final backup.",
+    edits: [
+      {
+        file: "src/control/node/lifecycle/departing-members.ts",
+        find: "return responses.flat();",
+        replace: "return responses.flat().slice(0, 0);",
+      },
+    ],
+    world: "staggered-stop",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "backup-writer-needs-link",
+    what: "The writer of the backup cannot read the records of a removed member, because it has no link to it.",
+    edits: [
+      {
+        file: "src/streams/backup/writer-calls.ts",
+        find: "=== null ? address : node",
+        replace: "=== address ? address : node",
+      },
+    ],
+    world: "staggered-stop",
+    caughtBy: ["scenario"],
   },
   {
     name: "chain-outgrows-data",

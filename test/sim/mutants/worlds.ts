@@ -246,6 +246,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** Several nodes die at once under `--auto-recover`. */
   "busy-backup": { patience: 1, scenario: "busy-backup", options: {} },
   "faulty-bucket": { patience: 1, scenario: "faulty-bucket", options: {} },
+  "staggered-stop": { patience: 1, scenario: "staggered-stop", options: {} },
   "fleet-from-bucket": { patience: 1, scenario: "fleet-from-bucket", options: {} },
   "auto-recovery": { patience: 1, scenario: "auto-recovery", options: {} },
   "auto-recovery-partition": { patience: 1, scenario: "auto-recovery-partition", options: {} },

@@ -143,6 +143,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
       node.router.followLayout();
       node.splits.replicas.reconcile();
       node.automaticBackups.mapChanged();
+      node.shutdown.mapChanged(map, previous);
       node.repairs.mapChanged();
       node.hooks.onMap();
       if (control.isListed) node.lifecycle.joined();

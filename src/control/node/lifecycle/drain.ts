@@ -62,6 +62,7 @@ export class Drain {
   #isOverrunLogged = false;
   #overtimeSinceMs: number | null = null;
   #noticeTimer: Timer | null = null;
+  #recordsHandedOver: Promise<boolean> | null = null;
   /** The cluster no longer needs the node, and other members have confirmed its eventual records. */
   hasHandedOver = false;
   /** The node has given up handing over, and no member stays. A node that joined now would be left without a majority. */
@@ -85,8 +86,10 @@ export class Drain {
     this.#isLeaveGossiped = true;
   }
 
-  /** Resolves when the node may close. */
-  async run(releaseClients: (untilMs: number) => Promise<void>): Promise<void> {
+  /** Resolves when the node may close. `releaseClients` may begin the last hand-over of eventual records itself, to learn its outcome. */
+  async run(
+    releaseClients: (untilMs: number, handOver: () => Promise<boolean>) => Promise<void>,
+  ): Promise<void> {
     const node = this.#node;
     if (this.#budgetMs <= 0 && acceptsLoss(this.#policy)) return;
     // The node that is joining may be the only successor.
@@ -110,10 +113,8 @@ export class Drain {
     }
     this.takesClusterAlong = node.control.isListed && isWholeStop(node);
     if (!isEmpty) await logLoss(node);
-    await releaseClients(this.#deadlineMs);
-    const untilMs = (): number => (acceptsLoss(this.#policy) ? this.#deadlineMs : Number.POSITIVE_INFINITY);
-    this.hasHandedOver =
-      (await handOverEventual(node, { keepsDisk: false, untilMs })) && (isEmpty || !node.control.isListed);
+    await releaseClients(this.#deadlineMs, () => this.#handOverRecords());
+    this.hasHandedOver = (await this.#handOverRecords()) && (isEmpty || !node.control.isListed);
     node.gossip.leave();
     await node.waitFor(() => this.#isLeaveGossiped, Math.max(0, Math.min(LEAVE_GOSSIP_MS, this.#leftMs)));
   }
@@ -228,6 +229,13 @@ export class Drain {
       await until(() => this.#isFree() || !isCountedOn(node), MAP_DELAY_MS);
       while (!(await until(() => this.#isFree() || isCountedOn(node), MAP_POLL_MS))) node.control.askForMap();
     } while (!this.#isFree() && !this.#isOver());
+  }
+
+  /** Idempotent. @see handOverEventual */
+  #handOverRecords(): Promise<boolean> {
+    const untilMs = (): number => (acceptsLoss(this.#policy) ? this.#deadlineMs : Number.POSITIVE_INFINITY);
+    this.#recordsHandedOver ??= handOverEventual(this.#node, { keepsDisk: false, untilMs });
+    return this.#recordsHandedOver;
   }
 
   /** Whether the timeout has passed, or waiting is pointless. */

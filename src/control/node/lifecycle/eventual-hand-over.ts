@@ -21,10 +21,12 @@ export async function handOverEventual(
     untilMs: () => Math.max(earliestEndMs, untilMs()),
     retries: (peer) => mayStay(node, peer),
   });
+  // A final backup reports its own failure.
+  const fate = node.options.backupTo === "" || node.durable ? "will be lost" : "are left to the final backup";
   if (!isConfirmed && otherMembers(node).length > 0)
     node.log(
       "warn",
-      "some records of eventual keyspaces were not confirmed by another member; those held only by this node will be lost",
+      `some records of eventual keyspaces were not confirmed by another member; those held only by this node ${fate}`,
     );
   return isConfirmed;
 }

@@ -1,8 +1,10 @@
 /**
  * Delivers the last acknowledged writes of a stopping node to the change stream's consumers and to the backup. Members that stop together
- * wait for each other twice: until none accepts writes, and until all have delivered, since that needs majorities.
+ * wait for each other twice: until none accepts writes, and until all have delivered, since that needs majorities. The second wait
+ * includes members that were just removed, because the final backup is the only place left for their eventual records.
  */
 
+import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
@@ -16,6 +18,8 @@ import type { Router } from "../../../requests/routing/router.ts";
 import type { AutomaticBackups } from "../../../streams/backup/automatic-backups.ts";
 import type { ChangeServer } from "../../../streams/changes/stream/change-server.ts";
 import type { Changes } from "../../../streams/changes/stream/changes.ts";
+import { DepartingMembers } from "./departing-members.ts";
+import { otherMembers } from "./whole-stop.ts";
 import { holdsNothing } from "./without-data.ts";
 
 /** Returns the member's {@link STEPS step}, or null if it is not ending. */
@@ -44,6 +48,7 @@ export class LastWrites {
   /** Whether the whole cluster is stopping, so that no member will go on serving. */
   isClusterStopping = false;
   readonly #node: LastWritesDeps;
+  readonly #departing: DepartingMembers;
   #step: number = STEPS.serving;
   #deadlineMs = 0;
   /** Whether the cluster is stopping, and has a backup or consumers. */
@@ -52,7 +57,12 @@ export class LastWrites {
 
   constructor(node: LastWritesDeps) {
     this.#node = node;
+    this.#departing = new DepartingMembers(node);
     node.calls.handle(STOP_STEP_CALL, () => (node.lifecycle.isEnding ? this.#step : null));
+  }
+
+  mapChanged(map: ClusterMap, previous: ClusterMap | null): void {
+    if (this.#node.options.backupTo !== "") this.#departing.mapChanged(map, previous);
   }
 
   /** Sets the deadline of the steps from `untilMs`, the deadline of the stop. Must be called before any step. */
@@ -78,15 +88,22 @@ export class LastWrites {
     await node.waitFor(() => router.outstanding === 0 || this.#isCutOff, limitMs);
   }
 
-  /** Flushes the final backup. Resolves with the reason of a failure, or null. */
-  async backUp(): Promise<string | null> {
+  /**
+   * Flushes the final backup. Resolves with the reason of a failure, or null. A node that leaves for good passes `handOver`, which copies its
+   * eventual records to other members and resolves with whether they have confirmed them.
+   */
+  async backUp(handOver?: () => Promise<boolean>): Promise<string | null> {
     const { automaticBackups, control, durable, eventual, log, options } = this.#node;
-    // A node that the cluster has removed has handed everything over.
-    const isNeeded =
-      options.backupTo !== "" && options.drainTimeoutMs > 0 && control.isListed && !holdsNothing(this.#node);
-    if (isNeeded) eventual.seal();
-    const request = durable && !this.#isFinal ? "flush" : "final";
-    let failure = isNeeded ? await automaticBackups.flush(request, this.#deadlineMs) : null;
+    const isNeeded = options.backupTo !== "" && options.drainTimeoutMs > 0 && !holdsNothing(this.#node);
+    let failure: string | null = null;
+    if (isNeeded && control.isListed) {
+      eventual.seal();
+      failure = await automaticBackups.flush(durable && !this.#isFinal ? "flush" : "final", this.#deadlineMs);
+    }
+    // A node that the cluster has removed has only eventual records left. Members that are stopping too refuse them.
+    const isRemoved = !control.isListed && otherMembers(this.#node).length > 0;
+    if (isNeeded && isRemoved && handOver !== undefined && !(await handOver()))
+      failure = await automaticBackups.flush("final", this.#deadlineMs);
     if (failure !== null && durable && this.#isCutOff) {
       // The last nodes of a fleet that is stopped one by one always end like this.
       log("warn", `the final backup was not confirmed: ${failure}; the data stays on this node's disk`);
@@ -119,8 +136,10 @@ export class LastWrites {
     const node = this.#node;
     this.#step = step;
     while (this.isClusterStopping && !this.#isCutOff && node.clock.nowMs() < untilMs) {
-      const steps = await askMembers(node, STOP_STEP_CALL, null);
-      if (steps.every(([, other]) => other === null || other >= step)) return;
+      const steps = (await askMembers(node, STOP_STEP_CALL, null)).map(([, other]) => other);
+      // The members are asked first, because the call to one fails if it is removed meanwhile.
+      if (step === STEPS.delivered) steps.push(...(await this.#departing.ask(STOP_STEP_CALL)));
+      if (steps.every((other) => other === null || other >= step)) return;
       await node.waitFor(() => false, POLL_MS);
     }
   }

@@ -4,6 +4,7 @@
  * Both reject, after closing the node, if the final backup has failed.
  */
 
+import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
 import { isPair } from "../../../fleet/cluster/rebalancing/electorate.ts";
 import { StopNotice } from "../../../fleet/cluster/stop-notice.ts";
 import type { Member } from "../../../fleet/member/member.ts";
@@ -81,7 +82,7 @@ export class Shutdown {
     // A node that has not opened its state yet does not know that it is a member.
     const hasOpened = (): boolean => node.membership.timelines.waitingFor === null || node.standing.isRemoved;
     if (!hasOpened()) await node.waitFor(hasOpened, node.options.drainTimeoutMs);
-    await this.#drain.run((untilMs) => this.#releaseClients(closeServers, untilMs));
+    await this.#drain.run((untilMs, handOver) => this.#releaseClients(closeServers, untilMs, handOver));
     await this.#close();
   }
 
@@ -136,6 +137,10 @@ export class Shutdown {
     this.#drain?.limit(policy);
   }
 
+  mapChanged(map: ClusterMap, previous: ClusterMap | null): void {
+    this.#lastWrites.mapChanged(map, previous);
+  }
+
   /** Gossip has spread the node's leave message. */
   leaveGossiped(): void {
     this.#drain?.leaveGossiped();
@@ -151,7 +156,11 @@ export class Shutdown {
       );
   }
 
-  async #releaseClients(closeServers: CloseServers, untilMs: number): Promise<void> {
+  async #releaseClients(
+    closeServers: CloseServers,
+    untilMs: number,
+    handOver?: () => Promise<boolean>,
+  ): Promise<void> {
     const node = this.#node;
     const { options, router, worker, lifecycle } = node;
     const isLast = isWholeStop(node) || (lifecycle.state === "stopping" && !hasSuccessor(node, this.#ending));
@@ -161,7 +170,7 @@ export class Shutdown {
     await closeServers(endStreams);
     await endStreams();
     if (worker !== undefined) await worker.together("clients-released");
-    this.#backupFailure = await this.#lastWrites.backUp();
+    this.#backupFailure = await this.#lastWrites.backUp(handOver);
     if (worker !== undefined && options.backupTo !== "") await worker.together("backup-flushed");
   }
 

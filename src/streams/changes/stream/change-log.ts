@@ -133,12 +133,20 @@ export class ChangeLog {
   heldAfter: number | null = null;
   readonly #memory: BacklogMemory;
   readonly #segments: Segment[] = [];
+  /** The sequence of a first mark whose check may differ from that of other replicas, or null. */
+  readonly #uncertainSequence: number | null;
 
-  constructor(memory: BacklogMemory, base: Mark) {
+  constructor(memory: BacklogMemory, base: Mark, isBaseCertain = true) {
+    this.#uncertainSequence = isBaseCertain ? null : base.sequence;
     this.#memory = memory;
     this.base = base;
     this.#largeBase = base;
     this.head = base;
+  }
+
+  /** Whether other replicas may not recognise {@link head}. The next entry ends that. */
+  get isHeadUncertain(): boolean {
+    return this.head.sequence === this.#uncertainSequence;
   }
 
   /** Copies `frame`, which belongs to the entry at `mark`. */
@@ -212,7 +220,11 @@ export class ChangeLog {
     const base = takesLargeEntries ? this.#largeBase : this.base;
     if (sequence > this.head.sequence) return "ahead";
     if (sequence < base.sequence) return "compacted";
-    if (sequence === base.sequence) return check === base.check ? "held" : "forked";
+    if (sequence === base.sequence) {
+      if (check === base.check) return "held";
+      // An uncertain check proves no fork. Another replica may know the mark.
+      return sequence === this.#uncertainSequence ? "compacted" : "forked";
+    }
     const { sequences, checks } = this.#segments[this.#segmentAfter(sequence - 1)] as Segment;
     const at = firstAbove(sequences, sequence - 1);
     return sequences[at] === sequence && checks[at] === check ? "held" : "forked";

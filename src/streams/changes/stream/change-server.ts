@@ -101,6 +101,7 @@ export class ChangeServer {
       memory: this.memory,
       keepsLargeEntries: this.#deps.options.backupTo !== "",
       termAt: (index) => shards.group(shard)?.raft.termAt(index) ?? 0,
+      isCompacted: (index) => index < (shards.group(shard)?.raft.firstIndex ?? 0) - 1,
       isHalted: () => shards.machine(shard) !== machine,
       onAdvance: () => {
         this.consumers.wake(shard);
@@ -397,13 +398,17 @@ export class ChangeServer {
     return bytes;
   }
 
-  /** On the leader, starts the recording on all replicas or extends it. Waits only if nothing is recorded yet. */
+  /**
+   * On the leader, starts the recording on all replicas or extends it. Waits only if the shard has no mark that all replicas know: nothing is
+   * recorded yet, or this replica began with a snapshot and no data entry has followed.
+   */
   async #keepRecording(shard: ShardId): Promise<void> {
     const { shards, options } = this.#deps;
     const group = shards.group(shard);
     const untilMs = shards.machine(shard)?.cache.recordsUntilMs;
     if (group?.isReadyLeader !== true || untilMs === undefined) return;
-    if (untilMs - group.machineClock.nowMs() >= options.changeRetentionMs) return;
+    const needsEntry = untilMs === 0 || this.#logOf(shard)?.isHeadUncertain === true;
+    if (!needsEntry && untilMs - group.machineClock.nowMs() >= options.changeRetentionMs) return;
     let renewal = this.#renewals.get(shard);
     if (renewal === undefined) {
       // Add a margin, so that the next renewal is not due at once.
@@ -411,7 +416,7 @@ export class ChangeServer {
       renewal = shards.recordChanges(group, forMs).then(() => void this.#renewals.delete(shard));
       this.#renewals.set(shard, renewal);
     }
-    if (untilMs === 0) await renewal;
+    if (needsEntry) await renewal;
   }
 
   #logOf(shard: ShardId): ChangeLog | null {

@@ -23,8 +23,10 @@ export interface TapDeps {
   readonly clock: Pick<Clock, "wallMs">;
   /** Whether entries that exceed the backlog are kept for the automatic backup. */
   readonly keepsLargeEntries?: boolean;
-  /** The term of an applied entry. */
+  /** The term of an applied entry. For a compacted one it is the term of the log's base, which may be later. */
   readonly termAt: (index: number) => number;
+  /** Whether the Raft log has lost the term of an applied entry. Elections and changes of voters move its base past the last data entry. */
+  readonly isCompacted: (index: number) => boolean;
   /** Whether the machine is halted. It may then hold a salvaged state, which no consumer has. */
   readonly isHalted: () => boolean;
   /** Called when the log has a new head, or has ended. */
@@ -56,8 +58,15 @@ export class ShardTap implements EntryTap {
     return this.#recording?.log ?? null;
   }
 
-  /** The last applied entry. Equal on all replicas. */
+  /** The last applied entry. Equal on all replicas, unless {@link ChangeLog.isHeadUncertain}. */
   head(): EntryHead {
+    const head = this.#computeHead();
+    const logged = this.startedLog?.head;
+    // The entry may have been compacted since it was recorded.
+    return logged?.sequence === head.sequence ? { ...head, check: logged.check } : head;
+  }
+
+  #computeHead(): EntryHead {
     const { shard, machine, termAt } = this.#deps;
     const { appliedIndex, sequence, revision, machineTimeMs, clockMarks } = machine.cache;
     // The term distinguishes histories within Raft. The rest covers a group that was founded again, and a skipped command.
@@ -97,7 +106,7 @@ export class ShardTap implements EntryTap {
   }
 
   #start(): void {
-    const { shard, machine, memory } = this.#deps;
+    const { shard, machine, memory, isCompacted } = this.#deps;
     const entryBytesMax = Math.min(ENTRY_BYTES_MAX, memory.bytesMax / 2);
     const deferredBytesMax = this.#deps.keepsLargeEntries === true ? DEFERRED_BYTES_MAX : 0;
     const settings = {
@@ -106,7 +115,7 @@ export class ShardTap implements EntryTap {
       deferredBytesMax,
       wallMsOf: (machineMs: number) => this.wallMsOf(machineMs),
     };
-    const log = new ChangeLog(memory, this.head());
+    const log = new ChangeLog(memory, this.#computeHead(), !isCompacted(machine.cache.appliedIndex));
     this.#halvings = machine.cache.merger.state.halvings;
     machine.cache.recordChanges((state) => {
       this.#recording = { log, recorder: new ChangeRecorder(state, settings) };
@@ -117,7 +126,7 @@ export class ShardTap implements EntryTap {
   #append(log: ChangeLog, recorder: ChangeRecorder): void {
     const groups = recorder.takeGroups();
     const deferred = recorder.takeDeferred();
-    const head = this.head();
+    const head = this.#computeHead();
     const { halvings } = this.#deps.machine.cache.merger.state;
     if (halvings !== this.#halvings) this.mergeSequence = head.sequence;
     this.#halvings = halvings;

@@ -37,6 +37,7 @@ function recordedMachine(isWatched: boolean) {
     memory: new BacklogMemory(64 * 2 ** 20, { setTimer: () => ({ cancel: () => {} }) }),
     clock: { wallMs: () => EPOCH_MS },
     termAt: () => 1,
+    isCompacted: () => false,
     isHalted: () => false,
     onAdvance: () => {},
   });

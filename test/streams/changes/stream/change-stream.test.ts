@@ -75,6 +75,41 @@ test("a consumer follows through a failover and a replacement of the node withou
   expect(follower.snapshots()).toEqual(STARTS);
 });
 
+test("idle shards have no gap while their machines are replaced one by one", async () => {
+  const cluster = await startCluster(3);
+  const client = await connected(cluster, 9, [1, 2, 3]);
+  const follower = new Follower().follow(client.changes);
+  await fill(cluster, 20, 10);
+  await follower.reachCut(cluster);
+  // Each new replica gets a snapshot that ends in a later term than the shard's last write.
+  for (const [at, member] of [...cluster.members].entries()) {
+    await cluster.settle(member.node.leave(async () => {}));
+    cluster.kill(member);
+    for (const { node } of cluster.living)
+      for (const group of node.groups.groups()) group.raft.compact(group.raft.applied);
+    cluster.start(4 + at, [2 + at]);
+    expect(await cluster.until(() => cluster.settledWith(3), 120_000)).toBe(true);
+    await cluster.run(15_000);
+  }
+  await follower.expectEqual(cluster);
+  expect(follower.snapshots()).toEqual(STARTS);
+});
+
+test("an idle shard has no gap when its log is compacted after a change of leader", async () => {
+  const cluster = await startCluster(3);
+  const client = await connected(cluster, 9, [1, 2, 3]);
+  const follower = new Follower().follow(client.changes);
+  await follower.reachCut(cluster);
+  cluster.kill(cluster.members[0]);
+  await cluster.until(() => cluster.leaders().every((leader) => leader !== null), 30_000);
+  await follower.reachCut(cluster);
+  for (const { node } of cluster.living)
+    for (const group of node.groups.groups()) group.raft.compact(group.raft.applied);
+  await cluster.run(1_000);
+  await follower.expectEqual(cluster);
+  expect(follower.snapshots()).toEqual(STARTS);
+});
+
 test("a consumer resumes after the whole cluster has restarted from its disks", async () => {
   const cluster = new VirtualCluster(4);
   const first = await cluster.settle(cluster.startDurable(1, [], { shards: SHARDS }));

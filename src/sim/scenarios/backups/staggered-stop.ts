@@ -23,13 +23,13 @@ export const staggeredStop: Scenario = {
   name: "staggered-stop",
   meaning:
     "the members of a fleet leave at different times under --backup-to: the final backup has every eventual record",
-  storage: "memory",
+  storage: "either",
   shards: [1, 2],
   oneCluster: false,
   async run(world) {
     const { fleet, random } = world;
     fleet.bucket = new VirtualBucket(fleet.clock, random.fork());
-    await world.found(random.nextBetween(2, 5), () => OPTIONS);
+    await world.found(random.nextBetween(2, 7), () => OPTIONS);
     const { node } = world.reader();
     const created = new Keyspaces(new LocalKeyspaces(() => node)).create(KEYSPACE, {
       replicas: world.pick([1, 1, 2]),
@@ -83,7 +83,7 @@ function keepWriting(world: ScenarioWorld, life: FleetLife, acknowledged: string
 
 async function stopFleet(world: ScenarioWorld): Promise<void> {
   const { fleet } = world;
-  const spreadMs = world.pick([0, 500, 3_000]);
+  const spreadMs = world.pick([0, 500, 1_500, 8_000]);
   const leave = async (life: FleetLife): Promise<void> => {
     const pause = (ms: number): Promise<void> => new Promise((resolve) => world.later(ms, resolve));
     const closingMs = world.pick([0, world.drawMs(CLOSING_MS_MAX)]);

@@ -69,6 +69,8 @@ export class Upgrade {
   async run(timeoutMs: number): Promise<UpgradePlan> {
     const { clock, system, version } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
+    // A restarted member is ready before the map lists its new process. The other half of the time is for the command.
+    await this.#waitFor(() => !this.#awaitsReturn(), deadlineMs - timeoutMs / 2);
     for (;;) {
       const map = this.#map();
       const plan = this.#planFor(map);
@@ -109,6 +111,14 @@ export class Upgrade {
       release: firstRelease(nextVersion),
       tooOld: nextVersion === map.clusterVersion ? [] : tooOld,
     };
+  }
+
+  /** Whether a member blocks the upgrade only because gossip and the map do not agree on its process yet. */
+  #awaitsReturn(): boolean {
+    const { tooOld } = this.plan();
+    const isReturning = ({ nodeId, release }: OldMember): boolean =>
+      release === null && this.#parts.gossip.member(nodeId)?.state === "alive";
+    return tooOld.some(isReturning);
   }
 
   /** Only of the very life that the map lists: the next one may run another program. */

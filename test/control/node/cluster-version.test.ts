@@ -72,6 +72,16 @@ test("an old program among the founders keeps it at the old version, until all a
   expect(await upgrade(cluster, at(cluster, 2))).toMatchObject({ clusterVersion: 8 });
 });
 
+test("an upgrade directly after the last restart waits until the map lists the new process", async () => {
+  const cluster = await founded(2, [NEW, OLD, NEW]);
+  const back = await restart(cluster, 2, NEW);
+  expect(await cluster.until(() => back.node.control.isListed, 5_000)).toBe(true);
+  expect(back.node.control.upgrade.plan().tooOld).toContainEqual(
+    expect.objectContaining({ nodeId: back.node.nodeId, release: null }),
+  );
+  expect(await upgrade(cluster, back)).toMatchObject({ clusterVersion: 1, nextVersion: 8, tooOld: [] });
+});
+
 test("a member that is down is not taken for a new program, whatever it ran before", async () => {
   const cluster = await founded(3, [OLD, NEW, NEW]);
   await restart(cluster, 1, NEW);

@@ -54,6 +54,7 @@ function campaign(state: RaftState, transfer: boolean): void {
   state.becomeCandidate();
   state.ownVoteReceipt = state.persistence.receiptToAwait;
   state.handedOver = transfer;
+  state.inTransferElection = transfer;
   askForVotes(state);
 }
 

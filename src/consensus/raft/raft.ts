@@ -152,6 +152,12 @@ export class Raft {
     return leading !== null && leading.transfer !== null;
   }
 
+  /** Whether the group lacks a leader only because of a transfer. An election timeout without a successor ends this. */
+  get awaitsTransferee(): boolean {
+    const { inTransferElection, electionElapsedTicks, options } = this.#state;
+    return inTransferElection && electionElapsedTicks < options.electionTimeoutTicks;
+  }
+
   get quiesced(): boolean {
     return this.#state.quiesced;
   }

@@ -97,6 +97,8 @@ export class RaftState {
   ownVoteReceipt = 0;
   /** The leader asked for this candidacy, so voters that still hear it may vote, too. */
   handedOver = false;
+  /** A transfer began the election that this replica is waiting for. Only health checks depend on it. */
+  inTransferElection = false;
   /** The latest offer of a leader. @see follower-commit.ts */
   commitOffer: CommitOffer | null = null;
 
@@ -411,6 +413,7 @@ export class RaftState {
     this.#leader = leader;
     this.quiesced = false;
     this.ownVoteReceipt = 0;
+    this.inTransferElection = false;
     this.votes.clear();
   }
 }

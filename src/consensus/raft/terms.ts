@@ -22,6 +22,7 @@ export function meetHigherTerm(state: RaftState, message: RaftMessage): boolean 
     case "vote-request":
       if (state.hasLiveLeader && !message.transfer) return false;
       state.becomeFollower(message.term, null);
+      state.inTransferElection = message.transfer;
       return true;
     case "append-request":
     case "heartbeat":
@@ -34,9 +35,13 @@ export function meetHigherTerm(state: RaftState, message: RaftMessage): boolean 
     case "commit-offer":
     case "lease-request":
     case "lease-grant":
-    case "timeout-now":
+    case "timeout-now": {
+      // A successor's answer can overtake its vote request, which waits for the disk.
+      const isSuccessor = state.leading?.transfer?.to === message.from;
       state.becomeFollower(message.term, null);
+      state.inTransferElection = isSuccessor;
       return false;
+    }
     default:
       return unreachable(message);
   }

@@ -67,13 +67,15 @@ export class KnownLeaders {
   }
 
   /**
-   * Whether the leader of `group` is unknown only because a request was refused, as in every leader transfer. Gossip still names a
-   * living one, which a node that had sent no request would believe.
+   * Whether the leader of `group` is unknown only because of what happens in every leader transfer. A voter takes part in the
+   * successor's election. Another node had a request refused, while gossip still names a living leader, which a node that had sent no
+   * request would believe.
    */
-  isOnlyDoubted(group: GroupId): boolean {
+  mayBeTransferring(group: GroupId): boolean {
     const node = this.#node;
     const replica = node.groups.get(group);
-    if (replica !== undefined && isVoter(replica.raft.configuration, node.nodeId)) return false;
+    if (replica !== undefined && isVoter(replica.raft.configuration, node.nodeId))
+      return replica.raft.awaitsTransferee;
     const hint = this.hints.recall(group);
     return (
       hint !== null &&

@@ -22,7 +22,7 @@ export interface ServingMember extends Member {
   readonly membership: { readonly waitingFor: string };
   readonly otherClusters: { readonly refusal: string | null };
   readonly splitWatch: { mayLackLeader(group: GroupId): boolean };
-  readonly knownLeaders: { isOnlyDoubted(group: GroupId): boolean };
+  readonly knownLeaders: { mayBeTransferring(group: GroupId): boolean };
   readonly router?: { readonly refusal: string | null };
 }
 

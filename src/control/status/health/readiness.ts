@@ -124,7 +124,9 @@ function reasonOfNode(node: ReadinessView): string | null {
 function verdictOn(node: ReadinessView, group: GroupId): ShardVerdict {
   const { splitWatch, knownLeaders, groups, health } = node;
   const lacksLeader =
-    node.leaderOf(group) === null && !splitWatch.mayLackLeader(group) && !knownLeaders.isOnlyDoubted(group);
+    node.leaderOf(group) === null &&
+    !splitWatch.mayLackLeader(group) &&
+    !knownLeaders.mayBeTransferring(group);
   if (lacksLeader && quorumLoss(node, group) !== null) return "unreachable";
   if (health.unwritable.size > 0 && quorumLossWithout(node, group, health.unwritable) !== null)
     return "unwritable";

@@ -13,7 +13,7 @@ function memberOf(shardCount: number, leaderless: ReadonlySet<number>) {
     lifecycle: { isClosed: false, isEnding: false },
     standing: { diskFull: null, isRemoved: false, storeFailure: null },
     splitWatch: { mayLackLeader: () => false },
-    knownLeaders: { isOnlyDoubted: () => false },
+    knownLeaders: { mayBeTransferring: () => false },
     health: { unwritable: new Set() },
     otherClusters: { refusal: null },
     startGate: { reason: null },

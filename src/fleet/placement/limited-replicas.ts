@@ -269,6 +269,8 @@ export class LimitedReplicas {
       const lacking = (): readonly number[] =>
         incomplete.filter((shard) => this.#table.nodesOf(shard).length === copies);
       for (const shard of lacking()) this.#addFittingCopy(shard, FULL, admits);
+      // Room that an earlier plan has made may be just enough. A search for more would undo the moves of that plan, without end.
+      for (const shard of lacking()) this.#addFittingCopy(shard, 1, admits);
       let failedBytes = Number.POSITIVE_INFINITY;
       for (const shard of lacking()) {
         // In a full cache every search fails, so it is repeated only for a clearly smaller shard.
@@ -280,7 +282,6 @@ export class LimitedReplicas {
         else waiting.add(shard);
         for (const move of moves ?? []) this.displaced.add(move.shard);
       }
-      for (const shard of lacking()) this.#addFittingCopy(shard, 1, admits);
       for (const shard of lacking()) this.#addOverfillingCopy(shard, admits);
     }
   }

@@ -325,18 +325,20 @@ export class Joining {
   }
 
   #drive(): void {
-    if (this.#closed || this.#founding === null) return;
-    if (!this.#founding.done) this.#founding.membersMet(this.#parts.members(), this.#parts.clock.nowMs());
-    this.#founding.advance(this.#parts.clock.nowMs());
-    const actions = this.#founding.takeActions();
+    const founding = this.#founding;
+    if (this.#closed || founding === null) return;
+    if (!founding.done) founding.membersMet(this.#parts.members(), this.#parts.clock.nowMs());
+    founding.advance(this.#parts.clock.nowMs());
+    const actions = founding.takeActions();
     // What follows from a promise waits for it: our own counts in our own ballot.
-    if (this.#keeping === null) this.#actAll(actions);
-    else if (actions.length > 0) void this.#keeping.then(() => this.#actAll(actions));
+    if (this.#keeping === null) this.#actAll(founding, actions);
+    else if (actions.length > 0) void this.#keeping.then(() => this.#actAll(founding, actions));
     this.#arm();
   }
 
-  #actAll(actions: readonly FoundingAction[]): void {
-    for (const action of actions) if (!this.#closed) this.#act(action);
+  /** `founding` has asked for `actions`, and gets the answers to its calls even if it has been replaced since. */
+  #actAll(founding: Founding, actions: readonly FoundingAction[]): void {
+    for (const action of actions) if (!this.#closed) this.#act(founding, action);
   }
 
   #arm(): void {
@@ -348,10 +350,10 @@ export class Joining {
     this.#timer = this.#parts.clock.setTimer(delayMs, () => this.#drive());
   }
 
-  #act(action: FoundingAction): void {
+  #act(founding: Founding, action: FoundingAction): void {
     switch (action.type) {
       case "call":
-        this.#call(action);
+        this.#call(founding, action);
         return;
       case "found":
         this.#found(action.value);
@@ -364,10 +366,8 @@ export class Joining {
     }
   }
 
-  #call({ id, to, message, needs }: Extract<FoundingAction, { type: "call" }>): void {
+  #call(founding: Founding, { id, to, message, needs }: Extract<FoundingAction, { type: "call" }>): void {
     const { calls, clock } = this.#parts;
-    const founding = this.#founding;
-    if (founding === null) return;
     calls.callAddress(to, FOUNDING, message, { needs }).then(
       ({ value, self, speaks }) => {
         founding.onAnswer(id, value, self, clock.nowMs(), speaks);
@@ -381,6 +381,8 @@ export class Joining {
   }
 
   #found(value: Parameters<ControlPlane["found"]>[0]): void {
+    // A change of address or seeds replaces `#founding`, while a decision or a join of the former one may still be under way.
+    if (this.#parts.control.clusterId !== null) return;
     const alone = value.voters.length === 1;
     this.#report({
       type: "report",

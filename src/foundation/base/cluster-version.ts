@@ -250,6 +250,8 @@ export const SINCE = Object.freeze({
   uploadTurns: 8,
   /** An MGET in a script or transaction is refused before it copies more long strings than a script may hold. */
   countedLongReads: 8,
+  /** A transaction does not run the queries whose replies it drops for their total size. */
+  skippedQueries: 8,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -3,6 +3,7 @@
  */
 
 import { assert } from "../../../foundation/base/assert.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { FieldReader, FieldWriter } from "../../../foundation/base/field-codec.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { listFor } from "../../../foundation/base/short-list.ts";
@@ -143,14 +144,16 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
   let firstDropped = steps.length;
   for (let at = 0; at < steps.length; at++) {
     const step = steps[at] as Step;
-    const reply = step.seed === undefined ? runStep(asked, step, index) : replay(asked, step, index);
-    // The loop below would drop this reply anyway.
-    const isDropped = step.query !== null && bytes > COMMAND_BYTES_MAX;
-    replies[at] = isDropped ? FAULTS["value-too-large"] : reply;
-    if (isDropped) {
+    // The loop below would drop this reply anyway. The limit on replies is all that bounds the copies of queries without a price.
+    if (step.query !== null && bytes > COMMAND_BYTES_MAX) {
+      // Older releases run the query, and its price decides what later steps may do.
+      if (!shard.entry.allows(SINCE.skippedQueries)) runStep(asked, step, index);
+      replies[at] = FAULTS["value-too-large"];
       firstDropped = Math.min(firstDropped, at);
       continue;
     }
+    const reply = step.seed === undefined ? runStep(asked, step, index) : replay(asked, step, index);
+    replies[at] = reply;
     const size = replyBytes(reply);
     bytes += size;
     // Strings that a query returns belong to the shard, and their total is limited above.

@@ -114,6 +114,19 @@ describe("a transaction on one shard", () => {
     ]);
   });
 
+  it.each([
+    ["does not run", true, 2],
+    ["of an older cluster version still runs", false, 50],
+  ])("%s the reads that follow too large a reply", (_, isNewest, hits) => {
+    const shard = isNewest ? new ShardDriver().upgrade() : new ShardDriver();
+    shard.set("large", "x".repeat(VALUE_BYTES_MAX));
+    const range = asking({ type: "get-range", key: "large", first: 1, last: -1 });
+    const replies = transact(shard, Array(50).fill(range)) as readonly Reply[];
+    expect(replies.slice(1).map(faultOf)).toEqual(Array(49).fill("value-too-large"));
+    expect(replies[0]).toHaveLength(VALUE_BYTES_MAX - 1);
+    expect(shard.machine.statistics.hits).toBe(hits);
+  });
+
   it("grows by what its steps add, and not at all when none can", () => {
     const { machine } = new ShardDriver();
     const adds = { type: "transaction", steps: [increment("n"), get("a")], conditions: [] } as const;

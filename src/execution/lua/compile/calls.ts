@@ -9,9 +9,6 @@ import { isMany, LuaFunction, type LuaResults, type LuaValue, prepended } from "
 import type { Evaluate, EvaluateMany } from "./compilation.ts";
 import { type Operand, readLeaf } from "./operands.ts";
 
-/** Keeps the first place of the arguments for the object of a method. */
-const PLACEHOLDER: Evaluate = () => undefined;
-
 /** A list of expressions; `rest` is the last one if it may have many values. */
 export interface Arguments {
   readonly interpreter: Interpreter;
@@ -19,10 +16,16 @@ export interface Arguments {
   readonly rest: EvaluateMany | null;
 }
 
+/** Whether the list is short enough to be evaluated without a loop. */
+function isUnrolled({ single, rest }: Arguments): boolean {
+  return rest === null && single.length <= 3;
+}
+
 /** Evaluates them from left to right into a new array. */
-export function listOfArguments({ interpreter, single, rest }: Arguments): (frame: Frame) => LuaValue[] {
+export function listOfArguments(list: Arguments): (frame: Frame) => LuaValue[] {
+  const { interpreter, single, rest } = list;
   const [first, second, third] = single;
-  if (rest === null && single.length <= 3) {
+  if (isUnrolled(list)) {
     if (first === undefined) return () => [];
     if (second === undefined)
       return (frame) => [typeof first === "function" ? first(frame) : readLeaf(first, frame)];
@@ -65,6 +68,7 @@ export function call(
   site: Site,
   isStatement = false,
 ): EvaluateMany {
+  if (!isUnrolled(args)) return callWithLoop(interpreter, callee, args, site, isStatement);
   const { line } = site;
   const list = listOfArguments(args);
   return (frame) => {
@@ -77,20 +81,52 @@ export function call(
   };
 }
 
+/**
+ * As {@link call}, with the loop of {@link listOfArguments} in place. That loop has the largest stack frame of all expressions, and
+ * together with the frame of a separate call, the deepest recursion of an unmetered script could exhaust V8's stack.
+ */
+function callWithLoop(
+  interpreter: Interpreter,
+  callee: Operand,
+  { single, rest }: Arguments,
+  site: Site,
+  isStatement: boolean,
+): EvaluateMany {
+  const { line } = site;
+  return (frame) => {
+    const target = typeof callee === "function" ? callee(frame) : readLeaf(callee, frame);
+    const values = listFor<LuaValue>(single.length);
+    for (let at = 0; at < single.length; at++) {
+      const operand = single[at] as Operand;
+      values[at] = typeof operand === "function" ? operand(frame) : readLeaf(operand, frame);
+    }
+    if (rest !== null) append(interpreter, values, rest(frame));
+    interpreter.line = line;
+    if (isStatement) interpreter.statementArgs = values;
+    if (target instanceof LuaFunction) return target.invoke(values);
+    return callByMetatable(interpreter, target, values, site.subject);
+  };
+}
+
+/** The loop is in place for the same reason as in {@link callWithLoop}. */
 export function callMethod(
   interpreter: Interpreter,
   object: Evaluate,
   name: string,
-  args: Arguments,
+  { single, rest }: Arguments,
   site: Site,
 ): EvaluateMany {
   const { line } = site;
-  const list = listOfArguments({ ...args, single: [PLACEHOLDER, ...args.single] });
   return (frame) => {
     const target = object(frame);
     const method = indexValue(interpreter, target, name, site);
-    const values = list(frame);
+    const values = listFor<LuaValue>(single.length + 1);
     values[0] = target;
+    for (let at = 0; at < single.length; at++) {
+      const operand = single[at] as Operand;
+      values[at + 1] = typeof operand === "function" ? operand(frame) : readLeaf(operand, frame);
+    }
+    if (rest !== null) append(interpreter, values, rest(frame));
     interpreter.line = line;
     if (method instanceof LuaFunction) return method.invoke(values);
     return callByMetatable(interpreter, method, values, `method '${name}'`);

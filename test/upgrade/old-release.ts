@@ -17,6 +17,7 @@ export const VERSION_OF: Readonly<Record<Release, number>> = {
   "0.5.0": 5,
   "0.6.0": 6,
   "0.7.0": 7,
+  "0.8.0": 8,
 };
 
 export const LAST_RELEASE = OLD_RELEASES.at(-1) as Release;

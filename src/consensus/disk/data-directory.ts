@@ -20,13 +20,10 @@
 import { access, constants, mkdir, open, readdir, readFile, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { Level } from "level";
-import {
-  CLUSTER_VERSION_MAX,
-  CLUSTER_VERSION_MIN,
-  firstRelease,
-} from "../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX, firstRelease } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isIncidentalFile } from "../../foundation/base/incidental-files.ts";
+import { STORED_VERSION_MIN } from "../../foundation/base/stored-versions.ts";
 import { errorCode } from "../../foundation/base/system-error.ts";
 import type { StoreFormat } from "../log-store/log-store.ts";
 import { syncFolder } from "./checkpoint-files.ts";
@@ -77,9 +74,9 @@ export class DataDirectory implements StoreFormat {
       const version = await formatOf(absolute, role);
       const lock = new Level(join(absolute, "lock"));
       await lock.open();
-      const directory = new DataDirectory(absolute, lock, version ?? CLUSTER_VERSION_MIN, role);
+      const directory = new DataDirectory(absolute, lock, version ?? STORED_VERSION_MIN, role);
       try {
-        if (version === null) await describe(absolute, CLUSTER_VERSION_MIN, role);
+        if (version === null) await describe(absolute, STORED_VERSION_MIN, role);
         // A promotion may have been committed before the lock was taken.
         else await formatOf(absolute, role);
         if (role === "replica") await directory.discardMemberData();
@@ -158,7 +155,7 @@ export class DataDirectory implements StoreFormat {
       for (const old of names.sort().slice(0, -ARCHIVES_KEPT))
         await rm(join(archives, old), { recursive: true, force: true });
       // What is left is empty, and may come to belong to an older cluster.
-      if (this.#version > CLUSTER_VERSION_MIN) await this.#describe(CLUSTER_VERSION_MIN);
+      if (this.#version > STORED_VERSION_MIN) await this.#describe(STORED_VERSION_MIN);
       return target;
     } catch (error) {
       throw storeError(this.path, error);

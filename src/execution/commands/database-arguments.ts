@@ -1,6 +1,6 @@
 /** The arguments of a command as the shards know them: a key of another database than 0 has a name of its own there. */
 
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import {
   DATABASE_MARK_BYTES,
   DATABASES,
@@ -9,6 +9,7 @@ import {
   nameIn,
 } from "../../foundation/base/databases.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import type { OfDatabaseQuery } from "../../storage/shard/queries/of-database.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
@@ -24,7 +25,7 @@ const RESERVED =
 /** Why a client must not use `key` in `database`; null when it may. */
 export function refusalOfKey(key: string, database: number, gate: VersionGate): string | null {
   const bytesMax = database === 0 ? KEY_BYTES_MAX : KEY_BYTES_MAX - DATABASE_MARK_BYTES;
-  if ((key === "" && !gate.allows(SINCE.emptyKey)) || key.length > bytesMax)
+  if ((key === "" && !gate.allows(STORED_SINCE.emptyKey)) || key.length > bytesMax)
     return keyTooLong(key.length, bytesMax);
   return databaseOf(key) === 0 ? null : RESERVED;
 }

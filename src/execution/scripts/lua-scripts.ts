@@ -3,13 +3,13 @@
  */
 // @public
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { keyOf } from "../../foundation/base/databases.ts";
 import {
   COMMAND_BYTES_MAX,
   SCRIPT_MEMORY_BYTES_MAX,
   SCRIPT_TOKENS_MAX,
 } from "../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { type HashModulo, ShardMapCache } from "../../foundation/sharding/shard-map.ts";
 import type { EntryMeter } from "../../storage/shard/metering/entry-meter.ts";
 import { LimitExceeded, rolledBack } from "../../storage/shard/metering/limit-replies.ts";
@@ -109,7 +109,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   }
 
   readLibrary(source: string, meter: EntryMeter | null = null): Library | ErrorReply {
-    const isMetered = meter?.entry.allows(SINCE.meteredEntries) === true;
+    const isMetered = meter?.entry.allows(STORED_SINCE.meteredEntries) === true;
     const refused =
       meter?.charge(compileSteps(source)) ?? (isMetered ? this.#sizes.refusalOf(source, source) : null);
     if (refused !== null) return refused;
@@ -121,7 +121,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     if (
       library instanceof ErrorReply &&
       source.includes("REDIS_VERSION") &&
-      meter?.entry.allows(SINCE.scriptInspection) !== false
+      meter?.entry.allows(STORED_SINCE.scriptInspection) !== false
     ) {
       libraries.useVersion(true);
       library = libraries.read(source, isMetered);
@@ -202,9 +202,9 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     };
     if (this.#rights.text !== order.rights) this.#rights = this.#parseRights(order.rights);
     const tools = this.#readyTools();
-    tools.libraries.useVersion(shard.entry.allows(SINCE.scriptInspection));
+    tools.libraries.useVersion(shard.entry.allows(STORED_SINCE.scriptInspection));
     const shardApi = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
-    const Run = shard.entry.allows(SINCE.removalsAtLimit) ? ScriptRun : OlderScriptRun;
+    const Run = shard.entry.allows(STORED_SINCE.removalsAtLimit) ? ScriptRun : OlderScriptRun;
     const run = new Run(order, limits, shardApi, this.#rights, this.#counts);
     this.#run = run;
     const result = new ScriptResult(run);
@@ -220,7 +220,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       return reply;
     };
     const { scriptSteps } = meter.budget;
-    const isMetered = shard.entry.allows(SINCE.meteredEntries);
+    const isMetered = shard.entry.allows(STORED_SINCE.meteredEntries);
     meter.beginScript(interpreter, lengthOf(order.keys) + lengthOf(order.args), order.keys.length);
     const finish = (body: () => LuaValue): Reply => {
       try {

@@ -512,7 +512,7 @@ function sizeRefusalOf(
 /**
  * Limits the growth of a script that began on a full shard. The script may always use the memory that it has freed. After it has removed or
  * moved data it may also use the reserve, so that a worker of a job queue can complete its job.
- * Needs `SINCE.removalsAtLimit`.
+ * Needs `STORED_SINCE.removalsAtLimit`.
  */
 class ScriptGrowthLimit {
   readonly #shard: ShardState;

@@ -1,9 +1,9 @@
 /** The door that the commands of a script find: to the shard that it runs on, which answers at once. */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { ANY_SHARD, type ShardId, shardId } from "../../foundation/base/ids.ts";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { Random } from "../../foundation/base/random.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import type { ShardLayout, ShardMap, ShardMapCache } from "../../foundation/sharding/shard-map.ts";
 import { refusalInScript } from "../../storage/shard/execution/effort.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
@@ -134,7 +134,7 @@ export class ScriptShardApi implements ShardApi {
   /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
   #refusalOfGrowth(command: SingleOp): ErrorReply | null {
     const { entryMeter } = this.shard;
-    if (!this.allows(SINCE.meteredEntries)) return null;
+    if (!this.allows(STORED_SINCE.meteredEntries)) return null;
     const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
     if (isFarFromLimit || amplifies(command, this.shard.commands)) return null;
     const { bytes, entries } = logOpSpec(command).growth(this.shard, command);

@@ -9,12 +9,7 @@
 
 import type { Address } from "../../foundation/base/address.ts";
 import { unreachable } from "../../foundation/base/assert.ts";
-import {
-  CLUSTER_VERSION_MAX,
-  CLUSTER_VERSION_MIN,
-  firstRelease,
-  SINCE,
-} from "../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX, firstRelease } from "../../foundation/base/cluster-version.ts";
 import { type BootNonce, type NodeId, SHARDS_MAX, shardId } from "../../foundation/base/ids.ts";
 import {
   FORMER_BOOTS_MAX,
@@ -25,6 +20,7 @@ import {
   SYSTEM_VOTERS_MAX,
   WORKERS_MAX,
 } from "../../foundation/base/limits.ts";
+import { STORED_SINCE, STORED_VERSION_MIN } from "../../foundation/base/stored-versions.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
@@ -216,7 +212,7 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
     case "add-member":
       writeIdentity(writer, command.member);
       writeBoots(writer, command.formerBoots);
-      if (since >= SINCE.provenMembers) writer.u8(command.speaks);
+      if (since >= STORED_SINCE.provenMembers) writer.u8(command.speaks);
       writeAdditions(writer, command.member, since);
       break;
     case "update-member":
@@ -294,11 +290,11 @@ export function decodeMapCommand(bytes: Uint8Array): MapCommand {
 /** The cluster version that `command` needs. */
 export function versionOf(command: MapCommand): number {
   if (command.type === "raise-cluster-version") return command.clusterVersion;
-  if ("record" in command) return SINCE.timelines;
-  if ("layoutVersion" in command) return SINCE.shardMerges;
-  if (command.type === "change-shared") return SINCE.sharedSettings;
-  if (command.type === "begin-recovery") return SINCE.automaticRecovery;
-  if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
+  if ("record" in command) return STORED_SINCE.timelines;
+  if ("layoutVersion" in command) return STORED_SINCE.shardMerges;
+  if (command.type === "change-shared") return STORED_SINCE.sharedSettings;
+  if (command.type === "begin-recovery") return STORED_SINCE.automaticRecovery;
+  if (command.type === "set-replication-factor") return STORED_SINCE.replicationFactorChanges;
   const addition =
     "member" in command ? MEMBER_ADDITIONS.findLast(({ isUsed }) => isUsed(command.member)) : undefined;
   if (addition !== undefined) return addition.since;
@@ -307,10 +303,10 @@ export function versionOf(command: MapCommand): number {
     command.type === "double-shards" ||
     command.type === "end-doubling"
   )
-    return SINCE.shardSplits;
-  return command.type === "add-member" && command.speaks >= SINCE.provenMembers
-    ? SINCE.provenMembers
-    : CLUSTER_VERSION_MIN;
+    return STORED_SINCE.shardSplits;
+  return command.type === "add-member" && command.speaks >= STORED_SINCE.provenMembers
+    ? STORED_SINCE.provenMembers
+    : STORED_VERSION_MIN;
 }
 
 export function writeBoots(writer: ByteWriter, boots: readonly BootNonce[]): void {
@@ -329,7 +325,7 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
     case "add-member": {
       const member = readIdentity(reader);
       const formerBoots = readBoots(reader);
-      const speaks = since >= SINCE.provenMembers ? reader.u8() : CLUSTER_VERSION_MIN;
+      const speaks = since >= STORED_SINCE.provenMembers ? reader.u8() : STORED_VERSION_MIN;
       return { type, member: withAdditions(reader, member, since), formerBoots, speaks };
     }
     case "update-member": {
@@ -356,7 +352,7 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
       const removal = { lost, shards, systemVoters: readNodes(reader, SYSTEM_VOTERS_MAX) };
       const command =
         type === "remove-lost" ? { type, ...removal } : { type, ...removal, mapVersion: reader.varint() };
-      return since >= SINCE.timelines ? { ...command, record: readRecovery(reader) } : command;
+      return since >= STORED_SINCE.timelines ? { ...command, record: readRecovery(reader) } : command;
     }
     case "change-shared":
       return { type, basedOn: reader.varint(), changes: readChanges(reader) };
@@ -395,21 +391,21 @@ interface MemberAddition {
 /** The additions in the order of their versions, which is also their order in a command. */
 const MEMBER_ADDITIONS: readonly MemberAddition[] = [
   {
-    since: SINCE.workers,
+    since: STORED_SINCE.workers,
     isUsed: ({ worker }) => worker !== undefined,
     without: ({ worker: _, ...member }) => member,
     write: writeWorker,
     read: withWorker,
   },
   {
-    since: SINCE.slowMembers,
+    since: STORED_SINCE.slowMembers,
     isUsed: (member) => leadershipFlags(member) !== 0,
     without: ({ avoidsLeadership: _, slowness: __, ...member }) => member,
     write: (writer, member) => writer.u8(leadershipFlags(member)),
     read: (reader, member) => withFlags(reader, member, reader.u8()),
   },
   {
-    since: SINCE.machineNames,
+    since: STORED_SINCE.machineNames,
     isUsed: ({ machineName }) => machineName !== undefined,
     without: ({ machineName: _, ...member }) => member,
     write: (writer, { machineName = "" }) => writer.utf8(machineName),
@@ -581,14 +577,14 @@ function readWanted(reader: ByteReader): WantedReplicas[] {
 
 function writeMember(writer: ByteWriter, member: MapMember, clusterVersion: number): void {
   writeIdentity(writer, member);
-  if (clusterVersion >= SINCE.machineNames) writer.utf8(member.machineName ?? "");
+  if (clusterVersion >= STORED_SINCE.machineNames) writer.utf8(member.machineName ?? "");
   writer.u8(STATES.indexOf(member.state) | (leadershipFlags(member) << STATE_BITS));
   writer.varint(member.joinedAtVersion);
 }
 
 function readMember(reader: ByteReader, clusterVersion: number): MapMember {
   const plain = readIdentity(reader);
-  const identity = clusterVersion >= SINCE.machineNames ? withMachineName(reader, plain) : plain;
+  const identity = clusterVersion >= STORED_SINCE.machineNames ? withMachineName(reader, plain) : plain;
   const byte = reader.u8();
   const state = STATES[byte % 2 ** STATE_BITS] ?? reader.fail("unknown member state");
   return { ...withFlags(reader, identity, byte >> STATE_BITS), state, joinedAtVersion: reader.varint() };
@@ -606,7 +602,7 @@ function readFactor(reader: ByteReader): number {
 
 function readClusterVersion(reader: ByteReader): number {
   const version = reader.u8();
-  if (version >= CLUSTER_VERSION_MIN && version <= CLUSTER_VERSION_MAX) return version;
+  if (version >= STORED_VERSION_MIN && version <= CLUSTER_VERSION_MAX) return version;
   throw new WireError(
     `written at cluster version ${version}, which needs release ${firstRelease(version)}; this release reads up to version ${CLUSTER_VERSION_MAX}`,
     reader.offset - 1,

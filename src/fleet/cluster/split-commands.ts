@@ -4,8 +4,9 @@
  * has a copy of its child, and ends there when the children are no longer needed.
  * @see docs/decisions/0062-splits-and-merges.md
  */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
+
 import { SHARDS_MAX } from "../../foundation/base/ids.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import {
   HALVINGS_MAX,
   halvingsIn,
@@ -100,7 +101,7 @@ export function mayDouble(map: ClusterMap): boolean {
   // A forced system group can be behind a doubling that the recovery has counted on, and must then repeat it.
   const recovered = [...repairStateOf(map.shared).recovered];
   const isRepairing = recovered.length > 0 && recovered.every((shard) => shard < map.shardCount);
-  const awaitsRestore = isRestoring(map) && map.clusterVersion < SINCE.splitsInRestore;
+  const awaitsRestore = isRestoring(map) && map.clusterVersion < STORED_SINCE.splitsInRestore;
   return ruleStateOf(map.shared).next === null && !awaitsRestore && !isRepairing;
 }
 
@@ -109,7 +110,7 @@ export function setShardTarget(map: ClusterMap, { target, isPaused, mapVersion }
   if (target === split.target && (isPaused === split.isPaused || map.split === undefined)) return map;
   if (map.version !== mapVersion)
     return refused("map-changed", `the map has version ${map.version} now, not ${mapVersion}`);
-  const least = map.clusterVersion < SINCE.shardMerges ? map.shardCount : fewestShardsOf(map);
+  const least = map.clusterVersion < STORED_SINCE.shardMerges ? map.shardCount : fewestShardsOf(map);
   if (!isDoubled(least, target))
     return refused("bad-placement", `${map.shardCount} shards cannot become ${target}`);
   const { mergePhase, ...others } = split;

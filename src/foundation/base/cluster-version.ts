@@ -7,8 +7,8 @@
  */
 
 /** Oldest and newest cluster version that this program speaks. */
-export const CLUSTER_VERSION_MIN = 1;
-export const CLUSTER_VERSION_MAX = 8;
+export const CLUSTER_VERSION_MIN = 8;
+export const CLUSTER_VERSION_MAX = 9;
 
 /** The cluster version that each of these needs. */
 export const SINCE = Object.freeze({
@@ -281,6 +281,7 @@ const FIRST_RELEASES: readonly string[] = [
   "0.6.0",
   "0.7.0",
   "0.8.0",
+  "0.9.0",
 ];
 
 /** The oldest release that speaks `version`, in words: "0.2.0"; of a version that is not known here "newer than 0.2.0". */

@@ -10,9 +10,9 @@ import type {
 } from "../../consensus/host/state-machine.ts";
 import type { KeptCheckpoint } from "../../consensus/log-store/log-store.ts";
 import { assert } from "../../foundation/base/assert.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { LogIndex } from "../../foundation/base/ids.ts";
 import type { Message } from "../../foundation/base/message.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import { layoutVersionOf } from "../../foundation/sharding/layout-version.ts";
@@ -258,7 +258,8 @@ export class ShardMachine implements StateMachine<Reply> {
     if (wasRecorded) this.tap?.beforeEntry();
     if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
     // A leader that has not heard of cluster version 3 yet stamps by a clock that the logged marks do not describe.
-    else if (batch.rules.version < SINCE.wallClockExpiry && data.length > 0) this.cache.clockMarks = null;
+    else if (batch.rules.version < STORED_SINCE.wallClockExpiry && data.length > 0)
+      this.cache.clockMarks = null;
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.rules);
     if (wasRecorded || this.cache.recordsUntilMs !== 0) this.tap?.afterEntry();
     const { hasResharded } = this.cache;

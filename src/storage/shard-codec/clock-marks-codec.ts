@@ -1,4 +1,4 @@
-/** The encoding of clock marks, in log entries and in snapshots. Needs `SINCE.wallClockExpiry`. */
+/** The encoding of clock marks, in log entries and in snapshots. Needs `STORED_SINCE.wallClockExpiry`. */
 
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";

@@ -7,9 +7,10 @@
  * command declares for this tag in `shard/ops`. The format is part of the log and of the protocol.
  */
 
-import { CLUSTER_VERSION_MAX, SINCE } from "../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
 import type { FieldWriter } from "../../foundation/base/field-codec.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
@@ -37,7 +38,7 @@ export interface Batch {
   /** The leader's machine time when it was proposed. */
   readonly stampMs: number;
   readonly commands: readonly SessionOp[];
-  /** They follow the commands, from `SINCE.meteredEntries` on. */
+  /** They follow the commands, from `STORED_SINCE.meteredEntries` on. */
   readonly rules: EntryRules;
   /** They follow the rules, in the first entries of a term and then every few seconds. */
   readonly marks?: ClockMarks;
@@ -68,18 +69,18 @@ export function decodeBatch(bytes: Uint8Array, inPlace = false): Batch {
 /** Set in the version byte if the rules end with an excess, which only a full node has. */
 const HAS_EXCESS = 0x80;
 
-/** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
+/** Writes what follows the commands of an entry. Needs `STORED_SINCE.meteredEntries`. */
 export function encodeRules(
   writer: ByteWriter,
   { version, scriptSteps, limitScale, bytesMax, keysMax, replyBytesMax, excess }: EntryRules,
 ): void {
-  const hasExcess = excess !== undefined && version >= SINCE.removalsAtLimit;
+  const hasExcess = excess !== undefined && version >= STORED_SINCE.removalsAtLimit;
   writer.u8(hasExcess ? version | HAS_EXCESS : version);
   // 0 stands for no limit.
   for (const limit of [bytesMax, keysMax, replyBytesMax])
     writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
-  if (version >= SINCE.largerScripts) writer.varint(scriptSteps);
-  if (version >= SINCE.scaledLimits) writer.u8(limitScale);
+  if (version >= STORED_SINCE.largerScripts) writer.varint(scriptSteps);
+  if (version >= STORED_SINCE.scaledLimits) writer.u8(limitScale);
   if (!hasExcess) return;
   writer.varint(excess.bytes);
   writer.varint(excess.entries);
@@ -89,7 +90,10 @@ function decodeRules(reader: ByteReader): EntryRules {
   const first = reader.u8();
   const version = first & ~HAS_EXCESS;
   const hasExcess = first !== version;
-  if (version < (hasExcess ? SINCE.removalsAtLimit : SINCE.meteredEntries) || version > CLUSTER_VERSION_MAX)
+  if (
+    version < (hasExcess ? STORED_SINCE.removalsAtLimit : STORED_SINCE.meteredEntries) ||
+    version > CLUSTER_VERSION_MAX
+  )
     reader.fail(`entry of cluster version ${version}`);
   const readLimit = (): number => {
     const encoded = reader.varint();
@@ -100,8 +104,8 @@ function decodeRules(reader: ByteReader): EntryRules {
     bytesMax: readLimit(),
     keysMax: readLimit(),
     replyBytesMax: readLimit(),
-    scriptSteps: version >= SINCE.largerScripts ? reader.varint() : UNVERSIONED_RULES.scriptSteps,
-    limitScale: version >= SINCE.scaledLimits ? readLimitScale(reader) : 1,
+    scriptSteps: version >= STORED_SINCE.largerScripts ? reader.varint() : UNVERSIONED_RULES.scriptSteps,
+    limitScale: version >= STORED_SINCE.scaledLimits ? readLimitScale(reader) : 1,
     excess: hasExcess ? { bytes: reader.varint(), entries: reader.varint() } : undefined,
   };
 }

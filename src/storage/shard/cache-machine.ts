@@ -7,9 +7,10 @@
 
 import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
 import { assert } from "../../foundation/base/assert.ts";
-import { CLUSTER_VERSION_MAX, SINCE } from "../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
 import type { LogIndex } from "../../foundation/base/ids.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedKeys } from "../store/computed-index.ts";
 import { DividedKeyspace } from "../store/engine/divided-keyspace.ts";
@@ -173,7 +174,7 @@ export class CacheMachine {
     if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;
     const replies = listFor<Reply | LateReply>(commands.length);
     shard.beginEntry(rules);
-    if (rules.version >= SINCE.scaledLimits && rules.limitScale !== shard.history.scale)
+    if (rules.version >= STORED_SINCE.scaledLimits && rules.limitScale !== shard.history.scale)
       shard.history.scaleTo(rules.limitScale);
     const sessionCommands = this.#sessionCommands;
     const prefetch = new KeyPrefetch(commands);

@@ -5,8 +5,9 @@
  * into each entry, and code whose result differs between versions asks `shard.entry.allows(SINCE.feature)`.
  * @see docs/decisions/0028-cluster-version.md
  */
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 
 /** The leader's limits on the size of the shard after an entry. Each limit may be infinite. */
 export interface EntryLimits {
@@ -15,7 +16,7 @@ export interface EntryLimits {
   readonly keysMax: number;
   /** Memory that the unacknowledged replies of one session may take before its next command is refused. */
   readonly replyBytesMax: number;
-  /** How much of the reserve above the limits is in use; absent if none is. Needs `SINCE.removalsAtLimit`. @see metering/reserve.ts */
+  /** How much of the reserve above the limits is in use; absent if none is. Needs `STORED_SINCE.removalsAtLimit`. @see metering/reserve.ts */
   readonly excess?: { readonly bytes: number; readonly entries: number } | undefined;
 }
 
@@ -23,9 +24,9 @@ export interface EntryLimits {
 export interface EntryRules extends EntryLimits {
   /** The leader's cluster version when it proposed the entry. */
   readonly version: number;
-  /** The step limit of one script. Applies from `SINCE.largerScripts`. */
+  /** The step limit of one script. Applies from `STORED_SINCE.largerScripts`. */
   readonly scriptSteps: number;
-  /** The factor that scales the shard's limits; 1 before `SINCE.scaledLimits`. @see limit-scale.ts */
+  /** The factor that scales the shard's limits; 1 before `STORED_SINCE.scaledLimits`. @see limit-scale.ts */
   readonly limitScale: number;
 }
 
@@ -36,7 +37,7 @@ export function unlimitedRules(version: number, scriptSteps: number = SCRIPT_STE
 }
 
 /** The rules of an entry that carries none. Cluster versions 1 and 2 write such entries, and apply them alike. */
-export const UNVERSIONED_RULES: EntryRules = unlimitedRules(SINCE.meteredEntries - 1);
+export const UNVERSIONED_RULES: EntryRules = unlimitedRules(STORED_SINCE.meteredEntries - 1);
 
 export class CurrentEntry implements VersionGate {
   /** Whether the running step repeats an operation of a cross-shard trial, and must have the same effect. */
@@ -67,7 +68,9 @@ export class CurrentEntry implements VersionGate {
    */
   allowsOption(needed: number): boolean {
     return (
-      !this.#isApplying || this.allows(needed) || (this.isReplaying && this.allows(SINCE.crossShardExecution))
+      !this.#isApplying ||
+      this.allows(needed) ||
+      (this.isReplaying && this.allows(STORED_SINCE.crossShardExecution))
     );
   }
 

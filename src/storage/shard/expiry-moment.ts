@@ -5,7 +5,7 @@
 import type { LogOpSpec } from "./log-op-spec.ts";
 
 export interface WithMoment {
-  /** The end of `ttlMs` in milliseconds since 1970, above 0. Needs `SINCE.wallClockExpiry`. */
+  /** The end of `ttlMs` in milliseconds since 1970, above 0. Needs `STORED_SINCE.wallClockExpiry`. */
   readonly momentMs?: number;
 }
 

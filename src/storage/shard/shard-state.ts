@@ -1,7 +1,8 @@
-import { CLUSTER_VERSION_MAX, SINCE } from "../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { databaseOf, nameIn } from "../../foundation/base/databases.ts";
 import { SCRIPTS_KEPT_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { versionFloor } from "../../foundation/base/version-floor.ts";
 import { layoutVersionOf } from "../../foundation/sharding/layout-version.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
@@ -217,14 +218,14 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   /** Sequences of one session from its low water to its highest, in the entry that is being applied. */
   get sessionWindow(): number {
-    return this.options.sessionWindowMax * (this.entry.allows(SINCE.scaledLimits) ? WINDOW_SCALE : 1);
+    return this.options.sessionWindowMax * (this.entry.allows(STORED_SINCE.scaledLimits) ? WINDOW_SCALE : 1);
   }
 
   /** Whether an undecided transaction concerns `key`: then a leader must not remove it by itself. */
   isClaimed(key: string): boolean {
     const { claimed } = this;
     if (claimed.count === 0) return false;
-    return claimed.has(key) || (this.entry.allows(SINCE.exactKeyLocks) && claimed.holdsAll);
+    return claimed.has(key) || (this.entry.allows(STORED_SINCE.exactKeyLocks) && claimed.holdsAll);
   }
 
   get revision(): number {
@@ -448,7 +449,9 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   dropGuard(key: string): void {
     const { computed } = this.keyspace;
     const guard =
-      computed.guardCount === 0 || !this.entry.allows(SINCE.loadGuards) ? undefined : computed.guardOf(key);
+      computed.guardCount === 0 || !this.entry.allows(STORED_SINCE.loadGuards)
+        ? undefined
+        : computed.guardOf(key);
     if (guard !== undefined) this.#droppedGuards.push(guard);
   }
 

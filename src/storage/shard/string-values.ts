@@ -1,6 +1,7 @@
 /** Reads whole strings and writes parts of them, whether they are flat or paged. */
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import { COPIED_BYTES_MAX, STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { PagedString } from "../store/collections/paged-string.ts";
 import { flatConcat } from "../store/flat-string.ts";
 import type { Entry } from "../store/keyspace.ts";
@@ -32,7 +33,7 @@ export function wholeString(value: StoredValue, gate?: VersionGate): string | Er
   if (typeof value === "string") return value;
   if (!(value instanceof PagedString)) return FAULTS["wrong-type"];
   if (value.length <= VALUE_BYTES_MAX) return value.toString();
-  return tooLongToRead(value.length, gate?.allows(SINCE.wholeLongStrings) === true);
+  return tooLongToRead(value.length, gate?.allows(STORED_SINCE.wholeLongStrings) === true);
 }
 
 /** As {@link wholeString}, for a value that is only returned to the caller. A long string becomes a reference. */
@@ -45,7 +46,7 @@ export function stringReply(shard: ShardState, key: string, entry: Entry): strin
 /** Pins a string and returns the reference to `range` of it. A script gets an error, because it would need the bytes at once. */
 export function longStringReply(shard: ShardState, range: StringRange): ErrorReply {
   const { entry, entryMeter, pinned } = shard;
-  const isAllowed = entry.allowsOption(SINCE.wholeLongStrings);
+  const isAllowed = entry.allowsOption(STORED_SINCE.wholeLongStrings);
   if (entryMeter.isInScript || !isAllowed) return tooLongToRead(range.length, isAllowed);
   if (!entry.isReplaying) pinned.pin(range);
   return referenceTo(range);
@@ -58,7 +59,7 @@ export function isUnreadable(reply: string | ErrorReply | null): boolean {
 
 /** The length to which a write may extend a string. */
 export function stringBytesMax({ entry }: ShardState): number {
-  return entry.allowsOption(SINCE.longStrings) ? STRING_BYTES_MAX : VALUE_BYTES_MAX;
+  return entry.allowsOption(STORED_SINCE.longStrings) ? STRING_BYTES_MAX : VALUE_BYTES_MAX;
 }
 
 /**
@@ -66,12 +67,12 @@ export function stringBytesMax({ entry }: ShardState): number {
  * releases charge them too.
  */
 export function chargesEdits({ entry }: ShardState): boolean {
-  return !entry.isApplying || entry.allows(SINCE.longStrings);
+  return !entry.isApplying || entry.allows(STORED_SINCE.longStrings);
 }
 
 /**
  * Returns the number of copied bytes that a partial write to the string of `key` is charged for. `wholeBytes` is roughly the
- * string's new length, all of which is charged before `SINCE.longStrings`.
+ * string's new length, all of which is charged before `STORED_SINCE.longStrings`.
  */
 export function rewrittenBytes(shard: ShardState, key: string, wholeBytes: number): number {
   if (wholeBytes <= COPIED_BYTES_MAX || !chargesEdits(shard)) return wholeBytes;

@@ -3,9 +3,10 @@
  * version. They are stored nowhere: sizes are computed from the totals of a keyspace. docs/reference/limits.md compares them with real memory.
  */
 // @public
-import { SINCE } from "../../foundation/base/cluster-version.ts";
+
 import { guardedKeyOf } from "../../foundation/base/computed-keys.ts";
 import { databaseOf } from "../../foundation/base/databases.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 
 /** What an entry counts beside its key and value. */
 export interface MemoryCosts {
@@ -34,7 +35,7 @@ export const HEAP_COSTS: MemoryCosts = Object.freeze({
 
 /** The costs of keys in a shard under `clusterVersion`. */
 export function costsAt(clusterVersion: number): MemoryCosts {
-  return clusterVersion >= SINCE.engineCosts ? ENGINE_COSTS : HEAP_COSTS;
+  return clusterVersion >= STORED_SINCE.engineCosts ? ENGINE_COSTS : HEAP_COSTS;
 }
 
 /**

@@ -3,6 +3,7 @@
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
@@ -47,7 +48,7 @@ export const BITOP = defineCommand({
   summary: "Performs bitwise operations on multiple strings, and stores the result.",
   differences: "DIFF, DIFF1, ANDOR and ONE need cluster version 3.",
   since: SINCE.collections,
-  optionsSince: (args) => (selects(args) ? SINCE.commandsOfVersion3 : undefined),
+  optionsSince: (args) => (selects(args) ? STORED_SINCE.commandsOfVersion3 : undefined),
   notifies: events("string", "set"),
   replicates: (args, ...more) => (selects(args) ? null : VERBATIM(args, ...more)),
   makes: (shard, args) => ({
@@ -56,7 +57,7 @@ export const BITOP = defineCommand({
   }),
   /** Shorter sources are padded to the longest, and the result is converted twice. */
   price(context) {
-    if (selects(context.args) && !context.allows(SINCE.commandsOfVersion3)) return 0;
+    if (selects(context.args) && !context.allows(STORED_SINCE.commandsOfVersion3)) return 0;
     const keys = context.args.slice(3);
     const longest = keys.reduce((most, key) => Math.max(most, context.stringLength(key)), 0);
     return (keys.length + 2) * scanSteps(longest);
@@ -66,7 +67,7 @@ export const BITOP = defineCommand({
     function* (context): Work<Reply> {
       const name = context.arg(1).toUpperCase();
       const operation = OPERATIONS[name];
-      const selection = context.allows(SINCE.commandsOfVersion3) ? SELECTIONS[name] : undefined;
+      const selection = context.allows(STORED_SINCE.commandsOfVersion3) ? SELECTIONS[name] : undefined;
       if ((operation ?? selection) === undefined && name !== "NOT") return SYNTAX_ERROR;
       if (selection !== undefined && name !== "ONE" && context.args.length === 4)
         return refusal(`ERR BITOP ${name} must be called with at least two source keys.`);

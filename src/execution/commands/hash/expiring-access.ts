@@ -1,7 +1,7 @@
 /** HGETEX and HSETEX: read or write fields of a hash, and change their expiry in the same step. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { ErrorReply, FAULTS, replyBytes } from "../../../storage/shard/reply.ts";
 import { hashKind } from "../../../storage/store/values/hash.ts";
@@ -22,7 +22,7 @@ export const HGETEX = defineCommand({
   syntax: `key [${TIMES}|PERSIST] FIELDS numfields:integer field [field ...]`,
   summary: "Returns the values of fields in a hash, and sets or removes their expiry.",
   differences: "Refused if the values exceed 24 MiB together.",
-  since: SINCE.fieldExpiry,
+  since: STORED_SINCE.fieldExpiry,
   notifies: events("hash", "hexpire", "hpersist", "hdel"),
   replicates: (args, _reply, after) => expiryEffects(after, args[1] as string, fieldsOf(args)),
   price: fieldSteps,
@@ -63,7 +63,7 @@ export const HSETEX = defineCommand({
   group: "hash",
   syntax: `key [FNX|FXX] [${TIMES}|KEEPTTL] FIELDS numfields:integer field value [field value ...]`,
   summary: "Sets the values of fields in a hash, and their expiry.",
-  since: SINCE.fieldExpiry,
+  since: STORED_SINCE.fieldExpiry,
   notifies: events("hash", "hset", "hexpire", "hdel"),
   replicates: (args, _reply, after) => setEffects(after, args[1] as string, fieldsOf(args)),
   price: fieldSteps,

@@ -1,6 +1,6 @@
 /** Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and their variants. @see docs/decisions/0007-machine-time.md */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
 import { STEPS_PER_LOOKUP } from "../../../storage/shard/metering/prices.ts";
@@ -58,7 +58,7 @@ export const HPERSIST = defineCommand({
   group: "hash",
   syntax: `key ${FIELDS}`,
   summary: "Removes the expiry of fields in a hash.",
-  since: SINCE.fieldExpiry,
+  since: STORED_SINCE.fieldExpiry,
   notifies: events("hash", "hpersist"),
   replicates: (args, _reply, after) => expiryEffects(after, args[1] as string, args.slice(FIELDS_AT)),
   price: fieldSteps,
@@ -86,7 +86,7 @@ function expireCommand(name: string, unit: ExpiryUnit, argument: string, what: s
     group: "hash",
     syntax: `key ${argument} [NX|XX|GT|LT] ${FIELDS}`,
     summary: `Sets the ${what} of fields in a hash.`,
-    since: SINCE.fieldExpiry,
+    since: STORED_SINCE.fieldExpiry,
     notifies: events("hash", "hexpire", "hdel"),
     replicates: (args, _reply, after) =>
       expiryEffects(after, args[1] as string, (expireArguments(args, unit, 0) as ExpireArguments).fields),
@@ -135,7 +135,7 @@ function timeCommand(name: string, unit: ExpiryUnit, what: string): CommandSpec 
     group: "hash",
     syntax: `key ${FIELDS}`,
     summary: `Returns the ${what} of fields in a hash.`,
-    since: SINCE.fieldExpiry,
+    since: STORED_SINCE.fieldExpiry,
     price: ({ args }) => args.length * 4 * STEPS_PER_LOOKUP,
     run(context) {
       const hash = context.find(context.arg(1), hashKind);

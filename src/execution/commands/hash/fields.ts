@@ -2,6 +2,7 @@
 
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { onKeyWith } from "../../../storage/shard/effects/effect.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
@@ -121,7 +122,7 @@ export const HGETDEL = defineCommand({
   syntax: "key FIELDS numfields:integer field [field ...]",
   summary: "Returns the values of fields and deletes them from a hash. Deletes the hash if no fields remain.",
   differences: "Refused if the values exceed 24 MiB together.",
-  since: SINCE.commandsOfVersion3,
+  since: STORED_SINCE.commandsOfVersion3,
   notifies: events("hash", "hdel"),
   replicates: (args) => [onKeyWith("HDEL", args[1] as string, args.slice(FIELDS_AT))],
   ...inSteps((context) => context.args.length - FIELDS_AT, takeFields),

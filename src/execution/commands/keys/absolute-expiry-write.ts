@@ -1,5 +1,5 @@
 /** Writes after which a key ends at a moment that its client has chosen: EXPIREAT, SET with PXAT and their like. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { WithMoment } from "../../../storage/shard/expiry-moment.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { ErrorReply } from "../../../storage/shard/reply.ts";
@@ -48,5 +48,7 @@ export function chosenMoment(context: CommandContext, unit: ExpiryUnit | null, t
 
 /** The field that has a shard store `atMs` as a key's expiry time; empty if it cannot. */
 export function storedMoment({ shardApi }: CommandContext, atMs: number): WithMoment {
-  return atMs > 0 && atMs <= TTL_MS_MAX && shardApi.allows(SINCE.wallClockExpiry) ? { momentMs: atMs } : {};
+  return atMs > 0 && atMs <= TTL_MS_MAX && shardApi.allows(STORED_SINCE.wallClockExpiry)
+    ? { momentMs: atMs }
+    : {};
 }

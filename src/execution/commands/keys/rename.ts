@@ -50,7 +50,7 @@ interface Move {
   readonly form: ReplyForm;
 }
 
-/** Before `SINCE.crossShardExecution`, and only for a string: reads the value, and moves it if both keys are still the same then; else it begins again. */
+/** Before `STORED_SINCE.crossShardExecution`, and only for a string: reads the value, and moves it if both keys are still the same then; else it begins again. */
 function moveFar(context: CommandContext, { from, to, onlyIfAbsent, form }: Move): void {
   const { shardApi, timeoutMs } = context;
   const transact = transactOf(context);

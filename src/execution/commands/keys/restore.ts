@@ -2,6 +2,7 @@
 
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { DUMP_EXPANDED_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { type Restored, restoringFrom } from "../../../storage/rdb/dump-payload.ts";
 import { type LogOp, NO_TTL } from "../../../storage/shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
@@ -49,7 +50,7 @@ export const RESTORE = defineCommand({
     const restoring = restoringFrom(
       context.arg(3),
       (steps) => context.charge?.(steps),
-      context.shardApi.allows(SINCE.newerDumps),
+      context.shardApi.allows(STORED_SINCE.newerDumps),
     );
     read(context, restoring, (restored) => {
       if (typeof ttlMs === "string") lookFirst(context, options, () => context.refuse(ttlMs));
@@ -58,8 +59,8 @@ export const RESTORE = defineCommand({
       else if (ttlMs === OVER && options.replaces)
         context.writeKey(key, { type: "delete", keys: [key] }, okForm);
       else if (ttlMs === OVER) lookFirst(context, options, () => context.ok());
-      else if (isExpiringHash(restored.value) && !context.shardApi.allows(SINCE.fieldExpiry))
-        context.refuse(needsRelease("hash fields that expire need", SINCE.fieldExpiry));
+      else if (isExpiringHash(restored.value) && !context.shardApi.allows(STORED_SINCE.fieldExpiry))
+        context.refuse(needsRelease("hash fields that expire need", STORED_SINCE.fieldExpiry));
       else if (typeof restored.value !== "string" || context.valueFits(restored.value))
         store(context, options, restored.value, ttlMs);
     });

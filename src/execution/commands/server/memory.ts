@@ -1,5 +1,6 @@
 /** MEMORY USAGE. The server adds the subcommands that describe its process. */
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Subcommands } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
@@ -36,7 +37,7 @@ const SUBCOMMANDS: Subcommands = { usage: { ...USAGE, run: answerUsage } };
 /** The MEMORY command for scripts, with USAGE only. It is deterministic, because accounted bytes are equal on all replicas. */
 export const MEMORY = defineCommand({
   ...MEMORY_FACTS,
-  since: SINCE.scriptInspection,
+  since: STORED_SINCE.scriptInspection,
   subcommands: () => SUBCOMMANDS,
   run: (context: CommandContext) => runSubcommand(context, SUBCOMMANDS),
 });

@@ -1,8 +1,8 @@
 /**
  * `await-ready key command [argument ...]` waits until the blocking `command` would be served from `key`, and takes nothing. Clients cannot send
- * it: a node uses it for blocking commands whose keys are on several shards. Needs `SINCE.crossShardExecution`.
+ * it: a node uses it for blocking commands whose keys are on several shards. Needs `STORED_SINCE.crossShardExecution`.
  */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { AWAIT_READY } from "../../../storage/shard/blocking/wait-line.ts";
 import { checkedCommand, type ShardCommands } from "../../../storage/shard/execution/command-table.ts";
 import { READ_ONLY_EFFECTS, type ShardCommand } from "../../../storage/shard/execution/shard-command.ts";
@@ -25,7 +25,7 @@ export function awaitReady(commands: ShardCommands): ShardCommand {
     group: "generic",
     syntax: "key command [argument [argument ...]]",
     summary: "Waits until a blocking command would be served.",
-    since: SINCE.crossShardExecution,
+    since: STORED_SINCE.crossShardExecution,
     firstKey: 1,
     lastKey: 1,
     keyStep: 1,

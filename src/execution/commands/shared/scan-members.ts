@@ -1,7 +1,7 @@
 /** What HSCAN and its like have in common: `cursor [MATCH pattern] [COUNT count]` behind the key. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { Glob } from "../../../foundation/base/glob.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
 import { STEPS_PER_RETURNED } from "../../../storage/shard/metering/prices.ts";
@@ -59,7 +59,7 @@ function scanOptions(context: ShardContext, isHash: boolean): ScanOptions | Erro
   let withValues = true;
   for (let at = 3; at < args.length; at++) {
     const option = args[at]?.toUpperCase();
-    if (option === "NOVALUES" && context.allows(SINCE.commandsOfVersion3)) {
+    if (option === "NOVALUES" && context.allows(STORED_SINCE.commandsOfVersion3)) {
       if (!isHash) return refusal("ERR NOVALUES option can only be used in HSCAN");
       withValues = false;
       continue;

@@ -3,10 +3,10 @@
  * members that know no transactions; a write that only some shards took is then reported as ambiguous.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, NO_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../../foundation/base/partial-writes.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
@@ -73,7 +73,7 @@ export function targetShard(shardApi: ShardApi, keys: readonly string[]): ShardI
 
 /** As {@link targetShard}, for an operation that has keys on several shards or may find some there. */
 export function anyShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
-  if (!shardApi.allows(SINCE.crossShardExecution)) return null;
+  if (!shardApi.allows(STORED_SINCE.crossShardExecution)) return null;
   return keys.some((key) => shardApi.shardOf(key) === NO_SHARD) ? NO_SHARD : ANY_SHARD;
 }
 

@@ -1,6 +1,7 @@
 /** The length to which a command may extend a string. */
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
+import type { VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { ErrorReply } from "../../../storage/shard/reply.ts";
 import { shortStringLimit } from "../legacy/short-strings.ts";
 
@@ -13,5 +14,5 @@ export interface StringLimit {
 const STRING_LIMIT: StringLimit = { bytesMax: STRING_BYTES_MAX };
 
 export function stringLimitOf(gate: VersionGate): StringLimit {
-  return gate.allows(SINCE.longStrings) ? STRING_LIMIT : shortStringLimit(gate);
+  return gate.allows(STORED_SINCE.longStrings) ? STRING_LIMIT : shortStringLimit(gate);
 }

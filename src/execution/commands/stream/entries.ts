@@ -1,6 +1,7 @@
 /** Entries of streams: XADD, XRANGE, XDEL and their like. */
 
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import { integerArgument, SYNTAX_ERROR, wrongArguments } from "../../../storage/shard/execution/arguments.ts";
@@ -57,7 +58,7 @@ export const XADD = defineCommand({
   replicates: replicateXadd,
   isTimed: true,
   run(context) {
-    const options = trimOptions(context.args, true, context.allows(SINCE.commandsOfVersion3));
+    const options = trimOptions(context.args, true, context.allows(STORED_SINCE.commandsOfVersion3));
     if (options instanceof ErrorReply) return options;
     const { isExistingOnly, end } = options;
     const given = context.args[end] ?? "*";
@@ -101,7 +102,7 @@ export const XTRIM = defineCommand({
   notifies: events("stream", "xtrim"),
   replicates: replicateXtrim,
   run(context) {
-    const options = trimOptions(context.args, false, context.allows(SINCE.commandsOfVersion3));
+    const options = trimOptions(context.args, false, context.allows(STORED_SINCE.commandsOfVersion3));
     if (options instanceof ErrorReply) return options;
     const stream = context.open(context.arg(1), streamKind);
     if (stream === undefined || options.trimming === null) return 0;

@@ -1,6 +1,6 @@
 /** XDELEX and XACKDEL: delete entries with regard to the consumer groups. @see references.ts */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { UNTOLD } from "../../../storage/shard/change.ts";
 import { type Aftermath, type Effect, onKeyWith } from "../../../storage/shard/effects/effect.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
@@ -37,7 +37,7 @@ export const XDELEX = defineCommand({
   group: "stream",
   syntax: `key ${OPTIONS}`,
   summary: "Deletes messages from a stream, with regard to its consumer groups.",
-  since: SINCE.commandsOfVersion3,
+  since: STORED_SINCE.commandsOfVersion3,
   notifies: events("stream", "xdel"),
   replicates: replicateDeletion,
   run: deleteEntries,
@@ -52,7 +52,7 @@ export const XACKDEL = defineCommand({
   group: "stream",
   syntax: `key group ${OPTIONS}`,
   summary: "Acknowledges messages for a consumer group, and deletes them from the stream.",
-  since: SINCE.commandsOfVersion3,
+  since: STORED_SINCE.commandsOfVersion3,
   notifies: events("stream", "xdel"),
   replicates: replicateDeletion,
   run: deleteEntries,

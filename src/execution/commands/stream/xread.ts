@@ -1,6 +1,7 @@
 /** XREAD: what has come to several streams since an id. */
 
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { ErrorReply, type Reply, refusal } from "../../../storage/shard/reply.ts";
 import type { OrderedMember } from "../../../storage/store/collections/ordered-page.ts";
 import type { Stream } from "../../../storage/store/collections/stream.ts";
@@ -57,7 +58,7 @@ export const XREAD = defineCommand({
       const keys = streamPositions(context.args);
       return context.args.map((arg, at) => {
         if (
-          !(arg === "$" || (arg === "+" && context.allows(SINCE.commandsOfVersion3))) ||
+          !(arg === "$" || (arg === "+" && context.allows(STORED_SINCE.commandsOfVersion3))) ||
           at < (keys[0] ?? 0) + keys.length
         )
           return arg;
@@ -78,7 +79,7 @@ export const XREAD = defineCommand({
         return refusal(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
         );
-      const wantsLast = id === "+" && context.allows(SINCE.commandsOfVersion3);
+      const wantsLast = id === "+" && context.allows(STORED_SINCE.commandsOfVersion3);
       const tooMuch = wantsLast ? context.spend(LAST_ENTRY_STEPS) : null;
       const after = tooMuch ?? (id === "$" || wantsLast ? positionOf(stream, id) : idArgument(id));
       if (after instanceof ErrorReply) return after;

@@ -1,6 +1,6 @@
 /** DELEX and DELIFEQ, which delete a string if it has a certain value, and DIGEST. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { BY_VALUE } from "../../../storage/shard/effects/replication.ts";
 import { wrongArguments } from "../../../storage/shard/execution/arguments.ts";
@@ -21,7 +21,7 @@ export const DELEX = defineCommand({
   group: "string",
   syntax: "key [IFEQ ifeq-value|IFNE ifne-value|IFDEQ ifdeq-digest|IFDNE ifdne-digest]",
   summary: "Deletes a key, or a string if its value or its digest meets a condition.",
-  since: SINCE.commandsOfVersion3,
+  since: STORED_SINCE.commandsOfVersion3,
   notifies: events("generic", "del"),
   replicates: BY_VALUE,
   price: (context) =>
@@ -51,7 +51,7 @@ export const DELIFEQ = defineCommand({
   syntax: "key value",
   summary: "Deletes a string if it has the given value.",
   differences: "A command of Valkey.",
-  since: SINCE.commandsOfVersion3,
+  since: STORED_SINCE.commandsOfVersion3,
   notifies: events("generic", "del"),
   replicates: BY_VALUE,
   price: (context) => comparisonSteps("IFEQ", context.stringLength(context.arg(1))),
@@ -70,7 +70,7 @@ export const DIGEST = defineCommand({
   group: "string",
   syntax: "key",
   summary: "Returns the XXH3 hash of a string.",
-  since: SINCE.commandsOfVersion3,
+  since: STORED_SINCE.commandsOfVersion3,
   price: (context) => digestSteps(context.stringLength(context.arg(1))),
   run(context) {
     const value = context.findWholeString(context.arg(1));

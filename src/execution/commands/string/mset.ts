@@ -70,7 +70,7 @@ export const MSETNX = defineCommand({
   },
 });
 
-/** Before `SINCE.crossShardExecution`. All or nothing over several shards: the condition is that every key is absent. */
+/** Before `STORED_SINCE.crossShardExecution`. All or nothing over several shards: the condition is that every key is absent. */
 function storeOnMany(context: CommandContext, pairs: readonly Pair[]): void {
   const transact = transactOf(context);
   if (transact === null) {

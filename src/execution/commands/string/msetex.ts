@@ -1,7 +1,7 @@
 /** MSETEX: several pairs with one expiry and one condition. All are stored at one moment or none, wherever their keys are. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
 import type { SetManyExpiringOp } from "../../../storage/shard/ops/set-many-expiring.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -28,7 +28,7 @@ export const MSETEX = defineCommand({
     "numkeys key value [key value ...] [NX|XX] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
   summary: "Atomically sets the string values of one or more keys, with one expiry.",
   differences: "Takes at most 10,000 pairs.",
-  since: SINCE.commandsOfVersion3,
+  since: STORED_SINCE.commandsOfVersion3,
   run(context) {
     const op = parseOp(context);
     if (typeof op === "string") context.refuse(op);

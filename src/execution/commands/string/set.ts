@@ -1,6 +1,6 @@
 /** SET with all its options. The plain form is the hottest path of the door and takes no detour. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { KEEP_TTL, NO_TTL } from "../../../storage/shard/log-op.ts";
 import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import type { ValueTest } from "../../../storage/shard/value-test.ts";
@@ -59,9 +59,14 @@ function runWithOptions(context: CommandContext): void {
   if (!context.valueFits(context.arg(2))) return;
   const options = parseSetOptions(context.args);
   // A script gets the error of a replica that does not know the option.
-  if (options === null || (options.test !== null && !context.shardApi.allows(SINCE.commandsOfVersion3))) {
+  if (
+    options === null ||
+    (options.test !== null && !context.shardApi.allows(STORED_SINCE.commandsOfVersion3))
+  ) {
     const isUnknown = options === null || context.isScripted === true;
-    context.refuse(isUnknown ? SYNTAX_ERROR : needsRelease("this option needs", SINCE.commandsOfVersion3));
+    context.refuse(
+      isUnknown ? SYNTAX_ERROR : needsRelease("this option needs", STORED_SINCE.commandsOfVersion3),
+    );
     return;
   }
   const ttlMs = ttlOf(context, options);

@@ -1,6 +1,7 @@
 /** Several sorted sets together. Plain sets may be among them: each of their members has the score 1. */
 
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { BY_VALUE, VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import {
@@ -32,7 +33,7 @@ const COUNTING = {
   differences: "AGGREGATE COUNT needs cluster version 4.",
   optionsSince: (args: readonly string[]) =>
     args.some((arg, at) => /^aggregate$/i.test(arg) && /^count$/i.test(args[at + 1] ?? ""))
-      ? SINCE.aggregateCount
+      ? STORED_SINCE.aggregateCount
       : undefined,
 };
 
@@ -240,7 +241,7 @@ function mergeOptions(context: ShardContext, options: readonly string[], sets: n
       at += 1 + sets;
     } else if (word === "AGGREGATE" && at + 1 < options.length) {
       const name = options[at + 1]?.toUpperCase() ?? "";
-      counts = name === "COUNT" && context.allows(SINCE.aggregateCount);
+      counts = name === "COUNT" && context.allows(STORED_SINCE.aggregateCount);
       const found = counts ? sum : aggregates.get(name);
       if (found === undefined) return SYNTAX_ERROR;
       aggregate = found;

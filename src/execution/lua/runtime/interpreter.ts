@@ -41,7 +41,7 @@ export interface RunLimits {
   readonly steps: number;
   /** Bytes of the strings and tables that it may make, whether it still uses them or not. */
   readonly bytes: number;
-  /** Whether the prices of `SINCE.meteredEntries` apply. */
+  /** Whether the prices of `STORED_SINCE.meteredEntries` apply. */
   readonly isMetered: boolean;
 }
 

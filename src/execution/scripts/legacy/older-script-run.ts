@@ -1,5 +1,5 @@
 /** A run of a script in an entry below cluster version 6. It must have the result that the release of that version gives. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { SHORT_OF_MEMORY } from "../../commands/replies/error-text.ts";
 import type { Interpreter } from "../../lua/runtime/interpreter.ts";
 import type { ScriptCommand } from "../script-commands.ts";
@@ -11,11 +11,13 @@ export class OlderScriptRun extends ScriptRun {
   #declared: ReadonlySet<string> | null = null;
 
   override get isAtomic(): boolean {
-    return this.shardApi.allows(SINCE.atomicLimits);
+    return this.shardApi.allows(STORED_SINCE.atomicLimits);
   }
 
   override get needsJournal(): boolean {
-    return this.isAtomic || (this.order.shardCount > 1 && this.shardApi.allows(SINCE.crossShardExecution));
+    return (
+      this.isAtomic || (this.order.shardCount > 1 && this.shardApi.allows(STORED_SINCE.crossShardExecution))
+    );
   }
 
   protected override get isGrowthLimited(): boolean {
@@ -28,15 +30,15 @@ export class OlderScriptRun extends ScriptRun {
   }
 
   protected override isInspection(name: string): name is "info" | "pubsub" {
-    return this.shardApi.allows(SINCE.scriptInspection) && super.isInspection(name);
+    return this.shardApi.allows(STORED_SINCE.scriptInspection) && super.isInspection(name);
   }
 
   protected override countsSubscribers(): boolean {
-    return this.shardApi.allows(SINCE.scriptInspection) && super.countsSubscribers();
+    return this.shardApi.allows(STORED_SINCE.scriptInspection) && super.countsSubscribers();
   }
 
   protected override grantFor(replyBytes: number, interpreter: Interpreter): void {
-    if (this.shardApi.allows(SINCE.largerScripts)) super.grantFor(replyBytes, interpreter);
+    if (this.shardApi.allows(STORED_SINCE.largerScripts)) super.grantFor(replyBytes, interpreter);
   }
 
   /** A shortage of memory refuses every command that needs some. Redis does that only before the first write. */
@@ -53,13 +55,13 @@ export class OlderScriptRun extends ScriptRun {
   protected override refusalOfPlace(key: string): string | null {
     const refusal = super.refusalOfPlace(key);
     const { shard } = this.shardApi;
-    if (refusal !== null || shard.entry.allows(SINCE.exactKeyLocks)) return refusal;
+    if (refusal !== null || shard.entry.allows(STORED_SINCE.exactKeyLocks)) return refusal;
     this.#declared ??= new Set(this.order.keys);
     return shard.isClaimed(key) && !this.#declared.has(key) ? LOCKED : null;
   }
 
   protected override leaveShard(command: string | null): string {
-    if (this.shardApi.allows(SINCE.crossShardExecution)) return super.leaveShard(command);
+    if (this.shardApi.allows(STORED_SINCE.crossShardExecution)) return super.leaveShard(command);
     return command === null ? ELSEWHERE : `ERR ${command} concerns all shards, and a script works on one`;
   }
 }

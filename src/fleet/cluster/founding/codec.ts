@@ -5,9 +5,10 @@
  * A value of cluster version 1 has no version field; any other names its version at the end.
  */
 
-import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../../foundation/base/cluster-version.ts";
 import { SHARDS_MAX } from "../../../foundation/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_VERSION_MIN } from "../../../foundation/base/stored-versions.ts";
 import { decodeValue, encodeValue } from "../../../foundation/encoding/value-codec.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { decodeWeight, encodeWeight } from "../../../network/swim-codec/weight-codec.ts";
@@ -63,11 +64,11 @@ const VALUE = wire.mapped(
     voters: VOTERS,
     shardCount: wire.integer(1, SHARDS_MAX),
     replicationFactor: wire.integer(1, REPLICATION_FACTOR_MAX),
-    clusterVersion: wire.optional(wire.integer(CLUSTER_VERSION_MIN, CLUSTER_VERSION_MAX)),
+    clusterVersion: wire.optional(wire.integer(STORED_VERSION_MIN, CLUSTER_VERSION_MAX)),
     keyHash: wire.optional(wire.nullable(wire.oneOf(["crc16"]))),
     restores: wire.optional(BIT),
   }),
-  ({ clusterVersion = CLUSTER_VERSION_MIN, keyHash, restores, ...rest }): FoundingValue => ({
+  ({ clusterVersion = STORED_VERSION_MIN, keyHash, restores, ...rest }): FoundingValue => ({
     ...rest,
     clusterVersion,
     ...(keyHash && { keyHash }),
@@ -76,7 +77,7 @@ const VALUE = wire.mapped(
   (value) => {
     const { clusterVersion, ...rest } = value;
     if (value.restores) return { ...value, keyHash: value.keyHash ?? null };
-    return clusterVersion === CLUSTER_VERSION_MIN && value.keyHash === undefined ? rest : value;
+    return clusterVersion === STORED_VERSION_MIN && value.keyHash === undefined ? rest : value;
   },
 );
 const BALLOT = wire.row({ round: wire.integer(1, Number.MAX_SAFE_INTEGER - 1), nodeId: wire.nodeId });

@@ -6,8 +6,8 @@
  * its owner has fetched it.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce } from "../../../foundation/base/ids.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { Change } from "../change.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
@@ -210,7 +210,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
   #isResumable({ args }: WaitRecord): boolean {
     const spec = checkedCommand(this.#shard.commands, { args });
     if (spec instanceof ErrorReply || spec.waits?.kept === undefined) return false;
-    return keyPositions(spec, args).length > 1 && this.#shard.entry.allows(SINCE.resumedStreamReads);
+    return keyPositions(spec, args).length > 1 && this.#shard.entry.allows(STORED_SINCE.resumedStreamReads);
   }
 
   /** Adds `count` waiters whose tickets begin with that of `record`. */
@@ -253,7 +253,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
   /** False when an undecided transaction claims what would be changed: then they are served after it. */
   #serveKey(key: string): boolean {
     // A prepared transaction relies on its keys staying as they are, even past their expiry.
-    const mayExpire = !this.#shard.entry.allows(SINCE.exactKeyLocks) || !this.#shard.isClaimed(key);
+    const mayExpire = !this.#shard.entry.allows(STORED_SINCE.exactKeyLocks) || !this.#shard.isClaimed(key);
     const queue = this.#byKey.get(key);
     if (queue === undefined) return true;
     const unmet = new Set<string>();

@@ -1,9 +1,10 @@
 /** Arguments of calls, read as strictly as Redis reads them, and its refusals of those that are none. */
 
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
+import type { VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { parseDouble } from "../../../foundation/base/double-text.ts";
 import { parseInt64 } from "../../../foundation/base/integer-text.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { ErrorReply, FAULTS, refusal, replyBytes } from "../reply.ts";
 
 export const SYNTAX_ERROR = refusal("ERR syntax error");
@@ -43,7 +44,7 @@ export function drawCount(text: string, doubled: boolean, gate: VersionGate): nu
   if (text === INT64_MIN) return BELOW_RANGE;
   const isTooMany = doubled && Math.abs(Number(text)) > Number(INT64_MAX) / 2;
   if (!isTooMany && count >= -MEMBERS_AT_ONCE_MAX) return count;
-  return isTooMany || !gate.allows(SINCE.completeRollback) ? OUT_OF_RANGE : TOO_MANY_DRAWS;
+  return isTooMany || !gate.allows(STORED_SINCE.completeRollback) ? OUT_OF_RANGE : TOO_MANY_DRAWS;
 }
 
 /** Whether an answer may hold `texts`. Who removes what it answers must ask before: a larger answer is lost on its way. */

@@ -1,4 +1,4 @@
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { refusalOfMembers } from "../legacy/script-members.ts";
 import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -15,7 +15,7 @@ export function effortOf(shard: ShardState, call: CommandInvocation): number {
 
 /** Why a script may not make `call`, apart from its price; null if it may. */
 export function refusalInScript(shard: ShardState, call: CommandInvocation): ErrorReply | null {
-  return shard.entry.allows(SINCE.largerScripts) ? null : refusalOfMembers(effortOf(shard, call));
+  return shard.entry.allows(STORED_SINCE.largerScripts) ? null : refusalOfMembers(effortOf(shard, call));
 }
 
 /** Whether `call` is worth pauses. */

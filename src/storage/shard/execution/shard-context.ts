@@ -1,9 +1,9 @@
 /** What a command that executes in the shard runs with: its arguments, and the keys that it may read and change. */
 
 import { assert } from "../../../foundation/base/assert.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { Random } from "../../../foundation/base/random.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { visibleAt } from "../../store/collections/hash-view.ts";
 import { PACKED_BYTES_MAX, pack } from "../../store/collections/packed-texts.ts";
 import type { Entry } from "../../store/keyspace.ts";
@@ -186,7 +186,7 @@ export class ShardContext {
     if (known === copy) return known;
     this.#copies.set(key, copy);
     this.#copiedBytes += copy.length;
-    const isLimited = !this.#writes || this.#shard.entry.allows(SINCE.meteredEntries);
+    const isLimited = !this.#writes || this.#shard.entry.allows(STORED_SINCE.meteredEntries);
     return isLimited && this.#copiedBytes > COMMAND_COPIED_BYTES_MAX ? TOO_MUCH_MEMORY : copy;
   }
 

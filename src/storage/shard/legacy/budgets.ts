@@ -1,5 +1,6 @@
 /** The budgets of log entries of earlier cluster versions. They are frozen with their releases. */
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
+import type { VersionGate } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { Budget } from "../metering/budget.ts";
 
 const REPLY_BYTES = 128 * 1024 * 1024;
@@ -24,5 +25,5 @@ const VERSION_3: Budget = {
 };
 
 export function legacyBudgetOf(entry: VersionGate): Budget {
-  return entry.allows(SINCE.meteredEntries) ? VERSION_3 : VERSION_2;
+  return entry.allows(STORED_SINCE.meteredEntries) ? VERSION_3 : VERSION_2;
 }

@@ -1,5 +1,5 @@
 /**
- * Checks one shard's part of a cross-shard transaction in cluster versions before `SINCE.completeRollback`. A part runs on copies
+ * Checks one shard's part of a cross-shard transaction in cluster versions before `STORED_SINCE.completeRollback`. A part runs on copies
  * of its keys if an estimate of its bytes says that it may exceed a limit.
  */
 

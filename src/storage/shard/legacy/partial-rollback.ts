@@ -1,9 +1,9 @@
 /**
- * Applies the transactions of entries before `SINCE.completeRollback`. They are undone at fewer limits, or at none, and without a dry run.
+ * Applies the transactions of entries before `STORED_SINCE.completeRollback`. They are undone at fewer limits, or at none, and without a dry run.
  * Every replica must repeat that exactly, including those that replay an old log.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_GROWTH } from "../growth.ts";
 import { certainGrowthOf } from "../metering/amplifiers.ts";
 import { isLimitReply } from "../metering/limit-replies.ts";
@@ -21,10 +21,12 @@ import { runSteps, type Step } from "../transactions/step.ts";
 
 export function runWithPartialRollback(shard: ShardState, steps: readonly Step[], index: number): Reply {
   const { entry, entryMeter } = shard;
-  const { bytes, entries } = entry.allows(SINCE.meteredEntries) ? certainGrowthOf(shard, steps) : NO_GROWTH;
+  const { bytes, entries } = entry.allows(STORED_SINCE.meteredEntries)
+    ? certainGrowthOf(shard, steps)
+    : NO_GROWTH;
   const refused = entryMeter.refusalOfGrowth(bytes, entries);
   if (refused !== null) return refused;
-  const isAtomic = entry.allows(SINCE.atomicLimits);
+  const isAtomic = entry.allows(STORED_SINCE.atomicLimits);
   if (!(isAtomic && mayExceedLimit(shard, steps)) && !mayLeaveShard(shard, steps))
     return runSteps(shard, steps, index);
   const journal = new UndoJournal(shard, false);
@@ -46,11 +48,13 @@ function mayExceedLimit(shard: ShardState, steps: readonly Step[]): boolean {
   return hasOwnWrites(steps) && !(shard.keyspace.size > JOURNALED_KEYS_MAX && steps.some(changesDatabase));
 }
 
-/** Before `SINCE.scriptInspection`, a script had no reason to leave the only shard. */
+/** Before `STORED_SINCE.scriptInspection`, a script had no reason to leave the only shard. */
 function mayLeaveShard({ entry, commands }: ShardState, steps: readonly Step[]): boolean {
   const mayLeave = ({ command }: Step): boolean =>
     command !== null &&
     "order" in command &&
-    (command.order.shardCount > 1 || entry.allows(SINCE.scriptInspection));
-  return entry.allows(SINCE.crossShardExecution) && steps.some(mayLeave) && canUndoScripts(steps, commands);
+    (command.order.shardCount > 1 || entry.allows(STORED_SINCE.scriptInspection));
+  return (
+    entry.allows(STORED_SINCE.crossShardExecution) && steps.some(mayLeave) && canUndoScripts(steps, commands)
+  );
 }

@@ -1,4 +1,4 @@
-/** Before `SINCE.fencedOverwrites`, an unconditional SET that fits into the record of its key passes a closed fence. */
+/** Before `STORED_SINCE.fencedOverwrites`, an unconditional SET that fits into the record of its key passes a closed fence. */
 
 import { mayUseBytes } from "../open-key.ts";
 import type { EncodedWrite } from "../ops/encoded-write.ts";

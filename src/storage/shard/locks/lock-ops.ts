@@ -3,7 +3,6 @@
  * cannot be part of one, and are accepted at the memory limit: the table has a limit of its own.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import {
   type FieldReader,
   type FieldWriter,
@@ -15,6 +14,7 @@ import {
 } from "../../../foundation/base/field-codec.ts";
 import type { BootNonce } from "../../../foundation/base/ids.ts";
 import { LOCK_PERMITS_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
@@ -174,7 +174,7 @@ export const beginTokenEraOp: LogOpSpec<BeginTokenEraOp> = {
     const isRecovery = era > Math.max(1, shard.locks.tokens.era);
     shard.locks.tokens.beginEra(era, wallMs);
     if (isRecovery) shard.skipLostHistory(((era - 1) * ERA_SPAN) % REVISION_MAX);
-    if (isRecovery && shard.entry.allows(SINCE.recoveryRepair)) shard.locks.pauseGrants();
+    if (isRecovery && shard.entry.allows(STORED_SINCE.recoveryRepair)) shard.locks.pauseGrants();
     return null;
   },
 };
@@ -215,7 +215,7 @@ function readTicket(reader: FieldReader): TicketName {
 function priceOfServing(shard: ShardState, name: string, permits: number): number {
   const perKey = STEPS_PER_LOOKUP + copySteps(name.length * REFERENCE_BYTES);
   const { entry, keyspace } = shard;
-  const isIndexed = !entry.isApplying || entry.allows(SINCE.indexedPermitKeys);
+  const isIndexed = !entry.isApplying || entry.allows(STORED_SINCE.indexedPermitKeys);
   const keys = isIndexed && !keyspace.computed.hasPermitKeys ? Math.min(permits, 1) : permits;
   return keys * perKey + copySteps(shard.locks.waitersOf(name) * REFERENCE_BYTES);
 }

@@ -1,5 +1,5 @@
 /**
- * The log operations of a merge. This file must export nothing else. All of them need `SINCE.shardMerges`, and none can be part
+ * The log operations of a merge. This file must export nothing else. All of them need `STORED_SINCE.shardMerges`, and none can be part
  * of a transaction.
  */
 import { type FieldReader, type FieldWriter, readList } from "../../../foundation/base/field-codec.ts";

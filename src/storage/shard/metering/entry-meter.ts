@@ -7,8 +7,8 @@
  * @see docs/decisions/0040-work-of-a-request.md
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { CurrentEntry } from "../current-entry.ts";
 import { legacyBudgetOf } from "../legacy/budgets.ts";
 import type { CacheOptions } from "../options.ts";
@@ -110,7 +110,7 @@ export class EntryMeter {
 
   /** Starts to count for the shard's current entry. Between entries, each query is checked against the limits of one command. */
   reset(): void {
-    this.#budget = this.entry.allows(SINCE.largerScripts)
+    this.#budget = this.entry.allows(STORED_SINCE.largerScripts)
       ? budgetWith(this.entry.rules.scriptSteps)
       : legacyBudgetOf(this.entry);
     this.#steps = 0;
@@ -211,7 +211,7 @@ export class EntryMeter {
     this.#prepaidSteps = 0;
     this.#outsideScript.bytesMax = this.#bytesMax;
     this.#outsideScript.keysMax = this.#keysMax;
-    if (this.entry.allows(SINCE.meteredEntries))
+    if (this.entry.allows(STORED_SINCE.meteredEntries))
       this.reserve(SCRIPT_GROWTH_BYTES_MIN + 2 * argumentBytes, SCRIPT_GROWTH_KEYS_MIN + keys);
     else this.#bytesMax = this.#shard.accountedBytes + this.memoryBytesMax;
   }
@@ -243,7 +243,7 @@ export class EntryMeter {
     const due = Math.ceil(steps) - this.#prepaidSteps;
     this.#prepaidSteps = Math.max(0, -due);
     if (due <= 0) return;
-    if (this.entry.allows(SINCE.meteredEntries)) script.spend(due);
+    if (this.entry.allows(STORED_SINCE.meteredEntries)) script.spend(due);
     else if (this.refusalOfSteps(due, false) === null) this.#count(due, false);
     else script.exhausted();
   }

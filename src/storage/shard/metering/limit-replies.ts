@@ -3,8 +3,9 @@
  * script or transaction around such an error is rolled back. Replies are compared by their text, because they may come from another node.
  */
 // @public
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
+import type { VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { TOO_MANY_MEMBERS } from "../execution/arguments.ts";
 import { ErrorReply, FAULTS, type Reply, refusal, replyBytes } from "../reply.ts";
 import { OUT_OF_MEMORY, TOO_LONG_TO_READ, TOO_MUCH_MEMORY, TOO_MUCH_WORK } from "./entry-meter.ts";
@@ -30,7 +31,7 @@ const LIMIT_TEXTS: ReadonlySet<string> = new Set(
   ].map(({ text }) => text),
 );
 
-/** The limits that roll back from `SINCE.completeRollback`, with `#` for each number. */
+/** The limits that roll back from `STORED_SINCE.completeRollback`, with `#` for each number. */
 const FURTHER_LIMIT_TEXTS: ReadonlySet<string> = new Set([
   "ERR the string is too long to be read at once: it has # bytes, and this command or script may read #",
   "ERR a library of # bytes is too large: at most # are allowed",
@@ -49,7 +50,7 @@ const FURTHER_LIMIT_TEXTS: ReadonlySet<string> = new Set([
   "ERR value is out of range: one command draws up to # members",
 ]);
 
-/** The error for a string of `bytes` that is needed whole inside a shard. Before `SINCE.wholeLongStrings` it must not name the size. */
+/** The error for a string of `bytes` that is needed whole inside a shard. Before `STORED_SINCE.wholeLongStrings` it must not name the size. */
 export function tooLongToRead(bytes: number, namesSize: boolean): ErrorReply {
   if (!namesSize) return TOO_LONG_TO_READ;
   return refusal(
@@ -73,9 +74,12 @@ export function isLimitReply(reply: Reply, gate?: VersionGate): boolean {
   return LIMIT_TEXTS.has(text) || text.endsWith(ROLLED_BACK) || isFurtherLimit(text, gate);
 }
 
-/** Whether `text` is the error of a limit that rolls back only from `SINCE.completeRollback`. */
+/** Whether `text` is the error of a limit that rolls back only from `STORED_SINCE.completeRollback`. */
 export function isFurtherLimit(text: string, gate?: VersionGate): boolean {
-  return gate?.allows(SINCE.completeRollback) !== false && FURTHER_LIMIT_TEXTS.has(text.replace(/\d+/g, "#"));
+  return (
+    gate?.allows(STORED_SINCE.completeRollback) !== false &&
+    FURTHER_LIMIT_TEXTS.has(text.replace(/\d+/g, "#"))
+  );
 }
 
 /** The error of the first limit that the steps with these `replies` have exceeded, or null. */

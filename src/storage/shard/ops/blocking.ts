@@ -1,7 +1,7 @@
 /** Log operations that add and remove blocked clients, such as those of BLPOP. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce } from "../../../foundation/base/ids.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { readArguments, writeArguments } from "../execution/command-codec.ts";
@@ -66,7 +66,7 @@ export const waitOp: LogOpSpec<WaitOp> = {
 
 /**
  * Ends blocked calls and forgets their answers. The reply for each is null if it had no answer, 0 if the shard does not know it, or an array of
- * just its answer. With `SINCE.resumedStreamReads`, `[null, args]` means an unknown call that continues with these arguments. Needs
+ * just its answer. With `STORED_SINCE.resumedStreamReads`, `[null, args]` means an unknown call that continues with these arguments. Needs
  * `SINCE.blocking`.
  */
 export interface EndWaitsOp {
@@ -132,7 +132,7 @@ export const dropWaitsOp: LogOpSpec<DropWaitsOp> = {
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
   apply(shard, { owner, mayLive }) {
-    const isLocked = shard.entry.allows(SINCE.narrowKeyLocks)
+    const isLocked = shard.entry.allows(STORED_SINCE.narrowKeyLocks)
       ? shard.waits.keysOf(owner, []).some((key) => shard.isClaimed(key))
       : shard.claimed.count > 0;
     return isLocked ? null : shard.waits.drop(owner, mayLive);

@@ -6,7 +6,7 @@ import type { LogOpSpec } from "../log-op-spec.ts";
 
 /**
  * The only step of a `prepare` that locks keys before the transaction knows what it will do with them. A later `prepare` or `commit` of the
- * same transaction takes the locks over. Reply: null. Needs `SINCE.crossShardExecution`.
+ * same transaction takes the locks over. Reply: null. Needs `STORED_SINCE.crossShardExecution`.
  */
 export interface HoldOp {
   readonly type: "hold";

@@ -5,7 +5,7 @@ import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 
-/** A step of a transaction that publishes a message at its place in the log. Reply: null. Needs `SINCE.loggedMessages`. */
+/** A step of a transaction that publishes a message at its place in the log. Reply: null. Needs `STORED_SINCE.loggedMessages`. */
 export interface PublishOp extends Message {
   readonly type: "publish";
   /** The first key of the transaction. The step locks this key and follows it through splits and merges, but does not change it. */

@@ -9,7 +9,7 @@ import type { LogOpSpec } from "../log-op-spec.ts";
 import { refusalOfValue, store } from "../store-value.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
-/** Stores the result that a cross-shard command has computed for one key. Reply: null. Needs `SINCE.crossShardExecution`. */
+/** Stores the result that a cross-shard command has computed for one key. Reply: null. Needs `STORED_SINCE.crossShardExecution`. */
 export interface PutValueOp extends WithMoment {
   readonly type: "put-value";
   readonly key: string;

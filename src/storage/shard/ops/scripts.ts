@@ -2,8 +2,8 @@
 // @public
 
 import type { ArgumentBytes, SpanWriter } from "../../../foundation/base/argument-bytes.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
@@ -48,7 +48,7 @@ export const loadScriptOp: LogOpSpec<LoadScriptOp> = {
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
   apply({ scripts, runner, entry }, { name, source }) {
-    const fault = runner.check(name, source, entry.allows(SINCE.meteredEntries));
+    const fault = runner.check(name, source, entry.allows(STORED_SINCE.meteredEntries));
     if (fault === null) scripts.add(name, source, entry.rules.limitScale);
     return fault;
   },
@@ -101,7 +101,7 @@ export const runScriptOp: LogOpSpec<RunScriptOp> = {
     const { scripts, runner } = shard;
     const source = sent ?? scripts.use(name);
     if (source === undefined) return NO_SCRIPT;
-    const fault = runner.check(name, source, shard.entry.allows(SINCE.meteredEntries));
+    const fault = runner.check(name, source, shard.entry.allows(STORED_SINCE.meteredEntries));
     if (fault !== null) return fault;
     if (sent !== null) scripts.add(name, source, shard.limitScale);
     return publishMessages(shard, order.shard, runner.run(shard, order, source, index));

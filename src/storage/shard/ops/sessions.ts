@@ -16,7 +16,7 @@ export interface OpenSessionOp {
   readonly type: "open-session";
   readonly node: NodeId;
   readonly boot: BootNonce;
-  /** By which the sender routes. Only in a cluster that has split or merged, which needs `SINCE.shardSplits`. */
+  /** By which the sender routes. Only in a cluster that has split or merged, which needs `STORED_SINCE.shardSplits`. */
   readonly layoutVersion?: number;
 }
 

@@ -4,7 +4,7 @@ import { wholeString } from "../string-values.ts";
 import { COMPARISONS, comparisonSteps, passes, type ValueTest } from "../value-test.ts";
 import { type SetOp, setOp } from "./set.ts";
 
-/** Applies `set` if the key's string passes the test. The reply is that of `set`. Needs `SINCE.commandsOfVersion3`. */
+/** Applies `set` if the key's string passes the test. The reply is that of `set`. Needs `STORED_SINCE.commandsOfVersion3`. */
 export interface SetIfOp extends ValueTest {
   readonly type: "set-if";
   readonly set: SetOp;

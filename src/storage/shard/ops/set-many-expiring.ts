@@ -18,7 +18,7 @@ import { type SetManyOp, setManyOp } from "./set-many.ts";
 
 const CONDITIONS = ["always", "if-absent", "if-present"] as const;
 
-/** Stores all pairs with one expiry, if the condition holds for every key. Reply: 1 or 0. Needs `SINCE.commandsOfVersion3`. */
+/** Stores all pairs with one expiry, if the condition holds for every key. Reply: 1 or 0. Needs `STORED_SINCE.commandsOfVersion3`. */
 export interface SetManyExpiringOp extends WithMoment {
   readonly type: "set-many-expiring";
   readonly pairs: SetManyOp["pairs"];

@@ -1,8 +1,8 @@
 import type { ArgumentBytes, SpanWriter } from "../../../foundation/base/argument-bytes.ts";
 import { unreachable } from "../../../foundation/base/assert.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { choiceAt, readKey, readValue, writeKey, writeValue } from "../../../foundation/base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import type { StringValue } from "../../store/value-table.ts";
@@ -154,6 +154,6 @@ function conditionHolds(op: SetOp, key: OpenKey): boolean {
 
 /** Whether `key` has an expiry, so that another one takes no memory. Scripts are refused by this estimate, so it depends on the entry's version. */
 function renewsExpiry({ entry, keyspace }: ShardState, key: string): boolean {
-  if (entry.isApplying && !entry.allows(SINCE.removalsAtLimit)) return false;
+  if (entry.isApplying && !entry.allows(STORED_SINCE.removalsAtLimit)) return false;
   return keyspace.get(key)?.hasExpiry === true;
 }

@@ -1,5 +1,5 @@
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { readKey, writeKey } from "../../../foundation/base/field-codec.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { growthOfValue } from "../growth.ts";
@@ -40,7 +40,7 @@ const TAKE_TOKENS = 60;
 const WAYS = ["bucket", "window"] as const;
 /** Four numbers with all their digits. */
 const STATE_BYTES = 80;
-/** The numbers in the state of each way. From `SINCE.shardMerges` the machine time follows at which the key was to expire. */
+/** The numbers in the state of each way. From `STORED_SINCE.shardMerges` the machine time follows at which the key was to expire. */
 const NUMBERS = Object.freeze({ bucket: 2, window: 3 });
 
 export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
@@ -75,7 +75,7 @@ export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
     if (numbers.some(Number.isNaN)) return FAULTS["wrong-type"];
     const take = op.way === "bucket" ? takeFromBucket : takeFromWindow;
     // A key that comes from another shard has kept its time to live, so its expiry shows how far the two machine times are apart.
-    const plannedMs = shard.entry.allows(SINCE.shardMerges) ? numbers[NUMBERS[op.way]] : undefined;
+    const plannedMs = shard.entry.allows(STORED_SINCE.shardMerges) ? numbers[NUMBERS[op.way]] : undefined;
     const isMoved = plannedMs !== undefined && entry?.hasExpiry === true;
     const shiftMs = isMoved ? shard.keyspace.expiryOf(entry) - plannedMs : 0;
     const own = shiftMs === 0 ? numbers : shifted(op, numbers, plannedMs as number, shiftMs);
@@ -134,6 +134,6 @@ function takeFromWindow(op: TakeTokensOp, numbers: readonly number[], nowMs: num
 
 function keep(shard: ShardState, key: string, state: string, ttlMs: number): void {
   const expiresAtMs = shard.machineTimeMs + Math.ceil(ttlMs);
-  const value = shard.entry.allows(SINCE.shardMerges) ? `${state} ${expiresAtMs}` : state;
+  const value = shard.entry.allows(STORED_SINCE.shardMerges) ? `${state} ${expiresAtMs}` : state;
   shard.setExpiry(key, store(shard, key, shard.live(key), value), expiresAtMs);
 }

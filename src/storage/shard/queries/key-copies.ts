@@ -1,8 +1,8 @@
 /** Queries by which cross-shard execution reads a shard that has no replica on its node. They do not wait for key locks. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { readKey, readKeys, readList, writeKey, writeKeys } from "../../../foundation/base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { isString } from "../../store/value-table.ts";
 import { copyOfKey, packCopy } from "../cross-shard/key-copy.ts";
 import { createScratch, loadCopy } from "../cross-shard/scratch.ts";
@@ -18,7 +18,7 @@ const COPIES_BYTES_MAX = 4 * 1024 * 1024;
 /** The longest string that `copy-small-keys` copies. Longer ones are mostly read and written in parts. */
 const SMALL_STRING_BYTES_MAX = 256 * 1024;
 
-/** Reply: a packed `KeyCopy` for each of the first keys, at least one. Needs `SINCE.crossShardExecution`. */
+/** Reply: a packed `KeyCopy` for each of the first keys, at least one. Needs `STORED_SINCE.crossShardExecution`. */
 export interface CopyKeysQuery {
   readonly type: "copy-keys";
   readonly keys: readonly string[];
@@ -26,7 +26,7 @@ export interface CopyKeysQuery {
   readonly bytesMax: number;
 }
 
-/** As {@link CopyKeysQuery}, but long strings are omitted too. Needs `SINCE.longStrings`. */
+/** As {@link CopyKeysQuery}, but long strings are omitted too. Needs `STORED_SINCE.longStrings`. */
 export interface CopySmallKeysQuery extends Omit<CopyKeysQuery, "type"> {
   readonly type: "copy-small-keys";
 }
@@ -81,7 +81,7 @@ export interface SeededCall {
 
 /**
  * Runs `calls` on a copy of `key`, and changes nothing. Reply: [version of the key, reply of the last call, its steps, 1 if the key would
- * still exist]. Needs `SINCE.crossShardExecution`.
+ * still exist]. Needs `STORED_SINCE.crossShardExecution`.
  */
 export interface TryCallsQuery {
   readonly type: "try-calls";
@@ -114,7 +114,7 @@ export const tryCallsQuery: QuerySpec<TryCallsQuery> = {
   answer({ shard }, { key, calls }, nowMs) {
     const copy = copyOfKey(shard, key, nowMs);
     // The query carries no cluster version, so it runs with the version that introduced it for this value type.
-    const version = isString(copy.value) ? SINCE.longStrings : SINCE.crossShardExecution;
+    const version = isString(copy.value) ? STORED_SINCE.longStrings : STORED_SINCE.crossShardExecution;
     const scratch = createScratch(shard, copy.copiedAtMs, version);
     loadCopy(scratch, key, copy);
     let reply: Reply = null;
@@ -128,7 +128,7 @@ export const tryCallsQuery: QuerySpec<TryCallsQuery> = {
   },
 };
 
-/** Runs `query` for the transaction that holds the whole shard. Needs `SINCE.crossShardExecution`. */
+/** Runs `query` for the transaction that holds the whole shard. Needs `STORED_SINCE.crossShardExecution`. */
 export interface HeldListingQuery {
   readonly type: "held-listing";
   readonly query: OfDatabaseQuery;

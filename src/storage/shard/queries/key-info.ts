@@ -52,7 +52,7 @@ export const ttlQuery: QuerySpec<TtlQuery> = {
 
 /**
  * Reply: [when the key expires in milliseconds since 1970]; or what `ttl` answers, if that is not known or there is no expiry.
- * Needs `SINCE.wallClockExpiry`.
+ * Needs `STORED_SINCE.wallClockExpiry`.
  */
 export interface ExpiryQuery {
   readonly type: "expiry";

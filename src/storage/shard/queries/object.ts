@@ -1,5 +1,5 @@
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { readKey, writeKey } from "../../../foundation/base/field-codec.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { usesOf } from "../../store/heat.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { ExpiredFirst } from "../expired-first.ts";
@@ -43,7 +43,7 @@ export const objectQuery: QuerySpec<ObjectQuery> = {
     const idleMs = meter?.tellsIdle === true ? meter.idleMs(entry.heat) : -1;
     const uses = meter?.countsUses === true ? usesOf(entry.heat) : -1;
     const bytes = entryBytes(shard.costs, key, entry.valueBytes, entry.hasExpiry);
-    const isLegacy = limits === null && !shard.entry.allows(SINCE.encodingByMembers);
+    const isLegacy = limits === null && !shard.entry.allows(STORED_SINCE.encodingByMembers);
     const encoding = isLegacy
       ? storedEncodingOf(entry.value)
       : encodingOf(entry.value, limits ?? ENCODING_LIMITS);

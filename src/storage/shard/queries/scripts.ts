@@ -27,7 +27,7 @@ export const knownScriptsQuery: QuerySpec<KnownScriptsQuery> = {
   answer: ({ shard }, { names }) => names.map((name) => (shard.scripts.has(name) ? 1 : 0)),
 };
 
-/** Reply: the source of a script, or of the library with a function; null if there is none. Needs `SINCE.crossShardExecution`. */
+/** Reply: the source of a script, or of the library with a function; null if there is none. Needs `STORED_SINCE.crossShardExecution`. */
 export interface ScriptSourceQuery {
   readonly type: "script-source";
   readonly name: string;

@@ -7,7 +7,7 @@ const PIECE_BYTES = 1024 * 1024;
 
 /**
  * Requests the next piece of a long string. The range is the part that the reader still lacks. The reply is the beginning of that
- * range, or null if the replica does not have that version. The query needs `SINCE.wholeLongStrings`.
+ * range, or null if the replica does not have that version. The query needs `STORED_SINCE.wholeLongStrings`.
  */
 export interface StringPieceQuery extends StringRange {
   readonly type: "string-piece";

@@ -1,6 +1,5 @@
 /** Queries that read string values. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { readKey, readKeys, writeKey, writeKeys } from "../../../foundation/base/field-codec.ts";
 import {
   COMMAND_COPIED_BYTES_MAX,
@@ -9,6 +8,7 @@ import {
   SCRIPT_MEMORY_BYTES_MAX,
   VALUE_BYTES_MAX,
 } from "../../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { OUTSIDE_HEAP_BYTES_MIN } from "../../store/memory-cost.ts";
 import type { StringValue } from "../../store/value-table.ts";
@@ -89,7 +89,8 @@ function copiesTooMuch(shard: ShardState, entries: readonly (Entry | undefined)[
   if (shortBytes > COMMAND_COPIED_BYTES_MAX) return true;
   if (!shard.entry.isApplying) return longBytes > COMMAND_COPIED_BYTES_MAX;
   return (
-    longBytes > SCRIPT_MEMORY_BYTES_MAX + SCRIPT_DATA_BYTES_MAX && shard.entry.allows(SINCE.countedLongReads)
+    longBytes > SCRIPT_MEMORY_BYTES_MAX + SCRIPT_DATA_BYTES_MAX &&
+    shard.entry.allows(STORED_SINCE.countedLongReads)
   );
 }
 
@@ -145,7 +146,7 @@ export const getRangeQuery: QuerySpec<GetRangeQuery> = {
   },
 };
 
-/** Reply: as that of `get-versioned`, with a range for the value, and then the length of the whole string. Needs `SINCE.wholeLongStrings`. */
+/** Reply: as that of `get-versioned`, with a range for the value, and then the length of the whole string. Needs `STORED_SINCE.wholeLongStrings`. */
 export interface GetVersionedRangeQuery extends Omit<GetRangeQuery, "type"> {
   readonly type: "get-versioned-range";
 }

@@ -6,7 +6,7 @@ import type { QuerySpec } from "../query-spec.ts";
 /**
  * Reply: for how many milliseconds of machine time the tag with the mark `key` has not been invalidated. Machine time is rounded down, so the
  * real time may be almost a millisecond shorter. Unlike the mark's time-to-live, the reply also holds after the mark was evicted.
- * Needs `SINCE.loadGuards`.
+ * Needs `STORED_SINCE.loadGuards`.
  */
 export interface TagAgeQuery {
   readonly type: "tag-age";

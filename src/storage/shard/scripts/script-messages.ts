@@ -2,8 +2,9 @@
  * Moves the messages of a script from its result into the log of a shard. Messages that stay in the result are published by the node that
  * received the script. @see commands/replies/script-reply.ts
  */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+
 import type { Message } from "../../../foundation/base/message.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 
@@ -32,7 +33,7 @@ export function moveMessages(
 
 /** Publishes the messages of a script that has just run on `state`, which is shard number `shard`. Returns the script's reply. */
 export function publishMessages(state: ShardState, shard: number, result: Reply): Reply {
-  if (!hasMessages(result) || !state.entry.allows(SINCE.loggedMessages)) return result;
+  if (!hasMessages(result) || !state.entry.allows(STORED_SINCE.loggedMessages)) return result;
   return moveMessages(result, shard, (message) => state.observers.published(message));
 }
 

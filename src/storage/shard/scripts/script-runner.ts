@@ -35,7 +35,7 @@ export interface ScriptOrder {
   readonly tells?: "counts" | "calls" | undefined;
   /** It runs only if this command has run, and otherwise replies `OUT_OF_TURN`. Needs `SINCE.chainedScripts`. */
   readonly after?: CommandNumber | undefined;
-  /** Its transaction cannot move to cross-shard execution, so `PUBLISH` counts no subscribers. Needs `SINCE.scriptInspection`. */
+  /** Its transaction cannot move to cross-shard execution, so `PUBLISH` counts no subscribers. Needs `STORED_SINCE.scriptInspection`. */
   readonly isConfined?: true | undefined;
   /** Set by a read replica, and never encoded. */
   readonly onCopy?: CopyRules;

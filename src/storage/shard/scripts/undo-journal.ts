@@ -4,7 +4,7 @@
  * @see docs/decisions/0033-transactions.md
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { type DetachedKey, type Entry, type Keyspace, NEVER_MS } from "../../store/keyspace.ts";
 import { kindOf, type StoredValue } from "../../store/value-table.ts";
 import { blankChange } from "../change.ts";
@@ -118,7 +118,7 @@ export function hasOpenJournal({ observers }: ShardState): boolean {
  * pass each key once, which its removal has paid for.
  */
 export function removedKeySteps(shard: ShardState, from = 0, to = Number.POSITIVE_INFINITY): number {
-  if (!shard.entry.allows(SINCE.atomicLimits)) return 0;
+  if (!shard.entry.allows(STORED_SINCE.atomicLimits)) return 0;
   return shard.observers.all.find((observer) => observer instanceof UndoJournal)?.stepsOfWalk(from, to) ?? 0;
 }
 

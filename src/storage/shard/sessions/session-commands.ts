@@ -1,7 +1,7 @@
 /** Applies the commands of log entries, each exactly once: a command that its session has seen gets the stored reply instead. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { LogIndex } from "../../../foundation/base/ids.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { applyLogOp } from "../apply-log-op.ts";
 import { SKIPPED } from "../entry-steps.ts";
 import type { Victims } from "../eviction/victims.ts";
@@ -80,7 +80,7 @@ export class SessionCommands {
     if (!(command instanceof EncodedWrite) || session.layoutVersion < shard.layoutVersion) return false;
     if (!selectRecord(shard.keyspace.byBytes, command)) return false;
     if (!shard.fence.mayRefuseOwnKeys) return true;
-    return !shard.entry.allows(SINCE.fencedOverwrites) && overwritesUnfenced(shard, command);
+    return !shard.entry.allows(STORED_SINCE.fencedOverwrites) && overwritesUnfenced(shard, command);
   }
 
   #applyOther(index: LogIndex, sent: SessionOp, spec: AnyLogOpSpec): Reply | LateReply {

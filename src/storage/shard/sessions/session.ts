@@ -11,7 +11,7 @@ import { type LateReply, type Reply, replyMemoryBytes } from "../reply.ts";
 /** The layout version of a session whose sender cannot follow splits. Only the keys of its commands are checked. */
 export const ANY_SHARD_COUNT = SHARDS_MAX + 1;
 
-/** From `SINCE.scaledLimits`, a session's window is this much larger, so that one shard takes all outstanding requests of a node. */
+/** From `STORED_SINCE.scaledLimits`, a session's window is this much larger, so that one shard takes all outstanding requests of a node. */
 export const WINDOW_SCALE = 2;
 
 /** Which command of which session a write is. */

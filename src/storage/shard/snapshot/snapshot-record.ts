@@ -25,7 +25,7 @@ export interface SnapshotHeader {
   readonly lastSessionId: number;
 }
 
-/** Only where there are any, which needs `SINCE.wallClockExpiry`. */
+/** Only where there are any, which needs `STORED_SINCE.wallClockExpiry`. */
 export interface SnapshotClock {
   readonly type: "clock";
   readonly marks: ClockMarks;
@@ -43,19 +43,19 @@ export interface SnapshotPlacement {
   readonly placement: ShardPlacement;
 }
 
-/** Only of a shard that has split or is about to, which needs `SINCE.shardSplits`. */
+/** Only of a shard that has split or is about to, which needs `STORED_SINCE.shardSplits`. */
 export interface SnapshotSplits {
   readonly type: "splits";
   readonly state: SplitState;
 }
 
-/** Only in a cluster that has merged or is about to, which needs `SINCE.shardMerges`. */
+/** Only in a cluster that has merged or is about to, which needs `STORED_SINCE.shardMerges`. */
 export interface SnapshotMerges {
   readonly type: "merges";
   readonly state: MergeState;
 }
 
-/** The records of the copy follow, from their header to their end. Needs `SINCE.shardMerges`. */
+/** The records of the copy follow, from their header to their end. Needs `STORED_SINCE.shardMerges`. */
 export interface SnapshotChildCopy {
   readonly type: "child-copy";
   readonly progress: CopyProgress;
@@ -68,7 +68,7 @@ export interface SnapshotSession {
   readonly boot: BootNonce;
   readonly lowWater: number;
   readonly lastUsedIndex: number;
-  /** Only if its sender has named one, which needs `SINCE.shardSplits`. */
+  /** Only if its sender has named one, which needs `STORED_SINCE.shardSplits`. */
   readonly layoutVersion?: number;
 }
 
@@ -100,7 +100,7 @@ export interface SnapshotEntry {
   readonly createdRevision: number;
   /** Null when the key never expires. */
   readonly expiresAtMs: number | null;
-  /** The same in milliseconds since 1970. Only where it is known, which needs `SINCE.wallClockExpiry`. */
+  /** The same in milliseconds since 1970. Only where it is known, which needs `STORED_SINCE.wallClockExpiry`. */
   readonly momentMs?: number;
 }
 

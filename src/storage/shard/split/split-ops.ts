@@ -1,4 +1,4 @@
-/** The log operations of a split; every export is one. All need `SINCE.shardSplits`, and none can be part of a transaction. */
+/** The log operations of a split; every export is one. All need `STORED_SINCE.shardSplits`, and none can be part of a transaction. */
 import { halvingsIn, shardCountIn } from "../../../foundation/sharding/layout-version.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";

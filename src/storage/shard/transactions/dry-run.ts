@@ -3,7 +3,7 @@
  * The steps run on the shard itself and are rolled back, so the dry run meets every limit that the real one would.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { exceededLimitOnCopies } from "../legacy/estimated-dry-run.ts";
 import { exceededLimitIn } from "../metering/limit-replies.ts";
 import { leaseTakenBy } from "../ops/set.ts";
@@ -29,7 +29,7 @@ export function exceededLimitOfPart(
   checksLimits: boolean,
   index: number,
 ): Reply {
-  if (!shard.entry.allows(SINCE.completeRollback))
+  if (!shard.entry.allows(STORED_SINCE.completeRollback))
     return checksLimits ? exceededLimitOnCopies(shard, steps) : null;
   // Cross-shard execution has checked the steps that it replays.
   const isUnchecked = ({ command, seed }: Step): boolean =>

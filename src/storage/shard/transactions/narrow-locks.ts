@@ -1,9 +1,9 @@
 /**
- * The key locks of operations that do not name all their keys. From `SINCE.narrowKeyLocks` these lock the keys that they are known to use,
+ * The key locks of operations that do not name all their keys. From `STORED_SINCE.narrowKeyLocks` these lock the keys that they are known to use,
  * instead of the whole shard. A script that meets a further key which is locked is rolled back, and waits for that key too.
  * @see docs/decisions/0033-transactions.md
  */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
 import type { LogOp } from "../log-op.ts";
 import type { EndWaitsOp, WaitOp } from "../ops/blocking.ts";
@@ -25,7 +25,7 @@ export function initialFoundKeys(
   locks: KeyLocks,
   command: LogOp,
 ): readonly string[] | null {
-  if (!shard.entry.allows(SINCE.narrowKeyLocks)) return null;
+  if (!shard.entry.allows(STORED_SINCE.narrowKeyLocks)) return null;
   switch (command.type) {
     case "run-script":
     case "call-function":

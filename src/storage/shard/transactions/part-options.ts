@@ -13,9 +13,9 @@ export interface StagedRef {
 export interface PartOptions {
   /** How much longer than usual leaders wait before they finish the transaction in place of a live coordinator. */
   readonly extraMs: number;
-  /** The shard refuses the part with the error of a limit, if one of its steps would exceed it. From `SINCE.completeRollback` a part that writes is checked in any case. */
+  /** The shard refuses the part with the error of a limit, if one of its steps would exceed it. From `STORED_SINCE.completeRollback` a part that writes is checked in any case. */
   readonly checksLimits: boolean;
-  /** A full node admits the part within its reserve, because the transaction removes or moves data before it adds any. Needs `SINCE.removalsAtLimit`. */
+  /** A full node admits the part within its reserve, because the transaction removes or moves data before it adds any. Needs `STORED_SINCE.removalsAtLimit`. */
   readonly usesReserve: boolean;
   /** Long strings, and steps that follow those of the part and whose keys its conditions name. If pieces are missing, the conditions count as failed. */
   readonly staged: StagedRef | null;

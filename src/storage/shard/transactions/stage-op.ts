@@ -21,7 +21,7 @@ export interface StageOp {
   readonly steps: readonly Step[];
   /** Packed members to add to the collection of the last `put-value` step. May be empty. */
   readonly members: string;
-  /** If set, `members` is instead the next bytes of the long string for this slot. Needs `SINCE.wholeLongStrings`. @see long-strings/op-values.ts */
+  /** If set, `members` is instead the next bytes of the long string for this slot. Needs `STORED_SINCE.wholeLongStrings`. @see long-strings/op-values.ts */
   readonly target?: { readonly slot: number; readonly key: string };
 }
 

@@ -3,10 +3,10 @@
  */
 
 import { assert } from "../../../foundation/base/assert.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { FieldReader, FieldWriter } from "../../../foundation/base/field-codec.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { listFor } from "../../../foundation/base/short-list.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { applyLogOp } from "../apply-log-op.ts";
 import { hasOnlyFirstKey } from "../execution/command-metadata.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
@@ -34,7 +34,7 @@ export interface Step {
   readonly query: Query | null;
   /**
    * Set for a command that cross-shard execution has already run on copies. It is replayed with the same random numbers, cannot be refused
-   * for lack of memory, and replies null. Needs `SINCE.crossShardExecution`.
+   * for lack of memory, and replies null. Needs `STORED_SINCE.crossShardExecution`.
    */
   readonly seed?: number;
 }
@@ -147,7 +147,7 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
     // The loop below would drop this reply anyway. The limit on replies is all that bounds the copies of queries without a price.
     if (step.query !== null && bytes > COMMAND_BYTES_MAX) {
       // Older releases run the query, and its price decides what later steps may do.
-      if (!shard.entry.allows(SINCE.skippedQueries)) runStep(asked, step, index);
+      if (!shard.entry.allows(STORED_SINCE.skippedQueries)) runStep(asked, step, index);
       replies[at] = FAULTS["value-too-large"];
       firstDropped = Math.min(firstDropped, at);
       continue;

@@ -9,7 +9,7 @@ export interface KeyLockRecord {
   readonly session: number;
   readonly sequence: number;
   readonly command: LogOp;
-  /** Absent unless the lock is narrow, which needs `SINCE.narrowKeyLocks`. @see LockRequest.foundKeys */
+  /** Absent unless the lock is narrow, which needs `STORED_SINCE.narrowKeyLocks`. @see LockRequest.foundKeys */
   readonly foundKeys?: readonly string[];
   /** Machine time since when a prepared transaction holds its keys; null: it waits. */
   readonly heldSinceMs: number | null;

@@ -1,6 +1,6 @@
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { FieldReader, FieldWriter } from "../../../foundation/base/field-codec.ts";
 import { readKey, readList, writeKey } from "../../../foundation/base/field-codec.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
@@ -80,7 +80,8 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
     if (!conditionsHold(shard, part)) return null;
     const meter = shard.entryMeter;
     if (meter.busy !== null) return meter.busy;
-    if (!shard.entry.allows(SINCE.completeRollback)) return runWithPartialRollback(shard, part.steps, index);
+    if (!shard.entry.allows(STORED_SINCE.completeRollback))
+      return runWithPartialRollback(shard, part.steps, index);
     // A transaction that is known not to fit is refused as a whole, instead of step by step.
     const { bytes, entries } = certainGrowthOf(shard, part.steps);
     const refused = meter.refusalOfGrowth(bytes, entries);
@@ -107,7 +108,7 @@ function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
 /** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated, or checked. */
 export function runCommittedPart(shard: ShardState, part: Part, index: number, isChecked = false): Reply[] {
   shard.entryMeter.beginAccepted(shard.mayOverfill);
-  const isComplete = shard.entry.allows(SINCE.completeRollback);
+  const isComplete = shard.entry.allows(STORED_SINCE.completeRollback);
   if (isComplete && isChecked && undoableCount(shard, part.steps) === part.steps.length)
     shard.entryMeter.reserve(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
   else if (part.steps.some(({ command }) => command !== null && amplifies(command, shard.commands))) {

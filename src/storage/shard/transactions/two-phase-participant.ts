@@ -6,9 +6,9 @@
  */
 
 import { assert } from "../../../foundation/base/assert.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { LateResult } from "../../../foundation/base/late-result.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { applyLogOp } from "../apply-log-op.ts";
 import { type EntrySteps, SKIPPED } from "../entry-steps.ts";
 import type { WaitingCalls } from "../execution/precomputations.ts";
@@ -342,7 +342,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     if (this.#prepared.size === 0) this.#prepared = new Map();
     if (claim.heldSinceMs === null) {
       // A client may commit a part of its own that is not prepared. That aborts the part, and must not stop the shard.
-      const isExact = this.#shard.entry.allows(SINCE.exactKeyLocks);
+      const isExact = this.#shard.entry.allows(STORED_SINCE.exactKeyLocks);
       assert(!commits || isExact, "a transaction commits when all its shards are prepared", { ...id });
       // A "no" would mean that a condition failed.
       this.#settle(claim, isExact ? FAULTS["transaction-ended"] : VOTE.no);
@@ -414,7 +414,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #serveNarrow(claim: KeyLock, foundKeys: readonly string[], index: number): void {
     const { session, sequence, command } = claim;
     // The entry of a leader that has not seen the upgrade may be unable to roll a script back.
-    const outcome = this.#shard.entry.allows(SINCE.narrowKeyLocks)
+    const outcome = this.#shard.entry.allows(STORED_SINCE.narrowKeyLocks)
       ? this.claims.guard(claim, () => this.#run(session, sequence, command, index))
       : new KeyConflict(null);
     if (outcome instanceof KeyConflict) {

@@ -221,7 +221,7 @@ export class Hash extends TextTable {
   }
 }
 
-/** Whether `value` is a hash whose fields expire. Storing one needs `SINCE.fieldExpiry`. */
+/** Whether `value` is a hash whose fields expire. Storing one needs `STORED_SINCE.fieldExpiry`. */
 export function isExpiringHash(value: unknown): value is Hash & { readonly hasExpiries: true } {
   return value instanceof Hash && value.hasExpiries;
 }

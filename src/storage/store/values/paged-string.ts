@@ -1,7 +1,7 @@
 import { PAGE_BYTES, PagedString } from "../collections/paged-string.ts";
 import type { CollectionKind } from "../value-kind.ts";
 
-/** A string in pages. It is stored and transferred like a collection whose members are its bytes. Its tags need `SINCE.longStrings`. */
+/** A string in pages. It is stored and transferred like a collection whose members are its bytes. Its tags need `STORED_SINCE.longStrings`. */
 export const pagedStringKind: CollectionKind<PagedString> = {
   name: "string",
   tags: [18, 19],

@@ -2,7 +2,6 @@
  * What follows from a status alone is found out once: a large cluster takes long to look through, and the page is drawn often.
  */
 
-import { problemsOf } from "../src/control/status/health/status-problems.ts";
 import { type MachineStatus, machinesIn } from "../src/control/status/machine-status.ts";
 import { labelsOf } from "../src/control/status/node-labels.ts";
 import type { ClusterStatus } from "../src/index.ts";
@@ -50,7 +49,7 @@ export const namesIn = remembered((status) => {
 
 export const troublesIn = remembered((status) => {
   const names = namesIn(status);
-  return problemsOf(status).map((problem) => ({
+  return status.problemList.map((problem) => ({
     ...problem,
     text: withoutRepeatedAddress(names.within(problem.text)),
   }));

@@ -123,16 +123,8 @@ async function backup(
   const file = keys === null ? target : new EncryptingSink(target, keys);
   try {
     const contents = await cluster.contents();
-    const { BackupRun, reasonOf } = await import("./take-backup.ts");
-    const { cut } = contents;
-    const run =
-      cut === undefined
-        ? new BackupRun(cluster, contents, file, (shard, error) =>
-            screen.print(`retrying shard ${shard}: ${reasonOf(error)}`),
-          )
-        : new (await import("./take-cut.ts")).CutRun(cluster, contents, file, (error) =>
-            screen.print(`starting again: ${reasonOf(error)}`),
-          );
+    const { BackupRun } = await import("./take-backup.ts");
+    const run = new BackupRun(cluster, contents, file, (reason) => screen.print(`starting again: ${reason}`));
     const progress = () => ({
       doing: "backing up",
       shards: contents.shardCount,
@@ -142,7 +134,7 @@ async function backup(
       bytes: file.length,
       elapsedMs: elapsedMs(),
     });
-    const totals = await screen.during(progress, () => run.run(Date.now()));
+    const totals = await screen.during(progress, () => run.run());
     const fileBytes = file.length;
     if (json !== undefined) {
       screen.document({
@@ -151,8 +143,8 @@ async function backup(
         ...totals,
         fileBytes,
         encrypted: keys !== null,
-        consistent: cut !== undefined,
-        includesUsers: cut?.readsSettings === true,
+        consistent: true,
+        includesUsers: contents.cut.readsSettings,
         elapsedMs: Math.round(elapsedMs()),
       });
     }
@@ -160,11 +152,7 @@ async function backup(
     screen.print(
       `${counted(totals.shards, "shard")}, ${done}: wrote ${bytesText(fileBytes)} to ${out}${encryptedText(keys !== null)}`,
     );
-    if (cut === undefined)
-      screen.print(
-        "this cluster is below version 3: the backup is not one consistent cut, and lacks eventual keyspaces",
-      );
-    else if (!cut.readsSettings)
+    if (!contents.cut.readsSettings)
       screen.print("cluster users and settings are not included: that needs +acl|list and +config|get");
     return 0;
   } finally {

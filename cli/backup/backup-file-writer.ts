@@ -14,7 +14,6 @@ export class BackupFileWriter implements BackupSink {
   readonly #force: boolean;
   readonly #file: FileHandle;
   #length = 0;
-  #settledLength = 0;
   #committed = false;
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     rmSync(this.#temporary, { force: true });
@@ -66,16 +65,6 @@ export class BackupFileWriter implements BackupSink {
       throw unwritable(this.#path, error);
     }
     this.#length += bytes.length;
-  }
-
-  async rewind(): Promise<void> {
-    await this.#file.truncate(this.#settledLength);
-    this.#length = this.#settledLength;
-  }
-
-  settle(): Promise<void> {
-    this.#settledLength = this.#length;
-    return Promise.resolve();
   }
 
   /** Gives the file its name. */

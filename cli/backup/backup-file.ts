@@ -39,7 +39,7 @@ export async function readBackupFile(
   source: AsyncIterable<Uint8Array> = bytesOf(path),
 ): Promise<BackupSummary> {
   const decryption = new Decryption(path, keys);
-  const reader = new BackupReader({ of: "file", deep });
+  const reader = new BackupReader({ deep });
   let fileBytes = 0;
   let hasSettings = false;
   try {

@@ -3,10 +3,6 @@ export interface BackupSink {
   /** Bytes written so far. */
   readonly length: number;
   write(bytes: Uint8Array): Promise<void>;
-  /** Forgets what was written since the last {@link settle}. */
-  rewind(): Promise<void>;
-  /** What was written so far stays. */
-  settle(): Promise<void>;
   /** The backup is whole. */
   commit(): Promise<void>;
   /** Without a commit nothing is left behind, where that is possible. Idempotent. */

@@ -1,50 +1,34 @@
-/**
- * A backup into a pipe, a device or standard output. What went there cannot be taken back, and a shard whose reading broke off has to be
- * read again: so each shard waits in a temporary file until all of it has arrived in order.
- */
-import { type FileHandle, open } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { openUnlinkedFile } from "../../src/network/net/temporary-files.ts";
+/** A backup into a pipe, a device or standard output. Written bytes cannot be taken back; a reader recognises a backup that lacks its end. */
+import { open } from "node:fs/promises";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupSink } from "./backup-sink.ts";
-
-const COPIED_BYTES = 1024 * 1024;
 
 /** Resolves when `bytes` were taken. */
 type Send = (bytes: Uint8Array) => Promise<void>;
 
 export class BackupStreamWriter implements BackupSink {
+  length = 0;
   readonly #name: string;
   readonly #what: string;
   readonly #send: Send;
   readonly #closeOutput: () => Promise<void>;
-  readonly #waiting: FileHandle;
-  #waitingBytes = 0;
-  #sentBytes = 0;
   #closed = false;
 
-  private constructor(
-    name: string,
-    what: string,
-    send: Send,
-    closeOutput: () => Promise<void>,
-    waiting: FileHandle,
-  ) {
+  private constructor(name: string, what: string, send: Send, closeOutput: () => Promise<void>) {
     this.#name = name;
     this.#what = what;
     this.#send = send;
     this.#closeOutput = closeOutput;
-    this.#waiting = waiting;
   }
 
-  static async toStandardOutput(what: string): Promise<BackupStreamWriter> {
+  static toStandardOutput(what: string): BackupStreamWriter {
     // A reader that has gone ends other commands quietly. Here each write tells it, because the backup is not complete.
     process.stdout.removeAllListeners("error").on("error", () => undefined);
     const send: Send = (bytes) =>
       new Promise((taken, failed) => {
         process.stdout.write(bytes, (error) => (error == null ? taken() : failed(error)));
       });
-    return new BackupStreamWriter("standard output", what, send, async () => {}, await openUnlinkedFile());
+    return new BackupStreamWriter("standard output", what, send, async () => {});
   }
 
   /** A pipe waits here for its reader. */
@@ -56,57 +40,23 @@ export class BackupStreamWriter implements BackupSink {
       for (let left = bytes; left.length > 0; )
         left = left.subarray((await output.write(left, 0, left.length, null)).bytesWritten);
     };
-    return new BackupStreamWriter(path, what, send, () => output.close(), await openUnlinkedFile());
-  }
-
-  get length(): number {
-    return this.#sentBytes + this.#waitingBytes;
+    return new BackupStreamWriter(path, what, send, () => output.close());
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    try {
-      for (let left = bytes; left.length > 0; ) {
-        const { bytesWritten } = await this.#waiting.write(left, 0, left.length, this.#waitingBytes);
-        this.#waitingBytes += bytesWritten;
-        left = left.subarray(bytesWritten);
-      }
-    } catch (error) {
-      throw new CommandFailed(
-        `cannot buffer the output in ${tmpdir()} (set TMPDIR to use another directory): ${reasonOf(error)}`,
-        { cause: error },
-      );
-    }
-  }
-
-  rewind(): Promise<void> {
-    this.#waitingBytes = 0;
-    return Promise.resolve();
-  }
-
-  async settle(): Promise<void> {
-    const buffer = Buffer.allocUnsafeSlow(COPIED_BYTES);
-    for (let at = 0; at < this.#waitingBytes; ) {
-      const wanted = Math.min(COPIED_BYTES, this.#waitingBytes - at);
-      const { bytesRead } = await this.#waiting.read(buffer, 0, wanted, at);
-      if (bytesRead === 0) throw new Error("buffered output can be read back");
-      await this.#send(buffer.subarray(0, bytesRead)).catch((error: unknown) => {
-        throw unwritable(this.#name, this.#what, error);
-      });
-      at += bytesRead;
-    }
-    this.#sentBytes += this.#waitingBytes;
-    this.#waitingBytes = 0;
-    await this.#waiting.truncate(0);
+    await this.#send(bytes).catch((error: unknown) => {
+      throw unwritable(this.#name, this.#what, error);
+    });
+    this.length += bytes.length;
   }
 
   commit(): Promise<void> {
-    return this.settle();
+    return Promise.resolve();
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    await this.#waiting.close();
     await this.#closeOutput();
   }
 }

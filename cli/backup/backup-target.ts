@@ -28,7 +28,7 @@ export async function openTarget(path: string, force: boolean, what = "backup"):
       throw new CommandFailed(
         "standard output is a terminal: redirect it to a file or a pipe, or add --force",
       );
-    return await BackupStreamWriter.toStandardOutput(what);
+    return BackupStreamWriter.toStandardOutput(what);
   }
   const found = await stat(path).catch(() => null);
   if (found?.isDirectory()) throw new CommandFailed(`${path} is a directory; specify a file`);

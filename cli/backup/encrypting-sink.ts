@@ -12,7 +12,6 @@ export class EncryptingSink implements BackupSink {
   readonly #content = Buffer.allocUnsafeSlow(CHUNK_BYTES_MAX);
   #contentBytes = 0;
   #chunks = 0;
-  #settledChunks = 0;
 
   constructor(sink: BackupSink, { keys: [key] }: BackupKeys) {
     this.#sink = sink;
@@ -32,18 +31,6 @@ export class EncryptingSink implements BackupSink {
       this.#contentBytes += taken.length;
       left = left.subarray(taken.length);
     }
-  }
-
-  async rewind(): Promise<void> {
-    this.#contentBytes = 0;
-    this.#chunks = this.#settledChunks;
-    await this.#sink.rewind();
-  }
-
-  async settle(): Promise<void> {
-    if (this.#contentBytes > 0) await this.#seal(false);
-    this.#settledChunks = this.#chunks;
-    await this.#sink.settle();
   }
 
   async commit(): Promise<void> {

@@ -50,8 +50,6 @@ export class RestoreRun {
   bytes = 0;
   /** Whether anything was sent, so that the cluster may hold it. */
   hasBegun = false;
-  /** False if the cluster cannot continue the versions and fencing tokens of the backup. */
-  continuesVersions = true;
   /** Why placement rules of the backup were not added. */
   readonly refusedRules: string[] = [];
   /** Why the cluster does not keep all keys; null if it does. */
@@ -102,11 +100,10 @@ export class RestoreRun {
       await Promise.all(this.#inFlight);
     }
     if (this.#failure !== null) throw this.#failure;
-    const after = before && (await capacity());
-    if (before !== null && after !== null)
-      this.loss = hasEvicted(before.evictions, after.evictions)
-        ? "the cluster has evicted keys for lack of memory"
-        : after.shortage;
+    const after = await capacity();
+    this.loss = hasEvicted(before.evictions, after.evictions)
+      ? "the cluster has evicted keys for lack of memory"
+      : after.shortage;
     // Last, because the restored users may lock this program out.
     if (settings !== null && this.#options.users !== "none") await this.#send(settings, takenAtMs);
   }
@@ -123,9 +120,9 @@ export class RestoreRun {
 
   /** Before the keys of a section, so that each gets a version above its former one. */
   async #raiseCounters(revision: number, takenAtMs: number): Promise<void> {
-    if (!this.continuesVersions || revision <= this.#raisedRevision) return;
+    if (revision <= this.#raisedRevision) return;
     const raise = () => this.#cluster.raiseCounters(this.#options.clusterId, revision, takenAtMs);
-    this.continuesVersions = await retried(raise, mayPass);
+    await retried(raise, mayPass);
     this.#raisedRevision = revision;
   }
 

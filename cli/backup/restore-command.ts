@@ -95,17 +95,15 @@ export const restoreCommand: OperatorCommand = {
       process.stderr.write(`crema: ${damage}; using the last complete state before it\n`);
     const summary = archived === null && (await isFile(path)) ? await checkFile(path, keys, screen) : null;
     const contents = await cluster.contents();
-    if (contents.clusterId === null)
-      throw new CommandFailed(`${cluster.address} does not belong to a cluster yet`);
     if (contents.keys > 0 && given.flags.merge === undefined) {
       throw new CommandFailed(
         `the cluster already holds ${counted(contents.keys, "key")}. Nothing was written; ` +
           "use --merge to restore anyway, and --existing to skip or overwrite existing keys",
       );
     }
-    if ((summary ?? archived)?.hasSettings && users !== "none" && contents.cut?.writesSettings !== true)
+    if ((summary ?? archived)?.hasSettings && users !== "none" && !contents.cut.writesSettings)
       throw new CommandFailed(
-        "the backup holds cluster users or settings, which need cluster version 3, +acl|setuser and +config|set. " +
+        "the backup holds cluster users or settings, which need +acl|setuser and +config|set. " +
           "Nothing was written; use --users none to restore only the data",
       );
     const { RestoreRun, stoppedText } = await import("./put-back.ts");
@@ -173,10 +171,6 @@ export const restoreCommand: OperatorCommand = {
     if (run.shared?.keptUser != null)
       screen.print(
         `user ${run.shared.keptUser} was not restored, because you are signed in as it; add --merge --users all to restore it`,
-      );
-    if (!run.continuesVersions)
-      screen.print(
-        "this cluster is below version 3: versions of keys and fencing tokens may be lower than before",
       );
     return 0;
   },

@@ -1,12 +1,15 @@
 /**
- * From a cluster into a file: one shard after the other, each as its leader streams it.
- *
- * One at a time, because a stream that broke in the middle is cut off the file and read again, and because it loads one
- * leader at a time. @see docs/decisions/0013-backups.md
+ * One consistent cut into a file. The node's response is spooled, because snapshots and the changes after them can only be merged in
+ * two passes. @see docs/decisions/0013-backups.md
  */
+
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { CremaError } from "../../src/index.ts";
-import { encodeBackupEnd, encodeBackupHeader } from "../../src/streams/backup/format/backup-codec.ts";
-import { BackupFault, BackupReader } from "../../src/streams/backup/format/backup-reader.ts";
+import { decodeItem, isBatchFrame } from "../../src/streams/backup/history/history-item.ts";
+import { findRestorePoint, type History } from "../../src/streams/backup/history/restore-point.ts";
+import { stateFile } from "../../src/streams/backup/history/state-file.ts";
+import { HistorySpool } from "../../src/streams/buckets/history-spool.ts";
+import { FrameSplitter } from "../../src/streams/changes/format/change-frame.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { AnswerRefused, NodeUnreachable } from "../operator/answer-refused.ts";
 import type { ClusterContents, ClusterHttp } from "../operator/cluster-http.ts";
@@ -19,23 +22,21 @@ export interface BackupTotals {
   readonly bytes: number;
 }
 
-/** One backup under way; its fields tell how far it is. */
+/** One backup in progress; its fields show its progress. */
 export class BackupRun {
+  shardsDone = 0;
+  keys = 0;
   readonly #cluster: ClusterHttp;
   readonly #contents: ClusterContents;
   readonly #file: BackupSink;
-  readonly #onRetry: (shard: number, error: unknown) => void;
-  shardsDone = 0;
-  /** Of finished shards, and of the blocks of the present one. */
-  keys = 0;
-  #bytes = 0;
+  readonly #onRetry: (reason: string) => void;
+  #spool = new HistorySpool();
 
-  /** `onRetry` hears of every shard that has to be read again. */
   constructor(
     cluster: ClusterHttp,
     contents: ClusterContents,
     file: BackupSink,
-    onRetry: (shard: number, error: unknown) => void,
+    onRetry: (reason: string) => void,
   ) {
     this.#cluster = cluster;
     this.#contents = contents;
@@ -43,70 +44,65 @@ export class BackupRun {
     this.#onRetry = onRetry;
   }
 
-  /** Writes everything, to the end. */
-  async run(createdAtMs: number): Promise<BackupTotals> {
-    const { shardCount } = this.#contents;
-    const { clusterId } = this.#contents;
-    if (clusterId === null)
-      throw new CommandFailed(`${this.#cluster.address} does not belong to a cluster yet`);
-    await this.#file.write(encodeBackupHeader({ clusterId, shardCount, createdAtMs }));
-    await this.#file.settle();
-    for (let shard = 0; shard < shardCount; shard++) {
-      await this.#shard(shard);
-      await this.#file.settle();
-    }
-    const totals = { shards: shardCount, entries: this.keys, bytes: this.#bytes };
-    await this.#file.write(encodeBackupEnd(totals));
-    await this.#file.commit();
-    return { shards: shardCount, keys: this.keys, bytes: this.#bytes };
-  }
-
-  /** A section that broke off is cut off the file and read again. */
-  async #shard(shard: number): Promise<void> {
-    const keysBefore = this.keys;
+  async run(): Promise<BackupTotals> {
     try {
-      this.#bytes += await retried(
-        () => this.#section(shard),
+      await retried(
+        () => this.#download(),
         mayPass,
-        async (error) => {
-          this.#onRetry(shard, error);
-          this.keys = keysBefore;
-          await this.#file.rewind();
-        },
-      );
-    } catch (error) {
-      if (!mayPass(error)) throw error;
-      throw new CommandFailed(`shard ${shard} cannot be read: ${reasonOf(error)}`, { cause: error });
+        (error) => this.#onRetry(reasonOf(error)),
+      ).catch((error: unknown) => {
+        if (error instanceof CommandFailed && !mayPass(error)) throw error;
+        throw new CommandFailed(`the cluster cannot be read: ${reasonOf(error)}`, { cause: error });
+      });
+      return await this.#write(() => this.#spool.read());
+    } finally {
+      await this.#spool.close();
     }
-    this.shardsDone++;
   }
 
-  /** Copies the section of `shard` into the file; answers the bytes of keys and values in it. */
-  async #section(shard: number): Promise<number> {
-    const reader = new BackupReader({ of: { shard }, deep: false });
-    for await (const chunk of this.#cluster.backupShard(shard)) {
-      for (const { frame, bytes } of reader.push(chunk)) {
-        if (frame?.type === "begin" && frame.clusterId !== this.#contents.clusterId) {
-          throw new CommandFailed(
-            `the backup started in cluster ${this.#contents.clusterId}, but ${this.#cluster.address} now belongs to ${frame.clusterId}`,
-          );
-        }
-        await this.#file.write(bytes);
-        if (frame?.type === "block") this.keys += frame.entries;
+  async #download(): Promise<void> {
+    const splitter = new FrameSplitter();
+    await this.#spool.close();
+    this.#spool = new HistorySpool();
+    for await (const chunk of this.#cluster.backupCut()) {
+      for (const frame of splitter.push(chunk)) {
+        const item = isBatchFrame(frame) ? null : decodeItem(frame);
+        if (item?.type === "failed") throw item.error;
+        if (item?.type === "end") return;
+        await this.#spool.add(frame).catch((cause: unknown) => {
+          throw new CommandFailed(reasonOf(cause), { cause });
+        });
       }
     }
-    reader.finish();
-    return reader.totals.bytes;
+    throw new NodeUnreachable(`${this.#cluster.address} ended the backup early`);
+  }
+
+  async #write(history: History): Promise<BackupTotals> {
+    const { point } = await findRestorePoint(history);
+    if (point === null) throw new CommandFailed(`${this.#cluster.address} sent no consistent state`);
+    if (point.clusterId !== this.#contents.clusterId)
+      throw new CommandFailed(
+        `the backup started in cluster ${this.#contents.clusterId}, but ${this.#cluster.address} now belongs to ${point.clusterId}`,
+      );
+    const totals = { entries: 0, bytes: 0 };
+    for await (const part of stateFile(history, point, (await loadKeyHash()).modulo, totals)) {
+      await this.#file.write(part);
+      this.keys = totals.entries;
+      this.shardsDone = Math.floor(point.shardCount * Math.min(1, this.keys / (this.#contents.keys + 1)));
+    }
+    await this.#file.commit();
+    this.shardsDone = point.shardCount;
+    return { shards: point.shardCount, keys: totals.entries, bytes: totals.bytes };
   }
 }
 
-/** A failure that another try may not meet: of the way, of the moment, or of bytes that were damaged on the way. */
-export function mayPass(error: unknown): boolean {
+/** A failure that another try may not meet: of the way, or of the moment. */
+function mayPass(error: unknown): boolean {
   if (error instanceof AnswerRefused) return error.retryable;
   if (error instanceof CremaError) {
     return error.retryable || error.code === "CREMA_CLOSED" || error.code === "CREMA_ABORTED";
   }
-  return error instanceof NodeUnreachable || error instanceof BackupFault;
+  return error instanceof NodeUnreachable;
 }
 
 /** What went wrong, for people. */

@@ -78,7 +78,7 @@ function inFile<Result>(path: string, read: () => Result): Result {
   }
 }
 
-/** The extension decides, or else the first setting. JSON is read under any name, as in earlier releases. */
+/** The extension decides, or else the first setting. JSON is read under any name. */
 function formatOf(path: string, text: string): ConfigFormat {
   const named = EXTENSIONS[extname(path).toLowerCase()];
   if (named === "json" || isJsonObject(text)) return "json";

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { type Address, parseAddress } from "../../src/foundation/base/address.ts";
-import { SINCE } from "../../src/foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MIN } from "../../src/foundation/base/cluster-version.ts";
 import { passwordsIn } from "../../src/foundation/encoding/credential-lines.ts";
 import type { MemberStatus } from "../../src/index.ts";
 import { binaryFromText } from "../../src/storage/shard-codec/binary-text.ts";
@@ -62,9 +62,9 @@ export async function targetEndpoints(cluster: ClusterHttp, flags: Settings): Pr
     });
   const { members, clusterId, clusterVersion } = await cluster.status();
   if (clusterId === null) throw new CommandFailed(`${cluster.address} does not belong to a cluster yet`);
-  if (!(clusterVersion >= SINCE.wallClockExpiry))
+  if (clusterVersion < CLUSTER_VERSION_MIN)
     throw new CommandFailed(
-      `an import needs cluster version ${SINCE.wallClockExpiry}; run crema upgrade first`,
+      `an import needs cluster version ${CLUSTER_VERSION_MIN}; run crema upgrade first`,
     );
   const endpoints = members
     .filter(({ respPort }) => respPort !== 0)

@@ -35,7 +35,7 @@ import { NodeApis, type ServerRequest } from "./node-apis.ts";
 
 const STATUS_TIMEOUT_MS = 5_000;
 const KEY_TIMEOUT_MS = 30_000;
-/** A block is tried by the node for half a minute; a section begins behind a read barrier, or after looking for a leader. */
+/** A block is tried by the node for half a minute; a cut begins behind read barriers, or after looking for leaders. */
 const BACKUP_TIMEOUT_MS = 45_000;
 /** Joining and leaving end when the cluster has agreed and data has moved. */
 const MEMBERSHIP_TIMEOUT_MS = 120_000;
@@ -45,12 +45,12 @@ const STALL_MS = 30_000;
 
 /** Keys, and bytes of keys and values, of a whole cluster. */
 export interface ClusterContents {
-  readonly clusterId: ClusterId | null;
+  readonly clusterId: ClusterId;
   readonly shardCount: number;
   readonly keys: number;
   readonly bytes: number;
-  /** The caller's rights for users and settings. Absent: the cluster is below version 3, and has no consistent cuts. */
-  readonly cut?: { readonly readsSettings: boolean; readonly writesSettings: boolean };
+  /** The caller's rights for users and settings. */
+  readonly cut: { readonly readsSettings: boolean; readonly writesSettings: boolean };
 }
 
 /** Where a block goes, and how. */
@@ -74,9 +74,8 @@ export interface PutBackAnswer {
   readonly eventual?: number;
   readonly shared?: {
     readonly users: number;
-    /** Both are absent in a response of release 0.3.0. */
-    readonly createdUsers?: readonly string[];
-    readonly replacedUsers?: readonly string[];
+    readonly createdUsers: readonly string[];
+    readonly replacedUsers: readonly string[];
     readonly settings: number;
     readonly keptUser: string | null;
   };
@@ -138,6 +137,8 @@ export class ClusterHttp {
     const request: ServerRequest = { method: "GET", path: "/status", timeoutMs };
     const answer = await this.#exchange(signal === undefined ? request : { ...request, signal });
     const status: ClusterStatus = this.parse(accepted(answer).toString());
+    if (status.problemList === undefined)
+      throw new CommandFailed(`${this.address} runs a release before 0.8.0; use the crema of that release`);
     return status;
   }
 
@@ -380,21 +381,38 @@ export class ClusterHttp {
     return this.parse((await this.#order(path, order)).toString());
   }
 
-  /** What the cluster holds. */
+  /** What the cluster holds. Throws `CommandFailed` if the node has no cluster, or one that is too old for backups. */
   async contents(): Promise<ClusterContents> {
     const answer = await this.#exchange({ method: "GET", path: "/backup", timeoutMs: BACKUP_TIMEOUT_MS });
     const contents: ClusterContents = this.parse(accepted(answer).toString());
+    if (contents.clusterId === null)
+      throw new CommandFailed(`${this.address} does not belong to a cluster yet`);
+    if (contents.cut === undefined)
+      throw new CommandFailed(
+        "the cluster's version is too old for this crema: use the crema of 0.8.0, or run 0.8.0 on all nodes and then 'crema upgrade'",
+      );
     return contents;
   }
 
-  /** The section of `shard`, as it comes. Breaking off ends it at the node too. */
-  backupShard(shard: number): AsyncGenerator<Uint8Array> {
-    return this.#download(`/backup/shards/${shard}`, `shard ${shard}`);
-  }
-
-  /** The history of one consistent cut, as it comes. */
-  backupCut(): AsyncGenerator<Uint8Array> {
-    return this.#download("/backup/cut", "the backup");
+  /** The history of one consistent cut, as it comes. Breaking off ends it at the node too. */
+  async *backupCut(): AsyncGenerator<Uint8Array> {
+    const response = await this.#apis.stream({
+      method: "GET",
+      path: "/backup/cut",
+      timeoutMs: BACKUP_TIMEOUT_MS,
+    });
+    if (response.statusCode !== 200) {
+      accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
+    }
+    try {
+      for await (const chunk of withinStall(response)) yield chunk;
+    } catch (error) {
+      const message = `${this.address} closed the connection while sending the backup`;
+      this.#apis.brokeOff();
+      throw new NodeUnreachable(message, { cause: error });
+    } finally {
+      response.destroy();
+    }
   }
 
   /** Resolves when the cluster has written a full backup to its `--backup-to`. */
@@ -409,22 +427,6 @@ export class ClusterHttp {
     );
   }
 
-  async *#download(path: string, what: string): AsyncGenerator<Uint8Array> {
-    const response = await this.#apis.stream({ method: "GET", path, timeoutMs: BACKUP_TIMEOUT_MS });
-    if (response.statusCode !== 200) {
-      accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
-    }
-    try {
-      for await (const chunk of withinStall(response)) yield chunk;
-    } catch (error) {
-      const message = `${this.address} closed the connection while sending ${what}`;
-      this.#apis.brokeOff();
-      throw new NodeUnreachable(message, { cause: error });
-    } finally {
-      response.destroy();
-    }
-  }
-
   /** Puts the entries of one block back, unless the node belongs to another cluster than `target` says. */
   async putBack(block: Uint8Array, target: PutBackTarget): Promise<PutBackAnswer> {
     const { clusterId, existing, elapsedMs } = target;
@@ -437,18 +439,17 @@ export class ClusterHttp {
     return result;
   }
 
-  /** null: the node runs a release before 0.4.0, which lacks the route. */
-  async restoreCapacity(): Promise<RestoreCapacity | null> {
+  async restoreCapacity(): Promise<RestoreCapacity> {
     const answer = await this.#exchange({
       method: "GET",
       path: "/backup/capacity",
       timeoutMs: BACKUP_TIMEOUT_MS,
     });
-    return answer.status === 404 ? null : this.parse(accepted(answer).toString());
+    return this.parse(accepted(answer).toString());
   }
 
-  /** Lets versions and fencing tokens continue above those of a section of a backup. False: this cluster cannot. */
-  async raiseCounters(clusterId: string, revision: number, takenAtMs: number): Promise<boolean> {
+  /** Lets versions and fencing tokens continue above those of a section of a backup. */
+  async raiseCounters(clusterId: string, revision: number, takenAtMs: number): Promise<void> {
     const path = `/backup/counters?cluster=${clusterId}&revision=${revision}&takenAtMs=${Math.floor(takenAtMs)}`;
     const answer = await this.#exchange({
       method: "POST",
@@ -457,10 +458,7 @@ export class ClusterHttp {
       contentType: "application/json",
       timeoutMs: BACKUP_TIMEOUT_MS,
     });
-    // Releases before 0.3.0 lack the route.
-    if (answer.status === 404) return false;
-    const { raised }: { raised: boolean } = this.parse(accepted(answer).toString());
-    return raised;
+    accepted(answer);
   }
 
   async *#lines(response: IncomingMessage): AsyncGenerator<string> {

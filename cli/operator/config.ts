@@ -102,7 +102,7 @@ async function overrideWarnings(names: readonly string[], cluster: ClusterHttp):
   try {
     const status = await cluster.status();
     const labels = labelsOf(status);
-    return (status.problemList ?? [])
+    return status.problemList
       .filter(
         ({ kind, text }) =>
           kind === "flag-overridden" && names.some((name) => text.includes(` ${name.toLowerCase()} is `)),

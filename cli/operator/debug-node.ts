@@ -82,16 +82,12 @@ export async function examineNode(
     ...(status.answer === null ? [] : [jsonFile("status.json", status.answer)]),
     ...(metrics.answer === null ? [] : [{ path: "metrics.txt", contents: metrics.answer }]),
   ];
-  const missing = [status, facts, metrics].flatMap(({ path, failure }) => {
-    if (failure === null) return [];
-    if (path === "/debug" && failure === NOT_FOUND)
-      return [`its release (${member.release ?? "unknown"}) does not report its log, events and options`];
-    return [`${address}${path} ${failure}`];
-  });
+  const missing = [status, facts, metrics].flatMap(({ path, failure }) =>
+    failure === null ? [] : `${address}${path} ${failure}`,
+  );
   return { files, missing };
 }
 
-const NOT_FOUND = "returned HTTP 404";
 const NOT_CREMA = "is not a Crema node";
 
 type Asked<Answer> = { readonly path: string } & (

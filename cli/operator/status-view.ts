@@ -5,7 +5,6 @@
 import {
   groupState,
   memberState,
-  problemsOf,
   sentences,
   troubledMembers,
 } from "../../src/control/status/health/status-problems.ts";
@@ -186,7 +185,7 @@ function backupLines({ backup }: ClusterStatus): readonly string[] {
 
 /** Sums up the problems that fail `--check` in one line. */
 function verdictLine(status: ClusterStatus, colours: Colours): string {
-  const failing = problemsOf(status).filter(({ failsCheck }) => failsCheck);
+  const failing = status.problemList.filter(({ failsCheck }) => failsCheck);
   const critical = failing.filter(isCritical).length;
   const counts = [counted(critical, "critical problem"), counted(failing.length - critical, "warning")]
     .flat()
@@ -208,11 +207,11 @@ function isCritical({ severity }: Problem): boolean {
 
 /** The list of problems. A `critical` one or a `warning` fails `--check`, and a `note` does not. */
 function problemLines(status: ClusterStatus, colours: Colours): readonly string[] {
-  const notes = problemsOf(status).filter(({ failsCheck }) => !failsCheck);
+  const notes = status.problemList.filter(({ failsCheck }) => !failsCheck);
   return [
     ...troubleLines(
       status,
-      problemsOf(status).filter(({ failsCheck }) => failsCheck),
+      status.problemList.filter(({ failsCheck }) => failsCheck),
       colours,
     ),
     ...sentences(status, notes).map((note) => `note: ${note}`),
@@ -268,8 +267,7 @@ function summaryLines(status: ClusterStatus, colours: Colours): readonly string[
   const machines = machinesIn(status.members);
   const alive = machines.filter(({ first }) => first.state === "alive").length;
   const paint = led === status.shardCount ? colours.green : colours.yellow;
-  // A node that speaks only cluster version 1 reports neither the version nor the releases of the members.
-  const cluster = `cluster ${status.clusterId ?? "none yet"} at version ${status.clusterVersion ?? 1}`;
+  const cluster = `cluster ${status.clusterId ?? "none yet"} at version ${status.clusterVersion}`;
   return [
     `${alive} of ${machines.length} members alive   ${paint(`${led} of ${status.shardCount} shards led`)}`,
     colours.dim(

@@ -31,7 +31,7 @@ export function planLines(target: ReshardTarget, plan: ReshardPlan): readonly st
 export function stateLines(status: ReshardStatus): readonly string[] {
   const { shardCount, replicationFactor, shardsDone, eligibleMembers, split, merge } = status;
   const lines = [`${counted(shardCount, "shard")}, replication factor ${replicationFactor}.`];
-  if (status.autoShards === true) lines.push(AUTOMATIC);
+  if (status.autoShards) lines.push(AUTOMATIC);
   if (split !== null) lines.push(`Split: ${splitText(shardCount, split)}.`);
   if (merge !== undefined) lines.push(`Merge: ${mergeText(shardCount, merge)}.`);
   if ((merge ?? split)?.phase === "paused") lines.push("'crema reshard --resume' continues it.");

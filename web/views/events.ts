@@ -48,7 +48,7 @@ export function eventList({ events, showsRoutine, status }: Picture): Content {
       html(
         "p",
         { class: "quiet" },
-        `No events from: ${events.silent.map(namesIn(status).of).join(", ")} (not responding, or a release before 0.3.0)`,
+        `No events from: ${events.silent.map(namesIn(status).of).join(", ")} (not responding)`,
       ),
     listed.length === 0
       ? html("p", { class: "quiet" }, "No recent events.")

@@ -32,7 +32,7 @@ export function resharding({ reshard, reshardDraft }: Picture): Content {
     html(
       "p",
       {},
-      `Shards: ${reshard.shardCount}${reshard.autoShards === true ? ", automatic" : ""}. Replication factor: ${reshard.replicationFactor}.`,
+      `Shards: ${reshard.shardCount}${reshard.autoShards ? ", automatic" : ""}. Replication factor: ${reshard.replicationFactor}.`,
     ),
     progress(reshard),
     reshard.mayChange && [splitActions(reshard), form(reshard, reshardDraft), preview(reshardDraft)],
@@ -63,7 +63,7 @@ function progress(status: ReshardStatus): Content {
 
 function splitActions({ split, merge }: ReshardStatus): Content {
   const phase = (merge ?? split)?.phase;
-  if (phase === undefined || phase === "clients") return null;
+  if (phase === undefined) return null;
   const isPaused = phase === "paused";
   const kind = merge === undefined ? "split" : "merge";
   return html(
@@ -79,11 +79,10 @@ function splitActions({ split, merge }: ReshardStatus): Content {
 
 function form(status: ReshardStatus, draft: ReshardDraft | null): Content {
   const present = {
-    shards:
-      status.autoShards === true ? "auto" : ((status.merge ?? status.split)?.target ?? status.shardCount),
+    shards: status.autoShards ? "auto" : ((status.merge ?? status.split)?.target ?? status.shardCount),
     replicationFactor: status.replicationFactor,
   };
-  const counts: (number | "auto")[] = status.autoShards === undefined ? [] : ["auto"];
+  const counts: (number | "auto")[] = ["auto"];
   for (let count = rootCountOf(status.shardCount); count <= SHARDS_MAX; count *= 2) counts.push(count);
   const factors = Array.from({ length: REPLICATION_FACTOR_MAX }, (_, at) => at + 1);
   const select = (

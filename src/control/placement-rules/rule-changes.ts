@@ -6,7 +6,6 @@
 
 import { ruleChange, ruleStateOf } from "../../fleet/cluster/settings/rule-state.ts";
 import type { Member } from "../../fleet/member/member.ts";
-import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { databaseOf, keyOf } from "../../foundation/base/databases.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
@@ -61,14 +60,9 @@ export class RuleChanges {
 
   /** Resolves with the members that have not confirmed the result. @see PlacementApi for the errors */
   async change(action: "add" | "remove", pattern: string, by: string): Promise<readonly NodeId[]> {
-    const { control, router, log } = this.#node;
+    const { control, log } = this.#node;
     const problem = patternProblem(pattern);
     if (problem !== null) throw new RangeError(`invalid placement rule: ${problem}`);
-    if (!router.allows(SINCE.placementRules))
-      throw new CremaError(
-        "CREMA_PROTOCOL",
-        `placement rules need release ${firstRelease(SINCE.placementRules)} on all nodes, and then 'crema upgrade' or node.upgrade()`,
-      );
     // An empty change brings this node's copy of the settings up to date.
     await control.settings.change(() => [], STEP_TIMEOUT_MS);
     const before = ruleStateOf(control.map?.shared);

@@ -2,7 +2,6 @@
 // @public
 
 import { askMembers } from "../../fleet/member/ask-members.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { KeyRules, patternsOf } from "../../foundation/sharding/key-rules.ts";
 import { defineQuery } from "../../network/transport/call.ts";
@@ -10,7 +9,6 @@ import type { PlacementSuggestion } from "../../requests/contracts/placement-api
 import type { PlacingNode } from "./rule-changes.ts";
 
 const PREFIXES = defineQuery("node.cross-shard-prefixes", {
-  since: SINCE.placementRules,
   response: wire.list(wire.tuple(wire.string, wire.number)),
 });
 const OPERATIONS_MIN = 100;

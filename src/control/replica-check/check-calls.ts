@@ -1,16 +1,12 @@
-/** The calls by which the coordinator of a check reaches the replicas of a shard. */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall, defineQuery } from "../../network/transport/call.ts";
 
-const since = SINCE.replicaChecks;
 const NODES = wire.list(wire.nodeId);
 /** The fields that identify a `take-digest` entry. */
 const ENTRY = { shard: wire.shardId, index: wire.natural, term: wire.natural };
 
 /** Asks a shard's leader to commit a `take-digest` entry. For a shard with one replica it commits none, and the index is 0. */
 export const BEGIN = defineCall("replicas.begin", {
-  since,
   request: wire.shardId,
   response: wire.record({ ...ENTRY, voters: NODES, votersOutgoing: NODES, members: NODES }),
   timeoutMs: 5_000,
@@ -21,7 +17,6 @@ export const BEGIN = defineCall("replicas.begin", {
  * passed the entry, and has no digest for it. `steps` changes as long as the replica advances.
  */
 export const DIGEST = defineQuery("replicas.digest", {
-  since,
   request: wire.record(ENTRY),
   response: wire.record({
     state: wire.oneOf(["behind", "hashing", "done", "rebuilding", "missed"]),
@@ -39,7 +34,6 @@ export const DIGEST = defineQuery("replicas.digest", {
 
 /** Sends a replica the result of a comparison. `agreeing` is the majority with equal digests, and is empty if there is none. */
 export const VERDICT = defineCall("replicas.verdict", {
-  since,
   request: wire.record({ ...ENTRY, agreeing: NODES }),
   isRepeatable: true,
 });

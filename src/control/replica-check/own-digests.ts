@@ -1,7 +1,6 @@
 /** A node's part in the checks of its own replicas: it computes their digests, and obeys the verdicts. */
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { Member } from "../../fleet/member/member.ts";
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
 import { sleep, type Timer } from "../../foundation/ports/clock.ts";
@@ -26,7 +25,6 @@ const HOLD_MS = 250;
 const BUDGET_SHARE = 1 / 2;
 
 export interface DigestingMember extends Member {
-  readonly version: VersionGate;
   readonly shards: ShardService;
   readonly background: Background;
 }
@@ -62,11 +60,11 @@ export class OwnDigests {
 
   /** @see BEGIN */
   async begin(shard: ShardId): Promise<BegunCheck> {
-    const { shards, version, clock } = this.#node;
+    const { shards, clock } = this.#node;
     const group = shards.group(shard);
     const refusal = (why: string) =>
       new CremaError("CREMA_NOT_READY", `the shard cannot commit an entry (${why})`, { retryable: true });
-    if (group?.isReadyLeader !== true || !version.allows(SINCE.replicaChecks)) throw refusal("not-leader");
+    if (group?.isReadyLeader !== true) throw refusal("not-leader");
     const begunAt = (index: number): BegunCheck => {
       const { voters, votersOutgoing } = group.raft.configuration;
       return { shard, index, term: group.raft.term, voters, votersOutgoing, members: membersOf(group) };

@@ -3,7 +3,6 @@
  * group coordinates, and runs one check at a time. Other nodes forward requests to it. @see docs/decisions/0080-replica-checks.md
  */
 import { type Member, otherMembers } from "../../fleet/member/member.ts";
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
@@ -16,12 +15,11 @@ import type { OwnDigests } from "./own-digests.ts";
 
 /** @see ReplicaChecks.request */
 const CHECK = defineCall("replicas.check", {
-  since: SINCE.replicaChecks,
   request: wire.nullable(wire.string),
   response: wire.unchecked<ReplicaCheckReport>(),
 });
 /** Tells a member in how many milliseconds the next check is due, in case it becomes the coordinator. */
-const SCHEDULE = defineCall("replicas.schedule", { since: SINCE.replicaChecks, request: wire.amount });
+const SCHEDULE = defineCall("replicas.schedule", { request: wire.amount });
 
 /** Digests take a thousandth of a node's time. Copied values, garbage and a checkpoint of an idle shard may cost a few times as much. */
 const PAUSE_PER_WORK = 1_000;
@@ -35,7 +33,6 @@ const BACKUP_RETRY_MS = 10_000;
 const RUNS_KEPT = 8;
 
 export interface CheckingMember extends Member {
-  readonly version: VersionGate;
   readonly digests: OwnDigests;
   readonly automaticBackups: { writeFull(takesOver: boolean): Promise<void> };
 }
@@ -76,11 +73,6 @@ export class ReplicaChecks {
     const node = this.#node;
     if (node.control.map === null)
       throw new CremaError("CREMA_NOT_READY", "this node has not joined a cluster", { retryable: true });
-    if (!node.version.allows(SINCE.replicaChecks))
-      throw new CremaError(
-        "CREMA_NOT_READY",
-        "comparing replicas needs cluster version 8; run 'crema upgrade'",
-      );
     for (const deadlineMs = node.clock.nowMs() + COORDINATOR_WAIT_MS; ; await sleep(node.clock, RETRY_MS)) {
       const leader = node.leaderOf(SYSTEM_GROUP) ?? node.nodeId;
       try {
@@ -93,8 +85,7 @@ export class ReplicaChecks {
   }
 
   get #isCoordinator(): boolean {
-    const { groups, version } = this.#node;
-    return groups.get(SYSTEM_GROUP)?.isLeader === true && version.allows(SINCE.replicaChecks);
+    return this.#node.groups.get(SYSTEM_GROUP)?.isLeader === true;
   }
 
   #respond(id: string | null): ReplicaCheckReport {

@@ -3,9 +3,8 @@
  * split or merge, as `crema reshard` would. It never changes a running split or anything that is paused. It cancels a merge that
  * is blocked, or whose result would no longer hold the data.
  *
- * The mode is a cluster setting. It is first stored when a founder has the flag, or when all members have it. Before cluster
- * version 5 it cannot be stored, so every live member needs the flag. From version 6 the limits are stored too, and stay in
- * effect after the members that set them have left.
+ * The mode is a cluster setting. It is first stored when a founder has the flag, or when all members have it. The limits are
+ * stored too, and stay in effect after the members that set them have left.
  */
 
 import type { FleetUsage } from "../../fleet/cluster/capacity/fleet-usage.ts";
@@ -27,11 +26,9 @@ import type { Member } from "../../fleet/member/member.ts";
 import type { LogLevel } from "../../fleet/member/node-events.ts";
 import type { Resharding as Proposal, ShardLimits } from "../../fleet/placement/planner.ts";
 import type { Usage } from "../../fleet/placement/usage.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { IDLE } from "../../foundation/scheduler/tasks.ts";
-import { ShardMachine } from "../../requests/replica/shard-machine.ts";
-import { combineLimits, GROWTH, type GrowthReport, type MemberLimits } from "./growth-report.ts";
+import { combineLimits, GROWTH, type GrowthReport } from "./growth-report.ts";
 import type { LoadMeter } from "./load-meter.ts";
 import { ReshardTimer } from "./reshard-timer.ts";
 import type { Resharding } from "./resharding.ts";
@@ -64,7 +61,7 @@ export class AutoSplit {
     this.#node = node;
     this.#deps = deps;
     node.tasks.add(() => this.#reconcile());
-    node.calls.handle(GROWTH, () => ({ ...this.#ownReport(), ledSizes: this.#ledSizes() }));
+    node.calls.handle(GROWTH, () => this.#ownReport());
   }
 
   /**
@@ -82,7 +79,7 @@ export class AutoSplit {
       Math.min(max, Math.max(min, perMember * holdersIn(map).length)) +
       perShard * map.shardCount;
     const isFounder = findMember(map, nodeId)?.joinedAtVersion === 1;
-    if (shardModeOf(map) === undefined && isFounder && map.clusterVersion >= SINCE.shardMode)
+    if (shardModeOf(map) === undefined && isFounder)
       this.#run(this.#store(map, combineLimits([this.#ownReport().limits])));
     else if (control.system.isLeader && (map.split === undefined || isMerging(map)) && !isRestoring(map))
       this.#run(this.#round(map, null));
@@ -109,7 +106,7 @@ export class AutoSplit {
     const { control, options } = this.#node;
     const changes = (known: Pick<ClusterMap, "shared">): readonly SettingChange[] => [
       ...(shardModeOf(known) === undefined ? [shardModeChange("auto")] : []),
-      ...(map.clusterVersion >= SINCE.shardLimits ? shardLimitsChanges(known, limits) : []),
+      ...shardLimitsChanges(known, limits),
     ];
     if (changes(map).length > 0)
       await control.settings.change((shared) => changes({ shared }), options.requestTimeoutMs);
@@ -142,19 +139,19 @@ export class AutoSplit {
     const reports = new Map(responses);
     reports.set(nodeId, this.#ownReport());
     const limits = combineLimits(
-      [...reports.values()].flatMap((report) => report.limits ?? []),
+      [...reports.values()].map((report) => report.limits),
       shardLimitsOf(map),
     );
     const lacking =
       shardModeOf(map) === "auto"
         ? undefined
-        : aliveIn(map).find((member) => reports.get(member)?.limits?.hasFlag !== true);
-    if (lacking === undefined && map.clusterVersion >= SINCE.shardMode) await this.#store(map, limits);
+        : aliveIn(map).find((member) => reports.get(member)?.limits.hasFlag !== true);
+    if (lacking === undefined) await this.#store(map, limits);
     if (map.split !== undefined) {
       await this.#reviewMerge(map, usage, limits);
       return false;
     }
-    const loads = [...reports.values()].flatMap((report) => report.load ?? []);
+    const loads = [...reports.values()].map((report) => report.load);
     const policy = { ...policyOf(map, limits), ...this.#timer.measure(loads, limits, clock.nowMs()) };
     const isGrowing = expected !== null || control.history.isGrowing(usage);
     const fleet = new FleetSnapshot({ map, usage, trends: { isGrowing } });
@@ -162,8 +159,7 @@ export class AutoSplit {
     const need = this.#timer.due(map.shardCount, proposals, clock.nowMs());
     if (need === null) this.#logged = null;
     if (need === null || need.shards < map.shardCount) {
-      const mayMerge =
-        expected === null && shardModeOf(map) === "auto" && map.clusterVersion >= SINCE.shardMerges;
+      const mayMerge = expected === null && shardModeOf(map) === "auto";
       if (need !== null && mayMerge) await this.#merge(map, need, reports);
       return false;
     }
@@ -248,7 +244,7 @@ export class AutoSplit {
     this.#logged = message;
   }
 
-  #ownReport(): GrowthReport & { readonly limits: MemberLimits } {
+  #ownReport(): GrowthReport {
     const { shards, shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs } = this.#node.options;
     return {
       limits: {
@@ -261,14 +257,6 @@ export class AutoSplit {
       },
       load: this.#deps.meter.measure(),
     };
-  }
-
-  #ledSizes(): readonly (readonly [bytes: number, keys: number])[] {
-    return [...this.#node.groups.groups()].flatMap(({ isReadyLeader, machine }) =>
-      isReadyLeader && machine instanceof ShardMachine
-        ? [[machine.cache.accountedBytes, machine.cache.entryCount] as const]
-        : [],
-    );
   }
 }
 

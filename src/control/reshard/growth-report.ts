@@ -1,7 +1,6 @@
 /** What a member tells the leader of the system group for automatic splits. */
 
 import type { ShardLimits } from "../../fleet/placement/planner.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { SHARD_OPTIONS } from "../../foundation/config/shard-options.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineQuery } from "../../network/transport/call.ts";
@@ -14,10 +13,8 @@ export interface MemberLimits extends ShardLimits {
 }
 
 export interface GrowthReport {
-  /** The member's limits, or null for a member of an earlier release without `--shards auto`. */
-  readonly limits: MemberLimits | null;
-  /** The member's load, or null for a member of an earlier release. */
-  readonly load: MemberLoad | null;
+  readonly limits: MemberLimits;
+  readonly load: MemberLoad;
 }
 
 /**
@@ -40,30 +37,23 @@ export function combineLimits(all: readonly MemberLimits[], stored?: ShardLimits
 }
 
 const AMOUNT = wire.where(wire.amount, "a finite number", Number.isFinite);
-const LIMITS = wire.nullable(
-  wire.row({
-    shardsMax: AMOUNT,
-    splitSizeBytes: AMOUNT,
-    splitAfterMs: AMOUNT,
-    shardsMin: wire.withDefault(AMOUNT, 1),
-    mergeAfterMs: wire.withDefault(AMOUNT, SHARD_OPTIONS.mergeAfterMs.default),
-  }),
-);
-const LOAD = wire.nullable(wire.row({ busy: AMOUNT, isDivisible: wire.flag }));
+const LIMITS = wire.row({
+  shardsMax: AMOUNT,
+  splitSizeBytes: AMOUNT,
+  splitAfterMs: AMOUNT,
+  shardsMin: AMOUNT,
+  mergeAfterMs: AMOUNT,
+});
+const LOAD = wire.row({ busy: AMOUNT, isDivisible: wire.flag });
 
-/**
- * Returns the report of a member. Earlier releases assume that a member has `--shards auto` if the first field holds limits. They
- * decide about splits from `ledSizes`, the bytes and keys of the shards that the member leads.
- */
+/** Returns the report of a member. The first field repeats the limits if the member has `--shards auto`. The second is unused. */
 export const GROWTH = defineQuery("node.growth", {
-  since: SINCE.shardSplits,
   response: wire.mapped(
-    wire.tuple(LIMITS, wire.unchecked(), wire.optional(LIMITS), LOAD),
-    ([withFlag, , limits = withFlag, load]): GrowthReport & { readonly ledSizes?: unknown } => ({
-      limits: limits && { ...limits, hasFlag: withFlag !== null },
+    wire.tuple(wire.nullable(LIMITS), wire.unchecked(), LIMITS, LOAD),
+    ([withFlag, , limits, load]): GrowthReport => ({
+      limits: { ...limits, hasFlag: withFlag !== null },
       load,
     }),
-    ({ limits, ledSizes, load }) =>
-      [limits?.hasFlag === true ? limits : null, ledSizes, limits, load] as const,
+    ({ limits, load }) => [limits.hasFlag ? limits : null, null, limits, load] as const,
   ),
 });

@@ -5,13 +5,10 @@ import { sizeText } from "../../fleet/cluster/loss.ts";
 import { mayHalve } from "../../fleet/cluster/split-commands.ts";
 import { FILL_MAX, FULL } from "../../fleet/placement/usage.ts";
 import { DEFAULT_CACHE_OPTIONS } from "../../storage/shard/options.ts";
-import type { SplitReport } from "./split-reports.ts";
 
-export function mergeObstacles(fleet: FleetSnapshot, reports: readonly SplitReport[]): readonly string[] {
-  const clients = new Set(reports.flatMap(({ olderClients }) => olderClients));
+export function mergeObstacles(fleet: FleetSnapshot): readonly string[] {
   return [
     ...(mayHalve(fleet.map) ? [] : ["a restore, a repair or a change of the placement rules is in progress"]),
-    ...[...clients].map((client) => `${client} is connected`),
     ...(fleet.map.split?.mergePhase === undefined ? fleet.silent : []).map(
       (node) => `member ${node} has not reported its free memory`,
     ),

@@ -12,7 +12,6 @@ import { isRestoring } from "../../fleet/cluster/settings/restore-state.ts";
 import { fewestShardsOf, splitOf, withShards } from "../../fleet/cluster/split-commands.ts";
 import { sizesAt } from "../../fleet/placement/shard-sizes.ts";
 import { NO_USAGE, type Usage } from "../../fleet/placement/usage.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { type NodeId, SHARDS_MAX } from "../../foundation/base/ids.ts";
 import { isDoubled } from "../../foundation/sharding/shard-tree.ts";
 import type { ReshardPlan, ReshardTarget } from "../../servers/admin/reshard-api.ts";
@@ -79,14 +78,11 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
   const ends = [map.shardCount, splitOf(map).target];
   const startsNothing =
     target.replicationFactor === undefined && shards <= Math.max(...ends) && shards >= Math.min(...ends);
-  const obstacles =
-    map.clusterVersion < (target.shards === "auto" ? SINCE.shardMode : SINCE.replicationFactorChanges)
-      ? [`the cluster is at version ${map.clusterVersion}: run 'crema upgrade' first`]
-      : [
-          ...impossible,
-          ...(target.replicationFactor === undefined ? [] : memberShortage(map, replicationFactor)),
-          ...(startsNothing ? [] : risks),
-        ];
+  const obstacles = [
+    ...impossible,
+    ...(target.replicationFactor === undefined ? [] : memberShortage(map, replicationFactor)),
+    ...(startsNothing ? [] : risks),
+  ];
   return {
     from: { shards: map.shardCount, replicationFactor: map.replicationFactor },
     to: { shards, replicationFactor },
@@ -119,12 +115,8 @@ function impossibleCount(map: ClusterMap, shards: number): readonly string[] {
 }
 
 function impossibleMerge(map: ClusterMap, shards: number): readonly string[] {
-  const { shardCount, clusterVersion } = map;
+  const { shardCount } = map;
   const fewest = fewestShardsOf(map);
-  if (clusterVersion < SINCE.shardMerges)
-    return [
-      `shards merge from cluster version ${SINCE.shardMerges}, and this is ${clusterVersion}: run 'crema upgrade' first`,
-    ];
   if (isDoubled(fewest, shards)) return [];
   if (isDoubled(shards, shardCount))
     return [`with crc16, shards cannot merge below the ${fewest} of the founding`];

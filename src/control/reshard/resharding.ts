@@ -11,7 +11,6 @@ import { sameSet } from "../../fleet/cluster/rebalancing/replica-lists.ts";
 import { shardModeChange, shardModeOf } from "../../fleet/cluster/settings/shard-mode.ts";
 import { isMerge, splitOf } from "../../fleet/cluster/split-commands.ts";
 import type { Member } from "../../fleet/member/member.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId, SHARDS_MAX, shardId } from "../../foundation/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../foundation/base/limits.ts";
@@ -109,7 +108,7 @@ export class Resharding {
     return {
       replicationFactor: map.replicationFactor,
       shardCount: map.shardCount,
-      ...(map.clusterVersion < SINCE.shardMode ? {} : { autoShards: shardModeOf(map) === "auto" }),
+      autoShards: shardModeOf(map) === "auto",
       ...(isMerge(map)
         ? { split: null, merge: await this.#mergeStatus(map) }
         : { split: await this.#splitStatus(map) }),
@@ -131,13 +130,9 @@ export class Resharding {
   }
 
   async #splitStatus(map: ClusterMap): Promise<SplitStatus | null> {
-    const { split, shardCount, foundingShards } = map;
-    if (split === undefined && foundingShards === undefined) return null;
+    const { split } = map;
+    if (split === undefined) return null;
     const reports = await this.#whileOpen(this.#node.splits.gatherReports());
-    if (split === undefined)
-      return reports.some(({ awaitsClients }) => awaitsClients)
-        ? { target: shardCount, phase: "clients", shardsReady: shardCount }
-        : null;
     const phase = split.isDoubling ? "splitting" : split.isPaused ? "paused" : "dividing";
     return { target: split.target, phase, shardsReady: readyShards(map, reports) };
   }

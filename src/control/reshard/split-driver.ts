@@ -29,14 +29,10 @@ const SETTLING_MS = 1_000;
 /** The pause between two checks of a blocked merge. */
 const OBSTACLE_PAUSE_MS = 1_000;
 
-/** A member's report on its connected clients. */
-export type ClientReport = Pick<SplitReport, "awaitsClients" | "olderClients">;
-
 export class SplitDriver {
   readonly replicas: ReplicaSplits;
   readonly #merges: ReplicaMerges;
   readonly #node: SplittingNode & MergingNode;
-  readonly #clients: () => ClientReport;
   #isBusy = false;
   #nextRoundMs = 0;
   #outdatedSinceMs: number | null = null;
@@ -44,11 +40,10 @@ export class SplitDriver {
   #absorbed = { layoutVersion: 0, atMs: 0 };
   #loggedObstacle: string | undefined;
 
-  constructor(node: SplittingNode & MergingNode, clients: () => ClientReport) {
+  constructor(node: SplittingNode & MergingNode) {
     this.#merges = new ReplicaMerges(node);
     this.replicas = new ReplicaSplits(node);
     this.#node = node;
-    this.#clients = clients;
     node.tasks.add(() => {
       this.#reconcile();
       const isBusy = this.#isBusy || this.replicas.isBusy || this.#merges.isBusy;
@@ -77,7 +72,7 @@ export class SplitDriver {
     ]);
     return {
       pairsReady: readyPairs(map, reports),
-      obstacles: fleet === null ? [] : mergeObstacles(fleet, reports),
+      obstacles: fleet === null ? [] : mergeObstacles(fleet),
     };
   }
 
@@ -170,7 +165,7 @@ export class SplitDriver {
     const replicas = this.replicas
       .report()
       .map((replica) => ({ ...replica, isMergeReady: this.#merges.isReady(replica.shard) }));
-    return { replicas, ...this.#clients() };
+    return { replicas };
   }
 }
 

@@ -1,7 +1,6 @@
 /** The members' reports on the splits and merges of their replicas, and the progress that follows from them. */
 
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineQuery } from "../../network/transport/call.ts";
@@ -22,10 +21,6 @@ export interface ReplicaSplit {
 
 export interface SplitReport {
   readonly replicas: readonly ReplicaSplit[];
-  /** A client that does not speak `SINCE.shardSplits` is connected, and may not know the number of shards yet. */
-  readonly awaitsClients: boolean;
-  /** The connected clients that do not speak `SINCE.shardMerges`. */
-  readonly olderClients: readonly string[];
 }
 
 /** Counts the shards that are ready for the next step: the end of the doubling if one is under way, and otherwise the next doubling. */
@@ -61,10 +56,5 @@ const REPLICA = wire.row({
 
 /** Returns the {@link SplitReport} of a member. */
 export const SPLITS = defineQuery("node.splits", {
-  since: SINCE.shardSplits,
-  response: wire.row({
-    replicas: wire.list(REPLICA),
-    awaitsClients: wire.flag,
-    olderClients: wire.withDefault(wire.strings, []),
-  }),
+  response: wire.row({ replicas: wire.list(REPLICA) }),
 });

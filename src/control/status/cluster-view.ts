@@ -57,8 +57,6 @@ export interface ReportingMember extends ServingMember {
   readonly splits: { mergeProgress(map: ClusterMap): Promise<{ readonly obstacles: readonly string[] }> };
 }
 
-/** Who speaks this cluster version takes over from the other of two machines in order. @see cluster/rebalancing/electorate.ts */
-const HANDS_OVER_SINCE = 2;
 /** Reports gathered within this time are used again: many may ask at once. */
 const REPORTS_FRESH_MS = 250;
 /** Scrapes use a list of problems again for this long, so that frequent ones do not load all members. */
@@ -192,14 +190,11 @@ export class ClusterView {
       if (replica !== undefined && !(replica.isHalted && durable))
         return `shard ${shard} has quarantined replicas, which need the one on this node`;
     }
-    const living = new Set<NodeId>();
-    const elders = new Set<NodeId>();
-    for (const { id, state, meta } of this.#node.gossip.members()) {
-      if (state === "alive") living.add(id);
-      if (meta.protocolMax < HANDS_OVER_SINCE) elders.add(id);
-    }
+    const living = new Set(
+      this.#node.gossip.members().flatMap(({ id, state }) => (state === "alive" ? id : [])),
+    );
     return (
-      unsafeToStop(map, reports, living, this.#node.nodeId, elders) ??
+      unsafeToStop(map, reports, living, this.#node.nodeId) ??
       unsafeByHealth(survey, workersWith(map, this.#node.nodeId))
     );
   }

@@ -2,12 +2,11 @@
 
 import { askMembers } from "../../fleet/member/ask-members.ts";
 import type { Member } from "../../fleet/member/member.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineQuery } from "../../network/transport/call.ts";
 import type { Changes } from "../../streams/changes/stream/changes.ts";
 
-const PROBLEMS = defineQuery("node.export-problems", { since: SINCE.backupClaims, response: wire.strings });
+const PROBLEMS = defineQuery("node.export-problems", { response: wire.strings });
 
 export class ExportProblems {
   /** Returns why this process cannot push to its collector, or null. */

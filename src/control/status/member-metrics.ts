@@ -8,7 +8,6 @@ import { defineQuery } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 
 const FIGURES = defineQuery("node.figures", {
-  since: 2,
   request: wire.unchecked(),
   response: wire.unchecked(),
   timeoutMs: 2_000,
@@ -26,9 +25,9 @@ export class MemberMetrics {
     calls.handle(FIGURES, (question) => this.tell(question));
   }
 
-  /** Rejects with what a call fails with; CREMA_PROTOCOL: its program keeps none. */
-  async ask(member: NodeId, question: unknown, timeoutMs = FIGURES.timeoutMs): Promise<unknown> {
+  /** Rejects with what a call fails with. */
+  async ask(member: NodeId, question: unknown): Promise<unknown> {
     if (member === this.#self) return this.tell(question);
-    return await this.#calls.call(member, FIGURES, question, { timeoutMs });
+    return await this.#calls.call(member, FIGURES, question);
   }
 }

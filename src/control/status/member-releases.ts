@@ -1,9 +1,9 @@
 /**
- * Which release each member runs, for people. A program says it in every handshake, from cluster version 2 on; of one that this node never spoke to,
+ * Which release each member runs, for people. A program says it in every handshake; of one that this node never spoke to,
  * gossip tells what it can speak, and with that how old it is at most.
  */
 
-import { CLUSTER_VERSION_MIN, firstRelease } from "../../foundation/base/cluster-version.ts";
+import { firstRelease } from "../../foundation/base/cluster-version.ts";
 import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
 import { MEMBERS_MAX } from "../../foundation/base/limits.ts";
 import type { MemberMeta } from "../../network/swim/member.ts";
@@ -23,12 +23,11 @@ export class MemberReleases {
     if (oldest !== undefined) this.#met.delete(oldest);
   }
 
-  /** "0.2.0"; "0.2.0+" for that or a newer one; null for a process that gossip does not know. */
+  /** "0.9.0"; "0.9.0+" for that or a newer one; null for a process that gossip does not know. */
   of(meta: MemberMeta | undefined): string | null {
     if (meta === undefined) return null;
     const met = this.#met.get(meta.id);
     if (met?.boot === meta.nonce) return met.release;
-    // Whoever speaks the first version only is the first release.
-    return `${firstRelease(meta.protocolMax)}${meta.protocolMax === CLUSTER_VERSION_MIN ? "" : "+"}`;
+    return `${firstRelease(meta.protocolMax)}+`;
   }
 }

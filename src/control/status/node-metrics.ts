@@ -19,7 +19,6 @@ import type { Router } from "../../requests/routing/router.ts";
 import type { RequestMeter } from "../../requests/traffic/request-meter.ts";
 import type { MemberState, NodeMetrics } from "../../servers/admin/status.ts";
 import type { AutomaticBackups } from "../../streams/backup/automatic-backups.ts";
-import type { Backups } from "../../streams/backup/backups.ts";
 import type { ChangeServer } from "../../streams/changes/stream/change-server.ts";
 import type { Watches } from "../../streams/changes/watches.ts";
 import type { CacheCounters } from "./cache-counters.ts";
@@ -47,7 +46,7 @@ export interface MeteredNode extends ReadinessView {
   readonly shards: Pick<ShardService, "longReads">;
   readonly bulk: Bulk;
   readonly transfers: SnapshotTransfer;
-  readonly backups: Backups;
+  readonly backupCounters: { readonly sent: number; readonly failed: number };
   readonly automaticBackups: AutomaticBackups;
   readonly exportProblems: ExportProblems;
   readonly moves: ShardMoves;
@@ -66,8 +65,7 @@ export function collectMetrics(node: MeteredNode): NodeMetrics {
 }
 
 function counters(node: MeteredNode): Record<string, number> {
-  const { router, forwarding, messages, groups, bulk, transfers, backups, gossip, links, control, events } =
-    node;
+  const { router, forwarding, messages, groups, bulk, transfers, gossip, links, control, events } = node;
   return {
     ...node.meter.counters(),
     shard_reads_total: router.counters.reads,
@@ -110,8 +108,8 @@ function counters(node: MeteredNode): Record<string, number> {
     snapshots_failed_total: transfers.counters.failed,
     catch_ups_abandoned_total: groups.counters.catchUpsAbandoned,
     catch_up_delayed_writes_total: groups.counters.writesPaced,
-    backups_sent_total: backups.counters.sent,
-    backups_failed_total: backups.counters.failed,
+    backups_sent_total: node.backupCounters.sent,
+    backups_failed_total: node.backupCounters.failed,
     automatic_backup_failures_total: node.automaticBackups.failures,
     membership_steps_total: control.driver.counters.steps,
     shard_moves_total: node.moves.counters.moves,

@@ -2,7 +2,6 @@
 
 import { type ShardMode, shardModeOf } from "../../fleet/cluster/settings/shard-mode.ts";
 import type { Member } from "../../fleet/member/member.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
@@ -12,7 +11,6 @@ import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 
 const PAIRS = wire.list(wire.tuple(wire.string, wire.string));
 const SETTINGS = defineQuery("node.settings", {
-  since: SINCE.sharedSettings,
   response: wire.row({ values: PAIRS, localUsers: wire.nullable(PAIRS) }),
 });
 
@@ -36,15 +34,14 @@ export class SettingDifferences {
     node.calls.handle(SETTINGS, () => this.#own());
   }
 
-  /** Returns the settings of this node, and of all members that are alive, new enough and respond in time. */
+  /** Returns the settings of this node, and of all members that are alive and respond in time. */
   async gather(): Promise<ReadonlyMap<NodeId, OwnSettings>> {
     const { nodeId: self, control, gossip } = this.#node;
     const members = (control.map?.members ?? []).map(({ nodeId }) => nodeId);
     const reports = await Promise.all(
       members.map((node) => {
         if (node === self) return this.#own();
-        const { state, meta } = gossip.member(node) ?? {};
-        return state === "alive" && (meta?.protocolMax ?? 0) >= SINCE.sharedSettings ? this.#ask(node) : null;
+        return gossip.member(node)?.state === "alive" ? this.#ask(node) : null;
       }),
     );
     return new Map(members.flatMap((node, at) => (reports[at] == null ? [] : [[node, reports[at]]])));

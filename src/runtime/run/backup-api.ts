@@ -19,7 +19,7 @@ const cutFeeds = new WeakMap<ClusterNode, readonly Feed[]>();
 
 /** Opens a feed for a Redis client or replica. Throws CREMA_BUSY if too many are open. */
 export function openFeed(node: ClusterNode, options: FeedOptions): Feed {
-  if (options.content !== "keys" || !node.changes.isAvailable) return node.feeds.open(options);
+  if (options.content !== "keys") return node.feeds.open(options);
   const open = cutFeeds.get(node)?.filter(({ isOpen }) => isOpen) ?? [];
   if (open.length >= FEEDS_MAX)
     throw new CremaError("CREMA_BUSY", `this node is already sending ${FEEDS_MAX} RDB files`, {
@@ -47,10 +47,10 @@ export function backupApi(current: () => ClusterNode, settings: ClusterSettings)
           hasBegun = true;
           await sink.write(encodeItem(item));
         }
-        node.backups.counters.sent++;
+        node.backupCounters.sent++;
         return encodeItem({ type: "end", name: "" });
       } catch (error) {
-        node.backups.counters.failed++;
+        node.backupCounters.failed++;
         if (!hasBegun || !(error instanceof CremaError)) throw error;
         node.log("warn", `a backup was interrupted: ${error.message}`);
         return encodeItem({ type: "failed", error });

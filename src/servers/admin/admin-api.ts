@@ -7,16 +7,15 @@ import type { RecoveryPlan } from "../../fleet/cluster/recovery/recovery-plan.ts
 import type { DiscardedWrites } from "../../fleet/cluster/settings/discard-reports.ts";
 import type { UpgradePlan } from "../../fleet/cluster/upgrade.ts";
 import type { NodeEvent } from "../../fleet/member/node-events.ts";
-import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import type { EvictionPolicy } from "../../foundation/base/eviction-policy.ts";
-import type { ClusterId, NodeId, ShardId } from "../../foundation/base/ids.ts";
+import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import type { PlacementApi } from "../../requests/contracts/placement-api.ts";
 import type { SkipOrder, SkipPlan } from "../../requests/contracts/quarantine.ts";
 import type { ReplicaAdmin } from "../../requests/contracts/replica-api.ts";
 import type { SettingsApi } from "../../requests/contracts/settings-api.ts";
 import type { ActivityApi } from "../../requests/traffic/activity.ts";
-import type { BackupApi, BackupSink } from "../../streams/backup/backup-api.ts";
+import type { BackupApi } from "../../streams/backup/backup-api.ts";
 import type { RestoreApi } from "../../streams/backup/restore/restore-api.ts";
 import type { ChangeFeed, ChangeOptions, ReadRights } from "../../streams/changes/change-feed.ts";
 import type { Feed, FeedOptions } from "../../streams/changes/redis-feed/feed.ts";
@@ -52,8 +51,6 @@ export interface Saves {
   /** The node's count of changing commands when that one began. */
   readonly savedChanges: number;
 }
-
-export type { BackupSink };
 
 /** Status and administration. Each change is logged with its origin (`by`): "over HTTP from 10.0.0.9:51234". */
 export interface AdminApi {
@@ -116,8 +113,6 @@ export interface AdminApi {
   upgradePlan(): Promise<UpgradePlan>;
   /** Has the cluster use what the newer release brought, for good. @see Upgrade.run */
   upgrade(by: string): Promise<UpgradePlan>;
-  /** Writes the section of one shard, as `backup/format/backup-codec.ts` describes it. @see Backups.send */
-  backupShard(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void>;
   /** All keys and their changes, for a replica of Redis. @see Feeds.open */
   openFeed(options: FeedOptions): Feed;
   /** The change stream, as far as `rights` allow; null: all of it. Throws as `CremaCache.changes` does. */

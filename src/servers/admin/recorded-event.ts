@@ -17,6 +17,6 @@ export interface RecordedEvent {
 export interface RecentEvents {
   /** The events, newest first. */
   readonly events: readonly RecordedEvent[];
-  /** Live members whose events are missing: they did not respond, or run a release before 0.3.0. */
+  /** Live members whose events are missing, because they did not respond. */
   readonly silent: readonly string[];
 }

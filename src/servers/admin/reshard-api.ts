@@ -53,9 +53,9 @@ export interface SplitStatus {
   readonly target: number;
   /**
    * `dividing`: replicas divide their keys for the next doubling. `splitting`: the number of shards has doubled, and the new ones elect
-   * leaders. `paused`: no doubling begins. `clients`: the split is done, but clients of release 0.2.0 may not have been notified yet.
+   * leaders. `paused`: no doubling begins.
    */
-  readonly phase: "dividing" | "splitting" | "paused" | "clients";
+  readonly phase: "dividing" | "splitting" | "paused";
   /** How many of the present shards have finished this phase. */
   readonly shardsReady: number;
 }
@@ -79,8 +79,8 @@ export interface MergeStatus {
 export interface ReshardStatus {
   readonly replicationFactor: number;
   readonly shardCount: number;
-  /** Whether the cluster splits and merges its shards by itself. Absent before cluster version 5, where the members' flags decide. */
-  readonly autoShards?: boolean;
+  /** Whether the cluster splits and merges its shards by itself. */
+  readonly autoShards: boolean;
   /** null unless a split is in progress. */
   readonly split: SplitStatus | null;
   /** Absent unless a merge is in progress. */

@@ -47,8 +47,7 @@ export function reshardProgress(
     split !== null &&
     (isMerge
       ? shardCount > shards
-      : shardCount < shards ||
-        (shardCount === shards && split.phase !== "dividing" && split.phase !== "paused"))
+      : shardCount < shards || (shardCount === shards && split.phase === "splitting"))
   )
     return { state: split.phase === "paused" ? "paused" : "running", text: splitText(shardCount, split) };
   const done = `${shardsDone} of ${shardCount} ${shardCount === 1 ? "shard" : "shards"} done`;
@@ -63,9 +62,7 @@ export function splitText(shardCount: number, { target, phase, shardsReady }: Sp
   const reached = `${shardCount} of ${target} shards`;
   if (phase === "dividing") return `${reached}; ${shardsReady} have divided their keys`;
   if (phase === "splitting") return `${reached}; ${shardsReady} are serving`;
-  return phase === "paused"
-    ? `${reached}; the split is paused`
-    : `${reached}; waiting for clients of release 0.2.0 to follow`;
+  return `${reached}; the split is paused`;
 }
 
 export function mergeText(

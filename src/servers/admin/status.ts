@@ -48,7 +48,7 @@ export interface MemberStatus {
   readonly name: string;
   readonly state: MemberState;
   readonly zone: string;
-  /** The member's `machine` option. Absent if it has none, and below cluster version 7. */
+  /** The member's `machine` option. Absent if it has none. */
   readonly machineName?: string;
   readonly weight: number;
   /** host:port of the cluster address. */
@@ -62,7 +62,7 @@ export interface MemberStatus {
   /** The machine's id and the worker's number, starting at 1. Present only for a worker of a node with `--workers`. */
   readonly worker?: { readonly machine: string; readonly number: number };
   /**
-   * The member's release, such as "0.2.0". "0.2.0+" means that release or newer, until this node has contacted the
+   * The member's release, such as "0.9.0". "0.9.0+" means that release or newer, until this node has contacted the
    * member. null if the member is down and its release unknown.
    */
   readonly release: string | null;
@@ -120,7 +120,7 @@ export interface ClusterStatus {
   readonly shardCount: number;
   /** Absent unless a split is in progress. {@link CremaNode.reshardStatus} has the details. */
   readonly split?: { readonly target: number; readonly paused: boolean };
-  /** Absent unless a merge is in progress. `waitingFor` says what holds it up, such as clients of older releases. */
+  /** Absent unless a merge is in progress. `waitingFor` says what holds it up, such as a lack of memory. */
   readonly merge?: {
     readonly target: number;
     readonly paused: boolean;
@@ -130,19 +130,19 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
   readonly system: GroupStatus;
   readonly shards: readonly ShardStatus[];
-  /** The cluster's capacity. Absent before the node has joined a cluster, from a read replica, and from releases before 0.4.0. */
+  /** The cluster's capacity. Absent before the node has joined a cluster, and from a read replica. */
   readonly capacity?: CapacityStatus;
-  /** The latest forced recovery: its id, and its time in wall-clock milliseconds. Absent if there was none at cluster version 5 or later. */
+  /** The latest forced recovery: its id, and its time in wall-clock milliseconds. Absent if there was none. */
   readonly recovery?: { readonly id: string; readonly beganAtMs: number };
   /** The writes that recoveries discarded in the last 24 hours, until acknowledged. Each is also in `problems`. Absent if there are none. */
   readonly discarded?: readonly DiscardedWrites[];
-  /** All problems of the cluster, as `crema status` prints them. Absent from releases before 0.6.0. */
-  readonly problemList?: readonly Problem[];
+  /** All problems of the cluster, as `crema status` prints them. */
+  readonly problemList: readonly Problem[];
   /** The texts of the `problemList` entries that fail `crema status --check`, except those that `members` and the groups show. Absent if there are none. */
   readonly problems?: readonly string[];
   /** The state of automatic backups. Absent without `backupTo`. */
   readonly backup?: BackupStatus;
-  /** The settings in which responding members differ; absent if all agree. Members of releases before 0.3.0 are not compared. */
+  /** The settings in which responding members differ; absent if all agree. */
   readonly differences?: readonly SettingDifference[];
   /** Placement rules that would avoid frequent cross-shard work. Absent if there are none. */
   readonly suggestedRules?: readonly PlacementSuggestion[];

@@ -235,7 +235,7 @@ async function sendInPieces(
   headers: HttpAnswer["headers"],
   value: StringValue,
 ): Promise<void> {
-  const sink = new ResponseSink(response, () => {});
+  const sink = new ResponseSink(response);
   response.writeHead(status ?? 200, {
     ...headers,
     "content-type": "application/octet-stream",

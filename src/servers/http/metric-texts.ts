@@ -238,8 +238,7 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     snapshots_suspended: "Snapshot and backup transfers that are waiting to reconnect.",
     cache_snapshots_open:
       "Local replicas being read for a snapshot, checkpoint or backup. Values overwritten meanwhile stay in memory.",
-    backups_sent_total:
-      "Backups delivered to crema backup through this node; below cluster version 3, shards.",
+    backups_sent_total: "Backups delivered to crema backup through this node.",
     backups_failed_total:
       "Attempts of crema backup through this node that failed. The command retries for 15 s.",
     backup_failing: "1 while automatic backups fail or are 15 s overdue. crema status has the reason.",
@@ -309,8 +308,7 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
   Workers: {
     workers:
       "Workers that this machine is to run. With --workers, all other metrics except crema_problems have the label worker.",
-    workers_serving:
-      "Workers that accept connections. Fewer than crema_workers while one restarts, or until crema upgrade.",
+    workers_serving: "Workers that accept connections. Fewer than crema_workers while one restarts.",
   },
   "Read replicas": {
     read_replica_lag_seconds:

@@ -4,7 +4,7 @@
  */
 import type { ServerResponse } from "node:http";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { BackupSink } from "../admin/admin-api.ts";
+import type { BackupSink } from "../../streams/backup/backup-api.ts";
 
 /** A reader that takes nothing for so long is cut off. */
 export const READER_STALL_MS = 30_000;
@@ -17,8 +17,7 @@ export class ResponseSink implements BackupSink {
   #stallTimer: NodeJS.Timeout | null = null;
   #gone = false;
 
-  /** `onGone` is called when the reader leaves before {@link end}. */
-  constructor(response: ServerResponse, onGone: () => void, stallMs = READER_STALL_MS) {
+  constructor(response: ServerResponse, stallMs = READER_STALL_MS) {
     this.#response = response;
     this.#stallMs = stallMs;
     response.on("drain", () => this.#settle(null));
@@ -27,19 +26,13 @@ export class ResponseSink implements BackupSink {
       if (response.writableFinished) return;
       this.#gone = true;
       this.#settle(readerGone());
-      onGone();
     });
-  }
-
-  /** Whether the status line was sent. */
-  get begun(): boolean {
-    return this.#response.headersSent;
   }
 
   /** Sends a copy of `chunk`. A string has one byte for each character. */
   write(chunk: Uint8Array | string): void | Promise<void> {
     if (this.#gone) throw readerGone();
-    if (!this.begun) {
+    if (!this.#response.headersSent) {
       this.#response.writeHead(200, {
         "content-type": "application/octet-stream",
         "cache-control": "no-store",

@@ -5,7 +5,6 @@
 
 import { isRestoring, RESTORING } from "../../fleet/cluster/settings/restore-state.ts";
 import { Backoff } from "../../foundation/base/backoff.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
@@ -64,7 +63,6 @@ export class AutomaticBackups {
     const { clock, options } = this.#node;
     const { asOfMs, failure } = this.#known;
     const ageMs = asOfMs === null ? null : Math.ceil(this.ageMs);
-    if (!this.#isAllowed) return { ageMs, problem: "backups need cluster version 3; run 'crema upgrade'" };
     const state =
       ageMs === null
         ? "no restorable backup is known"
@@ -76,7 +74,7 @@ export class AutomaticBackups {
 
   /** Returns {@link lastStatus} after asking the writer. If that does not respond, the age goes on rising. */
   async status(): Promise<BackupStatus | null> {
-    if (this.lastStatus !== null && this.#isAllowed) await this.#ask("status", STATUS_CALL_MS);
+    if (this.lastStatus !== null) await this.#ask("status", STATUS_CALL_MS);
     return this.lastStatus;
   }
 
@@ -109,7 +107,7 @@ export class AutomaticBackups {
   async flush(request: "flush" | "final", deadlineMs: number): Promise<string | null> {
     const node = this.#node;
     const { clock, control, lifecycle } = node;
-    if (this.#stores.backupTo === null || !this.#isAllowed || isRestoring(control.map)) return null;
+    if (this.#stores.backupTo === null || control.map === null || isRestoring(control.map)) return null;
     const wasListed = control.isListed;
     for (let attempt = 0; ; attempt++) {
       const response = await this.#ask(request, Math.max(TICK_MS, deadlineMs - clock.nowMs()), attempt);
@@ -127,10 +125,9 @@ export class AutomaticBackups {
 
   /** Releases the location after the cluster's final backup. This node writes no more, and a successor need not wait for the lease. */
   async release(): Promise<void> {
-    const { router, log } = this.#node;
+    const { log } = this.#node;
     this.#isReleased = true;
-    // A leader of release 0.3.0 would write on under a released claim.
-    if (this.#archiver === null || !router.allows(SINCE.backupClaims)) return;
+    if (this.#archiver === null) return;
     let isOver = false;
     void this.#archiver
       .release()
@@ -145,10 +142,6 @@ export class AutomaticBackups {
     this.#timer?.cancel();
     this.#task?.work.close();
     this.#task = null;
-  }
-
-  get #isAllowed(): boolean {
-    return this.#node.router.allows(SINCE.changeStream);
   }
 
   get #restoreStatus(): string {
@@ -170,8 +163,7 @@ export class AutomaticBackups {
     const health = this.#archiver?.health();
     if (health !== undefined) this.#known = { asOfMs: health.asOfMs, failure: health.failure };
     if (term !== null && this.#task === null && clock.nowMs() >= this.#dueAtMs) this.#start(term);
-    if (term !== null || this.#stores.backupTo === null || !this.#isAllowed || isRestoring(control.map))
-      return;
+    if (term !== null || this.#stores.backupTo === null || isRestoring(control.map)) return;
     if (clock.nowMs() - this.#polledAtMs < POLL_MS) return;
     this.#polledAtMs = clock.nowMs();
     void this.status();
@@ -182,9 +174,8 @@ export class AutomaticBackups {
     const restores = isRestoring(node.control.map);
     const store = restores ? this.#stores.restoreFrom : this.#stores.backupTo;
     const what = restores ? "the restore" : "the backup";
-    if (store === null || !this.#isAllowed) {
+    if (store === null) {
       if (restores) this.#retryLater(what, "this node leads the cluster and lacks --restore-from");
-      else if (store !== null) this.#retryLater(what, "it needs cluster version 3; run 'crema upgrade'");
       return;
     }
     const { backupTo } = this.#stores;

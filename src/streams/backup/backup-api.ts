@@ -1,4 +1,4 @@
-/** The interface that the HTTP server needs for backups of cluster version 3. */
+/** The interface that the HTTP server needs for backups. */
 // @public
 import type { SettingKind } from "../../fleet/cluster/settings/shared-settings.ts";
 
@@ -12,10 +12,6 @@ export interface BackupStatus {
 
 /** The destination for the bytes of a backup. */
 export interface BackupSink {
-  /** For a shard that continues the section of an ancestor: the time from which times to live count. */
-  readonly takenAtMs?: number | null;
-  /** Called before the first write of a shard, with the number of shards that it is one of; 0 if it has never split. */
-  onSplitCount?(count: number): void;
   /** Writes `chunk`, which is valid only during the call. A promise applies backpressure; a throw or rejection ends the backup. */
   write(chunk: Uint8Array): void | Promise<void>;
 }

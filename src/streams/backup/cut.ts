@@ -9,7 +9,6 @@ import {
   type SettingChange,
   type SettingKind,
 } from "../../fleet/cluster/settings/shared-settings.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { Router } from "../../requests/routing/router.ts";
@@ -96,11 +95,11 @@ export async function nextBatch({ clock }: BackupNode, stream: ChangeStream): Pr
 }
 
 /** Returns the settings of `kinds` that a backup keeps. Of the kind `restore`, those are the shard mode and its limits. */
-export function settingsOf({ control, router }: BackupNode, kinds: readonly SettingKind[]): SettingsItem {
+export function settingsOf({ control }: BackupNode, kinds: readonly SettingKind[]): SettingsItem {
   const entries = entriesOf(control.map?.shared ?? NO_SHARED_SETTINGS);
   const isKept = (entry: SettingChange): boolean =>
     entry.kind === "restore"
-      ? isShardSetting(entry) && router.allows(SINCE.lastingChoices)
+      ? isShardSetting(entry)
       : entry.kind !== "config" || entry.name !== BACKUPS_EXPECTED;
   return {
     type: "settings",

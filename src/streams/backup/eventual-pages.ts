@@ -2,7 +2,6 @@
 
 import { holdersIn } from "../../fleet/cluster/holders.ts";
 import type { Member } from "../../fleet/member/member.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
@@ -11,13 +10,11 @@ import { defineQuery } from "../../network/transport/call.ts";
 import { decodeItem, encodeItem, eventualItems, type HistoryItem } from "./history/history-item.ts";
 
 const IDS = defineQuery("node.eventual-ids", {
-  since: SINCE.membersWithoutData,
   response: wire.strings,
   timeoutMs: 30_000,
 });
 /** Takes a collection and a position, and returns an {@link ItemPage}. */
 const PAGE = defineQuery("node.eventual-page", {
-  since: SINCE.membersWithoutData,
   request: wire.tuple(wire.string, wire.natural),
   response: wire.tuple(
     wire.list(wire.mapped(wire.bytes, decodeItem, encodeItem)),

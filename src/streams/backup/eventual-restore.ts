@@ -1,6 +1,5 @@
 /** Merges the records of a backup into the eventual keyspaces. Safe to repeat; a later write or deletion wins. */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isNewer, type LwwRecord } from "../../keyspaces/crdt/lww-map.ts";
 import { type Collection, KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
@@ -32,7 +31,7 @@ async function restoreRecord(node: RestoringNode, { id, key, record }: KeyedReco
   const demand = { consistency: "quorum", timeoutMs: options.requestTimeoutMs } as const;
   const group = collection.groupOf(key);
   // An old record gets a later stamp below, which must not undo a change that only other holders know.
-  if (isOld && (!collection.isGrouped || node.router.allows(SINCE.recordReads))) {
+  if (isOld) {
     const current = await eventual.readRecord(id, key, demand);
     if (current !== undefined && !isNewer(record, current))
       return await eventual.spread({ id, key, record: current }, group, demand);

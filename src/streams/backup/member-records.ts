@@ -4,7 +4,6 @@
  */
 
 import type { Address } from "../../foundation/base/address.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { isNewer } from "../../keyspaces/crdt/lww-map.ts";
@@ -16,13 +15,11 @@ import { decodeItem, encodeItem, eventualItems } from "./history/history-item.ts
 
 /** Returns the id and the root digest of each collection. */
 const COLLECTIONS = defineQuery("node.backup-collections", {
-  since: SINCE.backupClaims,
   response: wire.list(wire.tuple(wire.string, wire.string)),
   timeoutMs: 5_000,
 });
 /** Takes a collection and a {@link Cursor}. Returns an item and the next cursor, or null at the end. */
 const RECORDS = defineQuery("node.backup-records", {
-  since: SINCE.backupClaims,
   request: wire.tuple(wire.string, wire.natural, wire.nullable(wire.string)),
   response: wire.nullable(wire.tuple(wire.bytes, wire.tuple(wire.natural, wire.nullable(wire.string)))),
   timeoutMs: 5_000,

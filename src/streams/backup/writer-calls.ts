@@ -1,7 +1,6 @@
 /** The requests of any member to the node that writes the automatic backups, and that node's responses. */
 
 import type { Address } from "../../foundation/base/address.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
@@ -13,19 +12,12 @@ import type { BackupNode } from "./cut.ts";
 import { MemberRecords } from "./member-records.ts";
 
 const BACKUP = defineCall("node.backup", {
-  since: SINCE.backupClaims,
   request: wire.oneOf(["status", "flush", "final", "full", "take-over"], "status"),
   response: wire.record({
     ageMs: wire.nullable(wire.number),
     failure: wire.nullable(wire.string),
     outcome: wire.oneOf(["done", "failed", "refused"]),
   }),
-});
-/** The call of release 0.3.0. Its request says whether to flush. It returns the age of the backup, or null after a failure. */
-const BACKUP_AGE = defineCall("node.backup-age", {
-  since: SINCE.restoreAtFounding,
-  request: wire.flag,
-  response: wire.nullable(wire.number),
 });
 
 /** `final` is a `flush` that includes the caller's eventual records. `take-over` is a `full` in a location of another history. */
@@ -51,29 +43,22 @@ export class WriterCalls {
     this.#archiver = archiver;
     this.#records = new MemberRecords(node.eventual.replica, calls);
     calls.handle(BACKUP, (request, from) => this.#respond(request, from));
-    calls.handle(BACKUP_AGE, async (flushes, from) => {
-      const { outcome, ageMs } = await this.#respond(flushes ? "flush" : "status", from);
-      return outcome === "done" ? ageMs : null;
-    });
   }
 
   /** Sends a request to the writer. Rejects with a `CremaError` if `leader` does not respond or writes no backups, or a full backup fails. */
   async send(leader: NodeId, request: WriterRequest, timeoutMs: number): Promise<WriterResponse> {
     if (leader === this.#node.nodeId) return this.#respond(request, null);
-    const isOld =
-      (this.#node.gossip.member(leader)?.meta.protocolMax ?? SINCE.backupClaims) < SINCE.backupClaims;
-    if (!isOld || request === "full" || request === "take-over")
-      return this.#calls.call(leader, BACKUP, request, { timeoutMs });
-    const ageMs = await this.#calls.call(leader, BACKUP_AGE, request !== "status", { timeoutMs });
-    if (ageMs === null) throw notWriting(leader);
-    return { ageMs: Math.max(0, ageMs), failure: null, outcome: "done" };
+    return this.#calls.call(leader, BACKUP, request, { timeoutMs });
   }
 
   /** `from` is null for a request of this node. */
   async #respond(request: WriterRequest, from: Identity | null): Promise<WriterResponse> {
     const { nodeId, clock } = this.#node;
     const archiver = this.#archiver();
-    if (archiver === null) throw notWriting(nodeId);
+    if (archiver === null)
+      throw new CremaError("CREMA_NOT_READY", `the system leader ${nodeId} is not writing backups`, {
+        retryable: true,
+      });
     if (request === "full" || request === "take-over") await archiver.writeFull(request === "take-over");
     const records = request === "final" && from !== null ? this.#records.of(() => this.#targetOf(from)) : [];
     const hasFailed = (request === "flush" || request === "final") && !(await archiver.flush(records));
@@ -87,10 +72,4 @@ export class WriterCalls {
   #targetOf({ node, address }: Identity): NodeId | Address {
     return this.#node.links.addressOf(node) === null ? address : node;
   }
-}
-
-function notWriting(node: NodeId): CremaError {
-  return new CremaError("CREMA_NOT_READY", `the system leader ${node} is not writing backups`, {
-    retryable: true,
-  });
 }

@@ -48,7 +48,7 @@ export function readChunkHead(head: Buffer): ChunkHead | null {
 export class ChunkSealer {
   readonly header: Uint8Array;
   readonly #key: Buffer;
-  /** The nonce counter. It never repeats, not even for a chunk that is written again with other content. */
+  /** The nonce counter. It never repeats. */
   #nextNonce = 0;
 
   constructor(key: Buffer) {

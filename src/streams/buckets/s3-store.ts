@@ -28,9 +28,7 @@ export function s3Store(
 ): ObjectStore & { close(): void } {
   const sdk = loadPackage<S3Sdk>("@aws-sdk/client-s3", "s3:// locations");
   const closing = new AbortController();
-  const connection = new AwsConnection(() =>
-    openS3Clients(sdk, { bucket: Bucket, prefix, endpoint }, idleTimeoutMs, closing.signal),
-  );
+  const connection = new AwsConnection(() => openS3Clients(sdk, endpoint, idleTimeoutMs));
   let hasConditionalWrites = true;
   const running = new Set<AbortController>();
 

@@ -111,7 +111,7 @@ export class KeyEventNames {
     return this.#classLetters.get(event) ?? "";
   }
 
-  /** The events of a change, in order. FLUSHALL has none, nor has an update that an older release sends without an event. */
+  /** The events of a change, in order. FLUSHALL has none, nor has an update without an event. */
   eventsOf({ type, event }: Change): readonly string[] {
     if (type === "expire") return event === FIELDS_EXPIRED ? [event, "del"] : ["expired"];
     if (type === "evict") return ["evicted"];

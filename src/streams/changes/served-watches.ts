@@ -1,11 +1,3 @@
-/**
- * Serves the watches of other nodes and of clients from the replicas of this node. If a link cannot take a change, the subscription ends
- * instead of the link, which Raft uses too. The watcher is notified when there is room again, and resumes after its last revision.
- *
- * Watchers also receive progress notifications. Without them, the position of a quiet prefix would fall behind the history that replicas
- * keep, and the watch could not move to another replica.
- */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
@@ -15,8 +7,6 @@ import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import type { Replicas } from "../../requests/replica/shard-service.ts";
 import type { Change, KeyNote } from "../../storage/shard/change.ts";
-import { LeaderlessReplicas } from "./legacy/leaderless-replicas.ts";
-import { followsLayout, missesLayout, readableState } from "./legacy/older-watchers.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import {
   type EndReason,
@@ -100,13 +90,11 @@ export class ServedWatches {
   readonly #links = new Map<Channel, Link>();
   readonly #byShard = new Map<ShardId, WatchedShard>();
   readonly #prefixes = new PrefixIndex<AddedPrefix>();
-  readonly #leaderless: LeaderlessReplicas;
   #progressTimer: Timer | null = null;
 
   constructor(shards: Replicas, clock: Pick<Clock, "setTimer">) {
     this.#shards = shards;
     this.#clock = clock;
-    this.#leaderless = new LeaderlessReplicas(shards, clock, (shard) => this.#handOver(shard, isOldWatcher));
   }
 
   get isEmpty(): boolean {
@@ -144,28 +132,19 @@ export class ServedWatches {
     });
   }
 
-  /** Ends the subscriptions to a replica that leaves its group or was replaced. */
+  /** Ends the subscriptions to a replica that leaves its group or was replaced. Each first learns the revision at which to resume. */
   onReplicaChanged(shard: ShardId): void {
-    this.#handOver(shard, () => true);
-  }
-
-  /** Ends the subscriptions of the links that are `chosen`. Each first learns the revision at which to resume. */
-  #handOver(shard: ShardId, chosen: (link: Link) => boolean): void {
     const watched = this.#byShard.get(shard);
     if (watched === undefined) return;
     const last: SourceState = { revision: watched.revision, splits: [], halvings: 0, merges: [] };
-    for (const subscription of watched.subscriptions) {
-      const { link, id } = subscription;
-      if (!chosen(link)) continue;
-      const wantsLast = last.revision > 0 && link.channel.terms.protocol >= SINCE.shardSplits;
-      if (!wantsLast || this.#sendStart(subscription, last)) this.#end(link, id, "retry");
-    }
+    for (const subscription of watched.subscriptions)
+      if (last.revision === 0 || this.#sendStart(subscription, last))
+        this.#end(subscription.link, subscription.id, "retry");
   }
 
   /** Hands all watchers over to other nodes. */
   close(): void {
     this.#progressTimer?.cancel();
-    this.#leaderless.close();
     for (const shard of this.#byShard.keys()) this.onReplicaChanged(shard);
   }
 
@@ -223,17 +202,15 @@ export class ServedWatches {
       machine === undefined ||
       !canServeWatches(this.#shards, shard) ||
       (needsCurrent && mayBeOutdated(this.#shards, shard)) ||
-      (isOldWatcher(link) && !this.#leaderless.admits(shard)) ||
       // Rights are checked for each prefix, so a user without any learns nothing about the shard.
       (isShared && link.prefixes.size === 0)
     ) {
       this.#end(link, id, "retry");
       return;
     }
-    const { protocol } = channel.terms;
     const missed = next === 0 ? [] : machine.cache.changesSince(next - 1);
     const state = sourceStateOf(machine.cache);
-    if (missed === "compacted" || missesLayout(protocol, next, machine.cache)) {
+    if (missed === "compacted") {
       this.#end(link, id, "compacted");
       return;
     }
@@ -244,17 +221,13 @@ export class ServedWatches {
       const matches = prefix === null ? link.prefixIndex.matches(change.key) : change.key.startsWith(prefix);
       if ((matches || change.type === "clear") && !this.#sendChange(subscription, change)) return;
     }
-    if (missed.length > 0 && (machine.cache.layoutVersion !== 0 || protocol >= SINCE.sharedWatches))
-      this.#sendStart(subscription, state);
+    if (missed.length > 0) this.#sendStart(subscription, state);
   }
 
   /** Notifies the watchers of `shard` that it may have split or merged. */
   onLayout(shard: ShardId, state: SourceState): void {
-    for (const subscription of this.#byShard.get(shard)?.subscriptions ?? []) {
-      if (followsLayout(subscription.link.channel.terms.protocol, state))
-        this.#sendStart(subscription, state);
-      else this.#end(subscription.link, subscription.id, "compacted");
-    }
+    for (const subscription of this.#byShard.get(shard)?.subscriptions ?? [])
+      this.#sendStart(subscription, state);
   }
 
   /** Checks the rights and the limit for a new subscription or prefix. Returns null if it has sent a refusal. */
@@ -284,7 +257,7 @@ export class ServedWatches {
     }
     for (const [link, numbers] of reports) {
       // A watcher that does not know yet that a subscription has ended would skip the changes that it has missed.
-      if (link.unreported.size > 0 || link.channel.terms.protocol < SINCE.sharedWatches) continue;
+      if (link.unreported.size > 0) continue;
       const writer = beginFrame(link, OP_PROGRESS, 0);
       if (writer === null) continue;
       for (const number of numbers) writer.varint(number);
@@ -296,7 +269,7 @@ export class ServedWatches {
   #sendStart({ link, id }: Subscription, state: SourceState): boolean {
     const writer = this.#beginOrEnd(link, OP_STARTED, id);
     if (writer === null) return false;
-    writeSourceState(writer, readableState(link.channel.terms.protocol, state));
+    writeSourceState(writer, state);
     link.channel.endFrame();
     return true;
   }
@@ -325,7 +298,7 @@ export class ServedWatches {
     this.#forget(link, id);
     const writer = beginFrame(link, OP_ENDED, id);
     if (writer !== null) {
-      writeEndReason(writer, reason, channel.terms.protocol);
+      writeEndReason(writer, reason);
       channel.endFrame();
     } else if (unreported.size * ENTRY_BYTES < LINK_BYTES_MAX || channel.terms.login === undefined) {
       unreported.add(id);
@@ -369,10 +342,6 @@ export class ServedWatches {
     watched.subscriptions.delete(subscription);
     if (watched.subscriptions.size === 0) this.#byShard.delete(shard);
   }
-}
-
-function isOldWatcher({ channel }: Link): boolean {
-  return channel.terms.protocol < SINCE.logHeads;
 }
 
 function bytesOf(prefix: string | null): number {

@@ -1,5 +1,3 @@
-/** The bodies of WATCH frames, which two nodes exchange about a watched shard. Each begins with its operation and the watcher's number. */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
@@ -43,12 +41,11 @@ export type EndReason =
   | "compacted"
   | { readonly code: "CREMA_NOT_ALLOWED" | "CREMA_BUSY"; readonly message: string };
 
-/** A watcher with an older `protocol` reports every refusal as CREMA_NOT_ALLOWED. */
-export function writeEndReason(writer: ByteWriter, reason: EndReason, protocol: number): void {
+export function writeEndReason(writer: ByteWriter, reason: EndReason): void {
   writer.bool(reason !== "retry");
   if (typeof reason === "string") return;
   writer.utf8(reason.message);
-  if (protocol >= SINCE.sharedWatches) writer.bool(reason.code === "CREMA_BUSY");
+  writer.bool(reason.code === "CREMA_BUSY");
 }
 
 /** Throws `WireError`. */
@@ -56,7 +53,7 @@ export function readEndReason(reader: ByteReader): EndReason {
   if (!reader.bool()) return "retry";
   if (reader.remaining === 0) return "compacted";
   const message = reader.utf8(REFUSAL_BYTES_MAX);
-  return { code: reader.remaining > 0 && reader.bool() ? "CREMA_BUSY" : "CREMA_NOT_ALLOWED", message };
+  return { code: reader.bool() ? "CREMA_BUSY" : "CREMA_NOT_ALLOWED", message };
 }
 
 /** How far a source has told its changes, and how its shard has come to be. */
@@ -104,7 +101,6 @@ export function writeChange(writer: ByteWriter, change: Change): void {
   writer.latin1(change.key);
   writer.bool(change.value !== null);
   if (change.value !== null) writer.latin1(change.value.toString());
-  // The format of cluster version 1 ends here.
   writer.bool(change.event !== undefined);
   if (change.event !== undefined) writer.latin1(change.event);
 }
@@ -116,6 +112,6 @@ export function readChange(reader: ByteReader): Change {
   if (type === undefined) throw new WireError("unknown kind of change", reader.offset);
   const key = reader.latin1();
   const value = reader.bool() ? reader.latin1() : null;
-  const event = reader.remaining > 0 && reader.bool() ? reader.latin1() : undefined;
+  const event = reader.bool() ? reader.latin1() : undefined;
   return { revision, type, key, value, event };
 }

@@ -67,8 +67,6 @@ export class Follower extends ShardCursor {
   source: "local" | Channel | null = null;
   /** Whether the source has accepted the subscription. Progress notifications apply only from then on. */
   isAccepted = false;
-  /** The revision that a source without progress notifications has last reported on request. */
-  polled = 0;
   /** The error with which the watch fails if no replica can close its gap. */
   refusal: CremaError | null = null;
   /** The revision after which the follower began; null until that is known. */

@@ -1,6 +1,6 @@
 /**
  * The watches of a program, and the flows of changes that feed them. All watches that begin with the next change share one flow. A watch
- * that resumes from given revisions needs a flow of its own, and so does each prefix before cluster version 6.
+ * that resumes from given revisions needs a flow of its own, and so does each prefix while the node has no cluster.
  *
  * This object outlives the instance of its node. If the cluster removes the node, and the node joins again under a new id, the flows
  * continue at the revisions that they had reached.
@@ -34,8 +34,6 @@ export interface ResumableFlow {
 /** The instance of a node, or a client, that follows the shards. */
 export interface FlowProvider {
   readonly prefixes: PrefixSet;
-  /** Whether the cluster version allows {@link prefixes}. */
-  readonly sharesPrefixes: boolean;
   readonly shardCount: number;
   readonly clusterId: ClusterId | null;
   /** Creates a flow of the changes under `prefix`, or under all {@link prefixes} if it is null. */
@@ -160,8 +158,8 @@ export class Watchers {
   /** Continues the flows through `provider`. If that belongs to another cluster, the watches that have revisions fail. */
   resume(provider: FlowProvider, cluster: ClusterId): void {
     const isSameCluster = cluster === this.#clusterId;
-    for (const group of this.#groups)
-      if (!isSameCluster || (group.prefix === null && !provider.sharesPrefixes))
+    if (!isSameCluster)
+      for (const group of this.#groups)
         for (const feed of group.feeds.keys())
           if (feed.hasBegun || group.prefix === null || Object.keys(group.from).length > 0)
             feed.fail(laggedError("the node has joined another cluster"));
@@ -185,7 +183,7 @@ export class Watchers {
   #feedOf(prefix: string): readonly [WatchFeed, FeedGroup] {
     const existing = this.#joinable.get(prefix);
     if (existing?.[1].flow?.isCurrent() === true) return existing;
-    const isShared = this.#provider?.sharesPrefixes === true;
+    const isShared = this.#provider?.clusterId != null;
     return [new WatchFeed(prefix), isShared ? (this.#shared ?? newGroup(null, {})) : newGroup(prefix, {})];
   }
 

@@ -8,7 +8,6 @@
  */
 
 import { numberArgument, recordEntries } from "../../foundation/base/arguments.ts";
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type ClusterId, type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -73,8 +72,6 @@ export type { ChangeSink, FlowSource } from "./watch-topic.ts";
 const CHOOSY_TRIES = 12;
 /** If one replica has refused a watch for good, the others have this long to accept it. */
 const OTHER_REPLICAS_WAIT_MS = 2_000;
-/** A node before release 0.6.0 serves this many subscriptions on one link, and gives no reason when it refuses more. */
-const OLD_SUBSCRIPTIONS_MAX = 10_000;
 /** Attempts at replicas in the own zone, before all are tried. The first may only begin to dial. */
 const ZONE_TRIES = 3;
 /** Half of the changes that a replica keeps by default. */
@@ -91,7 +88,6 @@ export interface WatchDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly shards: Replicas;
-  readonly version: VersionGate;
   readonly progress: ProgressChecks;
   clusterId(): ClusterId | null;
   shardMap(): ShardMap;
@@ -170,10 +166,6 @@ export class Watches implements FlowProvider {
   /** Watches open on this node. */
   get open(): number {
     return this.#watchers.open;
-  }
-
-  get sharesPrefixes(): boolean {
-    return this.#node.version.allows(SINCE.sharedWatches);
   }
 
   get shardCount(): number {
@@ -465,8 +457,6 @@ export class Watches implements FlowProvider {
 
   #readerOf(topic: Topic): CursorReader<Follower> {
     return {
-      // Live maps of releases before 0.7.0 needed no right to ask, and near caches did.
-      trustsReplicas: !topic.isRestartable,
       replayMax: topic.isRestartable ? Number.POSITIVE_INFINITY : REPLAY_MAX,
       positionOf: ({ revision }) => revision,
       delivered: (follower) => this.#delivered(follower),
@@ -481,15 +471,10 @@ export class Watches implements FlowProvider {
   }
 
   #delivered(follower: Follower): number | null {
-    const { topic, shard, source, seen, merges, target } = follower;
+    const { shard, source, seen, merges } = follower;
     if (seen === null || merges.length > 0) return null;
     if (source === "local") return Math.max(seen, this.#node.shards.machine(shard)?.cache.revision ?? 0);
-    // A node before release 0.6.0 sends no progress notifications. Its response counts at the next check.
-    if (target !== null && source !== null && source.terms.protocol < SINCE.sharedWatches)
-      void this.#toldUpTo(topic, shard).then((told) => {
-        follower.polled = Math.max(follower.polled, told ?? 0);
-      });
-    return Math.max(seen, follower.polled);
+    return seen;
   }
 
   #detach(follower: Follower): void {
@@ -541,12 +526,6 @@ export class Watches implements FlowProvider {
     const channel = this.#node.channel(node);
     if (channel === null) return false;
     const followers = this.#remote.get(channel) ?? new Map<number, Follower>();
-    const isOldNode = channel.terms.protocol < SINCE.sharedWatches;
-    if (isOldNode && followers.size >= OLD_SUBSCRIPTIONS_MAX) {
-      const message = `too many watches: a node before 0.6.0 serves ${OLD_SUBSCRIPTIONS_MAX} pairs of shard and prefix`;
-      this.#refused(follower, refusalError({ code: "CREMA_BUSY", message }));
-      return true;
-    }
     const writer =
       topic.prefix !== null || this.prefixes.sendTo(channel) ? channel.beginFrame(FRAME_WATCH) : null;
     if (writer === null) return false;
@@ -557,10 +536,8 @@ export class Watches implements FlowProvider {
     writer.latin1(topic.prefix ?? "");
     writer.varint(seen === null ? 0 : seen + 1);
     writer.bool(topic.sink.noted !== undefined);
-    if (!isOldNode) {
-      writer.bool(topic.prefix === null);
-      writer.bool(isChoosy(follower));
-    }
+    writer.bool(topic.prefix === null);
+    writer.bool(isChoosy(follower));
     channel.endFrame();
     follower.source = channel;
     this.#remote.set(channel, followers.set(follower.id, follower));

@@ -14,6 +14,8 @@ import type { ReshardingListener } from "./resharding-listener.ts";
 
 export interface BackupLayer {
   readonly automaticBackups: AutomaticBackups;
+  /** The backups that this node has sent to `crema backup`, and those that broke off. */
+  readonly backupCounters: { sent: number; failed: number };
   readonly repairs: Repairs;
   readonly usages: ReshardingListener["usages"];
 }
@@ -35,6 +37,7 @@ export function createBackupLayer({ node, ports, resources, above }: BackupLayer
   const restoring = { ...memberOf(node), eventual, holdsKeyspaces, capacity, router, changes, usages };
   return {
     automaticBackups: resources.add(new AutomaticBackups({ ...restoring, splitFor }, calls, stores)),
+    backupCounters: { sent: 0, failed: 0 },
     repairs: resources.add(new Repairs(restoring, stores)),
     usages,
   };

@@ -10,7 +10,6 @@ import { SplitDriver } from "../../reshard/split-driver.ts";
 import { Rebalancing } from "../../status/rebalancing.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
-import type { ClientLayer } from "./client-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
@@ -32,21 +31,16 @@ export interface ReshardingLayerDeps {
     Pick<ConsensusLayer, "shards"> &
     Pick<DataLayer, "capacity"> &
     Pick<RequestLayer, "router" | "changeServer"> &
-    Pick<StatusLayer, "view"> &
-    Pick<ClientLayer, "oldClients" | "olderClients">;
+    Pick<StatusLayer, "view">;
   readonly ports: Pick<NodePorts, "keyHash" | "busyMs">;
   /** The slot through which the layers below reach this one. */
   readonly below: ListenerSlot<ReshardingListener>;
 }
 
 export function createReshardingLayer({ node, ports, below }: ReshardingLayerDeps): ReshardingLayer {
-  const { clock, control, groups, background, shards, capacity, router, changeServer } = node;
-  const { view, oldClients, olderClients } = node;
+  const { clock, control, groups, background, shards, capacity, router, changeServer, view } = node;
   const member = memberOf(node);
-  const splits = new SplitDriver({ ...member, background, shards, capacity, router, changeServer }, () => ({
-    awaitsClients: oldClients.connections > 0 && oldClients.mayBeOutdated,
-    olderClients: olderClients.names,
-  }));
+  const splits = new SplitDriver({ ...member, background, shards, capacity, router, changeServer });
   const resharding = new Resharding({ ...member, view, splits });
   const meter = new LoadMeter({
     clock,

@@ -73,7 +73,7 @@ export function createStatusLayer({ node, above }: StatusLayerDeps): StatusLayer
     startGate,
     cacheCounters,
   });
-  const health = new HealthReports({ ...serving, relays, ownProblems, figures });
+  const health = new HealthReports({ ...serving, relays, ownProblems });
   const orphanWatch = new OrphanWatch({ ...member, hooks: node.hooks });
   const view = new ClusterView({
     ...serving,

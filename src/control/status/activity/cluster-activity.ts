@@ -2,7 +2,6 @@
 
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import { type Member, otherMembers } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { databaseOf, keyOf } from "../../../foundation/base/databases.ts";
 import type { BootNonce } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
@@ -28,7 +27,6 @@ import {
 
 const reportCall = <Report>(name: string): CallSpec<string, Report> =>
   defineQuery(name, {
-    since: SINCE.activityReports,
     request: wire.string,
     response: wire.unchecked<Report>(),
   });

@@ -1,10 +1,8 @@
 /** Describes what a node of weight 0 reports about the members that hold the data. */
 
-import { WEIGHT_NEEDS_UPGRADE } from "../../../fleet/cluster/admission.ts";
 import { isWantedAnywhere } from "../../../fleet/cluster/cluster-map.ts";
 import { holdersIn, isWithoutData } from "../../../fleet/cluster/holders.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 
 /** The error of a request to a node of weight 0 that has no cluster. */
 export const NOT_JOINED_WITHOUT_DATA =
@@ -26,8 +24,6 @@ export function missingDataMembers(node: Member): string | null {
 /** Returns why a node that was restarted with weight 0 cannot hand over its replicas; null if it can, or has none. */
 export function weightProblem({ control: { map }, nodeId, options }: Member): string | null {
   if (options.weight > 0 || map === null || !isWantedAnywhere(map, nodeId)) return null;
-  if (map.clusterVersion < SINCE.membersWithoutData)
-    return `this node keeps its replicas: ${WEIGHT_NEEDS_UPGRADE}`;
   return holdersIn(map).some(({ state }) => state === "alive")
     ? null
     : "this node has weight 0, but keeps its replicas until a member with a weight above 0 can take them";

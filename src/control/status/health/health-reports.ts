@@ -5,7 +5,6 @@
 
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member, StandingView } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import type { MemoryClaim } from "../../../foundation/ports/machine.ts";
@@ -13,8 +12,6 @@ import { defineQuery } from "../../../network/transport/call.ts";
 import type { Relays } from "../../../network/transport/relay/relays.ts";
 import { type Finding, isProblemKind } from "../../../servers/admin/problems.ts";
 import { MEMBER_TROUBLES, type MemberTroubleKind } from "../../../servers/admin/status.ts";
-import { findingsOfOldMember, linkProblemsFor } from "../legacy/old-findings.ts";
-import type { MemberMetrics } from "../member-metrics.ts";
 import { ownHindrance, type ServingMember } from "./member-health.ts";
 import { type ReadinessView, servingObstacle } from "./readiness.ts";
 
@@ -25,15 +22,13 @@ const KIND = wire.mapped(
   String,
 );
 const HEALTH = defineQuery("node.health", {
-  since: SINCE.relays,
   response: wire.record({
     unready: wire.nullable(wire.string),
     hindrance: wire.oneOf([...MEMBER_TROUBLES, null], null),
     unwritable: wire.nullable(wire.string),
-    findings: wire.optional(wire.list(wire.record({ kind: KIND, text: wire.string }))),
-    linkProblems: wire.withDefault(wire.strings, []),
+    findings: wire.list(wire.record({ kind: KIND, text: wire.string })),
     relays: wire.strings,
-    omitted: wire.withDefault(wire.strings, []),
+    omitted: wire.strings,
     memoryClaim: wire.optional(wire.row({ pool: wire.string, share: wire.amount })),
   }),
 });
@@ -52,7 +47,7 @@ export interface HealthReport {
   readonly relays: readonly string[];
   /** The addresses of running members that this member's trusted seed provider omits. */
   readonly omitted: readonly string[];
-  /** Present if the member's memory limit is derived. Releases before 0.8.0 neither send nor read it. */
+  /** Present if the member's memory limit is derived. */
   readonly memoryClaim?: MemoryClaim;
 }
 
@@ -65,7 +60,6 @@ export interface LinkWatchingMember extends ServingMember {
     list(): readonly Finding[];
     readonly ofProcess: { memoryClaim?(): MemoryClaim | undefined };
   };
-  readonly figures: MemberMetrics;
 }
 
 /** Serves this node's report, and gathers those of the others. */
@@ -79,10 +73,7 @@ export class HealthReports {
     this.#node = { ...node, health: this };
     this.#probe = new WriteProbe(node);
     node.tasks.every(POLL_MS, () => this.#poll());
-    node.calls.handle(HEALTH, async () => {
-      const report = await this.#own();
-      return { ...report, linkProblems: linkProblemsFor(report.findings) };
-    });
+    node.calls.handle(HEALTH, () => this.#own());
   }
 
   /** Updates {@link unwritable}. Sends nothing in a healthy cluster: a member with a disk problem declines leadership. */
@@ -102,19 +93,12 @@ export class HealthReports {
 
   /** Returns the reports of this node and the living members that respond. `only` restricts the members that are asked. */
   async gather(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, HealthReport>> {
-    const { nodeId, figures } = this.#node;
+    const { nodeId } = this.#node;
     const [responses, own] = await Promise.all([
       askMembers(this.#node, HEALTH, null, only),
       only?.includes(nodeId) === false ? null : this.#own(),
     ]);
-    const reports = new Map(
-      await Promise.all(
-        responses.map(async ([member, { linkProblems, ...report }]): Promise<[NodeId, HealthReport]> => {
-          const findings = report.findings ?? (await findingsOfOldMember(member, linkProblems, figures));
-          return [member, { ...report, findings }];
-        }),
-      ),
-    );
+    const reports = new Map<NodeId, HealthReport>(responses);
     return own === null ? reports : reports.set(nodeId, own);
   }
 

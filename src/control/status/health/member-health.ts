@@ -27,12 +27,11 @@ export interface ServingMember extends Member {
 }
 
 const TROUBLE = defineQuery("node.trouble", {
-  since: 2,
   response: wire.nullable(wire.row({ kind: wire.oneOf(MEMBER_TROUBLES, "hands-over"), reason: wire.string })),
 });
 const REASON_CHARACTERS_MAX = 1_000;
 
-/** Of a member that does not say why it should not lead, or runs a program that cannot. */
+/** Of a member that does not say why it should not lead. */
 const UNSAID: MemberTrouble = Object.freeze({
   kind: "hands-over",
   reason: "the node is transferring leadership: its disk is full or stalled, or it is about to stop",

@@ -23,18 +23,12 @@ import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../../
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import type { StopVerdict } from "../../../servers/admin/status.ts";
 
-const NOBODY: ReadonlySet<NodeId> = new Set();
-
-/**
- * Why the machine of `node` must not be stopped now, for people; null when it may. `living`: who gossip says is alive. `elders`: members whose release
- * takes over from nobody in order.
- */
+/** Why the machine of `node` must not be stopped now, for people; null when it may. `living`: who gossip says is alive. */
 export function unsafeToStop(
   map: ClusterMap,
   reports: ReadonlyMap<GroupId, GroupReport>,
   living: ReadonlySet<NodeId>,
   node: NodeId,
-  elders: ReadonlySet<NodeId> = NOBODY,
 ): string | null {
   // A stranger holds nothing. Whether it once did, its former groups would not count on it any more.
   if (findMember(map, node) === null) return null;
@@ -52,7 +46,7 @@ export function unsafeToStop(
     // Where two are left of more, the dead count only while they vote.
     const left = withoutLost(planned, (other) => findMember(map, other)?.state === "dead");
     const wanted = reports.get(group)?.voters.length === 1 ? left : planned;
-    const problem = problemOf(fleet, reports.get(group), wanted, living, stopping, elders);
+    const problem = problemOf(fleet, reports.get(group), wanted, living, stopping);
     if (problem !== null)
       problems.push(`${shard === null ? "the system group" : `shard ${shard}`} ${problem}`);
   }
@@ -135,7 +129,6 @@ function problemOf(
   wanted: readonly NodeId[],
   living: ReadonlySet<NodeId>,
   stopping: readonly NodeId[],
-  elders: ReadonlySet<NodeId>,
 ): string | null {
   if (report === undefined) return "has not reported its state";
   const { voters, votersOutgoing, learners, lagging } = report;
@@ -151,7 +144,7 @@ function problemOf(
   const inPlace = replicasInPlace(report, wanted, () => false);
   if (!sameSet(inPlace, wanted)) return "is still moving to its target replicas";
   const left = voters.filter((voter) => !stopping.includes(voter)).length;
-  const takesOver = (standby: NodeId): boolean => !elders.has(standby) && !stopping.includes(standby);
+  const takesOver = (standby: NodeId): boolean => !stopping.includes(standby);
   if (left === voters.length || standbysOf(report).some(takesOver)) return null;
   return fleet.keepsQuorum(report.group, stopping)
     ? null

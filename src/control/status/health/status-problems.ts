@@ -1,6 +1,6 @@
 /**
  * The problems that follow from the states of members and groups. Moving replicas and leaving machines are none. A node adds them to its
- * list of problems. `crema status` and the dashboard derive them only for a node before release 0.6.0, which sends no list.
+ * list of problems.
  */
 // @public
 
@@ -86,18 +86,11 @@ export function isDown(group: GroupStatus, members: readonly MemberStatus[]): bo
 /** The part of a status that describes members and groups. */
 export type ClusterState = Pick<ClusterStatus, "nodeId" | "members" | "system" | "shards" | "shardCount">;
 
-/** Returns the list of problems in the status of a node of any release. */
-export function problemsOf(status: ClusterStatus): readonly Problem[] {
-  if (status.problemList !== undefined) return status.problemList;
-  const reported = (status.problems ?? []).map((text) => problem("other", text));
-  return status.replica === undefined ? [...reported, ...stateProblems(status)] : reported;
-}
-
 /** Returns the problems that fail `crema status --check`, as that command prints them. A healthy cluster has none. */
 export function troublesIn(status: ClusterStatus): readonly string[] {
   return sentences(
     status,
-    problemsOf(status).filter(({ failsCheck }) => failsCheck),
+    status.problemList.filter(({ failsCheck }) => failsCheck),
   );
 }
 

@@ -7,7 +7,7 @@ import type { CapacityStatus, LossOutcome } from "../../../fleet/cluster/capacit
 import { sizeText } from "../../../fleet/cluster/loss.ts";
 import type { DiscardedWrites } from "../../../fleet/cluster/settings/discard-reports.ts";
 import { type Finding, type Problem, type ProblemKind, problem } from "../../../servers/admin/problems.ts";
-import type { MemberStatus } from "../../../servers/admin/status.ts";
+import type { ClusterStatus, MemberStatus } from "../../../servers/admin/status.ts";
 import type { BackupStatus } from "../../../streams/backup/backup-api.ts";
 import { describeDiscard } from "../events/event-text.ts";
 import type { HealthSurvey } from "../health/health-survey.ts";
@@ -18,10 +18,7 @@ import { overcommittedNodes } from "./shared-memory.ts";
 
 const NODES_NAMED_MAX = 5;
 
-/**
- * The texts of these kinds are written from the view of the node that has the problem. Programs of earlier releases recognise them by
- * their first words, so another node is named after the text.
- */
+/** The texts of these kinds are written from the view of the node that has the problem, so another node is named after the text. */
 const FIRST_PERSON_KINDS: readonly ProblemKind[] = [
   "misconfigured",
   "seeds-gone",
@@ -45,14 +42,7 @@ export interface ProblemFacts extends ClusterState {
 }
 
 /** The fields of `ClusterStatus` that hold problems. */
-export interface ListedProblems {
-  readonly problemList: readonly Problem[];
-  /**
-   * The texts that programs of earlier releases read. Those programs derive the problems of members and groups themselves, and
-   * fail `--check` if this list has any entry.
-   */
-  readonly problems?: readonly string[];
-}
+export type ListedProblems = Pick<ClusterStatus, "problemList" | "problems">;
 
 /** Returns all problems of the cluster. Problems that fail `crema status --check` come first. */
 export function listProblems(facts: ProblemFacts): ListedProblems {

@@ -40,15 +40,15 @@ export interface ExcessData {
 export interface CapacityStatus {
   /** The machines that responded. */
   readonly machines: readonly MachineUsage[];
-  /** The number of different hosts that the members advertise. Absent in the status of a node before release 0.5.0. */
-  readonly hosts?: number;
+  /** The number of different hosts that the members advertise. */
+  readonly hosts: number;
   /** The result of losing any one host, with all members on it. */
   readonly machineLoss: LossOutcome;
-  /** The most data that would not fit after the loss of one host. Absent if all would fit, and before release 0.6.0. */
+  /** The most data that would not fit after the loss of one host. Absent if all would fit. */
   readonly machineLossExcess?: ExcessData;
   /** The result of losing any one zone, or null if no member has a zone. */
   readonly zoneLoss: LossOutcome | null;
-  /** The copies that no machine has the memory for. Absent if there are none, and before release 0.7.0. */
+  /** The copies that no machine has the memory for. Absent if there are none. */
   readonly missingCopies?: MissingCopies;
   /** Human-readable goals of placement that cannot be met for lack of memory. */
   readonly unmetGoals: readonly string[];

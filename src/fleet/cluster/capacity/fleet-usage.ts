@@ -11,7 +11,7 @@ import {
   scaleUsage,
 } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
-import { machineOf, machineOfNode, workersWith } from "../machine-members.ts";
+import { machineOf, machineOfNode } from "../machine-members.ts";
 import { presetIn } from "../settings/preset.ts";
 import type { FleetTrends, MemberUsage } from "./member-usage.ts";
 
@@ -26,19 +26,9 @@ export interface FleetUsage extends FleetSizes {
 /** A cluster is a full cache if more than this share of its data is being evicted from. One full member of many does not make it one. */
 const CACHE_SHARE = 0.5;
 const NONE = Number.POSITIVE_INFINITY;
-const UNLIMITED: MachineCapacity = Object.freeze({
-  limit: { bytes: NONE, entries: NONE, heapBytes: NONE },
-  reserved: NO_USAGE,
-  fatalBytes: NONE,
-  evicts: false,
-});
 
-/** Combines the reports. A shard has the size of its largest replica. A member whose release `cannotReport` counts as unlimited. */
-export function fleetUsage(
-  map: ClusterMap,
-  members: ReadonlyMap<NodeId, MemberUsage>,
-  cannotReport: (node: NodeId) => boolean = () => false,
-): FleetUsage {
+/** Combines the reports. A shard has the size of its largest replica. */
+export function fleetUsage(map: ClusterMap, members: ReadonlyMap<NodeId, MemberUsage>): FleetUsage {
   const shards = map.shards.map(() => NO_USAGE);
   const samples = new Map<number, ShardSample>();
   for (const usage of members.values())
@@ -55,12 +45,8 @@ export function fleetUsage(
   }
   const machines = new Map<NodeId, MachineCapacity>();
   for (const member of map.members) {
-    const usage = members.get(member.nodeId);
-    if (usage === undefined) {
-      if (cannotReport(member.nodeId)) machines.set(machineOf(member), UNLIMITED);
-      continue;
-    }
-    const own = usage.machine ?? estimatedCapacity(map, member.nodeId, usage);
+    const own = members.get(member.nodeId)?.machine;
+    if (own === undefined) continue;
     const siblings = machines.get(machineOf(member));
     machines.set(machineOf(member), {
       limit: { ...own.limit, heapBytes: own.limit.heapBytes + (siblings?.limit.heapBytes ?? 0) },
@@ -90,20 +76,4 @@ export function fleetUsage(
 /** Whether a member is at its limit. One more key is counted, because eviction always frees at least one. */
 export function isFull({ shards, limit }: MemberUsage): boolean {
   return fillOf([...shards.values()].reduce(addUsage, { ...NO_USAGE, entries: 1 }), limit) >= FULL;
-}
-
-/**
- * Estimates a machine's capacity from a worker of release 0.3.0. Such a worker reports only its part of the limits, which follows its part of
- * the machine's shards. It reports no policy, and is taken to have the default one.
- */
-function estimatedCapacity(map: ClusterMap, node: NodeId, { limit }: MemberUsage): MachineCapacity {
-  const countOn = (nodes: readonly NodeId[]): number =>
-    Math.max(1, map.shards.filter(({ wanted }) => wanted.some((holder) => nodes.includes(holder))).length);
-  const workers = workersWith(map, node);
-  const factor = workers.length === 1 ? 1 : countOn(workers) / countOn([node]);
-  return {
-    ...UNLIMITED,
-    evicts: true,
-    limit: { ...limit, bytes: limit.bytes * factor, entries: limit.entries * factor },
-  };
 }

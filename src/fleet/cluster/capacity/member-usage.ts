@@ -7,12 +7,12 @@ import type { MachineCapacity, ShardSample, Usage } from "../../placement/usage.
 /** This number stands for infinity on the wire. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
 
-/** The size and counters of one replica. Releases before 0.4.0 report 0 for both counters. */
+/** The size and counters of one replica. */
 export interface ReplicaUsage extends Usage {
   /** The number of keys that the replica has evicted for lack of memory. */
   readonly evictions: number;
   readonly revision: number;
-  /** A sample of how a split would divide the shard. Only its leader reports that, from release 0.6.0. */
+  /** A sample of how a split would divide the shard. Only its leader reports that. */
   readonly sample?: ShardSample | undefined;
 }
 
@@ -31,11 +31,11 @@ export interface MemberUsage {
   /** The limit for all replicas together, or infinity if there is none. */
   readonly limit: Usage;
   readonly shards: ReadonlyMap<ShardId, ReplicaUsage>;
-  /** The limits of the member's whole machine, with the heap and the reserved memory of this process. Absent before release 0.4.0. */
-  readonly machine?: MachineCapacity;
-  /** Only the leader of the system group reports its trends, from release 0.7.0. */
+  /** The limits of the member's whole machine, with the heap and the reserved memory of this process. */
+  readonly machine: MachineCapacity;
+  /** Only the leader of the system group reports its trends. */
   readonly trends?: FleetTrends | undefined;
-  /** Whether the member has been full, and the cluster's data has not shrunk since. Reported from release 0.8.0. */
+  /** Whether the member has been full, and the cluster's data has not shrunk since. */
   readonly wasFull?: boolean | undefined;
 }
 
@@ -46,7 +46,6 @@ const AMOUNT = wire.mapped(
 );
 const SHARE = wire.mapped(wire.amount, (sent) => Math.min(1, sent), Number);
 const USAGE = wire.row({ bytes: AMOUNT, entries: AMOUNT, heapBytes: AMOUNT });
-const COUNTER = wire.withDefault(wire.amount, 0);
 const NODES = wire.mapped(
   wire.list(wire.nodeId),
   (nodes): ReadonlySet<NodeId> => new Set(nodes),
@@ -58,7 +57,7 @@ const SAMPLE: wire.Codec<ShardSample> = wire.row({
   groups: wire.list(wire.row({ position: wire.shardId, share: SHARE })),
 });
 const SHARDS = wire.mapped(
-  wire.list(wire.tuple(wire.shardId, USAGE, COUNTER, COUNTER, wire.optional(SAMPLE, null))),
+  wire.list(wire.tuple(wire.shardId, USAGE, wire.amount, wire.amount, wire.optional(SAMPLE, null))),
   (rows): MemberUsage["shards"] =>
     new Map(
       rows.map(([shard, usage, evictions, revision, sample]) => [
@@ -75,33 +74,20 @@ export const MEMBER_USAGE = wire.mapped(
   wire.row({
     own: USAGE,
     shards: SHARDS,
-    limit: wire.optional(USAGE),
-    reserved: wire.optional(USAGE),
-    fatalBytes: wire.optional(AMOUNT),
-    evicts: wire.optional(wire.flag),
+    limit: USAGE,
+    reserved: USAGE,
+    fatalBytes: AMOUNT,
+    evicts: wire.flag,
     trends: wire.nullable(TRENDS),
     wasFull: wire.optional(wire.flag),
   }),
-  // Releases before 0.7.0 do not report their policy, but they report no fatal size while they evict.
-  ({
-    own,
+  ({ own, shards, trends, wasFull, ...machine }): MemberUsage => ({
+    limit: own,
     shards,
-    limit,
-    reserved,
-    fatalBytes,
-    evicts = !Number.isFinite(fatalBytes),
-    trends,
+    machine,
+    trends: trends ?? undefined,
     wasFull,
-  }): MemberUsage =>
-    limit === undefined || reserved === undefined || fatalBytes === undefined
-      ? { limit: own, shards }
-      : {
-          limit: own,
-          shards,
-          machine: { limit, reserved, fatalBytes, evicts },
-          trends: trends ?? undefined,
-          wasFull,
-        },
+  }),
   ({ limit, shards, machine, trends = null, wasFull }) => ({
     own: limit,
     shards,

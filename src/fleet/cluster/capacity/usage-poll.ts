@@ -2,7 +2,6 @@
 
 import type { Gossip } from "../../../consensus/host/gossip.ts";
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { defineQuery } from "../../../network/transport/call.ts";
@@ -12,7 +11,7 @@ import { holdersIn } from "../holders.ts";
 import { type FleetUsage, fleetUsage } from "./fleet-usage.ts";
 import { type FleetTrends, MEMBER_USAGE, type MemberUsage } from "./member-usage.ts";
 
-const USAGE = defineQuery("node.usage", { since: SINCE.replicationFactorChanges, response: MEMBER_USAGE });
+const USAGE = defineQuery("node.usage", { response: MEMBER_USAGE });
 const POLL_MS = 2_000;
 /** After the members have changed, placement waits this long for one that has never reported. */
 const FIRST_REPORT_MS = 3_000;
@@ -62,7 +61,7 @@ export class UsagePoll {
       others.map(async ({ nodeId }) => members.set(nodeId, await this.#deps.calls.call(nodeId, USAGE, null))),
     );
     if (this.#own !== null) members.set(this.#self, this.#own());
-    return fleetUsage(map, members, (node) => this.#isTooOld(node));
+    return fleetUsage(map, members);
   }
 
   /** Returns the usage to plan `map` with, or null while it is outdated or incomplete. Starts a due poll, then calls `onPolled`. */
@@ -87,11 +86,7 @@ export class UsagePoll {
   /** Whether `node` can be polled. A node unknown to gossip can, because the map may list a new member first. */
   #canAsk(node: NodeId): boolean {
     const state = this.#deps.gossip.member(node)?.state;
-    return state !== "dead" && state !== "left" && !this.#isTooOld(node);
-  }
-
-  #isTooOld(node: NodeId): boolean {
-    return (this.#deps.gossip.member(node)?.meta.protocolMax ?? USAGE.since) < USAGE.since;
+    return state !== "dead" && state !== "left";
   }
 }
 

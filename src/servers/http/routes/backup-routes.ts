@@ -1,17 +1,15 @@
 /**
- * Backup and restore by HTTP: what there is, the section of one shard as a stream, and one block of entries put back.
+ * Backup and restore by HTTP: what there is, one consistent cut as a stream, and one block of entries put back.
  * What the bytes mean is in `backup/format/backup-codec.ts`; `crema backup` and `crema restore` are the clients.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { allShards } from "../../../execution/commands/shared/scatter-gather.ts";
-import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { ClusterId, ShardId } from "../../../foundation/base/ids.ts";
+import type { ClusterId } from "../../../foundation/base/ids.ts";
 import { versionFloor } from "../../../foundation/base/version-floor.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
-import { type ShardSet, shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import { askEveryShard } from "../../../requests/contracts/every-shard.ts";
 import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import { textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
@@ -20,7 +18,6 @@ import {
   type BackupBlock,
   decodeBackupEntries,
   decodeBackupFrame,
-  encodeBackupFailed,
 } from "../../../streams/backup/format/backup-codec.ts";
 import { decodeBackupLibraries } from "../../../streams/backup/format/backup-libraries.ts";
 import {
@@ -29,13 +26,11 @@ import {
   writeKeys,
   writeLibraries,
 } from "../../../streams/backup/restore/restore-writer.ts";
-import { BackupSection, sectionCount } from "../backup-section.ts";
 import type { Caller } from "../caller.ts";
-import { badRequest, failureAnswer, HttpFailure, INTERNAL_FAILURE } from "../http-failure.ts";
+import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
-import { checkRestorable } from "../legacy/restorable-contents.ts";
 import { ResponseSink } from "../response-sink.ts";
 
 /** Blocks being put back at once by one node; each is held in memory meanwhile. */
@@ -53,9 +48,9 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       run: async ({ caller }) => ({
         body: {
           clusterId: admin.clusterId,
-          shardCount: sectionCount(services),
+          shardCount: shardApi.shardMap.layout.foundingShards ?? shardApi.shardMap.count,
           ...(await contents(services)),
-          ...(shardApi.allows(SINCE.changeStream) ? { cut: cutRights(caller) } : {}),
+          cut: cutRights(caller),
         },
       }),
     },
@@ -64,11 +59,13 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       path: "/backup/cut",
       right: "crema|backup",
       streams: true,
-      async run(request) {
-        const { caller, response } = request;
-        guardBackup(request);
-        requireCuts(services, "a consistent backup needs");
-        const sink = new ResponseSink(response, () => {});
+      async run({ caller, response }) {
+        caller.guard(
+          response,
+          () => caller.check("crema|backup", ""),
+          () => response.destroy(),
+        );
+        const sink = new ResponseSink(response);
         sink.end(
           await admin.backups.sendCut(
             cutRights(caller).readsSettings ? ["user", "config", "placement"] : ["placement"],
@@ -92,13 +89,6 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       },
     },
     {
-      method: "GET",
-      path: "/backup/shards/:shard",
-      right: "crema|backup",
-      streams: true,
-      run: (request) => streamShard(services, request),
-    },
-    {
       method: "POST",
       path: "/backup/entries",
       right: "crema|restore",
@@ -111,7 +101,10 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       path: "/backup/counters",
       right: "crema|restore",
       takes: "application/json",
-      run: async (request) => ({ body: { raised: await raiseCounters(services, request) } }),
+      async run(request) {
+        await raiseCounters(services, request);
+        return { body: { raised: true } };
+      },
     },
     {
       method: "GET",
@@ -137,19 +130,6 @@ function cutRights(caller: Caller): { readsSettings: boolean; writesSettings: bo
   };
 }
 
-function guardBackup({ caller, response }: HttpRequest): void {
-  caller.guard(
-    response,
-    () => caller.check("crema|backup", ""),
-    () => response.destroy(),
-  );
-}
-
-function requireCuts({ shardApi }: HttpServices, subject: string): void {
-  if (!shardApi.allows(SINCE.changeStream))
-    throw badRequest(`${subject} a cluster whose members all run ${firstRelease(SINCE.changeStream)}`);
-}
-
 /** Restores a block of eventual keyspaces, or of users and settings. */
 async function restoreExtra(
   services: HttpServices,
@@ -159,7 +139,6 @@ async function restoreExtra(
 ): Promise<object> {
   const { backups } = services.admin;
   const { caller } = request;
-  requireCuts(services, "restoring eventual keyspaces, users or settings needs");
   try {
     if (extra === "eventual") return { ...NO_KEYS, eventual: await backups.restoreEventual(packed) };
     caller.check("acl|setuser", "");
@@ -176,27 +155,8 @@ async function restoreExtra(
   }
 }
 
-async function streamShard(services: HttpServices, request: HttpRequest): Promise<null> {
-  const { logger } = services;
-  const shard = shardOf(request, shardsOf({ shardCount: sectionCount(services) }));
-  guardBackup(request);
-  const reader = new AbortController();
-  const sink = new ResponseSink(request.response, () => reader.abort());
-  try {
-    await new BackupSection(services, shard, sink).send(reader.signal);
-  } catch (error) {
-    // Until the first byte is sent the answer can still be a failure with a status.
-    if (!sink.begun) throw error;
-    logger.warn({ error, requestId: request.id }, `the backup of shard ${shard} was interrupted`);
-    sink.end(encodeBackupFailed(failureOf(error)));
-    return null;
-  }
-  sink.end(new Uint8Array(0));
-  return null;
-}
-
 function restoringSome(services: HttpServices): Route["run"] {
-  const { shardApi, admin } = services;
+  const { admin } = services;
   let restoring = 0;
   return async (request) => {
     checkCluster(request, admin.clusterId);
@@ -206,7 +166,6 @@ function restoringSome(services: HttpServices): Route["run"] {
     const sources = block.holdsLibraries ? checked(() => decodeBackupLibraries(block)) : null;
     const entries =
       sources === null && block.extra === undefined ? checked(() => decodeBackupEntries(block)) : [];
-    checkRestorable(shardApi, sources !== null, entries);
     if (restoring >= RESTORE_BLOCKS_MAX) {
       const message = `this node is already restoring ${restoring} blocks`;
       throw new CremaError("CREMA_BUSY", message, { retryable: true, retryAfterMs: 1_000 });
@@ -224,15 +183,14 @@ function restoringSome(services: HttpServices): Route["run"] {
   };
 }
 
-/** Lets versions and fencing tokens continue above those of a backup, in every shard. False: the cluster version cannot. */
+/** Lets versions and fencing tokens continue above those of a backup, in every shard. */
 async function raiseCounters(
   { shardApi, admin, requestTimeoutMs }: HttpServices,
   request: HttpRequest,
-): Promise<boolean> {
+): Promise<void> {
   checkCluster(request, admin.clusterId);
   const revision = naturalOf("revision", request.query("revision") ?? "");
   const wallMs = naturalOf("takenAtMs", request.query("takenAtMs") ?? "");
-  if (!shardApi.allows(SINCE.lockTable)) return false;
   const command = {
     type: "raise-counters",
     revision: versionFloor(revision, shardApi.wallMs() - wallMs),
@@ -243,7 +201,6 @@ async function raiseCounters(
       promisedReply((sink) => shardApi.write(shard, command, requestTimeoutMs, sink)),
     ),
   );
-  return true;
 }
 
 function naturalOf(name: string, text: string): number {
@@ -268,13 +225,6 @@ async function contents({
   return { keys, bytes };
 }
 
-function shardOf(request: HttpRequest, shards: ShardSet): ShardId {
-  const text = request.parameter;
-  const shard = Number(text);
-  if (/^[0-9]+$/.test(text) && shards.has(shard)) return shard;
-  throw badRequest(`shard must be 0 .. ${shards.count - 1}, got ${text}`);
-}
-
 /**
  * A restore names the cluster it began with. A node that was started again in the middle may have founded another one at
  * the same address: half of the keys would be there, and the restore would call itself done.
@@ -292,7 +242,6 @@ function targetOf(request: HttpRequest, { shardApi, requestTimeoutMs }: HttpServ
   if (existing !== "skip" && existing !== "overwrite") throw badRequest("existing must be skip or overwrite");
   return {
     overwrites: existing === "overwrite",
-    allows: (needed) => shardApi.allows(needed),
     shardOf: (key) => shardApi.shardOf(key),
     write: (shard, op, sink) => shardApi.write(shard, op, requestTimeoutMs, sink),
     writeAll(command, sink) {
@@ -320,10 +269,4 @@ function checked<Result>(decode: () => Result): Result {
     if (!(error instanceof WireError)) throw error;
     throw badRequest(`the backup block is damaged: ${error.message}`);
   }
-}
-
-function failureOf(error: unknown): CremaError {
-  if (error instanceof CremaError) return error;
-  const { message } = (failureAnswer(error instanceof HttpFailure ? error : null) ?? INTERNAL_FAILURE).body;
-  return new CremaError("CREMA_INTERNAL", message, { cause: error });
 }

@@ -8,7 +8,6 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { askEveryShard } from "../../../requests/contracts/every-shard.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import { supported } from "../../../storage/shard/supported-operations.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
@@ -61,7 +60,7 @@ export function keyBrowserRoutes(services: HttpServices): readonly Route[] {
     {
       method: "GET",
       path: "/keys/*",
-      keyOf: (request) => storedName(request, services.shardApi),
+      keyOf: (request) => storedName(request),
       right: "type",
       run: async (request) => ({ body: await browser.show(request) }),
     },
@@ -96,7 +95,7 @@ class KeyBrowser {
   /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
   async #search(request: HttpRequest): Promise<KeyList> {
     const { shardMap } = this.#services.shardApi;
-    const database = databaseIn(request, this.#services.shardApi);
+    const database = databaseIn(request);
     const match = request.query("match") ?? "*";
     const pattern = match === "*" ? null : binaryFromText(match);
     const found: string[] = [];
@@ -128,7 +127,7 @@ class KeyBrowser {
   /** The counts come from any replica, so they are there without a majority too. */
   async databases({ caller }: HttpRequest): Promise<DatabaseList> {
     const { shardApi } = this.#services;
-    const query = supported(shardApi, { type: "key-counts" });
+    const query = { type: "key-counts" } as const;
     const replies = await askEveryShard(shardApi, (shard) => this.#keys.readShard(shard, query, "local"));
     const sums: number[] = [];
     for (const reply of replies)
@@ -141,7 +140,7 @@ class KeyBrowser {
 
   async show(request: HttpRequest): Promise<KeyValue> {
     const { parameter, caller } = request;
-    const key = storedName(request, this.#services.shardApi);
+    const key = storedName(request);
     const version = await this.#keys.version(key);
     const type = String(await this.#keys.read(key, { type: "type-of", key }));
     const remainingMs = replyNumber(await this.#keys.read(key, { type: "ttl", key }));

@@ -32,7 +32,7 @@ export function keyEditorRoutes(services: HttpServices): readonly Route[] {
   const keys = new KeyRequests(services);
 
   async function edit(request: HttpRequest): Promise<HttpAnswer> {
-    const key = storedName(request, services.shardApi);
+    const key = storedName(request);
     const version = versionIn(request);
     // If the type changes after this read, so does the version.
     const type = String(await keys.read(key, { type: "type-of", key }));
@@ -52,7 +52,7 @@ export function keyEditorRoutes(services: HttpServices): readonly Route[] {
   }
 
   async function remove(request: HttpRequest): Promise<HttpAnswer> {
-    const key = storedName(request, services.shardApi);
+    const key = storedName(request);
     const removed = await keys.write(key, {
       type: "delete-if-version",
       key,
@@ -62,7 +62,7 @@ export function keyEditorRoutes(services: HttpServices): readonly Route[] {
     return { status: 204 };
   }
 
-  const route = { path: "/keys/*", keyOf: (request: HttpRequest) => storedName(request, services.shardApi) };
+  const route = { path: "/keys/*", keyOf: (request: HttpRequest) => storedName(request) };
   return [
     {
       method: "PUT",

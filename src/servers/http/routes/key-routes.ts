@@ -4,7 +4,6 @@
 
 import { replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { knownShard } from "../../../execution/commands/shared/scatter-gather.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
@@ -127,17 +126,12 @@ class Values {
     range: ByteRange | null,
     consistency: Consistency,
   ): Promise<readonly Reply[] | null> {
-    const isCutByShard = range !== null && this.#services.shardApi.allows(SINCE.wholeLongStrings);
     const found = await this.#keys.read(
       key,
-      isCutByShard ? { type: "get-versioned-range", key, ...range } : { type: "get-versioned", key },
+      range === null ? { type: "get-versioned", key } : { type: "get-versioned-range", key, ...range },
       consistency,
     );
-    if (found === null) return null;
-    const [value, ...state] = replyArray(found);
-    if (range === null || isCutByShard || !isString(value)) return replyArray(found);
-    const { first, last } = resolveRange(range, value.length) ?? EMPTY_RANGE;
-    return [value.slice(first, last + 1), ...state, value.length];
+    return found === null ? null : replyArray(found);
   }
 
   async put(request: HttpRequest): Promise<HttpAnswer> {

@@ -4,7 +4,6 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { replyArray, replyNumber } from "../../../execution/commands/replies/reply-forms.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { badRequest } from "../http-failure.ts";
@@ -12,7 +11,7 @@ import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
 import type { MemoryUse, PrefixUse } from "../key-answers.ts";
-import { databaseIn, needsUpgrade } from "../key-location.ts";
+import { databaseIn } from "../key-location.ts";
 import { KeyRequests } from "../key-requests.ts";
 
 /** Keys that one request visits, divided evenly among the shards. */
@@ -51,7 +50,7 @@ class MemorySurvey {
     request.caller.check("memory|usage", "");
     this.#services = services;
     this.#request = request;
-    this.#database = databaseIn(request, services.shardApi);
+    this.#database = databaseIn(request);
     this.#prefix = binaryFromText(request.query("prefix") ?? "");
     if (this.#prefix.length > PREFIX_BYTES_MAX)
       throw badRequest(`prefix must have at most ${PREFIX_BYTES_MAX} bytes`);
@@ -60,7 +59,6 @@ class MemorySurvey {
   async run(): Promise<MemoryUse> {
     const { shardApi } = this.#services;
     const { shardMap } = shardApi;
-    if (!shardApi.allows(SINCE.inspectionQueries)) throw needsUpgrade("memory by prefix");
     const waiting = [...shardMap.ids];
     const work = async (): Promise<void> => {
       for (let shard = waiting.pop(); shard !== undefined; shard = waiting.pop())

@@ -1,13 +1,12 @@
 /** Appends the cluster's changes to one chain, until it is closed or fails. After a failure a new writer continues from the store. */
 
 import { Buffer } from "node:buffer";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { isNewer } from "../../../keyspaces/crdt/lww-map.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
 import { encodeLargeBatch, isLargeBatch } from "../../changes/stream/batch-codec.ts";
 import type { ChangeStream } from "../../changes/stream/change-stream.ts";
-import { EntryAssembler, includesEntry } from "../../changes/stream/entry-parts.ts";
+import { includesEntry } from "../../changes/stream/entry-parts.ts";
 import { LARGE_ENTRY_KEEP_MS, PART_BYTES } from "../../changes/stream/large-entry.ts";
 import type { Position } from "../../changes/stream/position.ts";
 import type { PartsProgress, StreamBatch } from "../../changes/stream/stream-batch.ts";
@@ -75,7 +74,6 @@ export class ChainWriter {
   /** Eventual records that have changed since the last batch. */
   #changed = new Map<string, KeyedRecord>();
   /** Holds the values of large entries until their commits, in a cluster whose members may not know stored parts. */
-  readonly #assembler = new EntryAssembler();
   /** @see ChainProgress.parts */
   #parts: readonly PartsProgress[] = [];
   #stream: ChangeStream | null = null;
@@ -343,18 +341,11 @@ export class ChainWriter {
   }
 
   /** Appends a batch after its parts. They share a segment, so a successor finds its position and {@link #parts} together. */
-  async #appendBatch({ parts = [], ...rest }: StreamBatch): Promise<void> {
-    const storesParts =
-      this.#parts.length > 0 || (this.#assembler.isEmpty && this.#node.router.allows(SINCE.backupParts));
+  async #appendBatch({ parts = [], ...batch }: StreamBatch): Promise<void> {
     for (const { frame, progress } of parts) {
-      if (!storesParts) {
-        this.#assembler.add(frame);
-        continue;
-      }
       this.#appendFrame([frame], { dataMs: 0, changesMs: frame.length / BYTES_PER_MS });
       this.#parts = [...this.#parts.filter(({ shard }) => shard !== progress.shard), progress];
     }
-    const batch = this.#assembler.complete(rest);
     this.#parts = this.#parts.filter(({ shard, after }) => !includesEntry(batch.position, shard, after + 1));
     const pieces = isLargeBatch(batch) ? await encodeLargeBatch(batch, this.#pause) : undefined;
     this.#append({ type: "batch", batch }, pieces);

@@ -1,9 +1,8 @@
 /**
- * The format of a backup: the file that `crema backup` writes, and the stream that a node sends for one
- * shard.
+ * The format of a backup: the file that `crema backup` writes.
  *
  *   file    = header section* end            one section per shard, in order of shards
- *   section = begin block* shard-end         what the node streams; it is written to the file unchanged
+ *   section = begin block* shard-end
  *   header  = "CREMABAK", u16 format, u16 length, that many bytes, CRC-32C of all before it
  *   frame   = u8 type, u32 length, that many bytes, CRC-32C of all before it in this frame
  *
@@ -17,7 +16,6 @@
 // @public
 import { Buffer } from "node:buffer";
 import { databaseOf, NAME_BYTES_MAX } from "../../../foundation/base/databases.ts";
-import type { CremaError } from "../../../foundation/base/errors.ts";
 import { readKey } from "../../../foundation/base/field-codec.ts";
 import type { ClusterId, ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -27,7 +25,6 @@ import { crc32c } from "../../../foundation/encoding/crc32c.ts";
 import { readShardId } from "../../../foundation/encoding/id-codec.ts";
 import { lz4Compress, lz4Decompress } from "../../../foundation/encoding/lz4.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
-import { readCremaError, writeCremaError } from "../../../network/transport/format/rpc-codec.ts";
 import { kindOf, kindOfTag, plainBytesOf, type StoredValue } from "../../../storage/store/value-table.ts";
 
 /** First bytes of every file. */
@@ -64,8 +61,7 @@ const BEGIN = 1;
 const BLOCK = 2;
 const SHARD_END = 3;
 const END = 4;
-/** Occurs only in a stream, never in a file. */
-const FAILED = 5;
+// Type 5 is reserved.
 const BLOCK_CONTINUED = 6;
 /** Libraries of functions. Releases that know none refuse it instead of leaving them out. */
 const BLOCK_OF_LIBRARIES = 7;
@@ -154,13 +150,7 @@ export interface BackupEnd {
   readonly bytes: number;
 }
 
-/** Ends a stream that failed, with the reason. */
-export interface BackupFailed {
-  readonly type: "failed";
-  readonly error: CremaError;
-}
-
-export type BackupFrame = BackupBegin | BackupBlock | BackupShardEnd | BackupEnd | BackupFailed;
+export type BackupFrame = BackupBegin | BackupBlock | BackupShardEnd | BackupEnd;
 
 /** The first bytes of a file. */
 export function encodeBackupHeader({
@@ -267,10 +257,6 @@ export function encodeBackupEnd(end: Omit<BackupEnd, "type">): Uint8Array {
   });
 }
 
-export function encodeBackupFailed(error: CremaError): Uint8Array {
-  return frame(FAILED, (writer) => writeCremaError(writer, error));
-}
-
 /** Decodes one whole frame. Throws `WireError` if it is damaged. A block's `packed` is a view on `bytes`. */
 export function decodeBackupFrame(bytes: Uint8Array): BackupFrame {
   if (bytes.length < FRAME_OVERHEAD_BYTES) throw new WireError("truncated backup frame", bytes.length);
@@ -320,8 +306,6 @@ function decodePayload(type: number, reader: ByteReader): BackupFrame {
       };
     case END:
       return { type: "end", shards: reader.varint(), entries: reader.varint(), bytes: reader.varint() };
-    case FAILED:
-      return { type: "failed", error: readCremaError(reader) };
     default:
       throw new WireError(`unknown backup frame type ${type}`, 0);
   }

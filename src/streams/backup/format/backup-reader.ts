@@ -68,14 +68,11 @@ interface Count {
 }
 
 export interface BackupReaderOptions {
-  /** A whole file, or the section of one shard as a node streams it. */
-  readonly of: "file" | { readonly shard: number };
   /** Also unpack each block, and count its contents. */
   readonly deep: boolean;
 }
 
 export class BackupReader {
-  readonly #isFile: boolean;
   readonly #deep: boolean;
   #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES_INITIAL);
   #start = 0;
@@ -85,18 +82,16 @@ export class BackupReader {
   #header: BackupHeader | null = null;
   /** The shard whose section is open; null between sections. */
   #open: ShardId | null = null;
-  #nextShard: number;
+  #nextShard = 0;
   #section: Count = { blocks: 0, entries: 0, bytes: 0 };
   readonly #total: Count = { blocks: 0, entries: 0, bytes: 0 };
   #ended = false;
 
-  constructor({ of, deep }: BackupReaderOptions) {
-    this.#isFile = of === "file";
+  constructor({ deep }: BackupReaderOptions) {
     this.#deep = deep;
-    this.#nextShard = of === "file" ? 0 : of.shard;
   }
 
-  /** null before the header was read, and always for a section. */
+  /** null before the header was read. */
   get header(): BackupHeader | null {
     return this.#header;
   }
@@ -108,7 +103,7 @@ export class BackupReader {
     readonly entries: number;
     readonly bytes: number;
   } {
-    return { shards: this.#isFile ? this.#nextShard : Number(this.#ended), ...this.#total };
+    return { shards: this.#nextShard, ...this.#total };
   }
 
   /** Returns the parts that `bytes` completes, in order. Throws {@link BackupFault}. */
@@ -120,14 +115,13 @@ export class BackupReader {
   /** Throws {@link BackupFault} unless everything was read to its end. */
   finish(): void {
     if (this.#ended && this.#start === this.#end) return;
-    if (this.#isFile && this.#header === null)
-      this.#refuseStranger(this.#buffer.subarray(this.#start, this.#end));
+    if (this.#header === null) this.#refuseStranger(this.#buffer.subarray(this.#start, this.#end));
     throw this.#damage("unexpected end of file");
   }
 
   #nextPart(): BackupPart | null {
     const unread = this.#buffer.subarray(this.#start, this.#end);
-    if (this.#isFile && this.#header === null) return this.#nextHeader(unread);
+    if (this.#header === null) return this.#nextHeader(unread);
     if (unread.length === 0) return null;
     if (this.#ended) throw this.#damage("unexpected data after the end");
     const length = this.#checked(() => backupFrameBytes(unread, 0));
@@ -199,7 +193,7 @@ export class BackupReader {
         return;
       case "end": {
         const { shards, entries, bytes } = frame;
-        const complete = this.#isFile && this.#open === null && shards === this.#nextShard;
+        const complete = this.#open === null && shards === this.#nextShard;
         if (!complete || shards !== this.#shardCount)
           throw this.#damage(`expected ${this.#expectation}, found the end of the backup`);
         if (entries !== this.#total.entries || bytes !== this.#total.bytes)
@@ -207,9 +201,6 @@ export class BackupReader {
         this.#ended = true;
         return;
       }
-      case "failed":
-        if (this.#isFile) throw this.#damage("it contains a stream error");
-        throw frame.error;
       default:
         unreachable(frame);
     }
@@ -228,11 +219,10 @@ export class BackupReader {
     this.#total.blocks += end.blocks;
     this.#total.entries += end.entries;
     this.#total.bytes += end.bytes;
-    if (!this.#isFile) this.#ended = true;
   }
 
   get #shardCount(): number {
-    return this.#isFile ? (this.#header?.shardCount ?? 0) : SHARDS_MAX;
+    return this.#header?.shardCount ?? 0;
   }
 
   get #expectation(): string {
@@ -241,9 +231,8 @@ export class BackupReader {
   }
 
   #damage(message: string, cause?: unknown): BackupFault {
-    const within = this.#header !== null || !this.#isFile;
     const next = this.#nextShard < this.#shardCount ? this.#nextShard : null;
-    return new BackupFault("damaged", message, this.#offset, within ? (this.#open ?? next) : null, cause);
+    return new BackupFault("damaged", message, this.#offset, this.#open ?? next, cause);
   }
 
   /** Runs `read`, and turns its errors into a fault with a position. */

@@ -62,10 +62,6 @@ export class FencedShards implements RestoreTarget {
     await writeLibraries(this, sources);
   }
 
-  allows(needed: number): boolean {
-    return this.attempt.node.router.allows(needed);
-  }
-
   shardOf(key: string): ShardId {
     return this.attempt.node.router.shardOf(key);
   }

@@ -5,7 +5,6 @@
 // @public
 
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
-import { firstRelease, SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { faultError } from "../../../requests/contracts/promised-reply.ts";
@@ -29,7 +28,7 @@ const LIBRARY_EXISTS = / already exists$/;
 export type LibrariesOp = Extract<FencedOp["op"], { type: "change-libraries" }>;
 
 /** How the writes reach the shards. */
-export interface RestoreTarget extends VersionGate {
+export interface RestoreTarget {
   /** Whether keys and libraries that exist are replaced. */
   readonly overwrites: boolean;
   shardOf(key: string): ShardId;
@@ -63,11 +62,6 @@ export async function writeKeys(
   entries: readonly BackupEntry[],
   elapsedMs: number,
 ): Promise<RestoredKeys> {
-  if (entries.some(({ value }) => pagedStringKind.is(value)) && !target.allows(SINCE.longStrings))
-    throw new CremaError(
-      "CREMA_VALUE_TOO_LARGE",
-      `strings of more than 16 MiB need a cluster that was upgraded to ${firstRelease(SINCE.longStrings)}`,
-    );
   const counts: RestoredKeys = { written: 0, skipped: 0, expired: 0 };
   const write = async (entry: BackupEntry): Promise<void> => {
     const op = opOf(entry, elapsedMs, target.overwrites);

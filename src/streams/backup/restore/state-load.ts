@@ -8,7 +8,7 @@ import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
 import { NO_USAGE, type Usage } from "../../../fleet/placement/usage.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
-import { costsAt } from "../../../storage/store/memory-cost.ts";
+import { ENGINE_COSTS } from "../../../storage/store/memory-cost.ts";
 import type { ArchivedState } from "../archive/archive-reader.ts";
 import { type BackupEntry, backupEntryBytes } from "../format/backup-codec.ts";
 import type { Detail } from "../history/restore-point.ts";
@@ -103,13 +103,10 @@ export class StateLoad {
     const { clock, log } = this.#attempt.node;
     let reported = { shortage: "", atMs: Number.NEGATIVE_INFINITY };
     for (let validMs = MEASURE_AGAIN_MS; ; validMs *= 2) {
-      const { clusterVersion } = this.#map;
       const size = await this.#measure();
       for (const untilMs = clock.nowMs() + validMs; !size.hasExpiries || clock.nowMs() < untilMs; ) {
         await this.#splitIfNeeded(size);
         const usages = await this.#usages();
-        // An upgrade changes the accounted sizes.
-        if (this.#map.clusterVersion !== clusterVersion) break;
         if (this.#isFullCache(usages)) return { size, shares: new Map() };
         const { shortage, shares } = planCapacity(this.#map, usages, size.shards);
         if (shortage === null || this.#attempt.mayBePartial) return { size, shares };
@@ -151,7 +148,7 @@ export class StateLoad {
   }
 
   async #measure(): Promise<BackupSize> {
-    const size = new BackupSize(costsAt(this.#map.clusterVersion));
+    const size = new BackupSize(ENGINE_COSTS);
     for await (const piece of this.#pieces("outline"))
       if (piece.type === "keys")
         for (const entry of piece.entries) size.add(this.#shards.shardOf(entry.key), entry);

@@ -13,12 +13,10 @@ export interface FeedOptions {
 export interface Feed {
   /** False once it has failed, or was closed. */
   readonly isOpen: boolean;
-  /** Whether it goes on after its reader has paused for minutes, as long as the backlog of the change stream suffices. */
-  readonly isResumable: boolean;
   /** In pieces. It holds every write that was acknowledged before it was begun. */
   file(): AsyncIterable<string>;
-  /** Once the file is read: a stream from each node that feeds, as `feed-backlog.ts` describes it. A shard's effects are all in one. */
-  effects(): readonly AsyncIterable<Uint8Array>[];
+  /** Returns the commands that follow the file, as `feed-backlog.ts` describes them. The file must be read first. */
+  effects(): AsyncIterable<Uint8Array>;
   /** Idempotent. */
   close(): void;
 }

@@ -39,7 +39,6 @@ const DEFERRED_BYTES_MAX = 256 * 1024 * 1024;
 const PAGES_PER_PIECE = 32;
 
 export class StreamFeed implements Feed {
-  readonly isResumable = true;
   isOpen = true;
   readonly #stream: ChangeStream;
   readonly #clock: Clock;
@@ -104,27 +103,7 @@ export class StreamFeed implements Feed {
     }
   }
 
-  effects(): readonly AsyncIterable<Uint8Array>[] {
-    return [this.#commands()];
-  }
-
-  close(): void {
-    this.isOpen = false;
-    this.#stream.close();
-    this.#spill.clear();
-  }
-
-  async #spillBacklog(): Promise<void> {
-    while (this.isOpen && !this.#backlog.isEmpty) {
-      const text = this.#backlog.read(READ_BYTES_MAX);
-      if (text !== "") this.#spill.push(bytesFromBinary(text));
-      const { overflow } = this.#spill;
-      if (overflow !== null) throw lagged(overflow.message);
-      await this.#nextTurn();
-    }
-  }
-
-  async *#commands(): AsyncGenerator<Uint8Array, void> {
+  async *effects(): AsyncGenerator<Uint8Array, void> {
     try {
       while (this.#spill.bytes > 0) {
         const [bytes] = await Promise.all([this.#spill.read(0), this.#nextTurn()]);
@@ -142,6 +121,22 @@ export class StreamFeed implements Feed {
       }
     } catch (error) {
       this.#fail(error);
+    }
+  }
+
+  close(): void {
+    this.isOpen = false;
+    this.#stream.close();
+    this.#spill.clear();
+  }
+
+  async #spillBacklog(): Promise<void> {
+    while (this.isOpen && !this.#backlog.isEmpty) {
+      const text = this.#backlog.read(READ_BYTES_MAX);
+      if (text !== "") this.#spill.push(bytesFromBinary(text));
+      const { overflow } = this.#spill;
+      if (overflow !== null) throw lagged(overflow.message);
+      await this.#nextTurn();
     }
   }
 

@@ -5,7 +5,6 @@
 
 import { Buffer } from "node:buffer";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
@@ -145,18 +144,16 @@ export class ChangeServer {
     );
   }
 
-  /** Handles a request. `rights` is null if the consumer may read everything. `speaks` is the cluster version of its connection. */
+  /** Handles a request. `rights` is null if the consumer may read everything. */
   async answer(
     request: ChangeRequest,
     rights: ReadRights | null,
-    speaks: number = SINCE.shardMerges,
   ): Promise<readonly ShardResponse[] | Uint8Array | null> {
     if (request.type === "close") {
       this.consumers.forget(request.consumer);
       return null;
     }
     const consumer = this.consumers.heard(request.consumer);
-    consumer.knowsMerges = speaks >= SINCE.shardMerges;
     if (request.type === "read") return this.#read(consumer, request, recordFilter(request.prefixes, rights));
     if (request.type === "snapshot") return this.#nextOfSnapshot(consumer, request.shard);
     if (request.type === "barrier") {
@@ -259,13 +256,9 @@ export class ChangeServer {
     let room = RESPONSE_BYTES_MAX;
     for (const read of request.shards) {
       if (room <= 0 || this.#isUpToDate(read)) continue;
-      // A release without merges takes a snapshot instead, and then drops the child as after a forced recovery.
-      const meetsMerge =
-        !consumer.knowsMerges && read.sequence < (this.#taps.get(read.shard)?.mergeSequence ?? 0);
       const spill = consumer.spills.get(read.shard);
       let response: ShardResponse;
-      if (meetsMerge) response = { shard: read.shard, status: "forked" };
-      else if (read.witness === null && spill?.continues(read.sequence) === true) {
+      if (read.witness === null && spill?.continues(read.sequence) === true) {
         const runs = await spill.read(read, Math.min(request.bytesMax, room)).catch((error: Error) => {
           this.#budget.abandon(consumer, read.shard, `cannot read its temporary file: ${error.message}`);
           return null;

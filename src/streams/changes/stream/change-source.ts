@@ -1,6 +1,5 @@
 /** How a consumer reaches the cluster. A node and a client each provide one. */
 
-import type { VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../../foundation/base/errors.ts";
 import type { ClusterId, NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
@@ -9,7 +8,6 @@ import type { ChangeRequest } from "./protocol.ts";
 
 export interface ChangeSource {
   readonly clock: Clock;
-  readonly version: VersionGate;
   readonly hashModulo: HashModulo;
   /** Returns the cluster's id and shard layout, or null until a cluster map is known. */
   cluster(): (ShardLayout & { readonly clusterId: ClusterId }) | null;

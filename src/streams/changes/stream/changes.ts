@@ -1,7 +1,6 @@
 /** Opens consumers of the change stream in a node or a client, and ends them when that closes. */
 
 import { addAbortListener, removeAbortListener } from "../../../foundation/base/abort-signal.ts";
-import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { BootNonce } from "../../../foundation/base/ids.ts";
 import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
@@ -35,21 +34,9 @@ export class Changes {
     return this.#source.hashModulo;
   }
 
-  /** Whether the cluster version allows the change stream. */
-  get isAvailable(): boolean {
-    return this.#source.version.allows(SINCE.changeStream);
-  }
-
-  /** Opens a stream. Throws CREMA_NOT_READY, CREMA_PROTOCOL before the upgrade, or CREMA_CLUSTER_MISMATCH for a foreign position. */
+  /** Opens a stream. Throws CREMA_NOT_READY, or CREMA_CLUSTER_MISMATCH for a foreign position. */
   open(options: Partial<StreamOptions> = {}, consumer: Consumer = "internal"): ChangeStream {
     if (this.#closedBy !== null) throw this.#closedBy;
-    if (this.#source.cluster() !== null && !this.isAvailable) {
-      const needed = `cluster version ${SINCE.changeStream} (release ${firstRelease(SINCE.changeStream)})`;
-      throw new CremaError(
-        "CREMA_PROTOCOL",
-        `the change stream needs ${needed}; run 'crema upgrade' or node.upgrade()`,
-      );
-    }
     const name = `${this.#boot}:${++this.#opened}`;
     const settings = { ...DEFAULT_STREAM_OPTIONS, ...options };
     const stream: ChangeStream = new ChangeStream(this.#source, name, settings, () =>

@@ -24,7 +24,7 @@ export function includesEntry({ shards }: Position, shard: ShardId, sequence: nu
 
 /**
  * Counts the parts that arrive for one shard. An interrupted transfer continues with the last part that has arrived, which is received
- * again and compared, because another replica may cut the values differently, and releases before 0.7.0 skip nothing.
+ * again and compared, because another replica may cut the values differently.
  */
 export class PartsReceiver {
   /** What to ask for: the parts that the current transfer leaves out, and the bytes of the parts that it has brought. */

@@ -1,5 +1,3 @@
-/** The requests that a consumer of the change stream sends to nodes, and their responses. Needs `SINCE.changeStream`. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, SHARDS_MAX, type ShardId } from "../../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
@@ -14,7 +12,7 @@ export interface ShardRead extends Mark {
   readonly shard: ShardId;
   /** Bytes of the next frame that the consumer already has from this node. */
   readonly skipBytes: number;
-  /** Parts of the next entry, if it is a large one, that come before those bytes. Releases before 0.7.0 ignore it. */
+  /** Parts of the next entry, if it is a large one, that come before those bytes. */
   readonly skipParts?: number;
   /** A later mark from which the consumer has applied something. It must belong to the same history. */
   readonly witness: Mark | null;
@@ -29,9 +27,9 @@ export interface ReadRequest {
   readonly prefixes: readonly string[] | null;
   /** Whether writes to these shards wait while the consumer is far behind. */
   readonly slowsWriters: boolean;
-  /** Whether the consumer accepts large entries. Releases before 0.6.0 ignore it. @see StreamOptions.takesLargeEntries */
+  /** Whether the consumer accepts large entries. @see StreamOptions.takesLargeEntries */
   readonly takesLargeEntries?: true;
-  /** Whether the consumer is still busy with its copy, and may fall behind again. Releases before 0.8.0 ignore it. */
+  /** Whether the consumer is still busy with its copy, and may fall behind again. */
   readonly isCopying?: true;
 }
 
@@ -49,7 +47,7 @@ export type RequestBody =
       readonly shard: ShardId;
       readonly prefixes: readonly string[] | null;
       readonly slowsWriters: boolean;
-      /** Releases before 0.8.0 ignore it. @see StreamOptions.pacesWriters */
+      /** @see StreamOptions.pacesWriters */
       readonly pacesWriters?: true;
     }
   /** Responds with the next bytes of the snapshot, or null at its end. */
@@ -136,7 +134,6 @@ export const readResponses = wire.list(RESPONSE, SHARDS_MAX).decode;
 
 /** The RPC of the change stream. The form of the response depends on the request, so the consumer decodes it. */
 export const CHANGES = defineCall("changes.stream", {
-  since: SINCE.changeStream,
   request: REQUEST,
   response: wire.unchecked(),
   isForClients: true,

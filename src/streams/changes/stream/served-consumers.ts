@@ -27,7 +27,6 @@ export class ServedConsumer {
   /** When the consumer last requested entries. */
   readAtMs = Number.NEGATIVE_INFINITY;
   isForgotten = false;
-  knowsMerges = true;
   /** When the consumer last requested the entries or the barrier of each shard. */
   readonly askedAtMs = new Map<ShardId, number>();
   /** The shards of the waiting read, and how to end its wait. */

@@ -37,10 +37,7 @@ const hash = new TextHash();
 let frames = new ByteWriter();
 
 export class ShardTap implements EntryTap {
-  /** The sequence of the last merge in the backlog, or 0 if there is none. */
-  mergeSequence = 0;
   readonly #deps: TapDeps;
-  #halvings = 0;
   #recording: { readonly log: ChangeLog; readonly recorder: ChangeRecorder } | null = null;
 
   constructor(deps: TapDeps) {
@@ -77,7 +74,7 @@ export class ShardTap implements EntryTap {
     return { shard, sequence, check: hash.take()[0], timeMs: this.wallMsOf(machineTimeMs) };
   }
 
-  /** Converts machine time to milliseconds since 1970. This node's clock is used only in the first moments of cluster version 3. */
+  /** Converts machine time to milliseconds since 1970. This node's clock is used only while the shard has no clock marks. */
   wallMsOf(machineMs: number): number {
     const { clockMarks, machineTimeMs } = this.#deps.machine.cache;
     const wallMs = Math.round(machineMs + (clockMarks?.epochMs ?? this.#deps.clock.wallMs() - machineTimeMs));
@@ -116,7 +113,6 @@ export class ShardTap implements EntryTap {
       wallMsOf: (machineMs: number) => this.wallMsOf(machineMs),
     };
     const log = new ChangeLog(memory, this.#computeHead(), !isCompacted(machine.cache.appliedIndex));
-    this.#halvings = machine.cache.merger.state.halvings;
     machine.cache.recordChanges((state) => {
       this.#recording = { log, recorder: new ChangeRecorder(state, settings) };
       return this.#recording.recorder;
@@ -127,9 +123,6 @@ export class ShardTap implements EntryTap {
     const groups = recorder.takeGroups();
     const deferred = recorder.takeDeferred();
     const head = this.#computeHead();
-    const { halvings } = this.#deps.machine.cache.merger.state;
-    if (halvings !== this.#halvings) this.mergeSequence = head.sequence;
-    this.#halvings = halvings;
     if (groups === null) {
       log.restartAt(head);
       return;

@@ -24,8 +24,8 @@ export class CremaClient extends CremaCache {
    * Connects, and resolves once one of `nodes` has sent the member list. The client then follows membership changes,
    * even if all of `nodes` are replaced.
    *
-   * Rejects with `TypeError` or `RangeError` for invalid options, with CREMA_PROTOCOL if the members' release does not
-   * support clients, and with CREMA_UNREACHABLE, CREMA_ABORTED, CREMA_NOT_AUTHENTICATED, CREMA_SECRET_MISMATCH,
+   * Rejects with `TypeError` or `RangeError` for invalid options, with CREMA_PROTOCOL if the cluster is below
+   * version 8, and with CREMA_UNREACHABLE, CREMA_ABORTED, CREMA_NOT_AUTHENTICATED, CREMA_SECRET_MISMATCH,
    * CREMA_SECRET_INVALID or CREMA_CERTIFICATE_INVALID.
    */
   static async connect(options: GivenClientOptions): Promise<CremaClient> {
@@ -65,8 +65,7 @@ export class CremaClient extends CremaCache {
   }
 
   /**
-   * Like {@link CremaNode.publish}, through one member. A call that fails as `ambiguous` may have delivered its message. Rejects with
-   * CREMA_NOT_READY before cluster version 4.
+   * Like {@link CremaNode.publish}, through one member. A call that fails as `ambiguous` may have delivered its message.
    */
   publish(channel: string, message: CacheValue): Promise<number> {
     return this.#client.publish(channel, message);

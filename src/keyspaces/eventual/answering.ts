@@ -1,6 +1,5 @@
 /** Answers what other replicas ask. */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -8,14 +7,10 @@ import { TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { branchOf, recordDigest } from "../crdt/range-digests.ts";
 import type { Collection } from "./collection.ts";
 import type { Exchanges } from "./exchanges.ts";
-import { answerLacking } from "./legacy/lacking-records.ts";
-import { olderSurvey } from "./legacy/older-survey.ts";
-import { answerOptimisticWrite } from "./legacy/optimistic-writes.ts";
 import { ASK_TAKE } from "./offers.ts";
 import {
   ASK_BRANCHES,
   ASK_KEEP,
-  ASK_LACKING,
   ASK_LEAVES,
   ASK_READ,
   ASK_RECORD,
@@ -23,13 +18,11 @@ import {
   ASK_STAMPS,
   ASK_SURVEY,
   ASK_TWIGS,
-  ASK_WRITE,
   DIGEST_LIST,
   digestNumber,
   isAmong,
   type NamedLeaf,
   NO_DIGESTS,
-  type ReplicaTimes,
   type Survey,
 } from "./questions.ts";
 import type { Receiving } from "./receiving.ts";
@@ -58,22 +51,12 @@ export function serveReplica(
     if (collection !== undefined) receiving.refresh(collection);
     return collection;
   };
-  const timesOf = (collection: Collection | undefined): ReplicaTimes => ({
-    clockMs: replica.clock.read(clock.wallMs()),
-    horizonMs: Math.max(replica.floorMs, collection?.horizonMs(0) ?? 0),
-    latest: collection?.latest ?? TIME_ZERO,
-  });
 
-  exchanges.handle(ASK_KEEP, (records) => receiving.confirm(receiving.hear(records), true));
-  exchanges.handle(ASK_WRITE, (request) => answerOptimisticWrite(receiving, replica, request, timesOf));
+  exchanges.handle(ASK_KEEP, (records) => receiving.confirm(receiving.hear(records)));
   exchanges.handle(ASK_TAKE, (offer) => receiving.take(offer));
-  exchanges.handle(ASK_LACKING, ([id, [branch, digests]]) =>
-    answerLacking(receiving, replica.collection(id), branch, digests),
-  );
-  exchanges.handle(ASK_SURVEY, ({ hasAllMs, clockMs }, from, speaks) => {
-    if (clockMs !== null) replica.checkFloor(clockMs);
-    const survey = surveyed(from, hasAllMs);
-    return speaks >= SINCE.stampInquiries ? survey : olderSurvey(survey, speaks);
+  exchanges.handle(ASK_SURVEY, ({ hasAllMs, clockMs }, from) => {
+    replica.checkFloor(clockMs);
+    return surveyed(from, hasAllMs);
   });
   exchanges.handle(ASK_READ, ([id, group]) => {
     const collection = refreshed(id);
@@ -86,7 +69,9 @@ export function serveReplica(
   exchanges.handle(ASK_STAMPS, ([id, groups]) => {
     const collection = refreshed(id);
     return {
-      ...timesOf(collection),
+      clockMs: replica.clock.read(clock.wallMs()),
+      horizonMs: Math.max(replica.floorMs, collection?.horizonMs(0) ?? 0),
+      latest: collection?.latest ?? TIME_ZERO,
       groups: groups.map((group) => ({
         stamp: collection?.isGrouped === false ? (collection.map.get(group)?.stamp ?? null) : null,
         isWhole: collection?.isWhole(branchOf(group)) ?? false,

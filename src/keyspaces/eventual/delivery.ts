@@ -3,7 +3,6 @@ import type { NodeId } from "../../foundation/base/ids.ts";
 import { recordDigest } from "../crdt/range-digests.ts";
 import type { Collection } from "./collection.ts";
 import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
-import { offerWithoutReceipt } from "./legacy/unconfirmed-offers.ts";
 import { ASK_TAKE, type Offer, type OfferOutcome, SILENCE } from "./offers.ts";
 import { ASK_BRANCHES, type BranchesAnswer } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
@@ -87,11 +86,8 @@ export class Delivery {
     payload: Payload,
   ): Promise<OfferOutcome> {
     const { exchanges, replica } = this.#parts;
-    const speaks = await exchanges.versionOf(peer);
-    if (speaks === null) return SILENCE;
     const { id, settings } = collection;
     const terms = { ...payload, id, branch, isFarewell: this.#isFarewell };
-    if (speaks < ASK_TAKE.since) return offerWithoutReceipt(exchanges, peer, terms);
     const offer = { ...terms, syncedMs: replica.syncedMs, settings: replica.settingsOf(id) };
     const timeoutMs = settings.storage === "disk" ? DISK_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
     return (await exchanges.ask(peer, ASK_TAKE, offer, { timeoutMs })) ?? SILENCE;
@@ -100,7 +96,7 @@ export class Delivery {
 
 /** Whether the peer has accepted the records. */
 export function isConfirmed({ custody }: Pick<Delivered, "custody">): boolean {
-  return custody === "memory" || custody === "disk" || custody === "unknown";
+  return custody === "memory" || custody === "disk";
 }
 
 /** Returns the records of `branch`, including tombstones. */

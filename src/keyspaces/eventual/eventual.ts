@@ -28,7 +28,6 @@ import { Repair } from "./repair.ts";
 import type { KeyedRecord, Replica } from "./replica.ts";
 import { DEFAULT_SETTINGS } from "./settings.ts";
 import { Spreading } from "./spreading.ts";
-import { StallWatch } from "./stall-watch.ts";
 import { type Findings, lateReportError, NO_FINDINGS, StampInquiries } from "./stamp-inquiries.ts";
 
 /** Writes that wait for nobody, in one turn of the event loop: a program that writes in a loop leaves time for the links, too. */
@@ -39,7 +38,6 @@ const DONE: Promise<void> = Promise.resolve();
 
 export class Eventual {
   readonly replica: Replica;
-  readonly stalls: StallWatch;
   readonly #node: EventualPeers;
   readonly #exchanges: Exchanges;
   readonly #neighbourhood: Neighbourhood;
@@ -66,7 +64,6 @@ export class Eventual {
     this.#neighbourhood = new Neighbourhood(node);
     const latestMs = [...replica.collections.values()].reduce((ms, { latest }) => Math.max(ms, latest.ms), 0);
     this.#past = new CommonPast(() => this.#neighbourhood.living, latestMs, node.clock.nowMs());
-    this.stalls = new StallWatch(node.clock);
     this.#receiving = new Receiving(node.clock, replica, this.#neighbourhood);
     this.#exchanges = new Exchanges(node, (news) => this.#receiving.hear(news));
     serveReplica(this.#exchanges, {
@@ -238,7 +235,7 @@ export class Eventual {
     return this.#read(id, group, null, demand);
   }
 
-  /** Like {@link Eventual.read} for one record, which may be deleted or have ended. For a set or counter, it needs `SINCE.recordReads`. */
+  /** Like {@link Eventual.read} for one record, which may be deleted or have ended. */
   async readRecord(id: string, key: string, demand: Demand): Promise<LwwRecord | undefined> {
     return (await this.#read(id, this.replica.collection(id).groupOf(key), key, demand)).get(key);
   }
@@ -333,7 +330,6 @@ export class Eventual {
 
   /** Says and hears nothing more. What it holds stays with the replica. Idempotent. */
   close(): void {
-    this.stalls.close();
     this.#inquiries.close();
     this.#farewell.close();
     this.#repair.close();

@@ -26,7 +26,7 @@ const NEWS_WAITING_MAX = 100;
 export interface EventualPeers {
   readonly clock: Clock;
   readonly self: NodeId;
-  /** All members, this one included; the same array as long as nothing changes. Only this one while some do not know of eventual keyspaces. */
+  /** All members, this one included; the same array as long as nothing changes. */
   members(): readonly EventualMember[];
   /** This member and those that stop or leave with it. Default: only this one. */
   going?(): readonly NodeId[];
@@ -43,8 +43,8 @@ export interface EventualPeers {
 /** A response, or the promise of one that waits for the disk. The promise never rejects; with null, no response is sent. */
 export type Answer<Response> = Response | Promise<Response | null>;
 
-/** Serves one kind of request. `speaks` is the cluster version of the connection. */
-type Handler<Request, Response> = (request: Request, from: NodeId, speaks: number) => Answer<Response>;
+/** Serves one kind of request. */
+type Handler<Request, Response> = (request: Request, from: NodeId) => Answer<Response>;
 
 interface OpenQuestion {
   readonly channel: Channel;
@@ -83,13 +83,6 @@ export class Exchanges {
     });
   }
 
-  /** The cluster version of the connection to `peer`; null if it cannot be reached. */
-  versionOf(peer: NodeId): Promise<number | null> {
-    return new Promise((resolve) =>
-      this.#node.whenUp(peer, (channel) => resolve(channel === null ? null : channel.terms.protocol)),
-    );
-  }
-
   /** Resolves to the response, or to null without one. `use` converts the response at once, before the next frame changes the replica. */
   ask<Request, Response, Result = Response>(
     peer: NodeId,
@@ -103,10 +96,9 @@ export class Exchanges {
         if (
           channel === null ||
           this.#closed ||
-          channel.terms.protocol < spec.since ||
           !send(channel, QUESTION, id, (writer) => {
             writer.u8(spec.kind);
-            spec.request.write(writer, request, channel.terms.protocol);
+            spec.request.write(writer, request);
           })
         ) {
           resolve(null);
@@ -164,11 +156,7 @@ export class Exchanges {
     try {
       const { spec, handler } =
         this.#handlers.get(question.u8()) ?? question.fail("unknown eventual keyspace request");
-      const answer = handler(
-        spec.request.read(question) as never,
-        channel.remote.node,
-        channel.terms.protocol,
-      );
+      const answer = handler(spec.request.read(question) as never, channel.remote.node);
       if (answer instanceof Promise) {
         void answer.then((response: unknown) => {
           if (response !== null && !this.#closed)

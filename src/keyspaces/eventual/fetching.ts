@@ -2,7 +2,7 @@
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { changedMs } from "../crdt/lww-map.ts";
 import { type Digest, FANOUT, recordDigest } from "../crdt/range-digests.ts";
-import { type Collection, KINDS, SETTINGS_ID } from "./collection.ts";
+import { type Collection, SETTINGS_ID } from "./collection.ts";
 import {
   ALL_TWIGS,
   ASK_BRANCHES,
@@ -34,7 +34,7 @@ interface Comparison {
   /** What is older, and not there, was deleted. */
   readonly floorMs: number;
   /** @see Survey.syncedMs */
-  readonly syncedMs: number | null;
+  readonly syncedMs: number;
 }
 
 export class Fetching {
@@ -145,16 +145,14 @@ export class Fetching {
     const { replica, node } = this.#parts;
     for (const keyed of records) {
       received.set(keyed.key, recordDigest(keyed.key, keyed.record));
-      if (!replica.merge(keyed, node.clock.wallMs(), syncedMs ?? 0)) continue;
+      if (!replica.merge(keyed, node.clock.wallMs(), syncedMs)) continue;
       this.fetched++;
       this.changes++;
     }
     if (!isComplete) return;
     const leaf = leaves.shift()?.leaf;
-    // A peer that reports no `syncedMs` purges the removal of an old set member or counter part at once.
-    const purgesEarly = syncedMs === null && !collection.id.startsWith(KINDS.values);
-    // Otherwise the peer merely lacks the record, for instance because it took over from owners that were unreachable.
-    const mayHaveMissedPurge = collection.id !== SETTINGS_ID && (purgesEarly || replica.syncedMs < floorMs);
+    // A replica that has missed no purge keeps its records. The peer merely lacks them, for instance because it took over from unreachable owners.
+    const mayHaveMissedPurge = collection.id !== SETTINGS_ID && replica.syncedMs < floorMs;
     if (
       mayHaveMissedPurge &&
       unknown.size > 0 &&

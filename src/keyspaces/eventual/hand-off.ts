@@ -7,7 +7,6 @@
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { type Collection, KINDS } from "./collection.ts";
 import { type Delivered, Delivery, eachBranch, isConfirmed, recordsOfBranch } from "./delivery.ts";
-import { SettlingRecords } from "./legacy/settling-records.ts";
 import { BRANCHES } from "./owners.ts";
 import type { RepairParts } from "./repair-parts.ts";
 import type { KeyedRecord } from "./replica.ts";
@@ -18,7 +17,6 @@ export type HandOffOutcome = "done" | "unfinished" | "joined";
 export class HandOff {
   readonly #parts: RepairParts;
   readonly #delivery: Delivery;
-  readonly #settling = new SettlingRecords();
   /** Peers that did not answer in this round. They are not waited for again until the next. */
   readonly #silent = new Set<NodeId>();
   #isRunning = false;
@@ -66,8 +64,7 @@ export class HandOff {
     const receipts = await Promise.all(living.map(({ id }) => this.#send(id, collection, branch, held)));
     if (receipts.length === 0 || !receipts.every(isConfirmed)) return false;
     if (neighbourhood.refresh(collection) !== owners || collection.pledges(branch) !== pledges) return false;
-    const names = living.map(({ id }) => id).join();
-    for (const { key, record } of this.#droppable(collection, held, receipts, names))
+    for (const { key, record } of this.#droppable(collection, held, receipts))
       if (collection.map.get(key) === record) collection.release(key);
     return true;
   }
@@ -88,7 +85,6 @@ export class HandOff {
     collection: Collection,
     held: readonly KeyedRecord[],
     receipts: readonly Delivered[],
-    owners: string,
   ): readonly KeyedRecord[] {
     const { keeping, clock } = this.#parts.replica;
     const declined = new Set(receipts.flatMap((receipt) => receipt.declined));
@@ -101,8 +97,6 @@ export class HandOff {
       if (obsolete.has(keyed)) return true;
       // The next step of a counter adds to this process's own part.
       if (declined.has(keyed) || (isCounter && value !== null && stamp.writer === clock.writer)) return false;
-      if (wantsDisk && custodies.has("unknown"))
-        return this.#settling.hasSettled(keyed.record, owners, this.#parts.node.clock.nowMs());
       // Owners without a data directory cannot replace a copy on disk.
       return !wantsDisk || keeping === null || custodies.has("disk");
     });

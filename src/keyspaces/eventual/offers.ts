@@ -1,6 +1,5 @@
 /** The messages of a hand-off. The sender first offers digests, then the records that the receiver lacks; each offer gets a receipt. */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Digest } from "../crdt/range-digests.ts";
@@ -37,8 +36,8 @@ export interface Receipt {
 
 /** What the sender knows after an offer. */
 export interface OfferOutcome extends Omit<Receipt, "custody"> {
-  /** With `unknown`, the peer has the records, but perhaps not on disk yet. With `silent`, it has not responded. */
-  readonly custody: Custody | "unknown" | "silent";
+  /** With `silent`, the peer has not responded. */
+  readonly custody: Custody | "silent";
 }
 
 export const SILENCE: OfferOutcome = Object.freeze({ custody: "silent", lacking: [], obsolete: [] });
@@ -48,7 +47,6 @@ export const ASK_TAKE = defineRequest(
   9,
   { write: writeOffer, read: readOffer },
   { write: writeReceipt, read: readReceipt },
-  SINCE.eventualConfirmations,
 );
 
 function writeOffer(writer: ByteWriter, offer: Offer): void {

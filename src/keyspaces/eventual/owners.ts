@@ -17,7 +17,7 @@ export interface EventualMember {
   /** Of a worker. A number of replicas counts machines. */
   readonly machine?: NodeId;
   readonly zone: string;
-  /** Members on one host fail together. Absent below `SINCE.machineNames`, because older releases must compute the same owners. */
+  /** Members on one host fail together. Default: a host of its own. */
   readonly host?: string;
   /** Share of what there is to hold, relative to the others. */
   readonly weight: number;

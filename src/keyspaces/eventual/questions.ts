@@ -1,10 +1,3 @@
-/**
- * What replicas ask each other, as bytes. A repair goes from the digests of keyspaces to those of ranges, and ends with the digests of single
- * records: only what differs travels.
- */
-
-import { SINCE } from "../../foundation/base/cluster-version.ts";
-import type { BootNonce } from "../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
@@ -25,10 +18,8 @@ interface Format<Written, Read = Written> {
 export interface RequestSpec<Request = unknown, Response = unknown, Received = Request, Returned = Response> {
   /** The first byte of the request. */
   readonly kind: number;
-  /** The first cluster version with this request, which is not sent to older peers. */
-  readonly since: number;
   readonly request: {
-    write(writer: ByteWriter, request: Request, speaks: number): void;
+    write(writer: ByteWriter, request: Request): void;
     read(reader: ByteReader): Received;
   };
   readonly response: {
@@ -42,9 +33,8 @@ export function defineRequest<Request, Response, Received, Returned>(
   kind: number,
   request: RequestSpec<Request, Response, Received, Returned>["request"],
   response: RequestSpec<Request, Response, Received, Returned>["response"],
-  since = 0,
 ): RequestSpec<Request, Response, Received, Returned> {
-  return { kind, since, request, response };
+  return { kind, request, response };
 }
 
 const ID = text(ID_BYTES_MAX);
@@ -75,15 +65,15 @@ export const ASK_READ = defineRequest(2, pair(ID, text(KEY_BYTES_MAX)), {
   write: writeRecords,
   read: readRecords,
 });
-/** Returns a {@link Survey}. The request has the caller's own `hasAllMs` and, from `SINCE.stampInquiries` on, its clock. */
+/** Returns a {@link Survey}. The request has the caller's own `hasAllMs` and clock. */
 export const ASK_SURVEY = defineRequest(
   3,
   {
-    write(writer, { hasAllMs, clockMs }: Pick<Survey, "hasAllMs" | "clockMs">, speaks) {
+    write(writer, { hasAllMs, clockMs }: Pick<Survey, "hasAllMs" | "clockMs">) {
       writer.varint(hasAllMs);
-      if (speaks >= SINCE.stampInquiries) writer.varint(clockMs);
+      writer.varint(clockMs);
     },
-    read: (reader) => ({ hasAllMs: reader.varint(), clockMs: reader.remaining > 0 ? reader.varint() : null }),
+    read: (reader) => ({ hasAllMs: reader.varint(), clockMs: reader.varint() }),
   },
   { write: writeSurvey, read: readSurvey },
 );
@@ -96,41 +86,23 @@ export const ASK_RECORDS = defineRequest(6, pair(ID, pair(VARINT, list(NAMED_LEA
   write: (writer, write: (writer: ByteWriter) => void) => write(writer),
   read: readLeafAnswers,
 });
-/** Returns the indexes of the given digests whose records are not in the branch. */
-export const ASK_LACKING = defineRequest(7, pair(ID, pair(BRANCH, DIGEST_LIST)), {
-  write(writer, indexes: readonly number[]) {
-    for (const index of indexes) writer.varint(index);
-  },
-  read: (reader) => readToEnd(reader, VARINT),
-});
 /** Returns the digests of the twigs of each given leaf. */
 export const ASK_TWIGS = defineRequest(
   8,
   pair(ID, list({ ...VARINT, read: readLeaf }, 1, LEAVES)),
   childDigests(TWIGS),
 );
-// Kind 9 is `ASK_TAKE` in offers.ts.
+// Kind 9 is `ASK_TAKE` in offers.ts. The kinds 7 and 11 are unused.
 /** Returns the {@link HeldStamps} of some groups. */
-export const ASK_STAMPS = defineRequest(
-  10,
-  pair(ID, list(text(RECORD_KEY_BYTES_MAX), 1)),
-  { write: writeHeldStamps, read: (reader, [, groups]) => readHeldStamps(reader, groups.length) },
-  SINCE.stampInquiries,
-);
-/** Stores records as {@link ASK_KEEP} does, and returns a {@link WriteReport} for the collection. Only release 0.7.0 sends it. */
-export const ASK_WRITE = defineRequest(
-  11,
-  pair(ID, RECORDS),
-  { write: writeReport, read: (reader) => reader.fail("unrequested write report") },
-  SINCE.optimisticWrites,
-);
+export const ASK_STAMPS = defineRequest(10, pair(ID, list(text(RECORD_KEY_BYTES_MAX), 1)), {
+  write: writeHeldStamps,
+  read: (reader, [, groups]) => readHeldStamps(reader, groups.length),
+});
 /** Returns the record of one key, if there is one. The group of a large set would not fit into a frame. */
-export const ASK_RECORD = defineRequest(
-  12,
-  pair(ID, text(RECORD_KEY_BYTES_MAX)),
-  { write: writeRecords, read: readRecords },
-  SINCE.recordReads,
-);
+export const ASK_RECORD = defineRequest(12, pair(ID, text(RECORD_KEY_BYTES_MAX)), {
+  write: writeRecords,
+  read: readRecords,
+});
 
 function text(bytesMax: number): Format<string> {
   return { write: (writer, value) => writer.latin1(value), read: (reader) => reader.latin1(bytesMax) };
@@ -204,32 +176,20 @@ export interface Survey {
   readonly floorMs: number;
   /** The digest of each collection. */
   readonly roots: ReadonlyMap<string, Digest>;
-  /** `Replica.syncedMs`; null unless both ends speak `SINCE.eventualConfirmations`. */
-  readonly syncedMs: number | null;
-  /** `Collection.latest` of each collection; empty unless both ends speak `SINCE.stampInquiries`. */
+  /** @see Replica.syncedMs */
+  readonly syncedMs: number;
+  /** `Collection.latest` of each collection. */
   readonly latest: ReadonlyMap<string, HybridTime>;
 }
 
-/** The times that another replica reports for a whole collection. */
-export interface ReplicaTimes {
+/** The stamps that a write must exceed to replace the records of another replica. */
+export interface HeldStamps {
   /** The hybrid clock of that replica. */
   readonly clockMs: number;
   /** The replica refuses older records, because of a drop or a purge. */
   readonly horizonMs: number;
   /** @see Collection.latest */
   readonly latest: HybridTime;
-}
-
-/** The state of a holder just after it has merged optimistic writes. */
-export interface WriteReport extends ReplicaTimes {
-  /** The writer in the stamps that the holder issues. */
-  readonly writer: BootNonce;
-  /** The stamps that the holder has for the keys whose writes it has not taken. */
-  readonly conflicts: ReadonlyMap<string, Stamp>;
-}
-
-/** The stamps that a write must exceed to replace the records of another replica. */
-export interface HeldStamps extends ReplicaTimes {
   /** In the order of the question. `stamp` is null without a record, and for counters and sets. @see Collection.isWhole */
   readonly groups: readonly { readonly stamp: Stamp | null; readonly isWhole: boolean }[];
 }
@@ -296,7 +256,7 @@ function writeSurvey(
     writer.latin1(name);
     writeDigest(writer, root);
   }
-  if (syncedMs !== null) writer.varint(syncedMs);
+  writer.varint(syncedMs);
   for (const [id, time] of latest) {
     writer.latin1(id);
     writeTime(writer, time);
@@ -311,14 +271,16 @@ function readSurvey(reader: ByteReader): Survey {
   const roots = new Map<string, Digest>();
   for (let left = reader.count(9); left > 0; left--)
     roots.set(reader.latin1(ID_BYTES_MAX), readDigest(reader));
-  const syncedMs = reader.remaining > 0 ? reader.varint() : null;
+  const syncedMs = reader.varint();
   const latest = new Map<string, HybridTime>();
   while (reader.remaining > 0) latest.set(reader.latin1(ID_BYTES_MAX), readTime(reader));
   return { clockMs, hasAllMs, floorMs, roots, syncedMs, latest };
 }
 
 function writeHeldStamps(writer: ByteWriter, held: HeldStamps): void {
-  writeReplicaTimes(writer, held);
+  writer.varint(held.clockMs);
+  writer.varint(held.horizonMs);
+  writeTime(writer, held.latest);
   for (const { stamp, isWhole } of held.groups) {
     writer.bool(isWhole);
     writer.bool(stamp !== null);
@@ -328,32 +290,12 @@ function writeHeldStamps(writer: ByteWriter, held: HeldStamps): void {
 
 /** `count`: the number of groups in the question. */
 function readHeldStamps(reader: ByteReader, count: number): HeldStamps {
-  const { clockMs, horizonMs, latest } = readReplicaTimes(reader);
+  const [clockMs, horizonMs, latest] = [reader.varint(), reader.varint(), readTime(reader)];
   const groups = Array.from({ length: count }, () => {
     const isWhole = reader.bool();
     return { isWhole, stamp: reader.bool() ? readStamp(reader) : null };
   });
   return { clockMs, horizonMs, latest, groups };
-}
-
-function writeReport(writer: ByteWriter, report: WriteReport): void {
-  writeReplicaTimes(writer, report);
-  writer.hex64(report.writer);
-  writer.varint(report.conflicts.size);
-  for (const [key, stamp] of report.conflicts) {
-    writer.latin1(key);
-    writeStamp(writer, stamp);
-  }
-}
-
-function writeReplicaTimes(writer: ByteWriter, { clockMs, horizonMs, latest }: ReplicaTimes): void {
-  writer.varint(clockMs);
-  writer.varint(horizonMs);
-  writeTime(writer, latest);
-}
-
-function readReplicaTimes(reader: ByteReader): ReplicaTimes {
-  return { clockMs: reader.varint(), horizonMs: reader.varint(), latest: readTime(reader) };
 }
 
 function writeStamp(writer: ByteWriter, stamp: Stamp): void {

@@ -38,8 +38,8 @@ export class Receiving {
     this.#neighbourhood.refresh(collection);
   }
 
-  /** Merges all records of a message, and returns the ids of their collections. `onRejected` gets each record that changed nothing. */
-  hear(news: ByteReader, onRejected?: (keyed: KeyedRecord) => void): ReadonlySet<string> {
+  /** Merges all records of a message, and returns the ids of their collections. */
+  hear(news: ByteReader): ReadonlySet<string> {
     const wallMs = this.#clock.wallMs();
     const records = new RecordReader(news);
     const ids = new Set<string>();
@@ -47,18 +47,18 @@ export class Receiving {
       const keyed = records.read();
       if (!ids.has(keyed.id)) this.refresh(this.#replica.collection(keyed.id));
       ids.add(keyed.id);
-      if (!this.#merge(keyed, wallMs, 0)) onRejected?.(keyed);
+      this.#merge(keyed, wallMs, 0);
     }
     return ids;
   }
 
-  /** Returns `response` once the collections `ids` are stored. */
-  confirm<Response>(ids: ReadonlySet<string>, response: Response): Answer<Response> {
+  /** Returns true once the collections `ids` are stored. */
+  confirm(ids: ReadonlySet<string>): Answer<boolean> {
     if (this.isSealed) return Promise.resolve(null);
     const writes = [...ids].flatMap((id) => this.#replica.keeping?.stored(id) ?? []);
-    if (writes.length === 0) return response;
+    if (writes.length === 0) return true;
     return Promise.all(writes).then(
-      () => response,
+      () => true,
       () => null,
     );
   }
@@ -66,7 +66,7 @@ export class Receiving {
   /** Handles `ASK_TAKE`. */
   async take(offer: Offer): Promise<Receipt> {
     const taken = this.#take(offer);
-    return taken === REFUSED || (await this.whenStored(offer.id)) ? taken : FAILING;
+    return taken === REFUSED || (await this.#whenStored(offer.id)) ? taken : FAILING;
   }
 
   #take({ id, branch, isFarewell, syncedMs, settings, digests, records }: Offer): Receipt {
@@ -103,7 +103,7 @@ export class Receiving {
   }
 
   /** Waits until the collection `id` is stored. Resolves to false if the storage failed, which the keeper has logged. */
-  async whenStored(id: string): Promise<boolean> {
+  async #whenStored(id: string): Promise<boolean> {
     const stored = this.#replica.keeping?.stored(id) ?? null;
     return (
       stored === null ||
@@ -116,7 +116,7 @@ export class Receiving {
 }
 
 /** Returns the indexes of those `digests` that name no record of `branch`. */
-export function lackingOf(collection: Collection, branch: number, digests: readonly Digest[]): number[] {
+function lackingOf(collection: Collection, branch: number, digests: readonly Digest[]): number[] {
   if (digests.length === 0) return [];
   const known = new Set<number>();
   for (const key of collection.digests.keysOfBranch(branch)) {

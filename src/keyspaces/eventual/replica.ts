@@ -9,7 +9,7 @@ import type { LwwRecord } from "../crdt/lww-map.ts";
 import { RecordHash } from "../crdt/record-hash.ts";
 import type { Stamp } from "../crdt/stamp.ts";
 import { Collection, SETTINGS_ID } from "./collection.ts";
-import { dated } from "./legacy/undated-tombstones.ts";
+import { dated } from "./migration/undated-tombstones.ts";
 import { decodeSettings, type KeyspaceRecord, NO_RECORD, withMarksOf } from "./settings.ts";
 
 /** How long tombstones stay at least: a machine that was cut off for longer loses what it wrote in the time before that. */

@@ -1,13 +1,3 @@
-/**
- * Finds out which timestamps a write must exceed. The later stamp wins, so a write would be lost if a replica already held a value from
- * a clock that is ahead. Unless this node is sure to know that value, it asks the holders of the key before it stamps the write.
- * The stamp never changes afterwards, because a second stamp could undo the write of a program that has seen the first.
- *
- * A holder that does not respond must not block writes. The write is then stamped above everything that the holder can have, as far as
- * this node knows the other clocks. This is the exception, because such stamps also extend the keyspace's TTL.
- * @see docs/decisions/0037-tombstones-of-eventual-keyspaces.md
- */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { branchOf } from "../crdt/range-digests.ts";
@@ -60,9 +50,8 @@ class Inquiry {
   readonly stamps = new Map<string, Stamp>();
   /** Groups for which a member that has finished its first repair has responded. */
   readonly settled = new Set<string>();
-  /** The members that have responded. `reports` counts those of them whose release can report stamps. */
+  /** The members that have responded. */
   readonly responded: NodeId[] = [];
-  reports = 0;
   /** The time before which the holders reject records. */
   horizon: HybridTime = TIME_ZERO;
   readonly findings: Promise<Findings>;
@@ -89,7 +78,6 @@ class Inquiry {
   }
 
   take({ horizonMs, groups }: HeldStamps): void {
-    this.reports++;
     this.horizon = laterTime(this.horizon, { ms: horizonMs, count: 0 });
     for (const [at, group] of this.groups.entries()) {
       const { stamp = null, isWhole = false } = groups[at] ?? {};
@@ -232,12 +220,11 @@ export class StampInquiries {
     return this.#offsetMsMax + this.#parts.node.clock.nowMs();
   }
 
-  /** Records a response of `peer`. `clockMs` is null if the peer has not reported its clock. */
-  #heard(peer: NodeId, clockMs: number | null): void {
+  /** Records a response of `peer`. */
+  #heard(peer: NodeId, clockMs: number): void {
     const { node, neighbourhood } = this.#parts;
     this.#silent.delete(peer);
-    const previousMs = this.#offsetsMs.get(peer) ?? Number.NEGATIVE_INFINITY;
-    this.#offsetsMs.set(peer, clockMs === null ? previousMs : clockMs - node.clock.nowMs());
+    this.#offsetsMs.set(peer, clockMs - node.clock.nowMs());
     const { others } = neighbourhood;
     if (this.#offsetsMs.size + this.#silent.size > others.length)
       for (const known of [this.#offsetsMs, this.#silent])
@@ -301,16 +288,8 @@ export class StampInquiries {
   async #ask(peer: NodeId, inquiry: Inquiry): Promise<void> {
     const { exchanges } = this.#parts;
     const { collection, groups, waitMs } = inquiry;
-    const speaks = await exchanges.versionOf(peer);
-    if (speaks !== null && speaks < SINCE.stampInquiries) {
-      // An older release cannot be asked. Its clock is known from repairs, and the ceiling covers its values.
-      this.#heard(peer, null);
-      inquiry.responded.push(peer);
-      return;
-    }
     const options = { timeoutMs: Math.max(ANSWER_TIMEOUT_MS, waitMs) };
-    const held =
-      speaks === null ? null : await exchanges.ask(peer, ASK_STAMPS, [collection.id, groups], options);
+    const held = await exchanges.ask(peer, ASK_STAMPS, [collection.id, groups], options);
     if (held === null) {
       this.#silent.add(peer);
       return;
@@ -326,15 +305,15 @@ export class StampInquiries {
    * level, so that `local-quorum` stays within its zone.
    */
   #hasEnough(inquiry: Inquiry): boolean {
-    if (inquiry.reports === 0 || !inquiry.isMetBy(inquiry.responded)) return false;
+    if (inquiry.responded.length === 0 || !inquiry.isMetBy(inquiry.responded)) return false;
     if (inquiry.isRecheck) return true;
     return this.#isIntroduced(inquiry.place) && !this.#knowsFastClock(inquiry.collection);
   }
 
   #findingsOf(inquiry: Inquiry, waitedMs: number): Findings {
-    const { collection, place, stamps, settled, horizon, reports, responded } = inquiry;
+    const { collection, place, stamps, settled, horizon, responded } = inquiry;
     const { clock } = this.#parts.node;
-    const lacksReports = reports < place.others.length;
+    const lacksReports = responded.length < place.others.length;
     const above = (group: string): HybridTime => {
       const held = laterTime(horizon, stamps.get(group) ?? TIME_ZERO);
       // New holders may not have received the value yet, although all of them have responded.

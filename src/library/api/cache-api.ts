@@ -32,7 +32,6 @@ import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { Consistency, TransactionStep } from "../../storage/shard/shard-api.ts";
 import { readUnordered } from "../../storage/shard/shard-api.ts";
-import { clearing } from "../../storage/shard/supported-operations.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import {
   asSum,
@@ -52,7 +51,6 @@ import {
 } from "./cache-values.ts";
 import { CollectionCommands } from "./collections/collection-commands.ts";
 import type { Connecting } from "./connecting.ts";
-import { guardRemovals, removesGuards, writeWithGuard } from "./legacy/guard-removal.ts";
 import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
 
 /** Converts between a program's values and stored bytes. */
@@ -235,17 +233,6 @@ export class CacheApi {
     return reply === undefined ? undefined : storedOrNull(reply);
   }
 
-  /** Removes `key` if its version is `expectedVersion`; whether it was. */
-  async deleteIfVersion(
-    key: string,
-    expectedVersion: number,
-    options: CallOptions = NO_OPTIONS,
-  ): Promise<boolean> {
-    const binaryKey = binaryFromText(key);
-    const command: LogOp = { type: "delete-if-version", key: binaryKey, expectedVersion };
-    return this.#write(binaryKey, command, options, isOne);
-  }
-
   /** Removes `key`; whether it existed. */
   async delete(key: string, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     const binaryKey = binaryFromText(key);
@@ -315,10 +302,9 @@ export class CacheApi {
     const steps = operations.map((operation) =>
       stepOf(operation, this.defaultTtlMs, (key) => this.#shardOf(key)),
     );
-    const guards = removesGuards(this.#shardApi) ? guardRemovals(steps) : [];
     const conditions = conditionsOf(options.ifVersions ?? {}, operations, (key) => this.#shardOf(key));
     const reply = await promisedReply(
-      (sink) => this.#shardApi.transact([...steps, ...further, ...guards], conditions, timeoutMs, sink),
+      (sink) => this.#shardApi.transact([...steps, ...further], conditions, timeoutMs, sink),
       options.signal,
     );
     if (reply === null) return null;
@@ -353,7 +339,7 @@ export class CacheApi {
   async clear(options: CallOptions = NO_OPTIONS): Promise<number> {
     if (this.connecting !== null)
       return this.connecting.run(options, (timeoutMs) => this.clear({ ...options, timeoutMs }));
-    const command = clearing(this.#shardApi, 0);
+    const command = { type: "clear-database", database: 0 } as const;
     const removed = await allWrites(
       this.#shardApi.shardMap.ids.map((shard) =>
         promisedReply(
@@ -422,10 +408,7 @@ export class CacheApi {
     const shard = this.#shardOf(key);
     const timeoutMs = this.#timeoutMs(options, known);
     return promisedResult(
-      (sink) =>
-        removesGuards(this.#shardApi)
-          ? writeWithGuard(this.#shardApi, shard, command, timeoutMs, sink)
-          : this.#shardApi.write(shard, command, timeoutMs, sink),
+      (sink) => this.#shardApi.write(shard, command, timeoutMs, sink),
       (reply) => this.#written(key, reply, resultOf),
       options.signal,
     );

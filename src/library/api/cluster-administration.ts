@@ -13,7 +13,7 @@ import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary
 
 /**
  * The users that belong to the cluster. Every member has them, and they hide local users of the same name. Changes reject with
- * `RangeError` for invalid rules, CREMA_PROTOCOL before cluster version 3, and CREMA_NO_LEADER or CREMA_TIMEOUT.
+ * `RangeError` for invalid rules, and CREMA_NO_LEADER or CREMA_TIMEOUT.
  */
 export class ClusterUsers {
   readonly #settings: SettingsApi;

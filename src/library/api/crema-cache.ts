@@ -226,8 +226,8 @@ export abstract class CremaCache {
 
   /**
    * Yields every committed change in batches that never split a transaction, and resumes from a batch's `position` through any node.
-   * It continues through failovers, and fails with CREMA_CLOSED when this node or client closes. Throws for invalid options, with
-   * CREMA_CLUSTER_MISMATCH for an unrelated cluster's position, and with CREMA_PROTOCOL before `crema upgrade`.
+   * It continues through failovers, and fails with CREMA_CLOSED when this node or client closes. Throws for invalid options, and with
+   * CREMA_CLUSTER_MISMATCH for an unrelated cluster's position.
    */
   changes(options?: ChangeOptions): ChangeFeed {
     const { cache, changes } = this.#source();

@@ -11,10 +11,8 @@ export interface DataSource {
   readonly cache: CacheApi;
   readonly clock: Clock;
   readonly watches: Pick<Watches, "watch">;
-  /** Set for a client that has only the rights of a user. */
-  readonly hasLogin?: boolean;
   /** Reads through it are not counted. @see CacheApi.requests */
-  readonly router: Pick<RequestApi, "allows" | "randomU32" | "read" | "shardMap" | "shardOf"> & {
+  readonly router: Pick<RequestApi, "randomU32" | "read" | "shardMap" | "shardOf"> & {
     readonly locks: ProcessLocks;
   };
 }

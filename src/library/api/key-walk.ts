@@ -1,7 +1,3 @@
-/**
- * Walks over the keys of the whole cluster, some thousand at a time, so that nobody has to wait for it.
- */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { GUARD_GLOB, guardedKeyOf } from "../../foundation/base/computed-keys.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
@@ -32,14 +28,13 @@ export async function* guardedKeysUnder(source: DataSource, prefix: string): Asy
 
 /**
  * As {@link keysUnder}, for a prefix that is listed repeatedly. The shards remember its keys, and the right to read them suffices. `onShard`
- * gets the revision at which each shard is listed, from cluster version 7 on.
+ * gets the revision at which each shard is listed.
  */
 export function rememberedKeysUnder(
   source: DataSource,
   prefix: string,
   onShard: (shard: ShardId, revision: number) => void,
 ): AsyncGenerator<string, void> {
-  if (!source.router.allows(SINCE.logHeads)) return keysUnder(source, prefix);
   let end = 0;
   return walkShards(source, async (shard, position) => {
     const query = { type: "keys-under", prefix: binaryFromText(prefix), position, end } as const;

@@ -1,6 +1,5 @@
 /** Messages as a program publishes and hears them. */
 import { addAbortListener } from "../../foundation/base/abort-signal.ts";
-import { firstRelease, SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -8,6 +7,7 @@ import { checkOptions } from "../../requests/contracts/call-options.ts";
 import type { Message } from "../../requests/pubsub/listeners.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
 import type { Topic } from "../../requests/pubsub/topic-table.ts";
+import { notReady } from "../../requests/routing/pending-request.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import { WatchPace } from "../../streams/changes/watch-pace.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";
@@ -20,8 +20,6 @@ const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object
 
 /** How messages reach the cluster: directly on a member, or through one. */
 export interface MessageRoute {
-  /** The cluster version that it needs. */
-  readonly since: number;
   readonly isRemote: boolean;
   publish(message: Message): number | Promise<number>;
   /** Begins `reader` once the members know of it. Returns a function that unsubscribes. */
@@ -31,7 +29,6 @@ export interface MessageRoute {
 /** The route of a member. */
 export function directRoute(messages: PubSubApi): MessageRoute {
   return {
-    since: SINCE.messages,
     isRemote: false,
     publish: (message) => messages.publish(message),
     subscribe(topics, reader) {
@@ -46,25 +43,25 @@ export function directRoute(messages: PubSubApi): MessageRoute {
 
 export class MessageApi {
   readonly #messages: MessageRoute;
-  readonly #gate: VersionGate;
+  readonly #hasJoined: () => boolean;
   readonly #pace: WatchPace;
   /** The next instance of a node takes over this table. */
   #open = new Map<SubscriptionReader, { readonly topics: readonly Topic[]; unsubscribe(): void }>();
   #isSuspended = false;
   #closed = false;
 
-  constructor(messages: MessageRoute, gate: VersionGate, clock: Clock) {
+  constructor(messages: MessageRoute, hasJoined: () => boolean, clock: Clock) {
     this.#messages = messages;
-    this.#gate = gate;
+    this.#hasJoined = hasJoined;
     this.#pace = new WatchPace(clock, messages.isRemote);
   }
 
   /**
    * Gives `message` to everybody in the cluster who listens to `channel`, at most once; nothing is kept. Resolves to how many that are, as far as
-   * this node knows. Rejects with CREMA_NOT_READY while a member runs a release without messages, CREMA_KEY_INVALID, CREMA_VALUE_TOO_LARGE.
+   * this node knows. Rejects with CREMA_NOT_READY before the node has joined a cluster, CREMA_KEY_INVALID, CREMA_VALUE_TOO_LARGE.
    */
   async publish(channel: string, message: CacheValue): Promise<number> {
-    this.#checkRelease();
+    if (!this.#hasJoined()) throw notReady();
     const text = binaryOf(message);
     if (text.length > VALUE_BYTES_MAX)
       throw new CremaError(
@@ -77,7 +74,7 @@ export class MessageApi {
   /** @see CremaNode.subscribe */
   subscribe(names: string | readonly string[], options: SubscribeOptions): Subscription {
     checkOptions(options, SUBSCRIBE_OPTIONS);
-    this.#checkRelease();
+    if (!this.#hasJoined()) throw notReady();
     const { signal, onLiveChange } = options;
     if (onLiveChange != null && typeof onLiveChange !== "function")
       throw new TypeError("onLiveChange must be a function");
@@ -127,15 +124,6 @@ export class MessageApi {
     if (this.#isSuspended) return;
     this.#closed = true;
     for (const reader of [...this.#open.keys()]) reader.fail(error);
-  }
-
-  #checkRelease(): void {
-    if (this.#gate.allows(this.#messages.since)) return;
-    throw new CremaError(
-      "CREMA_NOT_READY",
-      `messages need a cluster whose members all run ${firstRelease(this.#messages.since)}, see crema upgrade or node.upgrade()`,
-      { retryable: true },
-    );
   }
 }
 

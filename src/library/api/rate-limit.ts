@@ -3,8 +3,6 @@
  * matter.
  */
 import { nameArgument } from "../../foundation/base/arguments.ts";
-import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
@@ -78,7 +76,6 @@ export class RateLimit {
     if (count > burst) throw new RangeError(`the rate limit '${this.name}' can never allow ${count} at once`);
     if (cache.connecting !== null)
       return cache.connecting.run(options, (timeoutMs) => this.take(count, { ...options, timeoutMs }));
-    if (!router.allows(SINCE.rateLimits)) throw needsUpgrade();
     const key = binaryFromText(`rate:${this.name}`);
     const command = {
       type: "take-tokens",
@@ -102,12 +99,4 @@ export class RateLimit {
 function checkNumber(option: string, value: number): void {
   if (!Number.isSafeInteger(value) || value < 1 || value > NUMBER_MAX)
     throw new RangeError(`${option} must be a whole number from 1 to ${NUMBER_MAX}, got ${value}`);
-}
-
-function needsUpgrade(): CremaError {
-  const release = firstRelease(SINCE.rateLimits);
-  return new CremaError(
-    "CREMA_NOT_READY",
-    `rate limits need a cluster whose members all run ${release}, see crema upgrade or node.upgrade()`,
-  );
 }

@@ -54,7 +54,7 @@ export interface Subscription extends AsyncIterableIterator<ReceivedMessage> {
    * Also resolves if the subscription ends first.
    */
   readonly started: Promise<void>;
-  /** Whether all shards' leaders have confirmed within 5 seconds that their messages reach the subscription's node. Needs cluster version 7. */
+  /** Whether all shards' leaders have confirmed within 5 seconds that their messages reach the subscription's node. */
   readonly isLive: boolean;
   /** Ends the subscription. */
   [Symbol.asyncDispose](): Promise<void>;

@@ -14,7 +14,7 @@ import { inZone, zoneFirst } from "../../fleet/cluster/zone-members.ts";
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { type Address, isLoopbackHost, sameAddress } from "../../foundation/base/address.ts";
 import { CloseStack } from "../../foundation/base/close-stack.ts";
-import { ClusterVersion, SINCE } from "../../foundation/base/cluster-version.ts";
+import { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { termInGeneration } from "../../foundation/base/generations.ts";
 import {
@@ -99,7 +99,6 @@ export class ClusterClient {
   readonly links: PeerLinks;
   readonly keyspaces: KeyspaceApi;
   readonly messageApi: MessageApi;
-  readonly hasLogin: boolean;
   /** The nodes reject the login, or their certificates are not trusted. */
   #isLockedOut = false;
   readonly #version = new ClusterVersion();
@@ -127,7 +126,6 @@ export class ClusterClient {
     this.#resources.add(this.#connections);
     this.clock = clock;
     const login = ports.login?.();
-    this.hasLogin = login !== undefined;
     const self: Identity = {
       node: login?.node ?? randomNodeId(random),
       boot: login?.boot ?? randomBootNonce(random),
@@ -197,8 +195,7 @@ export class ClusterClient {
       new Watches({
         ...surroundings,
         isClient: true,
-        version: this.#version,
-        progress: new ProgressChecks({ clock, version: this.#version, heads, router: () => this.router }),
+        progress: new ProgressChecks(clock, heads),
         clusterId: () => this.map?.clusterId ?? null,
         refreshReplicas: () => this.#follower.doubt(),
         shardMap: () => this.router.shardMap,
@@ -208,7 +205,6 @@ export class ClusterClient {
       new Changes(
         {
           clock,
-          version: this.#version,
           replicas: surroundings.replicas,
           hashModulo: ports.keyHash.modulo,
           cluster: () => this.#follower.map,
@@ -229,7 +225,6 @@ export class ClusterClient {
         boot: self.boot,
         leaders: this.#leaders,
         forwarding: this.#forwarding,
-        version: this.#version,
         commands: SHARD_COMMANDS,
         layout: () => this.#follower.map,
         hashModulo: keyHash.modulo,
@@ -274,7 +269,7 @@ export class ClusterClient {
         requestTimeoutMs: settings.requestTimeoutMs,
       }),
     );
-    this.messageApi = this.#connections.add(new MessageApi(this.#messages, this.#version, clock));
+    this.messageApi = this.#connections.add(new MessageApi(this.#messages, () => this.map !== null, clock));
     this.#dispatchFrames(settings.name);
     this.#resources.defer(() => this.#signOff());
   }
@@ -460,8 +455,8 @@ export class ClusterClient {
         error.code === "CREMA_NOT_AUTHENTICATED" || error.code === "CREMA_CERTIFICATE_INVALID";
       if (isRejected && this.map?.members.every(({ nodeId }) => !links.isUp(nodeId))) this.#lockOut(error);
     };
-    links.onUp = (node, { terms }) => {
-      if (name !== undefined && terms.protocol >= SINCE.clientNames) void this.#introduce(node, name);
+    links.onUp = (node) => {
+      if (name !== undefined) void this.#introduce(node, name);
       if (this.#isLockedOut) this.#lockOut(null);
       for (const [group, { leader }] of this.#leaders.entries())
         if (leader === node) this.router.routeChanged(group);

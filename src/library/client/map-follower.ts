@@ -13,7 +13,7 @@ import { SeedPoller } from "../../fleet/cluster/seeds/seed-poller.ts";
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { isBytes } from "../../foundation/base/arguments.ts";
-import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MIN, firstRelease } from "../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
@@ -274,7 +274,7 @@ export class MapFollower {
     if (found === "alive") {
       this.#failingSinceMs = clock.nowMs();
       this.#hasMetForeign = false;
-    } else if (found !== "unknown" && found.clusterVersion >= SINCE.clients && !this.#closed) {
+    } else if (found !== "unknown" && found.clusterVersion >= CLUSTER_VERSION_MIN && !this.#closed) {
       this.#parts.onSuccessor(found, map);
     }
   }
@@ -299,14 +299,13 @@ export class MapFollower {
   /** Resolves with the node that has responded. */
   async #askAddress(address: Address, timeoutMs: number): Promise<NodeId> {
     const options = { timeoutMs };
-    const { value, speaks, remote } = await this.#parts.calls.callAddress(
+    const { value, remote } = await this.#parts.calls.callAddress(
       address,
       FETCH_MAP,
       // The map of a superseded timeline may have the higher version.
       this.#map?.recoveries === undefined ? this.#known : 0,
       options,
     );
-    if (speaks < SINCE.clients) throw tooOld(formatAddress(address));
     if (!this.met(remote))
       throw new CremaError(
         "CREMA_CLUSTER_MISMATCH",
@@ -329,7 +328,7 @@ export class MapFollower {
   #take(answer: unknown): void {
     if (!isBytes(answer) || this.#closed) return;
     const map = decodeMap(answer);
-    if (map.clusterVersion < SINCE.clients) throw tooOld("a member of this cluster");
+    if (map.clusterVersion < CLUSTER_VERSION_MIN) throw tooOld(map);
     // Somebody else may have the address of a node that was named.
     const previous = this.#map;
     if (previous !== null && !isLater(map, previous)) return;
@@ -378,11 +377,11 @@ function outage(failures: ReadonlyMap<string, CremaError>, problems: readonly st
   );
 }
 
-function tooOld(who: string): CremaError {
-  const release = firstRelease(SINCE.clients);
+function tooOld({ clusterVersion }: ClusterMap): CremaError {
   return new CremaError(
     "CREMA_PROTOCOL",
-    `${who} may run a release before ${release}: clients need ${release} on all members, and then 'crema upgrade'`,
+    `the cluster is at version ${clusterVersion}, but this client needs version ${CLUSTER_VERSION_MIN}: ` +
+      `upgrade all nodes to release ${firstRelease(CLUSTER_VERSION_MIN)}, then run 'crema upgrade'`,
   );
 }
 

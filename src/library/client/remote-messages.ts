@@ -4,7 +4,6 @@
  */
 
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
@@ -58,7 +57,6 @@ interface Publication {
 }
 
 export class RemoteMessages implements MessageRoute {
-  readonly since = SINCE.clientMessages;
   readonly isRemote = true;
   readonly #liveness: Liveness;
   readonly #deps: RemoteMessagesDeps;

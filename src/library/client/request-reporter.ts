@@ -1,8 +1,3 @@
-/**
- * Collects the requests of a client, and reports them to one member, which adds them to its metrics, slow log and hot keys. An idle client
- * sends nothing. A report is sent at most once, so a member that dies loses it together with its other counters.
- */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { fitsKeyLimit } from "../../foundation/base/databases.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
@@ -97,17 +92,12 @@ export class RequestReporter implements RequestRecorder {
     const { clock, links, calls } = this.#deps;
     this.#sentAtMs = clock.nowMs();
     const connected = this.#deps.members().filter((member) => links.isUp(member));
-    if (connected.length === 0) {
+    const member = connected.find((each) => each !== this.#silent) ?? connected[0];
+    if (member === undefined) {
       this.#schedule();
       return;
     }
     const report = this.#takeReport();
-    const able = connected.filter(
-      (member) => (links.channel(member)?.terms.protocol ?? 0) >= SINCE.clientReports,
-    );
-    const member = able.find((each) => each !== this.#silent) ?? able[0];
-    // Members of earlier releases take no reports. Keeping them until an upgrade would show hours of requests as one burst.
-    if (member === undefined) return;
     try {
       await calls.call(member, CLIENT_REPORT, report);
     } catch (error) {

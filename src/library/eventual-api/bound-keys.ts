@@ -56,10 +56,6 @@ export class BoundKeys implements RequestApi {
     return this.#shardApi.shardMap;
   }
 
-  allows(needed: number): boolean {
-    return this.#shardApi.allows(needed);
-  }
-
   shardOf(key: string): ShardId {
     return this.#keyspaceOf(key) === null ? this.#shardApi.shardOf(key) : NO_SHARD;
   }

@@ -1,7 +1,6 @@
 /** Serves eventual keyspaces to programs that are no members: a member answers their calls as it would its own program's. */
 // @public
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import {
   encodeValue,
@@ -15,13 +14,10 @@ import { ServedStreams } from "../../library/services/served-streams.ts";
 import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import type { StreamItems } from "../services/served-streams.ts";
-import type { KeyspaceApi } from "./keyspace-api.ts";
-import { refuseStalledWrite } from "./legacy/stalled-keyspace-writes.ts";
 import { type EventualSource, LocalKeyspaces } from "./local-keyspaces.ts";
 
 /** Runs a method with its arguments. {@link METHODS} says which of them may be repeated. */
 export const KEYSPACES = defineCall("keyspaces", {
-  since: SINCE.eventual,
   request: wire.checked<readonly [Method, ...unknown[]]>(
     "a known keyspace request",
     (data) => Array.isArray(data) && typeof data[0] === "string" && Object.hasOwn(METHODS, data[0]),
@@ -31,55 +27,32 @@ export const KEYSPACES = defineCall("keyspaces", {
 });
 /** Returns the next changes of a watch, which begins if `stream` is null. */
 export const WATCH_KEYSPACE = defineCall("watch-keyspace", {
-  since: SINCE.eventual,
   request: wire.row({ stream: wire.nullable(wire.number), keyspace: wire.string, prefix: wire.string }),
   response: wire.unchecked<WatchAnswer>(),
   isForClients: true,
 });
 
-/** The calls with one request and one response. */
-export type Method =
-  | Exclude<keyof KeyspaceApi, "watch">
-  | "reserve"
-  | "planExclude"
-  | "planForgetCounter"
-  | "planSettings"
-  | "commit";
-type Ask = (...given: readonly unknown[]) => Promise<unknown>;
-
-interface MethodTraits {
-  /** `once`: repeating the call changes nothing more. `each-time`: every attempt that arrives is a new write. */
-  readonly effect: "none" | "once" | "each-time";
-  /** The cluster version that the member must speak. */
-  readonly needs: number;
-}
-
-const READ: MethodTraits = { effect: "none", needs: SINCE.eventual };
-const WRITE: MethodTraits = { effect: "each-time", needs: SINCE.eventual };
-const PREPARE: MethodTraits = { effect: "none", needs: SINCE.eventualConfirmations };
-
-export const METHODS: Readonly<Record<Method, MethodTraits>> = Object.freeze({
-  get: READ,
-  entries: READ,
-  count: READ,
-  members: READ,
-  list: READ,
-  repair: READ,
-  put: WRITE,
-  putMany: WRITE,
-  delete: WRITE,
-  add: WRITE,
-  forgetCounter: WRITE,
-  include: WRITE,
-  exclude: WRITE,
-  create: WRITE,
-  drop: WRITE,
-  reserve: PREPARE,
-  planExclude: PREPARE,
-  planForgetCounter: PREPARE,
-  planSettings: PREPARE,
-  commit: { effect: "once", needs: SINCE.eventualConfirmations },
+/**
+ * The effect of each call with one request and one response. `once`: repeating the call changes nothing more. `each-time`: every attempt
+ * that arrives is a new write.
+ */
+export const METHODS = Object.freeze({
+  get: "none",
+  entries: "none",
+  count: "none",
+  members: "none",
+  list: "none",
+  repair: "none",
+  add: "each-time",
+  reserve: "none",
+  planExclude: "none",
+  planForgetCounter: "none",
+  planSettings: "none",
+  commit: "once",
 });
+
+export type Method = keyof typeof METHODS;
+type Ask = (...given: readonly unknown[]) => Promise<unknown>;
 
 /** What too few answers look like on their way: an error alone would lose who has answered. */
 interface Shortfall {
@@ -93,14 +66,14 @@ interface Shortfall {
 export interface KeyspaceAnswer {
   readonly value?: unknown;
   readonly shortfall?: Shortfall;
-  /** The member's hybrid clock after the call. Present if both ends speak `SINCE.eventualConfirmations`. */
-  readonly time?: Stamp;
+  /** The member's hybrid clock after the call. */
+  readonly time: Stamp;
 }
 
 /** The next changes of a watch. */
 export type WatchAnswer = StreamItems & {
-  /** The member's hybrid clock after these changes. Present if both ends speak `SINCE.keyspaceWatchTimes`. */
-  readonly time?: Stamp;
+  /** The member's hybrid clock after these changes. */
+  readonly time: Stamp;
 };
 
 /** A text of so many bytes can be sent, whatever is in it. */
@@ -113,19 +86,15 @@ export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
   const api = new LocalKeyspaces(() => node);
   const streams = new ServedStreams(node.clock);
   const now = (): Stamp => node.eventual.replica.clock.next(node.clock.wallMs(), null);
-  calls.handle(WATCH_KEYSPACE, async ({ stream, keyspace, prefix }, from, _timeoutMs, speaks) => {
+  calls.handle(WATCH_KEYSPACE, async ({ stream, keyspace, prefix }, from) => {
     // The rights of a user are checked against the keyspace and prefix of each call.
     const owner = JSON.stringify([from.node, from.boot, keyspace, prefix]);
     const items = await (stream === null
       ? streams.begin(api.watch(keyspace, prefix, null), WATCH_WAIT_MS, owner)
       : streams.next(stream, WATCH_WAIT_MS, owner));
-    return speaks < SINCE.keyspaceWatchTimes ? items : { ...items, time: now() };
+    return { ...items, time: now() };
   });
-  calls.handle(KEYSPACES, async ([method, ...given], _from, timeoutMs, speaks) => {
-    if (speaks < SINCE.eventualConfirmations) {
-      refuseStalledWrite(node.eventual.stalls, timeoutMs, METHODS[method].effect === "each-time");
-      return await answerOf(api, method, given);
-    }
+  calls.handle(KEYSPACES, async ([method, ...given]) => {
     const answer = await answerOf(api, method, given);
     return { ...answer, time: now() };
   });
@@ -135,7 +104,7 @@ async function answerOf(
   api: LocalKeyspaces,
   method: Method,
   given: readonly unknown[],
-): Promise<KeyspaceAnswer> {
+): Promise<Omit<KeyspaceAnswer, "time">> {
   try {
     const ask = api[method] as Ask;
     const value = (await ask.apply(api, [...given])) ?? null;

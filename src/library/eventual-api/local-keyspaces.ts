@@ -1,6 +1,5 @@
 /** The eventual keyspaces as a member has them: answers everything with its own replica and those of the others. */
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
-import { firstRelease, SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { EVENTUAL_BYTES_MAX, KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -16,6 +15,7 @@ import type { Eventual } from "../../keyspaces/eventual/eventual.ts";
 import { type KeyedRecord, recordBytes } from "../../keyspaces/eventual/replica.ts";
 import { type KeyspaceSettings, resolveSettings } from "../../keyspaces/eventual/settings.ts";
 import type { Findings } from "../../keyspaces/eventual/stamp-inquiries.ts";
+import { notReady } from "../../requests/routing/pending-request.ts";
 import { changeCounter, countOf } from "./counters.ts";
 import type { EntriesPage, KeyspaceApi, KeyspaceStatus, Wait } from "./keyspace-api.ts";
 import { KeyspaceWatch } from "./keyspace-watch.ts";
@@ -30,7 +30,7 @@ const DROP_DEMAND: Demand = Object.freeze({ consistency: "all", timeoutMs: 500 }
 /** What it needs of the node. */
 export interface EventualSource {
   readonly eventual: Eventual;
-  readonly version: VersionGate;
+  readonly control: { readonly map: object | null };
   readonly clock: Clock;
   readonly router?: { readonly refusal: string | null };
   readonly options: { readonly requestTimeoutMs: number };
@@ -281,12 +281,8 @@ export class LocalKeyspaces implements KeyspaceApi {
         retryable: true,
       });
     // A node that has to join its cluster anew takes writes meanwhile.
-    if (source.version.allows(SINCE.eventual) || !replica.isUnused) return source;
-    throw new CremaError(
-      "CREMA_NOT_READY",
-      `eventual keyspaces need a cluster whose members all run ${firstRelease(SINCE.eventual)}, see crema upgrade or node.upgrade()`,
-      { retryable: true },
-    );
+    if (source.control.map === null && replica.isUnused) throw notReady();
+    return source;
   }
 }
 

@@ -1,5 +1,3 @@
-/** Sends a client's calls on eventual keyspaces to members, and moves on to the next member where that is safe. */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, nodeId } from "../../foundation/base/ids.ts";
 import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
@@ -14,16 +12,6 @@ export interface RemoteKeyspaceDeps {
   /** Returns the live members in order of preference. */
   members(): readonly NodeId[];
   readonly requestTimeoutMs: number;
-}
-
-/** Thrown when no member could serve a call because those that answer do not speak its cluster version. Nothing has changed. */
-export class UnsupportedCallError extends CremaError {
-  readonly members: readonly NodeId[];
-
-  constructor(members: readonly NodeId[]) {
-    super("CREMA_UNREACHABLE", "no member of release 0.3.0 or later can be reached", { retryable: true });
-    this.members = members;
-  }
 }
 
 export class MemberCalls {
@@ -43,35 +31,26 @@ export class MemberCalls {
   }
 
   /** Records the time in a response, so that later writes exceed it on any member. */
-  observe(time: Stamp | undefined): void {
-    if (time !== undefined && (this.#seen === null || compareStamps(time, this.#seen) > 0)) this.#seen = time;
+  observe(time: Stamp): void {
+    if (this.#seen === null || compareStamps(time, this.#seen) > 0) this.#seen = time;
   }
 
-  /** Asks `members` one after the other. The error is ambiguous if any attempt may have changed something. */
-  async ask(method: Method, given: readonly unknown[], members = this.#members()): Promise<unknown> {
-    const { effect, needs } = METHODS[method];
+  /** Asks the members one after the other. The error is ambiguous if any attempt may have changed something. */
+  async ask(method: Method, given: readonly unknown[]): Promise<unknown> {
+    const effect = METHODS[method];
     let failure: CremaError | null = null;
     let mayHaveChanged = false;
-    const unsupported: NodeId[] = [];
-    for (const member of members) {
+    for (const member of this.#members()) {
       try {
         return await this.#askOne(member, method, given);
       } catch (error) {
         if (!(error instanceof CremaError)) throw error;
-        if (error.code === "CREMA_PROTOCOL" && needs > SINCE.eventual) {
-          unsupported.push(member);
-          continue;
-        }
         failure = effect === "none" ? asUnchanged(error) : error;
         mayHaveChanged ||= failure.ambiguous;
-        if (!isWorthAnotherMember(error) || (mayHaveChanged && effect === "each-time")) {
-          unsupported.length = 0;
-          break;
-        }
+        if (!isWorthAnotherMember(error) || (mayHaveChanged && effect === "each-time")) break;
       }
     }
     if (mayHaveChanged) throw asAmbiguous(failure, "an earlier attempt may have been applied");
-    if (unsupported.length > 0) throw new UnsupportedCallError(unsupported);
     throw (
       failure ?? new CremaError("CREMA_UNREACHABLE", "no member of the cluster is known", { retryable: true })
     );
@@ -86,9 +65,8 @@ export class MemberCalls {
 
   async #askOne(member: NodeId, method: Method, given: readonly unknown[]): Promise<unknown> {
     const { calls, requestTimeoutMs } = this.#parts;
-    const { needs } = METHODS[method];
     // The timeout covers the member's own wait and the round trip.
-    const options = { timeoutMs: requestTimeoutMs + waitOf(given), needs };
+    const options = { timeoutMs: requestTimeoutMs + waitOf(given) };
     const answer = await calls
       .call(member, KEYSPACES, [method, ...given], options)
       .catch((error: unknown) => {

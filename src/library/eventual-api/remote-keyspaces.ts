@@ -7,7 +7,6 @@ import { KINDS } from "../../keyspaces/eventual/collection.ts";
 import type { KeyspaceApi, Wait } from "./keyspace-api.ts";
 import { type Method, WATCH_KEYSPACE, type WatchAnswer } from "./keyspace-calls.ts";
 import type { BinaryChange } from "./keyspace-watch.ts";
-import { retryUnprepared } from "./legacy/unprepared-keyspace-writes.ts";
 import { MemberCalls, type RemoteKeyspaceDeps } from "./member-calls.ts";
 import type { Plan, Reservation } from "./prepared-write.ts";
 import { inclusion } from "./sets.ts";
@@ -26,25 +25,19 @@ export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
   const follow = <Result>(method: Method, ...given: Given): Promise<Result> =>
     order.follow(orderKey(given), () => ask<Result>(method, ...given));
 
-  /** `method` and `given` express the write as a single call. `finish` gets whether the commit deleted a value. */
+  /** `method` and `given` place the write in the order of calls. `finish` gets whether the commit deleted a value. */
   const write = <Result>(
-    method: Method,
+    method: keyof KeyspaceApi,
     given: Given,
     wait: Wait,
     prepare: () => Promise<Plan<Result>>,
     finish = (result: Result, _hasDeleted: boolean) => result,
   ): Promise<Result> =>
     order.write(orderKey(given), method, async (onSent) => {
-      try {
-        const plan = await prepare();
-        const committed = ask<boolean>("commit", plan.write, wait);
-        onSent();
-        return finish(plan.result, await committed);
-      } catch (error) {
-        const done = retryUnprepared(members, method, given, error);
-        onSent();
-        return ((await done) ?? undefined) as Result;
-      }
+      const plan = await prepare();
+      const committed = ask<boolean>("commit", plan.write, wait);
+      onSent();
+      return finish(plan.result, await committed);
     });
   const reserve = (
     id: string,
@@ -79,39 +72,37 @@ export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
     list: () => ask("list"),
     repair: () => ask("repair"),
     put: async (keyspace, key, value, ttlMs, wait) => {
-      await write("put", [keyspace, key, value, ttlMs, wait], wait, () =>
-        store(keyspace, [[key, value]], ttlMs, wait),
-      );
+      await write("put", [keyspace, key], wait, () => store(keyspace, [[key, value]], ttlMs, wait));
     },
     putMany: async (keyspace, entries, ttlMs, wait) => {
       // All entries share one stamp, so only the last of each key may travel.
       const prepare = () => store(keyspace, [...new Map(entries)], ttlMs, wait);
-      await write("putMany", [keyspace, entries, ttlMs, wait], wait, prepare);
+      await write("putMany", [keyspace], wait, prepare);
     },
     delete: (keyspace, key, wait) =>
       write(
         "delete",
-        [keyspace, key, wait],
+        [keyspace, key],
         wait,
         () => store(keyspace, [[key, null]], 0, wait),
         (isKnown, hasDeleted) => isKnown || hasDeleted,
       ),
     include: (keyspace, set, added, wait) =>
-      write("include", [keyspace, set, added, wait], wait, async () => {
+      write("include", [keyspace, set], wait, async () => {
         const id = KINDS.sets + keyspace;
         return { write: inclusion(id, set, added, await reserve(id, [], 0, wait)), result: undefined };
       }),
     exclude: (keyspace, set, removed, wait) =>
-      write("exclude", [keyspace, set, removed, wait], wait, () =>
+      write("exclude", [keyspace, set], wait, () =>
         ask<Plan<number>>("planExclude", keyspace, set, removed, wait),
       ),
     forgetCounter: async (keyspace, counter, wait) => {
-      await write("forgetCounter", [keyspace, counter, wait], wait, () =>
+      await write("forgetCounter", [keyspace, counter], wait, () =>
         ask<Plan<null>>("planForgetCounter", keyspace, counter, wait),
       );
     },
     create: async (keyspace, settings) => {
-      await write("create", [keyspace, settings], {}, () =>
+      await write("create", [keyspace], {}, () =>
         ask<Plan<boolean>>("planSettings", members.seen, keyspace, settings),
       );
     },

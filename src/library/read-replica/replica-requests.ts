@@ -82,10 +82,6 @@ export class ReplicaRequests implements EmbeddedApi {
     return this.shardMap.shardOf(key);
   }
 
-  allows(needed: number): boolean {
-    return needed <= CLUSTER_VERSION_MAX;
-  }
-
   wallMs(): number {
     return this.#deps.clock.wallMs();
   }

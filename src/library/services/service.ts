@@ -3,7 +3,6 @@
 import type { Member } from "../../fleet/member/member.ts";
 import { addAbortListener, removeAbortListener } from "../../foundation/base/abort-signal.ts";
 import { withCallerStack } from "../../foundation/base/caller-stack.ts";
-import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId } from "../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
@@ -12,6 +11,7 @@ import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
+import { notReady } from "../../requests/routing/pending-request.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import type { ServiceAnswer, ServiceRegistry, ServiceRequest } from "./service-registry.ts";
 import {
@@ -26,7 +26,6 @@ import {
 } from "./service-types.ts";
 
 const SERVICE = defineCall("service", {
-  since: SINCE.services,
   request: wire.record({
     service: wire.string,
     method: wire.string,
@@ -42,7 +41,6 @@ const NO_OPTIONS: ServiceOptions = Object.freeze({});
 export interface ServiceSource
   extends Pick<Member, "nodeId" | "clock" | "control" | "leaderOf" | "options" | "waitFor"> {
   readonly calls: Rpc;
-  readonly version: { allows(needed: number): boolean };
   readonly router: { shardOf(key: string): Parameters<typeof groupOfShard>[0] };
   readonly services: ServiceRegistry;
 }
@@ -157,12 +155,8 @@ export class Service<Handlers extends ServiceHandlers> {
 
   #open(): ServiceSource {
     const source = this.#source();
-    if (source.version.allows(SINCE.services)) return source;
-    throw new CremaError(
-      "CREMA_NOT_READY",
-      `services need a cluster whose members all run ${firstRelease(SINCE.services)}, see crema upgrade or node.upgrade()`,
-      { retryable: true },
-    );
+    if (source.control.map === null) throw notReady();
+    return source;
   }
 }
 

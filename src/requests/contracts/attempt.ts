@@ -23,8 +23,6 @@ export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
   readonly deadlineMs?: number | undefined;
   /** Whether so many replies wait for the requester's link that a further large one should not be computed yet. */
   readonly isCongested?: boolean;
-  /** Whether the requester sends the first piece of a long string again if the leader is busy. Releases before 0.8.0 fail instead. */
-  readonly waitsForUploads?: boolean;
   /** Whether this is a read whose caller no longer waits. */
   isAbandoned?(): boolean;
   /** Called when a read that takes long has been queued. Sending it again would only repeat the work. */

@@ -10,7 +10,7 @@ export interface PlacementSuggestion {
 
 /**
  * Manages the placement rules. A change rejects with `RangeError` for an invalid or unknown pattern, CREMA_PLACEMENT_REFUSED if a key would
- * have to move, CREMA_BUSY during another change, CREMA_PROTOCOL before cluster version 3, and a write's errors if a shard is unavailable.
+ * have to move, CREMA_BUSY during another change, and a write's errors if a shard is unavailable.
  */
 export interface PlacementApi {
   list(): readonly string[];

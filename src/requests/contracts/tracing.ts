@@ -21,8 +21,8 @@ export interface ServedSpan {
 }
 
 export interface Tracer {
-  /** `what`: the name of the command or query. `mayTravel`: all members understand a context. */
-  asked(what: string, shard: ShardId, mayTravel: boolean): RequestSpan;
+  /** `what`: the name of the command or query. */
+  asked(what: string, shard: ShardId): RequestSpan;
   /** An empty `context` begins a new trace. */
   served(what: string, shard: ShardId, context: string): ServedSpan;
 }

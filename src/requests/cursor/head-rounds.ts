@@ -8,7 +8,6 @@
 import { EMPTY_CONFIGURATION } from "../../consensus/raft/configuration.ts";
 import { jointVote } from "../../consensus/raft/quorum.ts";
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, SHARDS_MAX, type ShardId, shardId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
@@ -60,7 +59,6 @@ const REPORT = wire.where<ReplicaReport>(
   ([shard, , head, ...voters]) => head === undefined || (head.shard === shard && !voters.includes(undefined)),
 );
 const TERMS = defineQuery("log.terms", {
-  since: SINCE.logHeads,
   response: wire.list(REPORT),
   timeoutMs: ROUND_MS_MAX,
 });

@@ -36,7 +36,7 @@ const OTHER_LAYOUT = Number.POSITIVE_INFINITY;
 interface Target {
   readonly position: number;
   readonly askedAtMs: number;
-  readonly leader: NodeId | null;
+  readonly leader: NodeId;
   /** How long the cursor has been waiting for it. */
   waitedMs: number;
 }
@@ -104,8 +104,6 @@ export interface LogAdapter<Cursor extends ShardCursor> {
 
 /** How a cursor checks the progress of its reader. */
 export interface CursorReader<Cursor extends ShardCursor> {
-  /** Whether any replica that serves a shard counts as current if the process may not ask for heads. @see HeadSource.ask */
-  readonly trustsReplicas?: boolean;
   /** How far behind its head a position may be before other replicas are likely to lack it. By default there is no such limit. */
   readonly replayMax?: number;
   /** Returns the position of `head`, in the reader's unit. */
@@ -289,12 +287,10 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
     this.clear();
   }
 
-  expect(heads: LogHeads | null, askedAtMs: number): void {
+  expect(heads: LogHeads, askedAtMs: number): void {
     const reader = this.#progress?.reader;
     if (reader === undefined) return;
-    if (heads !== null) this.#setTargets(reader, heads, askedAtMs);
-    else if (reader.trustsReplicas === true)
-      for (const cursor of this.#shards.values()) if (cursor.node !== null) cursor.confirmedAtMs = askedAtMs;
+    this.#setTargets(reader, heads, askedAtMs);
     this.check();
     this.#progress?.reader.checked?.();
   }

@@ -1,9 +1,3 @@
-/**
- * How far the log of each shard has come, as its leader has confirmed. A cursor that has reached a head has everything that was acknowledged
- * before the head was requested.
- * @see docs/decisions/0077-log-cursor.md
- */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineQuery } from "../../network/transport/call.ts";
@@ -17,10 +11,9 @@ export interface LogHead {
   readonly shardCount: number;
   /** The revision of the last change of a key. */
   readonly revision: number;
-  /** The sequence of the last entry. It is 0 before cluster version 7. */
+  /** The sequence of the last entry. */
   readonly sequence: number;
-  /** The leader is unknown before cluster version 7. */
-  readonly leader: NodeId | null;
+  readonly leader: NodeId;
 }
 
 /** The result of one round. It omits the shards whose leaders were not confirmed in time. */
@@ -56,9 +49,9 @@ export class LogHeads {
 export interface HeadSource {
   /**
    * Returns heads that were confirmed after this call began. It resolves within a few seconds, with fewer heads if leaders are unreachable.
-   * A member waits at most `waitMs` for its peers. The result is null if this process lacks the right to ask, which happens only before cluster version 7.
+   * A member waits at most `waitMs` for its peers.
    */
-  ask(waitMs?: number): Promise<LogHeads | null>;
+  ask(waitMs?: number): Promise<LogHeads>;
 }
 
 /** The wire form of a head. */
@@ -72,7 +65,6 @@ export const LOG_HEAD: wire.Codec<LogHead> = wire.row({
 
 /** Returns the heads of all shards to a client. */
 export const HEADS = defineQuery("log.heads", {
-  since: SINCE.logHeads,
   response: wire.list(LOG_HEAD),
   isForClients: true,
   timeoutMs: ROUND_MS_MAX + 1_000,

@@ -1,5 +1,3 @@
-/** Another node that has subscribers: their topics, and the link on which that node is sent their messages. */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Message } from "../../foundation/base/message.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -56,13 +54,12 @@ export class Audience implements BacklogReader {
   }
 
   respond(messages: readonly SequencedMessage[], response: LogResponse): void {
-    const takesSequences = this.line.channel.terms.protocol >= SINCE.logHeads;
     const fits = messages.every(([message, sequence]) =>
       this.line.addFrame(messageBytes(message), (writer) => {
         writer.u8(OP_LOG_MESSAGE);
         writer.varint(response.id);
         writeMessage(writer, message);
-        if (takesSequences) writer.varint(sequence);
+        writer.varint(sequence);
       }),
     );
     if (fits) this.#counters.sent += messages.length;

@@ -15,7 +15,7 @@ export const OP_KNOWN = 2;
 /** Back: a {@link Message}. */
 export const OP_MESSAGE = 3;
 
-// Between a client and a member. A request id follows each of these, and messages return as OP_MESSAGE. Needs `SINCE.clientMessages`.
+// Between a client and a member. A request id follows each of these, and messages return as OP_MESSAGE.
 /** A {@link Message}. */
 export const OP_PUBLISH = 4;
 /** The number of topics, and the topics. */
@@ -26,12 +26,12 @@ export const OP_DONE = 7;
 /** Response, or the end of a subscription: an error. */
 export const OP_FAILED = 8;
 
-// Between members, for the messages of scripts and transactions. Both ends must speak `SINCE.loggedMessages`.
+// Between members, for the messages of scripts and transactions.
 /** From the node with subscribers: a `LogRead`. */
 export const OP_LOG_READ = 9;
 /** From the node with subscribers: a shard whose held read is to be answered now. */
 export const OP_LOG_HURRY = 10;
-/** The id of a read, and one {@link Message} of its response. With `SINCE.logHeads`, the sequence of its entry follows. */
+/** The id of a read, one {@link Message} of its response, and the sequence of its entry. */
 export const OP_LOG_MESSAGE = 11;
 /** A `LogResponse`. */
 export const OP_LOG_RESPONSE = 12;
@@ -39,7 +39,7 @@ export const OP_LOG_RESPONSE = 12;
 export const OP_CONFIRM = 13;
 export const OP_CONFIRMED = 14;
 
-/** A member tells a client for how many milliseconds its subscriptions are live. Both ends must speak `SINCE.logHeads`. */
+/** A member tells a client for how many milliseconds its subscriptions are live. */
 export const OP_LIVE = 15;
 
 /** What all subscriptions of one client may take, by {@link topicBytes}. */

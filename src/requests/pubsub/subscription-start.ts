@@ -6,7 +6,7 @@ import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Message } from "../../foundation/base/message.ts";
 import type { LogHeads } from "../cursor/log-heads.ts";
 
-/** A message of a script or transaction, with its place in the log. The sequence is 0 if a node before release 0.7.0 has sent it. */
+/** A message of a script or transaction, with its place in the log. */
 export interface LoggedMessage extends Message {
   readonly shard: ShardId;
   readonly sequence: number;
@@ -21,7 +21,7 @@ export class SubscriptionStart {
 
   /** Returns whether `message` was published before this start. */
   excludes(message: Message | LoggedMessage): boolean {
-    if (this.heads === null || !("sequence" in message) || message.sequence === 0) return false;
+    if (this.heads === null || !("sequence" in message)) return false;
     return message.sequence <= (this.heads.holderOf(message.shard)?.sequence ?? 0);
   }
 }

@@ -2,13 +2,11 @@
 
 import type { Member } from "../../fleet/member/member.ts";
 import { otherMembers } from "../../fleet/member/member.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 
 const SET_EXPIRING = defineCall("node.set-expiring", {
-  since: SINCE.expirySwitch,
   request: wire.boolean,
   isRepeatable: true,
 });

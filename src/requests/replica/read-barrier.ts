@@ -16,9 +16,8 @@ import type { Reply } from "../../storage/shard/reply.ts";
 import type { PrepareOp } from "../../storage/shard/transactions/two-phase-ops.ts";
 import { refusalBy, type ShardService } from "./shard-service.ts";
 
-/** How long a leader is looked for, and a barrier waited for. */
-export const BARRIER_TIMEOUT_MS = 5_000;
-export const LEADER_POLL_MS = 50;
+/** How long a barrier is waited for. */
+const BARRIER_TIMEOUT_MS = 5_000;
 /** How often the prepared parts of transactions are checked. Most end within one round trip. */
 const PREPARED_POLL_MS = 2;
 
@@ -72,18 +71,6 @@ export function atReadBarrier<Result>(
   });
 }
 
-export function notLeader(shard: ShardId): CremaError {
+function notLeader(shard: ShardId): CremaError {
   return new CremaError("CREMA_NOT_LEADER", `this node does not lead shard ${shard}`, { retryable: true });
-}
-
-export function noLeader(shard: ShardId): CremaError {
-  return new CremaError("CREMA_NO_LEADER", `this node knows no leader of shard ${shard}`, {
-    retryable: true,
-  });
-}
-
-/** A failure that another leader, or the same one a moment later, may not have. */
-export function isAboutLeader(error: unknown): boolean {
-  if (!(error instanceof CremaError)) return false;
-  return ["CREMA_NO_LEADER", "CREMA_NOT_LEADER", "CREMA_UNREACHABLE"].includes(error.code);
 }

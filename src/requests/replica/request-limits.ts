@@ -3,7 +3,6 @@
  */
 // @public
 
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { keyOf } from "../../foundation/base/databases.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import {
@@ -23,17 +22,14 @@ import type { StringValue } from "../../storage/store/value-table.ts";
 const measure = {
   bytes: 0,
   error: null as CremaError | null,
-  hasEmptyKey: false,
   begin(): void {
-    this.hasEmptyKey = false;
     this.bytes = 0;
     this.error = null;
   },
   key(key: string): void {
     this.bytes += key.length;
-    if (key === "") this.hasEmptyKey = true;
     // A restore may carry a key of full length that SWAPDB has moved out of database 0.
-    else this.error ??= keyError(key.length > KEY_BYTES_MAX ? keyOf(key) : key);
+    if (key !== "") this.error ??= keyError(key.length > KEY_BYTES_MAX ? keyOf(key) : key);
   },
   value(value: StringValue): void {
     this.bytes += value.length;
@@ -45,10 +41,9 @@ const measure = {
 };
 
 /** Why `command` is beyond a limit; null when it is not. */
-export function limitError(command: LogOp, commands: ShardCommands, gate: VersionGate): CremaError | null {
+export function limitError(command: LogOp, commands: ShardCommands): CremaError | null {
   measure.begin();
   logOpSpec(command).carry(command, measure, commands);
-  if (measure.hasEmptyKey && !gate.allows(SINCE.emptyKey)) return keyError("");
   return measure.end() ?? countError(command);
 }
 

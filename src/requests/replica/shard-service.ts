@@ -9,7 +9,6 @@ import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink } from "../../consensus/host/state-machine.ts";
 import { eraOf, wasForced } from "../../consensus/raft/forced.ts";
 import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { groupOfShard, logIndex } from "../../foundation/base/ids.ts";
@@ -91,7 +90,6 @@ export interface RequestListener {
 export class ShardService {
   readonly #groups: MultiRaft;
   readonly #clock: Clock;
-  readonly #version: VersionGate | null;
   readonly #turns: TurnNotes;
   readonly #writer = new ByteWriter(4_096);
   readonly longReads: IncrementalQueries;
@@ -115,14 +113,8 @@ export class ShardService {
   /** Whether {@link onLocalRead} has a use for them now. */
   reportsLocalReads: () => boolean = () => true;
 
-  constructor(
-    groups: MultiRaft,
-    clock: Clock,
-    turns: TurnNotes = NO_TURN_NOTES,
-    version: VersionGate | null = null,
-  ) {
+  constructor(groups: MultiRaft, clock: Clock, turns: TurnNotes = NO_TURN_NOTES) {
     this.#clock = clock;
-    this.#version = version;
     this.#groups = groups;
     this.#turns = turns;
     this.longReads = new IncrementalQueries(clock, turns);
@@ -482,7 +474,7 @@ export class ShardService {
 
   /** Whether `group` was recovered by force, and its state does not say so yet. */
   #awaitsEra({ raft, machine }: RaftGroup<Reply>): boolean {
-    if (!wasForced(raft.term) || this.#version?.allows(SINCE.lockTable) !== true) return false;
+    if (!wasForced(raft.term)) return false;
     return machine instanceof ShardMachine && machine.cache.locks.tokens.era < eraOf(raft.term);
   }
 

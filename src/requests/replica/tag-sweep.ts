@@ -6,7 +6,6 @@
  */
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { GUARD_NAME_BYTES, guardKeyOf } from "../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
@@ -71,7 +70,7 @@ export class TagSweep {
       this.#shards.set(shard, progress);
     }
     this.#budget = Math.min(CHECKS_PER_LOOK_MAX, budget);
-    if (led.size > 0 && !this.#isRunning && this.#router.allows(SINCE.transactions)) void this.#run();
+    if (led.size > 0 && !this.#isRunning) void this.#run();
     return led.size > 0 ? SOON : IDLE;
   }
 

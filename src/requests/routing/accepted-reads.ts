@@ -1,7 +1,6 @@
 /**
  * The forwarded reads that a replica has queued because they take long, at both ends of their links. The replica reports that it has accepted
  * such a read. The requester then sends the time that it has left, and later 0 if its caller gives up. Short reads pay nothing for this.
- * Both messages need `SINCE.acceptedReads`.
  * @see src/requests/replica/incremental-queries.ts
  */
 import type { Clock } from "../../foundation/ports/clock.ts";

@@ -35,10 +35,6 @@ export class CurrentRequestApi implements RequestApi {
     return this.current.byBytes;
   }
 
-  allows(needed: number): boolean {
-    return this.current.allows(needed);
-  }
-
   shardOf(key: string): ShardId {
     return this.current.shardOf(key);
   }

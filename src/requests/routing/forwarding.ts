@@ -5,7 +5,6 @@
  */
 
 import type { LeaderTable } from "../../fleet/cluster/leader-table.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { groupOfShard, logIndex, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
@@ -30,22 +29,20 @@ import type { Replicas } from "../replica/shard-service.ts";
 import { ACCEPTED, AcceptedReads, TIME_LEFT } from "./accepted-reads.ts";
 import { BatchResponder } from "./batches/batch-responder.ts";
 import { BATCH_REQUESTS_MAX, RequestBatch } from "./batches/request-batch.ts";
-import { failureFor, layoutFor, replyFor } from "./legacy/older-responses.ts";
 import { OutstandingRequests } from "./outstanding-requests.ts";
 import type { PendingRequest, RequestKind } from "./pending-request.ts";
-import { NOT_TOLD } from "./read-floor.ts";
 import { partsOf } from "./response-parts.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
 import { NO_ROUND, RoundFences } from "./round-fences.ts";
 
 const KINDS: readonly RequestKind[] = ["write", "read", "local-read", "zone-read", "leased-read"];
-/** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */
+/** Added to the kind of a request that says to which trace it belongs. */
 const TRACED = 0x80;
-/** Flag in the kind byte: the round number follows. Needs `SINCE.batchedRequests`. */
+/** Flag in the kind byte: the round number follows. */
 const IN_ROUND = 0x40;
-/** Flag in the kind byte: a count and that many requests follow, numbered consecutively. Needs `SINCE.batchedRequests`. */
+/** Flag in the kind byte: a count and that many requests follow, numbered consecutively. */
 const BATCH = 0x20;
-/** Flag in the kind byte: an earlier attempt may have applied this write, so its lane retries it after any refusal. Needs `SINCE.resentWrites`. */
+/** Flag in the kind byte: an earlier attempt may have applied this write, so its lane retries it after any refusal. */
 const RESENT = 0x10;
 /** Of W3C's `traceparent`. */
 const TRACE_BYTES_MAX = 64;
@@ -54,11 +51,11 @@ const LARGE_REQUEST_BYTES_MIN = 64 * 1024;
 const LARGE_REQUESTS_BYTES_MAX = 4 * 1024 * 1024;
 /** Response status bytes. */
 const REPLIED = 0;
-/** Some items of a list, and not the last ones. Only to who asked by a call, which needs `SINCE.collections`. */
+/** Some items of a list, and not the last ones. */
 const PART = 0x40;
 /** The replies to consecutive requests of a batch: their log index, a count, and the replies. */
 const REPLIES = 0x41;
-/** Flag in the status byte: the newest layout version of the responder follows. Needs `SINCE.shardSplits`, and in a failure `SINCE.shardMerges`. */
+/** Flag in the status byte: the newest layout version of the responder follows. */
 const HAS_LAYOUT = 0x80;
 const FAILURES: readonly AttemptFailure[] = [
   "not-leader",
@@ -132,8 +129,7 @@ export class Forwarding {
     try {
       writer.varint(outstanding.nextNumber);
       const context = request.span?.context ?? null;
-      const isResent =
-        request.kind === "write" && request.uncertain > 0 && channel.terms.protocol >= SINCE.resentWrites;
+      const isResent = request.kind === "write" && request.uncertain > 0;
       const flags =
         (context === null ? 0 : TRACED) + (round === NO_ROUND ? 0 : IN_ROUND) + (isResent ? RESENT : 0);
       writer.u8(KINDS.indexOf(request.sentAs) + flags);
@@ -283,7 +279,7 @@ export class Forwarding {
     if (sent === null) return;
     if (status === REPLIED) {
       const reply = outstanding.arriving.whole(number, decodeReply(reader));
-      deliver(sent, number, reply, reader.remaining > 0 ? reader.varint() : NOT_TOLD);
+      deliver(sent, number, reply, reader.varint());
       return;
     }
     outstanding.arriving.forget(number);
@@ -324,13 +320,12 @@ export class Forwarding {
     if (writer === null) return false;
     writer.varint(number);
     if (failure === null) {
-      this.#writeStatus(channel, writer, hasMore ? PART : REPLIED);
+      this.#writeStatus(writer, hasMore ? PART : REPLIED);
       encodeOrCancel(channel, writer, value);
-      // An optional trailing field: the format of cluster version 1 ends with the reply.
       writer.varint(index);
     } else {
       // A failure carries the layout too, because no request succeeds on a shard that a merge has ended.
-      this.#writeStatus(channel, writer, 1 + FAILURES.indexOf(failure), true);
+      this.#writeStatus(writer, 1 + FAILURES.indexOf(failure));
       if (failure === "not-leader") {
         this.counters.redirected++;
         const hint = this.#leaders.get(groupOfShard(shard));
@@ -347,7 +342,7 @@ export class Forwarding {
     const writer = channel.beginFrame(FRAME_RESPONSES, "ahead");
     if (writer === null) return false;
     writer.varint(first);
-    this.#writeStatus(channel, writer, REPLIES);
+    this.#writeStatus(writer, REPLIES);
     writer.varint(index);
     writer.varint(replies.length);
     for (const reply of replies) encodeOrCancel(channel, writer, reply);
@@ -355,8 +350,8 @@ export class Forwarding {
     return true;
   }
 
-  #writeStatus(channel: Channel, writer: ByteWriter, status: number, isFailure = false): void {
-    const layout = layoutFor(channel.terms.protocol, this.#shards.newestLayout, isFailure);
+  #writeStatus(writer: ByteWriter, status: number): void {
+    const layout = this.#shards.newestLayout;
     writer.u8(layout > 0 ? status | HAS_LAYOUT : status);
     if (layout > 0) writer.varint(layout);
   }
@@ -506,7 +501,7 @@ class RemoteAnswer implements AttemptSink, Answer {
   readonly shard: ShardId;
   readonly isRead: boolean;
   value: Reply = null;
-  index = NOT_TOLD;
+  index = 0;
   failure: AttemptFailure | null = null;
   bytes = 0;
   isDivisible = false;
@@ -535,14 +530,9 @@ class RemoteAnswer implements AttemptSink, Answer {
     return this.#forwarding.isCongested(this.#channel);
   }
 
-  get waitsForUploads(): boolean {
-    return this.#channel.terms.protocol >= SINCE.uploadTurns;
-  }
-
   accepted(): void {
     this.isAccepted = true;
-    if (this.#channel.terms.protocol >= SINCE.acceptedReads)
-      this.#forwarding.acceptedReads.accept(this.#channel, this);
+    this.#forwarding.acceptedReads.accept(this.#channel, this);
   }
 
   answered(reply: Reply, index: number): void {
@@ -551,7 +541,7 @@ class RemoteAnswer implements AttemptSink, Answer {
       this.dropped("too-large");
       return;
     }
-    this.value = replyFor(this.#channel.terms.protocol, reply, this.isRead);
+    this.value = reply;
     this.bytes = bytes;
     this.index = index;
     this.span?.ended(null);
@@ -559,7 +549,7 @@ class RemoteAnswer implements AttemptSink, Answer {
   }
 
   dropped(why: AttemptFailure): void {
-    this.failure = failureFor(this.#channel.terms.protocol, why, this.#round !== NO_ROUND);
+    this.failure = why;
     const isRetried =
       this.#isResent ||
       why === "not-leader" ||

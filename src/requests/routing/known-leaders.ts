@@ -6,7 +6,6 @@ import { isVoter } from "../../consensus/raft/configuration.ts";
 import type { Leadership } from "../../consensus/raft/ready.ts";
 import { findMember } from "../../fleet/cluster/cluster-map.ts";
 import type { Member, PresumedState } from "../../fleet/member/member.ts";
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { GroupId, NodeId, ShardId } from "../../foundation/base/ids.ts";
 import { shardsOf } from "../../foundation/sharding/shard-map.ts";
 import { pushPullIntervalMs } from "../../network/swim/exchange-schedule.ts";
@@ -21,7 +20,6 @@ const ASK_AFTER_MS = 3_000;
 
 export interface KnownLeadersDeps extends QuorumView, Pick<Member, "leaders" | "tasks"> {
   readonly shards: ShardService;
-  readonly version: VersionGate;
   routeChanged(group: GroupId): void;
 }
 
@@ -112,7 +110,7 @@ export class KnownLeaders {
     let isMissing = false;
     for (const id of shardsOf(this.#node.control.map).allGroups) {
       if (this.leaderOf(id) !== null) continue;
-      if (this.#node.version.allows(SINCE.resignations)) this.hints.resign(id);
+      this.hints.resign(id);
       if (quorumLoss(this.#node, id) !== null) continue;
       const hint = this.hints.recall(id);
       if (hint === null || !this.#node.leaders.learn(id, hint.leader, hint.term)) isMissing = true;

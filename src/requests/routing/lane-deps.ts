@@ -1,5 +1,4 @@
 import type { LeaderTable } from "../../fleet/cluster/leader-table.ts";
-import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId, ShardId } from "../../foundation/base/ids.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -15,7 +14,6 @@ import type { PendingRequest } from "./pending-request.ts";
 export interface LaneDeps {
   readonly self: NodeId;
   readonly boot: BootNonce;
-  readonly version: VersionGate;
   readonly batching: BatchContext;
   readonly shards: Replicas;
   readonly leaders: LeaderTable;

@@ -54,7 +54,7 @@ export class Lanes {
     this.#deps = deps;
     this.#layout = layout;
     this.#largeWrites = new WriteWindow(node.isClient ? "client" : "node");
-    this.batcher = new Batcher(clock, node.version, (work) => node.beforeSending(work));
+    this.batcher = new Batcher(clock, (work) => node.beforeSending(work));
     this.handover = new Handover({
       clock,
       layout,
@@ -67,7 +67,6 @@ export class Lanes {
     });
     this.#laneDeps = {
       batching: this.batcher,
-      version: node.version,
       self: node.self,
       boot: node.boot,
       shards: node.shards,

@@ -27,9 +27,7 @@ export class LocalReads {
   /** Whether `request` will be answered by the replica here, or else handed out by {@link takeLate}. */
   awaitReplica(request: PendingRequest): boolean {
     const { shard, query } = request;
-    const { index, moment } = this.floor;
-    if (index === Number.POSITIVE_INFINITY) request.confirmedFrom = moment;
-    if (query === null || !this.#shards.readSoon(shard, query, index, request)) return false;
+    if (query === null || !this.#shards.readSoon(shard, query, this.floor.index, request)) return false;
     request.inFlight++;
     request.uncertain++;
     this.#awaiting.push(request);

@@ -3,7 +3,6 @@
  * A plain object that plays every waiting part itself, so that the way of a request needs no closure and no promise.
  */
 
-import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
@@ -39,7 +38,7 @@ export interface RoutedRequest {
 }
 
 export interface RequestOwner {
-  /** `index`: of the entry that applied a write, or how far the replica was that answered; {@link NOT_TOLD} by a node that does not tell. */
+  /** `index`: of the entry that applied a write, or how far the replica was that answered. */
   onReply(request: PendingRequest, reply: Reply, index: number): void;
   /** `by`: the node that has refused it, if another one has. */
   onAttemptFailed(request: PendingRequest, why: AttemptFailure, by?: NodeId): void;
@@ -157,10 +156,6 @@ export class PendingRequest implements AttemptSink {
     this.sink.onAttempt?.({ session: this.session, sequence: this.sequence });
   }
 
-  get waitsForUploads(): boolean {
-    return true;
-  }
-
   isAbandoned(): boolean {
     return this.kind !== "write" && (this.finished || this.sink.isAbandoned?.() === true);
   }
@@ -264,14 +259,6 @@ export function barredError(reason: string | CremaError, request: PendingRequest
   const ambiguous = request !== null && request.kind === "write" && request.uncertain > 0;
   if (typeof reason !== "string") return new CremaError(reason.code, reason.message, { ambiguous });
   return new CremaError("CREMA_NOT_READY", reason, { retryable: !ambiguous, ambiguous });
-}
-
-export function needsUpgrade(): CremaError {
-  const release = firstRelease(SINCE.transactions);
-  return new CremaError(
-    "CREMA_NOT_READY",
-    `transactions need a cluster whose members all run ${release}, see crema upgrade or node.upgrade()`,
-  );
 }
 
 export function notReady(reason = "this node has not joined a cluster yet"): CremaError {

@@ -1,23 +1,13 @@
 /**
  * How new a replica must be to answer the local reads of this node: they may be old, but not older than what callers of this node were told.
  * Whoever has written through a node reads there what was written, or something newer.
- *
- * The measure is the index of log entries. It is optional in a response: a write that was acknowledged without it is found only by a leader
- * with a majority behind it, until one of those has told how far it is.
  */
-
-/** Where an index should be: the node that answered does not tell it. */
-export const NOT_TOLD = 0;
 
 /** One for each shard. */
 export class ReadFloor {
-  /** A replica that has applied the entry at this index holds all that callers were told. `Infinity`: none can say so of itself. */
+  /** A replica that has applied the entry at this index holds all that callers were told. */
   index = 0;
-  /** The highest index that was told. */
-  #told = 0;
   #moment = 1;
-  /** When a leader last did not tell. */
-  #untoldAt = 0;
 
   /** Rises with everything that callers are told. Never 0. */
   get moment(): number {
@@ -27,13 +17,7 @@ export class ReadFloor {
   /** The entry at `index` has applied a write, and its caller is about to hear of it. */
   acknowledged(index: number): void {
     this.#moment++;
-    if (index === NOT_TOLD) {
-      this.#untoldAt = this.#moment;
-      this.index = Number.POSITIVE_INFINITY;
-    } else if (index > this.#told) {
-      this.#told = index;
-      if (this.index !== Number.POSITIVE_INFINITY) this.index = index;
-    }
+    if (index > this.index) this.index = index;
   }
 
   /** Whether a replica that has applied the entry at `index` may answer. If so, later reads do not go back behind it. */
@@ -48,8 +32,7 @@ export class ReadFloor {
    * before lies at or below it. That may be lower than what was known: after a recovery by force the log goes on from an earlier place.
    */
   confirmed(index: number, moment: number): void {
-    if (index === NOT_TOLD || this.#untoldAt > moment) return;
-    if (index > this.#told || this.#moment === moment) this.#told = index;
-    this.index = this.#told;
+    // A refusal by a node without a replica has index 0.
+    if (index > this.index || (index > 0 && this.#moment === moment)) this.index = index;
   }
 }

@@ -1,7 +1,6 @@
 /**
  * Long lists travel in parts, a frame for each: whoever sends or reads one has other things to do in between. Only the
- * last part is the answer itself; those before it say so. Only requests of cluster version 2 or later
- * are answered in parts.
+ * last part is the answer itself; those before it say so.
  */
 import { type Reply, replyBytes } from "../../storage/shard/reply.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN } from "./response-queue.ts";

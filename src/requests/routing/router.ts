@@ -4,7 +4,6 @@
  */
 
 import type { ArgumentBytes, SpanWriter } from "../../foundation/base/argument-bytes.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import {
   ANY_SHARD,
@@ -44,14 +43,7 @@ import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";
 import { Lanes, SWEEP_MS } from "./lanes.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import { Downloads, mayReturnLongString } from "./long-strings/downloads.ts";
-import {
-  barredError,
-  type CommandNumber,
-  closedError,
-  notReady,
-  overloadError,
-  type RoutedRequest,
-} from "./pending-request.ts";
+import { barredError, type CommandNumber, closedError, notReady, overloadError } from "./pending-request.ts";
 import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
 import { LeasedReads } from "./replica-reads/leased-reads.ts";
 import type { RouterDeps } from "./router-deps.ts";
@@ -189,10 +181,6 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.#node.forwarding.tracer = tracer;
   }
 
-  allows(needed: number): boolean {
-    return this.#node.version.allows(needed);
-  }
-
   /** Requests without an answer. */
   get outstanding(): number {
     return this.#lanes.outstanding;
@@ -215,8 +203,8 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   write(shard: ShardId, command: LogOp, timeoutMs: number, caller: ReplySink): void {
-    let refused = this.#refusal() ?? limitError(command, this.commands, this);
-    if (refused !== null && hasLongValue(command) && this.allows(SINCE.wholeLongStrings)) {
+    let refused = this.#refusal() ?? limitError(command, this.commands);
+    if (refused !== null && hasLongValue(command)) {
       const alone = spreadStep({ command: command as SingleOp, query: null }, caller, shard);
       this.transact(alone.job.steps, [], timeoutMs, alone.sink);
       return;
@@ -341,13 +329,6 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.#startRead(shard, query, consistency, timeoutMs, sink, this.#refusal(), false);
   }
 
-  /** Runs a request that another process has addressed by `formerCount` shards (0: by an unknown number), wherever its keys are now. */
-  relay(request: Omit<RoutedRequest, "number" | "isOrdered">, formerCount: number): void {
-    const refused = this.#refusal();
-    if (refused !== null) request.sink.fail(refused);
-    else this.handover.readdress({ ...request, number: null, isOrdered: true }, formerCount);
-  }
-
   /** A shard has said that it has the layout `version`. */
   noteLayout(version: number): void {
     if (!this.#layout.hear(version)) return;
@@ -385,7 +366,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     timeoutMs: number,
     sink: ReplySink,
   ): WaitingCall {
-    const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands, this);
+    const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands);
     if (refused === null) {
       const waits = shard === ANY_SHARD ? (this.crossShard as CrossShardApi) : this.#waits.of(shard);
       return waits.wait(call, forMs, timeoutMs, sink);
@@ -577,7 +558,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   #spanOf(what: string, shard: ShardId): RequestSpan | null {
-    return this.tracer?.asked(what, shard, this.allows(SINCE.tracing)) ?? null;
+    return this.tracer?.asked(what, shard) ?? null;
   }
 
   #refusal(): CremaError | null {

@@ -7,12 +7,8 @@
  * @see Raft dissertation §6.3
  */
 
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
-
-/** Commands sent and not yet answered, at most; more answer busy. Below the machine's own window. */
-export const OUTSTANDING_PER_SESSION_MAX = 32_768;
-/** The same from `SINCE.scaledLimits`: as many as a router takes for all shards together. */
-const SCALED_OUTSTANDING_MAX = 100_000;
+/** The maximum number of unanswered commands: as many as a router takes for all shards together. More answer busy. */
+export const OUTSTANDING_PER_SESSION_MAX = 100_000;
 
 /** What lies below the low-water mark is let go in pieces of so many: one by one, each answer would move all the others. */
 const FORGOTTEN_AT_ONCE = 512;
@@ -20,16 +16,11 @@ const FORGOTTEN_AT_ONCE = 512;
 export class SenderSession {
   /** The id the shard gave; 0 while closed. */
   id = 0;
-  readonly #version: VersionGate | null;
   #next = 1;
   #lowWater = 1;
   /** Which sequences from `#first` on have been answered: `#answered[i]` stands for `#first + i`. */
   #answered: boolean[] = [];
   #first = 1;
-
-  constructor(version: VersionGate | null = null) {
-    this.#version = version;
-  }
 
   get isOpen(): boolean {
     return this.id !== 0;
@@ -50,8 +41,7 @@ export class SenderSession {
   }
 
   get isFull(): boolean {
-    if (this.outstanding < OUTSTANDING_PER_SESSION_MAX) return false;
-    return this.outstanding >= SCALED_OUTSTANDING_MAX || this.#version?.allows(SINCE.scaledLimits) !== true;
+    return this.outstanding >= OUTSTANDING_PER_SESSION_MAX;
   }
 
   open(id: number): void {

@@ -11,7 +11,6 @@
  */
 
 import { release } from "../../foundation/base/buffers/buffer-pool.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -134,7 +133,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#largeWrites = largeWrites;
     this.shard = shard;
     this.#round = firstRound;
-    this.#session = new SenderSession(node.version);
+    this.#session = new SenderSession();
     this.#search = new LeaderSearch(shard, node);
     this.#node = node;
     this.localReads = new LocalReads(node.shards);
@@ -156,21 +155,16 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** Where small requests are gathered; null while they have to be added singly. */
   get openBatches(): OpenBatches | null {
-    const isUsual = !this.#stalled && this.#opening === null;
-    return isUsual && this.#node.version.allows(SINCE.batchedRequests) ? this.#batches : null;
+    return !this.#stalled && this.#opening === null ? this.#batches : null;
   }
 
-  /** Whether no replica here or in this zone can answer a local read, and the leader need not confirm it. */
+  /** Whether no replica here or in this zone can answer a local read. */
   get sendsLocalReadsToLeader(): boolean {
-    return (
-      this.#node.shards.group(this.shard) === undefined &&
-      !this.zoneReads.isAvailable &&
-      this.localReads.floor.index !== Number.POSITIVE_INFINITY
-    );
+    return this.#node.shards.group(this.shard) === undefined && !this.zoneReads.isAvailable;
   }
 
   get round(): number {
-    return this.#node.version.allows(SINCE.batchedRequests) ? this.#round : NO_ROUND;
+    return this.#round;
   }
 
   /** Whether requests wait because too many bytes of large writes are unanswered. */
@@ -350,7 +344,6 @@ export class ShardLane implements BatchLane, RequestEncoder {
    */
   onApplied(entry: AppliedEntry, term: number): void {
     if (this.#target === null || this.#target === this.#node.self || !this.#session.isOpen) return;
-    if (!this.#node.version.allows(SINCE.followerCommit)) return;
     const raft = this.#node.shards.group(this.shard)?.raft;
     if (raft?.term === term && raft.leader === this.#target)
       takeAppliedReplies(this.#pending, this.#session.id, entry);

@@ -1,10 +1,3 @@
-/**
- * Local reads of a node or client that has no replica of the shard, while the leader is in another zone. A replica in the own zone answers
- * them. If it cannot, or is slow, they go to the leader. With read leases, a client sends its linearizable reads the same way.
- *
- * Invariant: a reply is at least as new as the {@link ReadFloor} when the read began, and comes from the layout that the read was routed by.
- */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -47,16 +40,14 @@ export class ZoneReads implements RequestOwner {
 
   /** Whether a replica in this zone may answer linearizable reads under its lease. */
   get takesLeased(): boolean {
-    return (
-      this.#node.readsLeasedInZone?.() === true && (this.#channel()?.terms.protocol ?? 0) >= SINCE.readLeases
-    );
+    return this.#node.readsLeasedInZone?.() === true && this.isAvailable;
   }
 
   /** Sends a local read to a replica in this zone. Returns false, with no effect, if it has to go to the leader. */
   send(request: PendingRequest, floor: number, layoutVersion: number): boolean {
     const { shard, query, deadlineMs } = request;
     const channel = this.#channel();
-    if (channel === null || query === null || floor === Number.POSITIVE_INFINITY) return false;
+    if (channel === null || query === null) return false;
     const kind = request.kind === "read" ? "leased-read" : "zone-read";
     const attempt = new PendingRequest(this, kind, shard, null, query, deadlineMs, UNUSED_SINK);
     const encode = (_attempt: PendingRequest, to: ByteWriter): void => {
@@ -106,7 +97,7 @@ export class ZoneReads implements RequestOwner {
     for (const replica of replicas) {
       const channel =
         replica === node.self || replica === this.#silent?.replica ? null : node.channel(replica);
-      if (channel !== null && channel.terms.protocol >= SINCE.zoneReads) return channel;
+      if (channel !== null) return channel;
     }
     return null;
   }

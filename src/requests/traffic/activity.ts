@@ -52,7 +52,7 @@ export interface ActiveLock<Owner = LockOwner | null> {
 
 /** Says in which ways a report is incomplete. */
 export interface Coverage {
-  /** Members that have not responded, or run a release before 0.6.0. */
+  /** Members that have not responded. */
   readonly silent: readonly string[];
   /** Whether less active entries were left out. */
   readonly isTruncated: boolean;

@@ -1,8 +1,3 @@
-/**
- * What a `CremaClient` reports to a member about its requests since its last report. Only the client knows that several attempts were one
- * request, how long its caller waited, and that a request found no leader at all.
- */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { NAME_BYTES_MAX } from "../../foundation/base/databases.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall } from "../../network/transport/call.ts";
@@ -40,7 +35,7 @@ export interface ClientReport {
   readonly reads: ReportedDurations;
   readonly writes: ReportedDurations;
   readonly failures: number;
-  /** The number of those failures that the client's own blocked event loop caused. Absent before release 0.7.0. */
+  /** The number of those failures that the client's own blocked event loop caused. Absent if there are none. */
   readonly stalled?: number;
   /** The first failures, for the log. */
   readonly errors: readonly ReportedError[];
@@ -89,7 +84,6 @@ const REPORT: wire.Codec<ClientReport> = wire.record({
 
 /** Delivers a report. Every field is bounded, because the sender may be any user. */
 export const CLIENT_REPORT = defineCall("client.report", {
-  since: SINCE.clientReports,
   request: wire.where(
     REPORT,
     "no more stalls than failures",
@@ -101,7 +95,6 @@ export const CLIENT_REPORT = defineCall("client.report", {
 
 /** Tells a member the name of a client, once for each connection. */
 export const CLIENT_NAME = defineCall("client.name", {
-  since: SINCE.clientNames,
   request: wire.checked<string>("the name of a client", isClientName),
   isForClients: true,
   isRepeatable: true,

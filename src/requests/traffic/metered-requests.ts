@@ -27,7 +27,7 @@ import { type RequestRecorder, type RequestSummary, recordOutcome } from "./requ
 export const SUMMARY_KEYS_MAX = 16;
 
 /** A write or a read. Exactly one of the two fields is set. */
-export interface Operation {
+interface Operation {
   readonly command: LogOp | null;
   readonly query: Query | null;
 }
@@ -45,10 +45,6 @@ export class MeteredRequests implements EmbeddedApi {
 
   get shardMap(): ShardMap {
     return this.#inner.shardMap;
-  }
-
-  allows(needed: number): boolean {
-    return this.#inner.allows(needed);
   }
 
   shardOf(key: string): ShardId {
@@ -225,7 +221,7 @@ function localRead(shard: ShardId, query: Query) {
 }
 
 /** Summarises a request for the logs. The summary is named after the first operation. */
-export function summaryOf(shard: ShardId, operations: readonly Operation[]): RequestSummary {
+function summaryOf(shard: ShardId, operations: readonly Operation[]): RequestSummary {
   const keys = new Set<string>();
   const payload = { key: (key: string) => keys.size < SUMMARY_KEYS_MAX && keys.add(key), value: () => {} };
   for (const { command, query } of operations.slice(0, SUMMARY_KEYS_MAX)) {

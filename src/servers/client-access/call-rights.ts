@@ -69,8 +69,6 @@ const mayCount = onKey("incrby", "read-write");
 const mayInclude = onKey("sadd", "write");
 const mayExclude = onKey("srem", "write");
 const mayManage: Rule<unknown> = (user) => needsCommand(user, "crema|manage");
-/** Refuses a write in a single call. A client with a login always prepares and commits instead. */
-const legacy: Rule<unknown> = () => MALFORMED;
 
 const KEYSPACE_RULES: Readonly<Record<Method, Rule<readonly unknown[]>>> = {
   get: onKey("get", "read"),
@@ -84,18 +82,10 @@ const KEYSPACE_RULES: Readonly<Record<Method, Rule<readonly unknown[]>>> = {
   list: (user) => needsCommand(user, "crema|status"),
   repair: mayManage,
   planSettings: mayManage,
-  create: mayManage,
-  drop: mayManage,
   planExclude: mayExclude,
   planForgetCounter: mayDelete,
   reserve: denialOfReservation,
   commit: denialOfCommit,
-  put: legacy,
-  putMany: legacy,
-  delete: legacy,
-  forgetCounter: legacy,
-  include: legacy,
-  exclude: legacy,
 };
 
 /** A reservation changes nothing, but reveals whether its first key exists. */

@@ -26,11 +26,6 @@ export function answerUser(
   server: ChangeServer,
   request: ChangeRequest,
   { id, user }: Login,
-  speaks: number,
 ): Promise<unknown> {
-  return server.answer(
-    { ...request, consumer: `login ${id} ${request.consumer}` },
-    readRightsOf(user),
-    speaks,
-  );
+  return server.answer({ ...request, consumer: `login ${id} ${request.consumer}` }, readRightsOf(user));
 }

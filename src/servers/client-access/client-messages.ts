@@ -1,5 +1,3 @@
-/** Publishes and subscribes for one `CremaClient` connection, under the ACL rules of its user if it has one. */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -26,7 +24,7 @@ import type { Topic } from "../../requests/pubsub/topic-table.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import { denialText, needsChannel } from "./request-rights.ts";
 
-/** Beyond this, messages are published without waiting. Small ones get that far only from clients of releases before 0.8.0. */
+/** Beyond this, messages are published without waiting. */
 const HELD_BYTES_MAX = 1024 * 1024;
 
 interface Subscription extends Listener {
@@ -42,7 +40,6 @@ export class ClientMessages {
   readonly #forwarded = new WeakSet<Message>();
   /** A frame that a full link drops is not repeated, because the previous confirmation expires by itself. */
   readonly #sendLiveness = (): void => {
-    if (this.#channel.terms.protocol < SINCE.logHeads) return;
     const writer = this.#channel.beginFrame(FRAME_MESSAGES, "light");
     if (writer === null) return;
     writer.u8(OP_LIVE);

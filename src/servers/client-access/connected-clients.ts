@@ -1,19 +1,14 @@
-/** Tracks the `CremaClient` programs that are connected to this node, and adds their requests to the node's request meter. */
-// @public
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
 import { someRules } from "../../foundation/base/selectors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import type { RequestTarget } from "../../requests/routing/forwarding.ts";
 import type { LockOwner } from "../../requests/traffic/activity.ts";
 import { CLIENT_NAME, CLIENT_REPORT, type ClientReport } from "../../requests/traffic/client-report.ts";
 import { RecentRate } from "../../requests/traffic/recent-rate.ts";
 import type { RequestMeter, RequestOrigin } from "../../requests/traffic/request-meter.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
-import { ServedRequestMeter } from "./legacy/served-request-meter.ts";
 
 /** A client that has blocked its event loop is reported for this long, even if it disconnects. */
 const STALL_REPORTED_MS = 60_000;
@@ -35,12 +30,6 @@ export interface ConnectedClient {
 export function ownerOf({ channel: { remote, remoteHost, terms }, name }: ConnectedClient): LockOwner {
   return { kind: "client", id: remote.node, name, user: terms.login?.user.name ?? null, address: remoteHost };
 }
-
-/**
- * Wraps the target of a connection's requests so that they are counted. For a client that sends its own reports, it returns the
- * target unchanged.
- */
-export type MeterTarget = (target: RequestTarget) => RequestTarget;
 
 export class ConnectedClients {
   readonly #meter: RequestMeter;
@@ -84,8 +73,8 @@ export class ConnectedClients {
       .map(({ client }) => `${client} blocks its own event loop, so its requests time out`);
   }
 
-  opened(channel: Channel): MeterTarget {
-    const { remote, remoteHost, terms } = channel;
+  opened(channel: Channel): void {
+    const { remote, remoteHost } = channel;
     const connectedAtMs = this.#clock.nowMs();
     const origin = {
       description: `client ${remote.node} at ${remoteHost}`,
@@ -94,9 +83,6 @@ export class ConnectedClients {
     };
     const rate = new RecentRate(connectedAtMs);
     this.#clients.set(remote.node, { channel, connectedAtMs, rate, origin, name: "" });
-    if (terms.protocol >= SINCE.clientReports) return (target) => target;
-    const deps = { recorder: this.#meter.recorder("client", origin), rate, clock: this.#clock };
-    return (target) => new ServedRequestMeter(target, deps);
   }
 
   closed(channel: Channel): void {

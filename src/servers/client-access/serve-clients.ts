@@ -1,6 +1,5 @@
 /** Serves the connections of clients, which use the cluster without being members. */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
@@ -16,19 +15,16 @@ import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { PubSub } from "../../requests/pubsub/pubsub.ts";
 import type { Router } from "../../requests/routing/router.ts";
 import { ClientMessages } from "./client-messages.ts";
-import type { ConnectedClients, MeterTarget } from "./connected-clients.ts";
-import { adaptToOldClient, type OldClientDeps } from "./legacy/old-client-channel.ts";
-import type { OlderClients } from "./older-clients.ts";
+import type { ConnectedClients } from "./connected-clients.ts";
 import { type UserServingNode, userFrames } from "./serve-user.ts";
 
-export interface ServingNode extends OldClientDeps, UserServingNode {
+export interface ServingNode extends UserServingNode {
   readonly links: PeerLinks;
   readonly turns: TurnWatch;
   readonly transit: TransitBudget;
   log(level: "warn", message: string): void;
   readonly messages: PubSub;
   readonly connectedClients: ConnectedClients;
-  readonly olderClients: OlderClients;
   readonly router: UserServingNode["router"] & Pick<Router, "refusal">;
 }
 
@@ -41,13 +37,9 @@ export function serveClients(node: ServingNode): void {
   const { links, turns, forwarding, watches } = node;
   links.setChannelHandler("client", (channel) => {
     const { login } = channel.terms;
-    const metered = node.connectedClients.opened(channel);
-    const oldClient =
-      channel.terms.protocol < SINCE.shardSplits ? adaptToOldClient(node, channel, metered) : null;
-    const serve =
-      login === undefined ? trustedFrames(node, channel, metered) : userFrames(node, channel, login, metered);
+    node.connectedClients.opened(channel);
+    const serve = login === undefined ? trustedFrames(node, channel) : userFrames(node, channel, login);
     let messages: ClientMessages | undefined;
-    node.olderClients.opened(channel);
     channel.limitBy(node.transit, () => {
       const reason = "the memory for requests and replies in transit is used up";
       node.log("warn", `closed a slow client at ${channel.remoteHost}, because ${reason}`);
@@ -60,7 +52,7 @@ export function serveClients(node: ServingNode): void {
       if (type === FRAME_MESSAGES) {
         messages ??= new ClientMessages(node.messages, channel);
         messages.onFrame(body);
-      } else if (!oldClient?.intercept(type, body)) serve(type, body);
+      } else serve(type, body);
     };
     channel.onDrain = () => {
       forwarding.channelDrained(channel);
@@ -71,22 +63,15 @@ export function serveClients(node: ServingNode): void {
       forwarding.channelClosed(channel);
       watches.channelClosed(channel);
       messages?.close();
-      oldClient?.close();
-      node.olderClients.closed(channel);
       node.connectedClients.closed(channel);
     };
   });
 }
 
 /** Returns the frame handler for a client that has the cluster secret, or needs none. */
-function trustedFrames(
-  { forwarding, watches, calls, shards }: ServingNode,
-  channel: Channel,
-  metered: MeterTarget,
-): Channel["onFrame"] {
-  const requests = metered(shards);
+function trustedFrames({ forwarding, watches, calls }: ServingNode, channel: Channel): Channel["onFrame"] {
   return (type, body) => {
-    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body, requests);
+    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body);
     else if (type === FRAME_WATCH) watches.onFrame(channel, body);
     else if (type === FRAME_CALL) calls.serve(channel, body);
     else throw new WireError(`frame ${type} is for members only`, 0);

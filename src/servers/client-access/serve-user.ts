@@ -10,7 +10,6 @@ import type { Forwarding } from "../../requests/routing/forwarding.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { Watches } from "../../streams/changes/watches.ts";
 import { denialOfMethod } from "./call-rights.ts";
-import type { MeterTarget } from "./connected-clients.ts";
 import { type Denial, denialText, needsPrefix } from "./request-rights.ts";
 import { UserRequests, type UserRequestsDeps } from "./user-requests.ts";
 
@@ -21,14 +20,9 @@ export interface UserServingNode extends UserRequestsDeps {
 }
 
 /** Returns the frame handler of `channel`. */
-export function userFrames(
-  node: UserServingNode,
-  channel: Channel,
-  login: Login,
-  metered: MeterTarget,
-): Channel["onFrame"] {
+export function userFrames(node: UserServingNode, channel: Channel, login: Login): Channel["onFrame"] {
   const { user } = login;
-  const requests = metered(new UserRequests(node, login, channel.remote));
+  const requests = new UserRequests(node, login, channel.remote);
   const textOf = (denial: Denial): string | null => {
     if (denial === null) return null;
     login.noteDenial();

@@ -9,7 +9,6 @@ import { hostOf } from "../../../fleet/cluster/machine-members.ts";
 import { lacksCopy } from "../../../fleet/cluster/rebalancing/group-movement.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { generationOf } from "../../../foundation/base/generations.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { groupOfShard, SHARDS_MAX, term } from "../../../foundation/base/ids.ts";
@@ -64,7 +63,6 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     clock,
     tasks,
     options,
-    version: node.version,
     memory: ports.memory ?? null,
     processMemory: ports.processMemory ?? null,
     share: (held) => (node.worker === undefined ? 1 : workerShare(node.control.map, node.nodeId, held)),
@@ -103,7 +101,6 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     groups,
     bulk: node.bulk,
     calls,
-    takesBacklog: (peer) => (node.links.channel(peer)?.terms.protocol ?? 0) >= SINCE.snapshotBacklogs,
     background,
     addressOf: (peer) => node.links.addressOf(peer),
     admit: (group, leaderTerm) => {
@@ -139,23 +136,14 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
   const { zone, weight } = node.options;
   const own: EventualMember = { id: node.nodeId, zone, weight, isLiving: true };
   const alone: readonly EventualMember[] = [own];
-  let known: {
-    readonly of: readonly MapMember[];
-    readonly hasHosts: boolean;
-    readonly members: readonly EventualMember[];
-  } | null = null;
+  let known: { readonly of: readonly MapMember[]; readonly members: readonly EventualMember[] } | null = null;
   const members = (): readonly EventualMember[] => {
-    if (node.control.map === null || !node.version.allows(SINCE.eventual)) return alone;
+    if (node.control.map === null) return alone;
     const listed = holdersIn(node.control.map);
-    const hasHosts = node.version.allows(SINCE.machineNames);
-    if (known?.of !== listed || known.hasHosts !== hasHosts) {
-      const all = listed.map((member) => ({
-        ...asEventualMember(member, node.nodeId),
-        ...(hasHosts ? { host: hostOf(member) } : {}),
-      }));
+    if (known?.of !== listed) {
+      const all = listed.map((member) => asEventualMember(member, node.nodeId));
       known = {
         of: listed,
-        hasHosts,
         members: weight === 0 || all.some(({ id }) => id === own.id) ? all : [{ ...own, weight: 0 }, ...all],
       };
     }
@@ -167,7 +155,7 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
       self: node.nodeId,
       members,
       going: () => membersLeavingWith(node),
-      knowsMembers: () => node.control.isListed && node.version.allows(SINCE.eventual),
+      knowsMembers: () => node.control.isListed,
       whenUp: (peer, waiter) => node.links.whenUp(peer, waiter),
       redial: (peer) => node.links.redial(peer),
       flush: () => node.links.flush(),
@@ -176,15 +164,14 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
   );
 }
 
-function asEventualMember(
-  { nodeId, zone, weight, state, worker, slowness }: MapMember,
-  self: NodeId,
-): EventualMember {
+function asEventualMember(member: MapMember, self: NodeId): EventualMember {
+  const { nodeId, zone, weight, state, worker, slowness } = member;
   // A draining member gets no new records, and hands over those that others can hold.
   return {
     id: nodeId,
     ...(worker === undefined ? {} : { machine: worker.machine }),
     zone,
+    host: hostOf(member),
     weight: state === "draining" ? 0 : weight,
     isLiving: state !== "dead" || nodeId === self,
     isSlow: slowness !== undefined,

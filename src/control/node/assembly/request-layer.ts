@@ -9,7 +9,6 @@ import { servingVersion } from "../../../fleet/cluster/split-commands.ts";
 import { inZone } from "../../../fleet/cluster/zone-members.ts";
 import { type Member, otherMembers } from "../../../fleet/member/member.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { Random } from "../../../foundation/base/random.ts";
@@ -35,7 +34,6 @@ import { MeteredRequests } from "../../../requests/traffic/metered-requests.ts";
 import { OWN_PROGRAM, RequestMeter } from "../../../requests/traffic/request-meter.ts";
 import { answerUser } from "../../../servers/client-access/change-rights.ts";
 import { ConnectedClients } from "../../../servers/client-access/connected-clients.ts";
-import { Backups } from "../../../streams/backup/backups.ts";
 import { Feeds } from "../../../streams/changes/redis-feed/feeds.ts";
 import { ChangeServer } from "../../../streams/changes/stream/change-server.ts";
 import { Changes } from "../../../streams/changes/stream/changes.ts";
@@ -59,7 +57,6 @@ export interface RequestLayer {
   readonly changeServer: ChangeServer;
   readonly changes: Changes;
   readonly feeds: Feeds;
-  readonly backups: Backups;
   readonly messages: PubSub;
   readonly messageApi: MessageApi;
   readonly services: ServiceRegistry;
@@ -86,7 +83,6 @@ export interface RequestLayerDeps {
   readonly above: ListenerSlot<RequestListener>;
 }
 
-/** Call after `createDataLayer`: backups pass the bulk streams that are not theirs on to the snapshot transfer. */
 export function createRequestLayer({
   node,
   ports,
@@ -97,7 +93,7 @@ export function createRequestLayer({
   resources,
   above,
 }: RequestLayerDeps): RequestLayer {
-  const { nodeId: self, clock, shards, leaders, links, calls, bulk, control, version, background } = node;
+  const { nodeId: self, clock, shards, leaders, links, calls, control, version } = node;
   const shardMap = (): ShardMap => router.shardMap;
   const replicas = (shard: ShardId): readonly NodeId[] => likelyReplicas(control.map, shard);
   const zoneReplicas = (shard: ShardId): readonly NodeId[] =>
@@ -105,31 +101,28 @@ export function createRequestLayer({
   const channel = (peer: NodeId): Channel | null => links.channel(peer);
 
   const heads = resources.add(new HeadRounds({ self, clock, calls, shards, map: () => control.map }));
-  const progress = new ProgressChecks({ clock, version, heads, router: () => router });
+  const progress = new ProgressChecks(clock, heads);
   const messages = resources.add(
     new PubSub(
       {
         clock,
-        peers: () => (version.allows(SINCE.messages) ? otherMembers(node) : []),
+        peers: () => otherMembers(node),
         whenUp: (peer, waiter) => links.whenUp(peer, waiter),
       },
       ports.listeners,
       { ...shardLogsOf(node, (shard) => router.floorOf(shard)), heads, progress },
     ),
   );
-  const messageApi = resources.add(new MessageApi(directRoute(messages), version, clock));
+  const messageApi = resources.add(new MessageApi(directRoute(messages), () => control.map !== null, clock));
   const openSpill = ports.openSpill ?? (() => new MemorySpillQueue());
   const changeServer = resources.add(new ChangeServer(node, openSpill));
-  calls.handle(CHANGES, (request, _from, _timeoutMs, speaks, login) =>
-    login === undefined
-      ? changeServer.answer(request, null, speaks)
-      : answerUser(changeServer, request, login, speaks),
+  calls.handle(CHANGES, (request, _from, _timeoutMs, login) =>
+    login === undefined ? changeServer.answer(request, null) : answerUser(changeServer, request, login),
   );
   const changes = resources.add(
     new Changes(
       {
         clock,
-        version,
         replicas,
         hashModulo: ports.keyHash.modulo,
         cluster: () => control.map,
@@ -143,12 +136,11 @@ export function createRequestLayer({
       node.boot,
     ),
   );
-  const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background, changes, openSpill));
+  const feeds = new Feeds(node, changes, openSpill);
   const watches = resources.add(
     new Watches({
       self,
       clock,
-      version,
       shards,
       progress,
       clusterId: () => control.clusterId,
@@ -168,7 +160,6 @@ export function createRequestLayer({
         shards,
         leaders,
         forwarding,
-        version,
         commands: SHARD_COMMANDS,
         layout: () => control.map,
         whyNoLayout: () => (node.options.weight === 0 ? NOT_JOINED_WITHOUT_DATA : undefined),
@@ -210,21 +201,6 @@ export function createRequestLayer({
   const tagSweep = new TagSweep(node.groups, router, clock);
   node.tasks.add(() => orphaned.look());
   node.tasks.add(() => tagSweep.run());
-  const backups = new Backups({
-    self,
-    clock,
-    background,
-    shards,
-    calls,
-    bulk,
-    leaderOf: node.leaderOf,
-    shardMap,
-    clusterId: () => control.clusterId,
-    onFailed: (shard, peer, error) =>
-      node.log("warn", `backup of shard ${shard} for ${peer} failed: ${String(error)}`),
-  });
-  const snapshots = bulk.onIncoming;
-  bulk.onIncoming = (header, from) => backups.incoming(header, from) ?? snapshots(header, from);
 
   const meter = ports.meter ?? new RequestMeter(clock, node.options);
   const requests = new MeteredRequests(
@@ -245,7 +221,6 @@ export function createRequestLayer({
     changeServer,
     changes,
     feeds,
-    backups,
     messages,
     messageApi,
     services,
@@ -256,16 +231,15 @@ export function createRequestLayer({
 function shardLogsOf(
   node: Pick<
     BaseLayer & ConsensusLayer,
-    "nodeId" | "clock" | "tasks" | "version" | "control" | "shards" | "leaders" | "log"
+    "nodeId" | "clock" | "tasks" | "control" | "shards" | "leaders" | "log"
   >,
   acknowledgedIndex: (shard: ShardId) => number,
 ): Omit<ShardLogs, "heads" | "progress"> {
-  const { nodeId: self, clock, version, control, shards, leaders } = node;
+  const { nodeId: self, clock, control, shards, leaders } = node;
   return {
     self,
     clock,
     tasks: node.tasks,
-    version,
     acknowledgedIndex,
     warn: (text) => node.log("warn", text),
     leaderOf: (shard) => leaders.get(groupOfShard(shard)).leader,

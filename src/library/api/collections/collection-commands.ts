@@ -5,7 +5,6 @@
 
 import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
 import { addAbortListener, removeAbortListener } from "../../../foundation/base/abort-signal.ts";
-import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { ReadPace } from "../../../foundation/scheduler/read-pace.ts";
@@ -20,7 +19,6 @@ import type { RequestApi } from "../../../requests/contracts/request-api.ts";
 import { keyError } from "../../../requests/replica/request-limits.ts";
 import { keyPositions } from "../../../storage/shard/execution/command-metadata.ts";
 import { checkedCommand } from "../../../storage/shard/execution/command-table.ts";
-import type { ShardCommand } from "../../../storage/shard/execution/shard-command.ts";
 import type { CommandInvocation } from "../../../storage/shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
@@ -94,7 +92,7 @@ export class CollectionCommands {
     const args = words.map(binaryOf);
     const spec = checkedCommand(SHARD_COMMANDS, { args });
     if (spec instanceof ErrorReply) throw faultError(spec);
-    const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "", spec);
+    const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "");
     const call = spec.isTimed ? { args, atMs: Math.floor(this.#shardApi.wallMs()) } : { args };
     return { spec, shard, call };
   }
@@ -135,16 +133,10 @@ export class CollectionCommands {
     });
   }
 
-  /** Throws what the key is refused with, CREMA_NOT_READY before there is a map, and where members know no collections. */
-  #shardOf(key: string, { name, since = SINCE.collections }: ShardCommand): ShardId {
+  /** Throws what the key is refused with, and CREMA_NOT_READY before there is a map. */
+  #shardOf(key: string): ShardId {
     const error = keyError(key);
     if (error !== null) throw error;
-    const shard = this.#shardApi.shardOf(key);
-    if (this.#shardApi.allows(since)) return shard;
-    const subject = since === SINCE.collections ? "hashes, lists, sets and streams need" : `${name} needs`;
-    throw new CremaError(
-      "CREMA_NOT_READY",
-      `${subject} a cluster whose members all run ${firstRelease(since)}, see crema upgrade or node.upgrade()`,
-    );
+    return this.#shardApi.shardOf(key);
   }
 }

@@ -6,7 +6,6 @@
 import { backoffMs } from "../../../foundation/base/backoff.ts";
 import { sleep } from "../../../foundation/ports/clock.ts";
 import { stringValueOf } from "../cache-values.ts";
-import { LoadLease } from "../legacy/load-lease.ts";
 import { Abandonment } from "./abandonment.ts";
 import type { ComputedCall } from "./computed-call.ts";
 import { type Content, type LookupResult, look, type Place, valueFor } from "./computed-lookup.ts";
@@ -95,19 +94,15 @@ export class LoadFlight<Value> {
   async #obtain(first: LookupResult<Value>): Promise<void> {
     const { requests, batch } = this.owner;
     const keys = new ValueKeys(requests, this.#place.key);
-    const lease = LoadLease.of(requests, keys.value.key);
     let seen = first;
-    let isLeased = false;
     for (let polls = 0; ; ) {
-      if (!seen.isLoading && !isLeased) {
+      if (!seen.isLoading) {
         this.#stale = seen.found;
         const guard = await LoadGuard.take(requests, keys, seen.valueVersion, seen.guardVersion);
-        if (guard !== null && (await this.#loadUnder(guard, lease))) return;
-        isLeased = guard !== null;
+        if (guard !== null) return await this.#loadUnder(guard);
       } else {
         batch.skip(this.#place.name);
         await sleep(requests.source.clock, backoffMs(POLL_BACKOFF, polls++));
-        isLeased &&= (await lease?.isTaken()) === true;
       }
       this.#abandonment.throwIfAbandoned();
       const validAt = this.#tick();
@@ -119,23 +114,17 @@ export class LoadFlight<Value> {
     }
   }
 
-  /** Loads and stores the value while holding `guard`. Returns false, without loading, if another program holds the lease. */
-  async #loadUnder(guard: LoadGuard, lease: LoadLease | null): Promise<boolean> {
+  /** Loads and stores the value while holding `guard`. */
+  async #loadUnder(guard: LoadGuard): Promise<void> {
     this.guardVersion = guard.version;
     const { tags } = this.owner.terms;
-    const leasing = lease?.take(guard) ?? true;
     try {
-      const [mayLoad] =
-        lease === null && tags.length === 0
-          ? [true]
-          : await Promise.all([leasing, guard.tags.register(tags)]);
-      if (mayLoad) await this.#store(guard, await this.#load());
+      if (tags.length > 0) await guard.tags.register(tags);
+      await this.#store(guard, await this.#load());
       await guard.release();
-      return mayLoad;
     } catch (error) {
       // The release is not awaited, because an unavailable cluster may have caused the error.
       void guard.release();
-      void Promise.allSettled([leasing]).then(() => guard.release());
       throw error;
     } finally {
       this.guardVersion = 0;

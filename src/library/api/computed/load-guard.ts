@@ -1,9 +1,3 @@
-/**
- * The right to load one key and store the result. The guard is a key on the shard of the value. Whatever invalidates the value removes the
- * guard, and the result is stored only if the guard is still there: a guard that is lost for any reason costs a value, never an invalidation.
- * @see docs/decisions/0046-computed-values.md
- */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { guardKeyOf, LOADING, MISSING } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
@@ -11,12 +5,11 @@ import type { TransactionCondition, TransactionStep } from "../../../storage/sha
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { StringValue } from "../../../storage/store/value-table.ts";
 import { putCommand } from "../cache-values.ts";
-import { MarkComparingTags } from "../legacy/mark-comparing-tags.ts";
 import { type LoadRequests, type Located, stepAt, versionAt } from "./load-requests.ts";
 import { LoadTags } from "./tags.ts";
 
 /** If the loading program dies, another one takes over after this long. */
-export const GUARD_MS = 4_000;
+const GUARD_MS = 4_000;
 const RENEW_EVERY_MS = GUARD_MS / 4;
 
 /** The keys that belong to one computed value. */
@@ -39,27 +32,19 @@ export class LoadGuard {
   readonly tags: LoadTags;
   readonly #requests: LoadRequests;
   readonly #keys: ValueKeys;
-  /** The conditions that must hold when the result is stored. */
-  readonly #conditions: readonly TransactionCondition[];
-  /** The guard and the keys given to {@link hold}, while they are held. */
-  #held: TransactionCondition[];
-  /** The held keys whose renewal is unanswered. A second renewal would only queue behind the first, and add to the overload. */
-  readonly #renewing = new Set<TransactionCondition>();
+  /** The condition that the guard is still this load's. */
+  readonly #condition: TransactionCondition;
+  #isHeld = true;
+  /** Whether a renewal is unanswered. A second one would only queue behind it, and add to the overload. */
+  #isRenewing = false;
   #timer: Timer | null = null;
 
-  private constructor(
-    requests: LoadRequests,
-    keys: ValueKeys,
-    version: number,
-    more: TransactionCondition[],
-  ) {
+  private constructor(requests: LoadRequests, keys: ValueKeys, version: number) {
     this.#requests = requests;
     this.#keys = keys;
     this.version = version;
-    const Tags = requests.source.router.allows(SINCE.loadGuards) ? LoadTags : MarkComparingTags;
-    this.tags = new Tags(requests, keys.value.key);
-    this.#held = [versionAt(keys.guard, version)];
-    this.#conditions = [...this.#held, ...more];
+    this.tags = new LoadTags(requests, keys.value.key);
+    this.#condition = versionAt(keys.guard, version);
     this.#renewLater();
   }
 
@@ -72,31 +57,24 @@ export class LoadGuard {
   ): Promise<LoadGuard | null> {
     const { guard } = keys;
     const unchanged = versionAt(keys.value, valueVersion);
-    // Unless the shard removes guards, a concurrent write may show only in the version of the value.
-    const more = requests.source.router.allows(SINCE.loadGuards) ? [] : [unchanged];
     const put = putCommand(guard.key, LOADING, { ttlMs: GUARD_MS }, 0);
     const step = stepAt(guard, { ...put, condition: "if-version", expectedVersion: guardVersion });
-    const version = (await requests.writeIf([step], [unchanged]))?.[0];
-    return typeof version === "number" ? new LoadGuard(requests, keys, version, more) : null;
-  }
-
-  /** Renews and releases another key together with the guard. */
-  hold(key: TransactionCondition): void {
-    this.#held.push(key);
+    const version = (await requests.transact([step], [unchanged]))?.[0];
+    return typeof version === "number" ? new LoadGuard(requests, keys, version) : null;
   }
 
   /** Stores `value`, by default with the TTL of the node or client. All `store…` methods return false if the guard was lost. */
   storeValue(value: StringValue, ttlMs: number | undefined): Promise<boolean> {
     const { value: at } = this.#keys;
     const put = { ...putCommand(at.key, "", {}, ttlMs ?? this.#requests.source.cache.defaultTtlMs), value };
-    return this.#commit([stepAt(at, put), this.#deletion(this.#keys.guard), ...this.tags.stepsFor(false)]);
+    return this.#commit([stepAt(at, put), this.#deletion(this.#keys.guard)]);
   }
 
   /** Removes a stale value, and turns the guard into a remembered miss. */
   storeMiss(ttlMs: number): Promise<boolean> {
     const { value, guard } = this.#keys;
     const put = putCommand(guard.key, MISSING, { ttlMs }, 0);
-    return this.#commit([this.#deletion(value), stepAt(guard, put), ...this.tags.stepsFor(true)]);
+    return this.#commit([this.#deletion(value), stepAt(guard, put)]);
   }
 
   /** Removes a stale value. */
@@ -104,18 +82,14 @@ export class LoadGuard {
     return this.#commit([this.#deletion(this.#keys.value), this.#deletion(this.#keys.guard)]);
   }
 
-  /** Releases the guard, so that other programs can load. Keys that cannot be removed now expire. Idempotent. */
+  /** Releases the guard, so that other programs can load. A guard that cannot be removed now expires. Idempotent. */
   async release(): Promise<void> {
     this.#timer?.cancel();
-    if (this.#held.length === 0) return;
-    const removals = this.#held.splice(0).map((held) =>
-      this.#requests.write(held, {
-        type: "delete-if-version",
-        key: held.key,
-        expectedVersion: held.version,
-      }),
-    );
-    await Promise.all(removals.map((removal) => removal.catch(ignoreOutage)));
+    if (!this.#isHeld) return;
+    this.#isHeld = false;
+    const { guard } = this.#keys;
+    const removal = { type: "delete-if-version", key: guard.key, expectedVersion: this.version } as const;
+    await this.#requests.write(guard, removal).catch(ignoreOutage);
   }
 
   #deletion(at: Located): TransactionStep {
@@ -123,32 +97,30 @@ export class LoadGuard {
   }
 
   async #commit(steps: readonly TransactionStep[]): Promise<boolean> {
-    const conditions = [...this.#conditions, ...this.tags.conditions];
-    if ((await this.#requests.writeIf(steps, conditions)) === null) return false;
-    const { guard, value } = this.#keys;
-    this.#held = this.#held.filter(({ key }) => key !== guard.key);
-    for (const listener of this.#requests.source.cache.writeListeners) listener(value.key);
+    if ((await this.#requests.transact(steps, [this.#condition])) === null) return false;
+    this.#isHeld = false;
+    for (const listener of this.#requests.source.cache.writeListeners) listener(this.#keys.value.key);
     return true;
   }
 
   #renewLater(): void {
     this.#timer = this.#requests.source.clock.setTimer(RENEW_EVERY_MS, () => {
       this.#renewLater();
-      for (const held of this.#held) if (!this.#renewing.has(held)) void this.#renew(held);
+      if (this.#isHeld && !this.#isRenewing) void this.#renew();
     });
   }
 
-  async #renew(held: TransactionCondition): Promise<void> {
+  async #renew(): Promise<void> {
+    const held = this.#condition;
     const renewal = stepAt(held, { type: "expire", key: held.key, ttlMs: GUARD_MS, condition: "always" });
-    this.#renewing.add(held);
+    this.#isRenewing = true;
     try {
-      if ((await this.#requests.writeIf([renewal], [held])) !== null) return;
-      this.#held = this.#held.filter((each) => each !== held);
+      if ((await this.#requests.transact([renewal], [held])) === null) this.#isHeld = false;
     } catch (error) {
       ignoreOutage(error);
       if ((error as CremaError).code === "CREMA_CLOSED") this.#timer?.cancel();
     } finally {
-      this.#renewing.delete(held);
+      this.#isRenewing = false;
     }
   }
 }

@@ -1,8 +1,3 @@
-/**
- * The requests of one `getOrSet` or `getOrSetMany` call. Keys are binary. A load can outlast a split or a merge, so the shard of a key is
- * looked up only when a request is sent. Copying a {@link Located} would fix its shard; use {@link stepAt} and {@link versionAt} instead.
- */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { promisedReply, throwFaults } from "../../../requests/contracts/promised-reply.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
@@ -13,10 +8,8 @@ import type {
   TransactionStep,
 } from "../../../storage/shard/shard-api.ts";
 import { readUnordered } from "../../../storage/shard/shard-api.ts";
-import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import { type FoundValue, foundOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
-import { writeSequentially } from "../legacy/sequential-writes.ts";
 
 export type StepCommand = NonNullable<TransactionStep["command"]>;
 export type StepQuery = NonNullable<TransactionStep["query"]>;
@@ -85,11 +78,11 @@ export class LoadRequests {
 
   /** As {@link lookUp}, for an internal key. The read does not count as a cache hit or miss. */
   async inspect(at: Located, consistency?: Consistency): Promise<FoundValue | null> {
-    const query = uncounted(this.source.router, { type: "get-versioned", key: at.key });
+    const query = { type: "uncounted", query: { type: "get-versioned", key: at.key } } as const;
     return foundOrNull(await this.read(at, query, consistency, true));
   }
 
-  /** Writes an internal key, such as a lease. */
+  /** Writes an internal key, such as a guard. */
   write(at: Pick<Located, "shard">, command: StepCommand): Promise<Reply> {
     return this.#send(
       (sink) => this.source.cache.requests.write(at.shard, command, this.#timeoutMs, sink),
@@ -110,15 +103,6 @@ export class LoadRequests {
       isRenewal,
     );
     return reply === null ? null : throwFaults(reply as readonly Reply[]);
-  }
-
-  /** As {@link transact}, but also in a cluster without transactions. */
-  writeIf(
-    steps: readonly TransactionStep[],
-    conditions: readonly TransactionCondition[],
-  ): Promise<readonly Reply[] | null> {
-    if (this.source.router.allows(SINCE.transactions)) return this.transact(steps, conditions);
-    return writeSequentially(this, steps, conditions);
   }
 
   #send(start: (sink: ReplySink) => void, isAuxiliary: boolean): Promise<Reply> {

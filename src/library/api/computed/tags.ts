@@ -6,7 +6,6 @@
 
 import { nameArgument } from "../../../foundation/base/arguments.ts";
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import {
   guardedKeyOf,
   indexMemberOf,
@@ -25,7 +24,7 @@ import {
   NO_OPTIONS,
   readOptions,
 } from "../../../requests/contracts/call-options.ts";
-import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import type { TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
@@ -39,76 +38,66 @@ const CLOCK_RESOLUTION_MS = 1;
 
 /** The tags of one load. */
 export class LoadTags {
-  protected readonly requests: LoadRequests;
-  protected readonly key: string;
-  protected readonly tags = new Set<string>();
-  /** What must hold when the value is stored. */
-  readonly conditions: TransactionCondition[] = [];
+  readonly #requests: LoadRequests;
+  readonly #key: string;
+  readonly #tags = new Set<string>();
 
   /** `key` is binary. Its guard must exist from here on, or the registrations are swept away. */
   constructor(requests: LoadRequests, key: string) {
-    this.requests = requests;
-    this.key = key;
+    this.#requests = requests;
+    this.#key = key;
   }
 
   /** Registers the tags that are known before the load. */
   async register(tags: readonly string[]): Promise<void> {
     const added = this.#added(tags);
-    await Promise.all([...added.map((tag) => this.registerEarly(tag)), this.#index(added)]);
+    await Promise.all([...added.map((tag) => this.#record(tag)), this.#index(added)]);
   }
 
   /** Registers tags after a load that began at `begunMs`. Returns false if one of them may have been invalidated since. */
   async registerLate(tags: readonly string[], begunMs: number): Promise<boolean> {
-    const { clock } = this.requests.source;
+    const { clock } = this.#requests.source;
     const areOlder = await Promise.all(
       this.#added(tags).map(async (tag) => {
-        await Promise.all([this.requests.transact([this.registration(tag)]), this.#index([tag])]);
-        const ageMs = await this.ageOf(tag);
+        await Promise.all([this.#record(tag), this.#index([tag])]);
+        const ageMs = await this.#ageOf(tag);
         return ageMs - CLOCK_RESOLUTION_MS > (clock.nowMs() - begunMs) * CLOCK_RATE_MAX;
       }),
     );
     return areOlder.every(Boolean);
   }
 
-  /** What has to be written together with a value, or with a remembered miss. */
-  stepsFor(_isMiss: boolean): TransactionStep[] {
-    return [];
-  }
-
   /** Also lists the tags on the value's own shard, from where a lost tag record is rebuilt. */
   async #index(tags: readonly string[]): Promise<void> {
-    const { router } = this.requests.source;
+    const { router } = this.#requests.source;
     const members = tags.flatMap((tag) => [
       tagScoreOf(router.randomU32(), router.randomU32()),
-      indexMemberOf(this.locate(TAG_RECORD_PREFIX, tag).key, this.key),
+      indexMemberOf(this.#locate(TAG_RECORD_PREFIX, tag).key, this.#key),
     ]);
-    const steps = tags.length === 0 ? [] : indexSteps(router, "ZADD", this.key, members);
-    if (steps.length > 0) await this.requests.transact(steps);
+    if (tags.length > 0) await this.#requests.transact([indexStep(router, "ZADD", this.#key, members)]);
   }
 
   #added(tags: readonly string[]): string[] {
-    return tags.filter((tag) => !this.tags.has(tag) && this.tags.add(tag));
+    return tags.filter((tag) => !this.#tags.has(tag) && this.#tags.add(tag));
   }
 
-  protected async registerEarly(tag: string): Promise<void> {
-    await this.requests.transact([this.registration(tag)]);
-  }
-
-  protected registration(tag: string, keys = [this.key]): TransactionStep {
-    const { router } = this.requests.source;
-    const record = this.locate(TAG_RECORD_PREFIX, tag);
-    const members = keys.flatMap((key) => [tagScoreOf(router.randomU32(), router.randomU32()), key]);
-    return stepAt(record, { type: "call", args: ["ZADD", record.key, ...members] });
+  async #record(tag: string): Promise<void> {
+    const { router } = this.#requests.source;
+    const record = this.#locate(TAG_RECORD_PREFIX, tag);
+    const score = tagScoreOf(router.randomU32(), router.randomU32());
+    await this.#requests.transact([
+      stepAt(record, { type: "call", args: ["ZADD", record.key, score, this.#key] }),
+    ]);
   }
 
   /** For how long `tag` has not been invalidated. */
-  protected async ageOf(tag: string): Promise<number> {
-    const mark = this.locate(TAG_MARK_PREFIX, tag);
-    return (await this.requests.read(mark, { type: "tag-age", key: mark.key })) as number;
+  async #ageOf(tag: string): Promise<number> {
+    const mark = this.#locate(TAG_MARK_PREFIX, tag);
+    return (await this.#requests.read(mark, { type: "tag-age", key: mark.key })) as number;
   }
 
-  protected locate(prefix: string, tag: string): Located {
-    return this.requests.locate(binaryFromText(prefix + tag));
+  #locate(prefix: string, tag: string): Located {
+    return this.#requests.locate(binaryFromText(prefix + tag));
   }
 }
 
@@ -137,9 +126,7 @@ export async function invalidateTag(
       const command = { type: "call", args: ["ZREM", record, ...members] } as const;
       const unlisted = { shard: router.shardOf(record), command, query: null };
       const deletes = members.map((key) => ({ type: "delete", key: textFromBinary(key) }) as const);
-      const unindexed = members.flatMap((key) =>
-        indexSteps(router, "ZREM", key, [indexMemberOf(record, key)]),
-      );
+      const unindexed = members.map((key) => indexStep(router, "ZREM", key, [indexMemberOf(record, key)]));
       const existed = await cache.transactionWith(deletes, [unlisted, ...unindexed], options);
       removed += members.filter((key, at) => existed?.[at] && guardedKeyOf(key) === null).length;
     } while (cursor !== "0");
@@ -150,35 +137,28 @@ export async function invalidateTag(
 }
 
 /** Records the time of an invalidation, for loads in flight that add `tag` later. */
-async function markInvalidation(
-  { cache, router }: DataSource,
-  tag: string,
-  options: CallOptions,
-): Promise<void> {
+async function markInvalidation({ cache }: DataSource, tag: string, options: CallOptions): Promise<void> {
   const key = TAG_MARK_PREFIX + tag;
   try {
     await cache.transaction([{ type: "put", key, value: "", ttlMs: TAG_MARK_MS }], options);
   } catch (error) {
     // A shard with all the keys that it can hold reports that it is busy.
     const isFull = isOutOfSpace(error) || (error instanceof CremaError && error.code === "CREMA_BUSY");
-    if (!isFull || !router.allows(SINCE.removalsAtLimit)) throw error;
+    if (!isFull) throw error;
     // A deletion always fits, and makes the shard report a new invalidation for every tag without a mark.
     await cache.transaction([{ type: "delete", key }], options);
   }
 }
 
 /** Changes the tag index on the shard of `key`. */
-function indexSteps(
+function indexStep(
   router: DataSource["router"],
   name: "ZADD" | "ZREM",
   key: string,
   args: readonly string[],
-): TransactionStep[] {
-  if (!router.allows(SINCE.recoveryRepair)) return [];
+): TransactionStep {
   const index = tagIndexOf(router.shardMap, router.shardOf(key));
-  return [
-    stepAt({ shard: router.shardOf(index), key: index }, { type: "call", args: [name, index, ...args] }),
-  ];
+  return stepAt({ shard: router.shardOf(index), key: index }, { type: "call", args: [name, index, ...args] });
 }
 
 /** A recovered shard is busy until its tag records are complete. */

@@ -13,8 +13,10 @@ import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
-import { CERTAIN_SHARE, type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-wait.ts";
+import { type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-wait.ts";
 
+/** Clock rates differ, so a holder relies on only this share of a lock's time to live. */
+const CERTAIN_SHARE = 0.99;
 /** A grant with less than this share of its lease left is renewed before the caller gets it. */
 const USABLE_SHARE = 2 / 3;
 /** The maximum renewals of a new grant. If round trips take most of the TTL, more would only keep the lock from other waiters. */

@@ -15,9 +15,6 @@ const FIRST_ANSWER_MS = 1_000;
 /** How long an ended call waits for its request to be withdrawn. After that its error is `ambiguous`. */
 const WITHDRAWAL_MS = 250;
 
-/** Clock rates differ, so a holder relies on only this share of a lock's time to live. */
-export const CERTAIN_SHARE = 0.99;
-
 /** The lock that a call requests. */
 export interface LockTerms {
   /** The lock's name as the caller passed it. */
@@ -28,7 +25,7 @@ export interface LockTerms {
   readonly permits: number;
 }
 
-/** A lock that was granted, in either implementation. */
+/** A lock that was granted. */
 export interface Grant extends Renewable {
   readonly token: number;
   /** Releases the lock. Resolves to false if it was already lost. */

@@ -7,7 +7,6 @@
 import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
 import { nameArgument } from "../../../foundation/base/arguments.ts";
 import { withCallerStack } from "../../../foundation/base/caller-stack.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, LOCK_PERMITS_MAX } from "../../../foundation/base/limits.ts";
 import { checkOptions } from "../../../requests/contracts/call-options.ts";
@@ -17,7 +16,6 @@ import { SHARED } from "../../../storage/shard/locks/lock-records.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import { checkedTtl } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
-import { takeKeyLock } from "../legacy/key-lock.ts";
 import { LockTicket } from "./lock-ticket.ts";
 import { type Grant, type LockTerms, LockWait, takenError } from "./lock-wait.ts";
 import { Renewal } from "./renewal.ts";
@@ -115,10 +113,9 @@ export class Lock {
         Lock.#acquire(source, terms, { ...options, timeoutMs: Math.min(timeoutMs, leftMs) }),
       );
     const wait = new LockWait(source, terms.name, timeoutMs, signal);
-    return wait.settle(
-      take(source, terms, ttlMs, wait),
-      (grant) => new Lock(source, terms.name, grant, ttlMs),
-    );
+    // The constructor throws before the node has joined, and the wait must end then, too.
+    const take = async () => new LockTicket(source, terms, ttlMs).acquire(wait);
+    return wait.settle(take(), (grant) => new Lock(source, terms.name, grant, ttlMs));
   }
 
   /** Whether the lock is still held, so that no conflicting holder can exist. */
@@ -191,17 +188,4 @@ export function termsOf(name: string, kind: LockKind): LockTerms {
   if (!Number.isSafeInteger(permits) || permits < 1 || permits > LOCK_PERMITS_MAX)
     throw new RangeError(`permits must be a whole number from 1 to ${LOCK_PERMITS_MAX}, got ${permits}`);
   return { name, tableName, permits };
-}
-
-async function take(
-  source: DataSource,
-  terms: LockTerms,
-  ttlMs: number,
-  wait: LockWait,
-): Promise<Grant | null> {
-  if (!source.router.allows(SINCE.lockTable)) {
-    const lease = await takeKeyLock(source, terms, ttlMs, wait);
-    if (lease !== "upgraded") return lease;
-  }
-  return new LockTicket(source, terms, ttlMs).acquire(wait);
 }

@@ -36,6 +36,7 @@ export interface KnownShards {
 
 export interface FollowerDeps {
   readonly clock: Clock;
+  readonly progress: ProgressChecks;
   /** Returns null until this node belongs to a cluster. */
   shards(): KnownShards | null;
   leaderOf(shard: ShardId): NodeId | null;
@@ -44,8 +45,6 @@ export interface FollowerDeps {
   send(peer: NodeId, read: LogRead): boolean;
   /** Makes `peer` respond at once to the pending long poll for `shard`. */
   hurry(peer: NodeId, shard: ShardId): void;
-  /** Returns null before cluster version 7, whose heads are the first to have sequences. */
-  progress(): ProgressChecks | null;
   deliver(message: LoggedMessage): void;
   /** Is called when the leaders stop confirming that the messages are current, and when they do so again. */
   liveChanged(isLive: boolean): void;
@@ -207,8 +206,7 @@ export class LogFollower {
       cursor.timeoutMs = Math.min(RESPONSE_MS_MAX, 2 * cursor.timeoutMs);
       this.#failed(cursor);
     }
-    const progress = this.#openedMs === null ? null : this.#deps.progress();
-    if (progress !== null) this.#cursors.expectProgress(progress, this.#reader);
+    if (this.#openedMs !== null) this.#cursors.expectProgress(this.#deps.progress, this.#reader);
   }
 
   #restart(): void {

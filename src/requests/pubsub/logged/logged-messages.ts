@@ -3,7 +3,6 @@
  * @see docs/decisions/0075-logged-messages.md
  */
 
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Message } from "../../../foundation/base/message.ts";
 import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
@@ -14,7 +13,6 @@ import type { Channel } from "../../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../../network/transport/format/frame-types.ts";
 import { STALE_MS_MAX } from "../../cursor/log-cursor.ts";
 import type { HeadSource } from "../../cursor/log-heads.ts";
-import type { ProgressChecks } from "../../cursor/progress-checks.ts";
 import type { Announcer } from "../announcer.ts";
 import type { Audience } from "../audience.ts";
 import type { Listeners } from "../listeners.ts";
@@ -38,12 +36,10 @@ import { Starts } from "./starts.ts";
 /** What logged messages need of their node. */
 export interface ShardLogs
   extends BacklogReplicas,
-    Pick<FollowerDeps, "clock" | "shards" | "leaderOf" | "replicas"> {
+    Pick<FollowerDeps, "clock" | "progress" | "shards" | "leaderOf" | "replicas"> {
   readonly self: NodeId;
   readonly tasks: Tasks;
-  readonly version: VersionGate;
   readonly heads: HeadSource;
-  readonly progress: ProgressChecks;
   /** Returns the newest log index of `shard` that was acknowledged to this node. */
   acknowledgedIndex(shard: ShardId): number;
   warn(text: string): void;
@@ -79,7 +75,6 @@ export class LoggedMessages {
     this.#starts = new Starts(node.clock, node.heads, () => listeners.releaseHeld());
     this.#follower = new LogFollower({
       ...node,
-      progress: () => (node.version.allows(SINCE.logHeads) ? node.progress : null),
       liveChanged: (isLive) => {
         if (this.#isLive && !isLive)
           node.warn(
@@ -104,24 +99,20 @@ export class LoggedMessages {
     };
   }
 
-  /**
-   * Whether the cluster version allows logged messages. Shards are followed even while it does not, because their leaders may
-   * learn of the upgrade before this node does.
-   */
-  get #isInUse(): boolean {
-    return this.#node.version.allows(SINCE.loggedMessages);
+  get #hasJoined(): boolean {
+    return this.#node.shards() !== null;
   }
 
-  /** Returns the start of a subscription that begins now, or null if the cluster version does not allow one. */
+  /** Returns the start of a subscription that begins now, or null if this node is closed or has not joined a cluster. */
   nextStart(): SubscriptionStart | null {
     this.#node.tasks.wake();
-    return !this.#isClosed && this.#node.version.allows(SINCE.logHeads) ? this.#starts.next() : null;
+    return !this.#isClosed && this.#hasJoined ? this.#starts.next() : null;
   }
 
   /** Calls `done` once the present subscribers will get every later message, or be notified that they have missed one. */
   whenFollowing(done: () => void): void {
     if (!this.#isClosed && !this.#subscriptions.listeners.isEmpty) this.#follower.start();
-    if (!this.#isInUse) done();
+    if (!this.#hasJoined) done();
     else
       this.#follower.whenOpen(() => {
         this.#updateLiveness();
@@ -149,15 +140,16 @@ export class LoggedMessages {
   /** @see PubSubApi.isFlushed */
   get isFlushed(): boolean {
     for (const { sent, confirmed } of this.#subscriptions.audiences.values())
-      if (confirmed < sent) return !this.#isInUse;
+      if (confirmed < sent) return false;
     return true;
   }
 
   /** @see PubSubApi.whenFlushed */
   whenFlushed(done: () => void): void {
     this.#node.tasks.wake();
-    const all = this.#isInUse ? [...this.#subscriptions.audiences.values()] : [];
-    const audiences = all.filter(({ sent, confirmed }) => confirmed < sent);
+    const audiences = [...this.#subscriptions.audiences.values()].filter(
+      ({ sent, confirmed }) => confirmed < sent,
+    );
     const confirmed = afterCalls(audiences.length + 1, done);
     // Every follower has passed index 0 of shard 0, so this confirmation waits only for the direct messages.
     for (const audience of audiences) audience.confirm(shardId(0), 0, confirmed);
@@ -166,7 +158,6 @@ export class LoggedMessages {
 
   /** @see PubSubApi.awaitsOthers */
   awaitsOthers(caughtUp: () => void): boolean {
-    if (!this.#isInUse) return false;
     let behind: Audience | null = null;
     for (const audience of this.#subscriptions.audiences.values()) {
       if (audience.isReceiptDue) {
@@ -191,11 +182,7 @@ export class LoggedMessages {
         break;
       case OP_LOG_MESSAGE:
         this.#subscriptions.counters.received++;
-        this.#follower.onMessage(
-          reader.varint(),
-          readMessage(reader),
-          reader.remaining > 0 ? reader.varint() : 0,
-        );
+        this.#follower.onMessage(reader.varint(), readMessage(reader), reader.varint());
         break;
       case OP_LOG_RESPONSE:
         this.#follower.onResponse(readLogResponse(reader));
@@ -220,7 +207,7 @@ export class LoggedMessages {
     const { listeners, liveness } = this.#subscriptions;
     // After a forced recovery, new messages may have lower sequences than the heads of before.
     this.#starts.forget();
-    if (!this.#isInUse || listeners.isEmpty) return;
+    if (!this.#hasJoined || listeners.isEmpty) return;
     this.#node.warn(
       `messages of scripts or transactions ${where} may be lost; disconnecting Redis subscribers`,
     );
@@ -264,8 +251,7 @@ export class LoggedMessages {
   }
 
   #updateLiveness(): void {
-    if (this.#node.version.allows(SINCE.logHeads))
-      this.#subscriptions.liveness.confirm(this.#follower.confirmedAtMs + STALE_MS_MAX);
+    this.#subscriptions.liveness.confirm(this.#follower.confirmedAtMs + STALE_MS_MAX);
   }
 
   #send(peer: NodeId, read: LogRead): boolean {
@@ -278,9 +264,9 @@ export class LoggedMessages {
   }
 }
 
-/** Returns false if the link is down or full, or leads to an older release. */
+/** Returns false if the link is down or full. */
 function sendFrame(channel: Channel | null, operation: number, write: (writer: ByteWriter) => void): boolean {
-  if (channel === null || channel.terms.protocol < SINCE.loggedMessages) return false;
+  if (channel === null) return false;
   const writer = channel.beginFrame(FRAME_MESSAGES, "light");
   if (writer === null) return false;
   writer.u8(operation);

@@ -15,11 +15,11 @@ export interface RoomRequest {
   readonly shrink: readonly (readonly [shard: ShardId, target: Holding])[];
   /** Shards that must not grow for now. */
   readonly hold: readonly ShardId[];
-  /** Shards that may grow again, as far as the asker is concerned. A member of release 0.1 does not look at them, and waits. */
+  /** Shards that may grow again, as far as the asker is concerned. */
   readonly release: readonly ShardId[];
-  /** Writes wait while a shard holds more than this. Earlier releases ignore it. @see growth-pace.ts */
+  /** Writes wait while a shard holds more than this. @see growth-pace.ts */
   readonly pace: readonly (readonly [shard: ShardId, allowed: Holding])[];
-  /** The asker's policy, if it is a volatile one. With it, `shrink` needs `SINCE.volatileEviction`. */
+  /** The asker's policy, if it is a volatile one. */
   readonly volatile?: VolatilePolicy;
 }
 
@@ -42,7 +42,7 @@ export const MAKE_ROOM = defineCall("make-room", {
       shrink: SIZES,
       pace: wire.optional(SIZES),
       hold: SHARDS,
-      release: wire.withDefault(SHARDS, []),
+      release: SHARDS,
       volatile: wire.optional(wire.oneOf([...VOLATILE_POLICIES, null], null)),
     }),
     ({ pace = [], volatile, ...rest }): RoomRequest => ({ ...rest, pace, ...(volatile && { volatile }) }),

@@ -11,7 +11,6 @@ import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import type { NodeEvent } from "../../../fleet/member/node-events.ts";
 import { SPLIT_FILL } from "../../../fleet/placement/planner.ts";
 import { FULL, type MachineCapacity } from "../../../fleet/placement/usage.ts";
-import { type ClusterVersion, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
@@ -24,7 +23,7 @@ import type { ShardCommands } from "../../../storage/shard/execution/command-tab
 import { DEFAULT_CACHE_OPTIONS } from "../../../storage/shard/options.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import { HeatMeter } from "../../../storage/store/heat.ts";
-import { costsAt } from "../../../storage/store/memory-cost.ts";
+import { ENGINE_COSTS } from "../../../storage/store/memory-cost.ts";
 import { ShardMachine } from "../shard-machine.ts";
 import type { ShardService } from "../shard-service.ts";
 import { CapacityLimits, type Holding } from "./capacity-limits.ts";
@@ -64,7 +63,6 @@ export interface CapacityDeps {
   readonly clock: Clock;
   readonly tasks: Tasks;
   readonly options: NodeOptions;
-  readonly version: ClusterVersion;
   /** What its process can take; null: as much as comes. */
   readonly memory: DataBounds | null;
   /** The same, where a memory limit is set instead. */
@@ -113,8 +111,6 @@ export class Capacity {
   #checkScheduled = false;
   /** The bytes of plain entries that may still be applied before the next count. */
   #bytesUntilCount = 0;
-  /** The cluster version when all replicas were last counted. Their sizes depend on it, and a starting node learns it after it has opened them. */
-  #countedVersion = 0;
   /** The limit was passed, and has not been left by far since. */
   #reached = false;
   /** It was said that the node will soon be full. */
@@ -200,8 +196,7 @@ export class Capacity {
   }
 
   get #isAtCeiling(): boolean {
-    const bytes = costsAt(this.#node.version.current).entryBytes;
-    return this.#limits.isBeyondCeiling(this.held, { bytes, entries: 1 });
+    return this.#limits.isBeyondCeiling(this.held, { bytes: ENGINE_COSTS.entryBytes, entries: 1 });
   }
 
   /**
@@ -267,7 +262,6 @@ export class Capacity {
     this.#checkScheduled = true;
     this.#node.clock.defer(() => {
       this.#checkScheduled = false;
-      if (this.#countedVersion !== this.#node.version.current) this.#recount();
       this.#followShare();
       if (!this.limits.isOver(this.held)) return;
       this.#tellCrossing(true);
@@ -368,7 +362,6 @@ export class Capacity {
       present.add(shard);
       this.#count(shard, machine.cache);
     }
-    this.#countedVersion = this.#node.version.current;
     this.held.keepOnly(present);
     this.#followShare();
     const isOver = this.limits.volatile !== null && this.limits.isOver(this.held);
@@ -401,10 +394,8 @@ export class Capacity {
     this.gate.limits = this.#limits;
   }
 
-  /** A leader of an older release would evict any key, so a volatile policy evicts none until the upgrade. */
   get #evicts(): boolean {
-    const { policy, volatile } = this.limits;
-    return volatile === null ? policy !== "none" : this.#node.version.allows(SINCE.volatileEviction);
+    return this.limits.policy !== "none";
   }
 
   /** Before writes are refused. Not where keys are removed instead: such a node lives at its limit. */
@@ -450,8 +441,7 @@ export class Capacity {
   /** What is to be asked now of the other leaders. */
   #requests(tooMuch: boolean): ReadonlyMap<NodeId, RoomRequest> {
     const { slowsWriters, headroom } = this.gate.evictionLag;
-    const paces = slowsWriters && this.#node.version.allows(SINCE.pacedEviction);
-    const full = (this.#isAtCeiling && !paces) || !this.#memory.takes(1);
+    const full = (this.#isAtCeiling && !slowsWriters) || !this.#memory.takes(1);
     const requests = new Map<
       NodeId,
       Record<"shrink" | "pace", [ShardId, Holding][]> & Record<"hold" | "release", ShardId[]>
@@ -468,7 +458,7 @@ export class Capacity {
         requestTo(leader).shrink.push([shard, target]);
         const allowed = (unit: keyof Holding): number =>
           target[unit] + headroom[unit] / this.held.replicaCount;
-        if (paces)
+        if (slowsWriters)
           requestTo(leader).pace.push([shard, { bytes: allowed("bytes"), entries: allowed("entries") }]);
       }
     for (const [shard, allowed] of this.#paces()) {

@@ -196,7 +196,7 @@ export class GrowthGate {
    * enough others are running, or they have announced the memory that it needs.
    */
   admitUpload(command: Uint8Array, sink: AttemptSink): AttemptSink | null {
-    if (command.length < PIECE_BYTES_MIN || sink.waitsForUploads !== true) return sink;
+    if (command.length < PIECE_BYTES_MIN) return sink;
     const op = decodeIfStage(command);
     if (op?.target === undefined || op.piece !== 0) return sink;
     const beginning = this.#beginning;

@@ -1,6 +1,5 @@
 /** The latest readings of other members' clocks. One reading serves all shards that this node leads. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
@@ -11,7 +10,6 @@ import type { ClockReading } from "./elapsed-time.ts";
 /** The times go into log entries, which every replica must be able to decode. */
 const TIME = wire.where(wire.number, "a time", (ms) => Math.abs(ms) < 2 ** 50);
 const CLOCKS = defineQuery("node.clocks", {
-  since: SINCE.wallClockExpiry,
   response: wire.row({ boot: wire.bootNonce, monotonicMs: TIME, wallMs: TIME }),
   timeoutMs: 1_000,
 });

@@ -10,7 +10,6 @@
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import type { Configuration } from "../../../consensus/raft/configuration.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, type ShardId, shardOfGroup } from "../../../foundation/base/ids.ts";
 import { IDLE, SOON } from "../../../foundation/scheduler/tasks.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
@@ -32,7 +31,6 @@ const LOGGED_STEP_MS_MIN = 5_000;
 const IGNORE_OUTCOME = Object.freeze({ answered: () => {}, dropped: () => {} });
 
 export interface ClockKeeper extends Pick<Member, "nodeId" | "boot" | "clock" | "tasks" | "log"> {
-  readonly version: VersionGate;
   readonly shards: ShardService;
 }
 
@@ -184,7 +182,6 @@ export class ShardClocks {
     const { configuration } = lead.group.raft;
     if (configuration === lead.configuration) return;
     const isUnmarked = this.#cacheOf(lead)?.clockMarks === null;
-    if (isUnmarked && !this.#node.version.allows(SINCE.wallClockExpiry)) return;
     const before = lead.witnesses;
     const { voters, votersOutgoing, learners } = configuration;
     const others = [...new Set([...voters, ...votersOutgoing, ...learners])].filter(

@@ -11,7 +11,6 @@ import { rebuild, sourceOf } from "../../../consensus/host/quarantine/rebuild.ts
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import type { LogStore } from "../../../consensus/log-store/log-store.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, type ShardId, shardOfGroup } from "../../../foundation/base/ids.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import { membersOf, type ReplicaHealth } from "./replica-health.ts";
@@ -170,7 +169,7 @@ export class HaltedReplica {
         this.#deps.askForEntry(this.#shard, leader);
       if (this.#discardIfSpare(healthy) || nowMs - this.#sinceMs < SPARE_WAIT_MS) return;
     }
-    if (this.isQuarantined && !group.hasCopy && nowMs >= this.#copyAtMs) this.#replace(passed, peers);
+    if (this.isQuarantined && !group.hasCopy && nowMs >= this.#copyAtMs) this.#replace(passed);
   }
 
   /** Destroys the replica if a majority of `healthy` voters, the leader among them, keeps up with its log. Returns whether it did. */
@@ -207,22 +206,10 @@ export class HaltedReplica {
     }
   }
 
-  #replace(passed: Peers, peers: Peers): void {
-    const { node, askForCopy } = this.#deps;
-    const sources = passed.filter(([, { canCopy }]) => canCopy);
-    const source = sources[0]?.[0];
-    if (source !== undefined) {
-      this.#copyAtMs = node.clock.nowMs() + COPY_AGAIN_MS;
-      askForCopy(this.#shard, source);
-      return;
-    }
-    // An older release sends no copies, but as leader it fills an empty replica. One replica at a time gives up its log for that.
-    const leader = passed.find(([, { leads }]) => leads)?.[0];
-    const speaks = leader === undefined ? undefined : node.gossip.member(leader)?.meta.protocolMax;
-    if (speaks === undefined || speaks >= SINCE.skippedEntries) return;
-    if (peers.some(([peer, { applied, halt }]) => applied === 0 || (halt !== null && peer < node.nodeId)))
-      return;
-    node.log("warn", `shard ${this.#shard}: discarding this replica; it will be restored from the leader`);
-    node.groups.remove(this.group.id);
+  #replace(passed: Peers): void {
+    const source = passed.find(([, { canCopy }]) => canCopy)?.[0];
+    if (source === undefined) return;
+    this.#copyAtMs = this.#deps.node.clock.nowMs() + COPY_AGAIN_MS;
+    this.#deps.askForCopy(this.#shard, source);
   }
 }

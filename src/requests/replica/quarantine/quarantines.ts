@@ -8,16 +8,13 @@ import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import type { SnapshotTransfer } from "../../../consensus/host/snapshot-transfer.ts";
 import type { LogStore } from "../../../consensus/log-store/log-store.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
-import { REPORTS } from "../../../fleet/cluster/report-gathering.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import {
   type GroupId,
   groupOfShard,
   type NodeId,
   type ShardId,
-  SYSTEM_GROUP,
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
@@ -33,23 +30,19 @@ import { type PlannedSkip, planSkip } from "./skip-plan.ts";
 
 /** Reports the replica of a shard, or all halted replicas if `shard` is null. */
 const HEALTH = defineQuery("quarantine.health", {
-  since: SINCE.skippedEntries,
   request: wire.row({ shard: wire.nullable(wire.shardId), hasDetails: wire.flag }),
   response: wire.list(REPLICA_HEALTH),
 });
 const COPY = defineCall("quarantine.copy", {
-  since: SINCE.skippedEntries,
   request: wire.shardId,
   timeoutMs: 800,
 });
 /** @see HaltedReplicaDeps.askForEntry */
 const APPEND = defineCall("quarantine.append", {
-  since: SINCE.replicaChecks,
   request: wire.shardId,
   timeoutMs: 800,
 });
 const SKIP = defineCall("quarantine.skip", {
-  since: SINCE.skippedEntries,
   request: wire.row({
     shard: wire.shardId,
     index: wire.natural,
@@ -63,7 +56,6 @@ const SKIP_TIMEOUT_MS = 20_000;
 const POLL_MS = 100;
 
 export interface QuarantineMember extends Member {
-  readonly version: VersionGate;
   readonly calls: Rpc;
   readonly shards: ShardService;
   readonly transfers: SnapshotTransfer;
@@ -174,10 +166,8 @@ export class Quarantines {
   }
 
   #propose(shard: ShardId, skip: Skip): void {
-    const { groups, version, log } = this.#node;
+    const { groups, log } = this.#node;
     const group = groups.get(groupOfShard(shard));
-    if (!version.allows(SINCE.skippedEntries))
-      throw refused("the shard's leader has not seen 'crema upgrade' yet");
     if (group?.isLeader !== true || group.guard.halt?.entry.index !== skip.index)
       throw refused(`shard ${shard} has changed since the plan was made; try again`);
     if (group.guard.halt.kind === "differs")
@@ -192,8 +182,7 @@ export class Quarantines {
   }
 
   async #planFor(shard: ShardId): Promise<PlannedSkip | null> {
-    const replicas = await this.#survey(shard, this.#living(), true);
-    return planSkip(replicas, this.#node.version.allows(SINCE.skippedEntries));
+    return planSkip(await this.#survey(shard, this.#living(), true));
   }
 
   #health(shard: ShardId | null, hasDetails: boolean): readonly ReplicaHealth[] {
@@ -224,19 +213,10 @@ export class Quarantines {
 
   /** Returns the health of the replicas on `node`, or an empty list if it does not respond. */
   async #ask(node: NodeId, shard: ShardId | null, hasDetails: boolean): Promise<readonly ReplicaHealth[]> {
-    const { nodeId: self, calls, gossip } = this.#node;
+    const { nodeId: self, calls } = this.#node;
     if (node === self) return this.#health(shard, hasDetails);
     try {
-      const isOlder = (gossip.member(node)?.meta.protocolMax ?? SINCE.skippedEntries) < SINCE.skippedEntries;
-      if (!isOlder) return await calls.call(node, HEALTH, { shard, hasDetails });
-      if (shard === null) return [];
-      // In an older release a replica that fails is gone, so one that is reported is healthy.
-      const reports = (await calls.call(node, REPORTS, null)).filter(
-        ({ group }) => group !== SYSTEM_GROUP && shardOfGroup(group) === shard,
-      );
-      return reports.map(({ applyIndex: applied, isLeader: leads, voters: members }) => {
-        return { shard, applied, leads, members, canCopy: false, halt: null, details: null };
-      });
+      return await calls.call(node, HEALTH, { shard, hasDetails });
     } catch (error) {
       if (error instanceof CremaError) return [];
       throw error;

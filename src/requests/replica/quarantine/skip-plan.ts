@@ -1,5 +1,3 @@
-/** Decides from the reports of a shard's replicas what `crema recover` would skip. Pure. */
-import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { SkipPlan } from "../../../requests/contracts/quarantine.ts";
 import { STEPS_PER_COMMAND, WHOLE_ENTRY } from "../../../storage/shard/entry-steps.ts";
@@ -16,10 +14,7 @@ export interface PlannedSkip {
 type Halted = ReplicaHealth & { readonly node: NodeId; readonly halt: HaltReport };
 
 /** Returns the plan for a skip, or null if no replica is halted. */
-export function planSkip(
-  replicas: ReadonlyMap<NodeId, ReplicaHealth>,
-  isAllowed: boolean,
-): PlannedSkip | null {
+export function planSkip(replicas: ReadonlyMap<NodeId, ReplicaHealth>): PlannedSkip | null {
   const all = [...replicas].map(([node, health]) => ({ ...health, node }));
   const halted = all
     .filter((replica): replica is Halted => replica.halt !== null)
@@ -44,8 +39,7 @@ export function planSkip(
       return "the shard needs a leader that has reached the entry, and a majority of its voters";
     if (basis === undefined)
       return "no replica holds a usable state; restart their nodes, or restore a backup";
-    if (isAllowed) return null;
-    return `skipping needs release ${firstRelease(SINCE.skippedEntries)} on all members, and then 'crema upgrade'`;
+    return null;
   };
   const plan: SkipPlan = {
     shard,

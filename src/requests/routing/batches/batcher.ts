@@ -1,6 +1,5 @@
 /** Decides which requests of a node join a batch, and seals the batches of all lanes once per turn. */
 
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
@@ -19,14 +18,12 @@ const REQUEST_BYTES_MAX = 32 * 1024;
 export class Batcher implements BatchContext {
   readonly spareBuffers: BatchBuffer[] = [];
   readonly #clock: Clock;
-  readonly #version: VersionGate;
   readonly #beforeSending: (work: () => void) => void;
   #unflushed: BatchLane[] = [];
 
   /** `beforeSending` runs its argument once, at the end of this turn but before its messages leave. */
-  constructor(clock: Clock, version: VersionGate, beforeSending: (work: () => void) => void) {
+  constructor(clock: Clock, beforeSending: (work: () => void) => void) {
     this.#clock = clock;
-    this.#version = version;
     this.#beforeSending = beforeSending;
   }
 
@@ -40,7 +37,7 @@ export class Batcher implements BatchContext {
 
   /** Adds `command` to an open batch. Returns false, with no effect, if it has to be added singly. */
   write(batches: OpenBatches, command: LogOp, timeoutMs: number, sink: ReplySink): boolean {
-    const isPlain = sink.overdue === undefined && isSmall(command, this.#version);
+    const isPlain = sink.overdue === undefined && isSmall(command);
     return isPlain && batches.add("write", writeCommand, command, timeoutMs, sink, command);
   }
 
@@ -53,8 +50,7 @@ export class Batcher implements BatchContext {
   /** Like {@link read}, for a local read that the leader will answer. */
   readLocal(batches: OpenBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
     const isSmallRead = isGet(query.type) && queryBytes(query) <= REQUEST_BYTES_MAX;
-    if (!isSmallRead || !this.#version.allows(SINCE.batchedCalls)) return false;
-    return batches.add("local-read", writeQuery, query, timeoutMs, sink, query);
+    return isSmallRead && batches.add("local-read", writeQuery, query, timeoutMs, sink, query);
   }
 
   readonly #flushAll = (): void => {
@@ -75,30 +71,21 @@ function writeQuery(query: Query, to: ByteWriter): true {
 }
 
 /** Whether `command` is one of the frequent operations, and short when it is encoded. */
-function isSmall(command: LogOp, version: VersionGate): boolean {
+function isSmall(command: LogOp): boolean {
   switch (command.type) {
     case "set":
       return command.key.length + command.value.length <= REQUEST_BYTES_MAX;
     case "increment":
     case "expire":
     case "get-delete":
+    case "delete-if-version":
+    case "take-tokens":
       return command.key.length <= REQUEST_BYTES_MAX;
     case "delete":
     case "call":
     case "run-script":
     case "transaction":
       return commandBytes(command) <= REQUEST_BYTES_MAX;
-    default:
-      return version.allows(SINCE.batchedCalls) && isSmallCall(command);
-  }
-}
-
-/** Whether `command` is a small operation of a lock or a rate limit. */
-function isSmallCall(command: LogOp): boolean {
-  switch (command.type) {
-    case "delete-if-version":
-    case "take-tokens":
-      return command.key.length <= REQUEST_BYTES_MAX;
     case "acquire-lock":
       return command.name.length <= REQUEST_BYTES_MAX;
     case "renew-lock":

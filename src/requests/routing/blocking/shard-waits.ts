@@ -6,7 +6,6 @@
  */
 
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../../foundation/base/partial-writes.ts";
@@ -104,10 +103,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.clock = clock;
     this.#putBacks = new UndoQueue(shard, writes, clock);
     this.timeouts = new Timeouts(clock, (fire) => this.#endTogether(fire));
-    this.#polls = new RepeatedPolls(clock, (equal) => {
-      if (node.version.allows(SINCE.groupedWaits)) this.#register(equal);
-      else for (const client of equal) this.#register([client]);
-    });
+    this.#polls = new RepeatedPolls(clock, (equal) => this.#register(equal));
   }
 
   wait(call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink): BlockedClient {

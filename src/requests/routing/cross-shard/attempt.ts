@@ -1,6 +1,5 @@
 /** One attempt of cross-shard execution: runs jobs on copies of their keys, and commits the result if none of these keys has changed. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
@@ -43,7 +42,7 @@ export class Attempt {
   applied: Promise<void> | null = null;
   readonly #deps: AttemptDeps;
   readonly #baseDeadlineMs: number;
-  readonly #staging: Staging | null;
+  readonly #staging: Staging;
   #rounds = 0;
   readonly #layoutVersion: number;
   #holds: Holds | null;
@@ -52,9 +51,7 @@ export class Attempt {
   constructor(deps: AttemptDeps, deadlineMs: number, holds: Holds | null, holdsAllShards: boolean) {
     this.#deps = deps;
     this.#baseDeadlineMs = deadlineMs;
-    this.#staging = deps.router.allows(SINCE.largeTransactions)
-      ? new Staging(deps.router.writes, deps)
-      : null;
+    this.#staging = new Staging(deps.router.writes, deps);
     this.#holds = holds;
     const { router, shards } = deps;
     this.#layoutVersion = router.shardMap.version;
@@ -80,7 +77,7 @@ export class Attempt {
 
   /** The extension of the deadline for the work done so far. @see extraTimeMs */
   get extraMs(): number {
-    return this.#staging === null ? 0 : this.trial.extraMs(Math.min(ROUNDS_MAX, this.#rounds) * ROUND_MS);
+    return this.trial.extraMs(Math.min(ROUNDS_MAX, this.#rounds) * ROUND_MS);
   }
 
   get #deadlineMs(): number {
@@ -119,8 +116,8 @@ export class Attempt {
     if (this.#needsLongerLocks) await this.#extendHolds();
     for (const [at, part] of parts.entries()) {
       this.reportProgress();
-      const isStaged = this.#staging?.isNeeded(part) === true;
-      const refused = limitError(wholeOf(isStaged ? { ...part, steps: [] } : part), commands, router);
+      const isStaged = this.#staging.isNeeded(part);
+      const refused = limitError(wholeOf(isStaged ? { ...part, steps: [] } : part), commands);
       if (refused !== null) throw refused;
       if (isStaged) parts[at] = await this.#staging.stage(part, this.#deadlineMs);
     }
@@ -164,7 +161,7 @@ export class Attempt {
   abandon(): void {
     this.#holds?.release();
     this.#holds = null;
-    this.#staging?.discard();
+    this.#staging.discard();
   }
 
   /** Resolves whether the leaders agree with all assumptions of the trial; null if it has made none. A failure counts as a conflict. */

@@ -1,9 +1,3 @@
-/**
- * Replaces the references in replies by the long strings that they stand for. A local replica shares its pages. From other nodes the bytes come
- * one piece at a time, so other requests go on in between.
- * @see src/storage/shard/long-strings/references.ts
- */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -17,7 +11,6 @@ import {
   replaceReferences,
   type StringRange,
 } from "../../../storage/shard/long-strings/references.ts";
-import { TOO_LONG_TO_READ } from "../../../storage/shard/metering/entry-meter.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { ErrorReply, Reply } from "../../../storage/shard/reply.ts";
 import type { Consistency, ReplySink, ShardApi } from "../../../storage/shard/shard-api.ts";
@@ -28,7 +21,7 @@ import { promisedReply } from "../../contracts/promised-reply.ts";
 const FETCHED_BYTES_MAX = 2 * STRING_BYTES_MAX;
 
 export interface DownloadDeps {
-  readonly router: Pick<ShardApi, "allows" | "read" | "shardOf">;
+  readonly router: Pick<ShardApi, "read" | "shardOf">;
   readonly clock: Pick<Clock, "defer" | "nowMs">;
   /** Returns the pinned strings of the replica in this process, if there is one. */
   pinsOf(shard: ShardId): PinnedStrings | undefined;
@@ -81,12 +74,7 @@ export class Downloads {
 
   /** Answers `sink` with `reply` and the strings that it refers to. `timeoutMs` applies to each piece. */
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: Repeat | null): void {
-    const { router, clock } = this.#deps;
-    // A log entry yields references only after the upgrade, which this node may not have seen yet.
-    if (repeat !== null && !router.allows(SINCE.wholeLongStrings)) {
-      sink.reply(TOO_LONG_TO_READ);
-      return;
-    }
+    const { clock } = this.#deps;
     const deadlineMs = clock.nowMs() + timeoutMs;
     const references = referencesIn(reply);
     const fail = (error: CremaError): void => sink.fail(repeat === null ? appliedWithoutReply(error) : error);

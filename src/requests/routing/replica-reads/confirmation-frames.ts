@@ -1,7 +1,6 @@
 /**
  * The exchange that confirms a linearizable read at a local replica. One replica sends its term to another, which responds with its own
  * term, and with its commit index if it leads and the two are a quorum. Neither side keeps state for a request, and either frame may be lost.
- * Needs `SINCE.replicaReads`.
  * @see docs/decisions/0001-request-lanes.md
  */
 import type { ShardId } from "../../../foundation/base/ids.ts";

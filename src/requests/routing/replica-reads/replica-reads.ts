@@ -11,7 +11,6 @@
 
 import type { ReadSink } from "../../../consensus/host/state-machine.ts";
 import type { Raft } from "../../../consensus/raft/raft.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { logIndex, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
@@ -96,12 +95,12 @@ export class ReplicaReads implements ReadSink {
    * lower index than they get, and their entry has a later stamp. The state after that entry is therefore current for the reads.
    */
   take(batch: RequestBatch, leader: NodeId, writes: RequestBatch | null): boolean {
-    const { self, shards, version } = this.#node;
+    const { self, shards } = this.#node;
     const raft = shards.group(this.#shard)?.raft;
     if (raft?.leader !== leader) return false;
     if (this.#pausedUntilMs !== 0 && this.#node.batching.nowMs() < this.#pausedUntilMs) return false;
     this.#pausedUntilMs = 0;
-    if (!version.allows(SINCE.replicaReads) || raft.isQuorumWith(self)) return false;
+    if (raft.isQuorumWith(self)) return false;
     const reportsUses = leader !== self && shards.reportsLocalReads();
     // A request for confirmation reports every used key to the leader. Without leases, eviction and idle times rely on that.
     if (writes !== null && (shards.usesLeases || !reportsUses) && raft.configuration.voters.includes(self)) {

@@ -119,9 +119,9 @@ export class Handover {
     return true;
   }
 
-  /** Holds a request for rerouting. It was routed with `count` shards, which may be outdated. */
-  readdress(request: RoutedRequest | HeldJob, count: number): void {
-    this.#hold(request, count);
+  /** Holds a transaction for rerouting. It was routed with `count` shards, which may be outdated. */
+  readdress(job: HeldJob, count: number): void {
+    this.#hold(job, count);
   }
 
   /** The layout has changed from `formerCount` shards. Takes over the routed requests of the lanes, which are older than all held ones. */

@@ -1,5 +1,3 @@
-/** Chooses how a transaction is committed: as one log entry, by two-phase commit, or by cross-shard execution. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -15,14 +13,13 @@ import type { RequestApi } from "../../contracts/request-api.ts";
 import { commandBytes, limitError } from "../../replica/request-limits.ts";
 import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
 import { type UploadDeps, upload } from "../long-strings/upload.ts";
-import { needsUpgrade } from "../pending-request.ts";
 import type { Handover } from "../splits/handover.ts";
 import { replanJob } from "../splits/replan.ts";
 import type { CrossShardApi } from "./cross-shard-api.ts";
 import { partsOf, type ShardPart, wholeOf } from "./shard-parts.ts";
 import { TwoPhaseCoordinator } from "./two-phase-coordinator.ts";
 
-export interface RouteDeps extends Pick<RequestApi, "allows" | "write">, UploadDeps {
+export interface RouteDeps extends Pick<RequestApi, "write">, UploadDeps {
   readonly handover: Pick<Handover, "readdress">;
   readonly crossShard: CrossShardApi | null;
   readonly prefixes: CrossShardPrefixes;
@@ -36,22 +33,17 @@ export function startTransaction(
   sink: ReplySink,
   isExclusive = false,
 ): CremaError | null {
-  if (!router.allows(SINCE.transactions)) return needsUpgrade();
   const { steps, conditions } = job;
   if (steps.some(({ shard }) => shard === ANY_SHARD)) return execute(router, job, false, timeoutMs, sink);
   // A script may use keys of any shard. A single-shard transaction can then be undone, but a prepared part cannot.
-  const mayLeave =
-    steps.some(isScript) &&
-    router.allows(SINCE.crossShardExecution) &&
-    router.crossShard?.canRun(steps) === true;
-  const isConfined = !mayLeave && steps.some(isScript) && router.allows(SINCE.scriptInspection);
+  const mayLeave = steps.some(isScript) && router.crossShard?.canRun(steps) === true;
+  const isConfined = !mayLeave && steps.some(isScript);
   const parts = partsOf(isConfined ? steps.map(confineScript) : steps, conditions);
   const [first, second] = parts;
   const sizes = parts.map((part) => commandBytes(wholeOf(part)));
   const hasLongValues =
     sizes.some((bytes) => bytes > VALUE_BYTES_MAX) && steps.some(({ command }) => hasLongValue(command));
   if (hasLongValues) {
-    if (!router.allows(SINCE.wholeLongStrings)) return firstLimitError(router, parts);
     const refused = firstLimitError(router, parts.map(withoutLongValues));
     if (refused === null && !mayLeave) {
       const { extraMs = 0, ...options } = optionsOf(steps, sizes);
@@ -63,7 +55,6 @@ export function startTransaction(
   }
   const needsStaging =
     (hasLongValues || sizes.some((bytes) => bytes > COMMAND_BYTES_MAX)) &&
-    router.allows(SINCE.largeTransactions) &&
     // A trial does not know the versions that its writes will get.
     steps.every(({ command, ignoresVersion }) => command === null || ignoresVersion === true) &&
     router.crossShard?.canRun(steps) === true;
@@ -95,7 +86,7 @@ export function startTransaction(
     router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const retrying = retryingSink(router, job, deadlineMs, sink, isExclusive);
-    const options = router.allows(SINCE.largeTransactions) ? optionsOf(steps, sizes) : {};
+    const options = optionsOf(steps, sizes);
     new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying, null, options).begin();
   }
   return null;
@@ -103,7 +94,7 @@ export function startTransaction(
 
 function firstLimitError(router: RouteDeps, parts: readonly ShardPart[]): CremaError | null {
   let refused: CremaError | null = null;
-  for (const part of parts) refused ??= limitError(wholeOf(part), router.commands, router);
+  for (const part of parts) refused ??= limitError(wholeOf(part), router.commands);
   return refused;
 }
 

@@ -210,7 +210,7 @@ export class TwoPhaseCoordinator {
           if (predicted === null) this.#predicted.delete(shard);
           else this.#predicted.set(shard, predicted);
           if (vote !== VOTE.yes) this.#prepared.delete(shard);
-          // In cluster version 2 a part that was ended while it waited also votes "no".
+          // A part without conditions votes "no" only if its staged data is incomplete.
           const wasEnded = vote instanceof ErrorReply || (vote === VOTE.no && conditions.length === 0);
           voted(wasEnded && !isLimitReply(vote) ? inUse() : (vote as Vote));
         },

@@ -8,17 +8,15 @@
 import { restoreSetting } from "../../../fleet/cluster/settings/restore-state.ts";
 import type { SharedSettings } from "../../../fleet/cluster/settings/shared-settings.ts";
 import { type Member, otherMembers } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineQuery, noResponse } from "../../../network/transport/call.ts";
 import type { PauseMode, ServedClientsApi } from "../../admin/member-clients-api.ts";
 
-/** The value of this setting is the mode, the end and the origin, separated by commas. Release 0.6.0 omits and ignores the origin. */
+/** The value of this setting is the mode, the end and the origin, separated by commas. A setting that release 0.6.0 has stored has no origin. */
 const SETTING = "client-pause";
 const SETTLE = defineQuery("node.settle-pause", {
-  since: SINCE.clientPause,
   request: wire.number,
   response: wire.flag,
 });

@@ -7,7 +7,6 @@
 
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineCall, defineQuery } from "../../../network/transport/call.ts";
@@ -23,7 +22,6 @@ import { ClusterPause, type PausingMember } from "./cluster-pause.ts";
 import { InvalidationRelay } from "./invalidation-relay.ts";
 
 const LIST = defineQuery("node.named-clients", {
-  since: SINCE.namedClients,
   request: wire.row({
     user: wire.string,
     type: wire.nullable(wire.string),
@@ -32,13 +30,11 @@ const LIST = defineQuery("node.named-clients", {
   response: wire.strings,
 });
 const FIND = defineQuery("node.find-client", {
-  since: SINCE.clusterClientIds,
   request: wire.number,
   response: wire.flag,
 });
 /** The request is the user, the id of the client, and a {@link ClientCommand}. */
 const COMMAND = defineCall("node.client-command", {
-  since: SINCE.clusterClientIds,
   request: wire.tuple(
     wire.string,
     wire.number,
@@ -47,9 +43,6 @@ const COMMAND = defineCall("node.client-command", {
   ),
   response: wire.unchecked<number | boolean>(),
 });
-
-/** Releases before 0.5.0 number their clients from 1 on each node, so their ids stay below this value. */
-const OLD_IDS_PER_NODE = 2 ** 36;
 
 /** A subcommand of `CLIENT`, and its argument. */
 type ClientCommand =
@@ -75,10 +68,8 @@ export class MemberClients implements MemberClientsApi {
   }
 
   async list(user: string, { type, ids }: ClientFilter): ReturnType<MemberClientsApi["list"]> {
-    // An older member would ignore the ids.
-    const call = ids === null ? LIST : { ...LIST, since: SINCE.clusterClientIds };
-    const responses = await askMembers(this.#node, call, { user, type, ids });
-    return responses.map(([node, lines]) => [node, lines.map((line) => foreignLine(node, line))]);
+    const responses = await askMembers(this.#node, LIST, { user, type, ids });
+    return responses.map(([node, lines]) => [node, lines.map((line) => `${line} crema-node=${node}`)]);
   }
 
   async kill(user: string, id: number, args: readonly string[]): Promise<number> {
@@ -142,14 +133,4 @@ export class MemberClients implements MemberClientsApi {
     const served = this.served();
     return served?.permits(user, subcommand) === true ? served : null;
   }
-}
-
-/**
- * Adds the node's id to a `CLIENT LIST` line of another member. Client ids of older releases are unique only per node, so they
- * are moved into a range that is derived from the node's id.
- */
-function foreignLine(node: NodeId, line: string): string {
-  const base = (Number.parseInt(node.slice(0, 4), 16) + 1) * OLD_IDS_PER_NODE;
-  const moved = (id: number): number => (id < OLD_IDS_PER_NODE ? base + id : id);
-  return `${line.replace(/^id=(\d+)/, (_, id) => `id=${moved(Number(id))}`)} crema-node=${node}`;
 }

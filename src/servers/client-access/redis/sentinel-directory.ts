@@ -5,7 +5,6 @@
 
 import type { MapMember } from "../../../fleet/cluster/cluster-map.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineCall } from "../../../network/transport/call.ts";
@@ -22,14 +21,13 @@ type State = (typeof STATES)[number];
 
 /** Tells a member the state of this Sentinel port. The response says whether the report was accepted. */
 const REPORT = defineCall("node.sentinel", {
-  since: SINCE.sentinels,
   request: wire.row({
     id: wire.nodeId,
     boot: wire.string,
     name: wire.string,
     port: wire.number,
     state: wire.oneOf(STATES),
-    runId: wire.withDefault(wire.string, ""),
+    runId: wire.string,
   }),
   response: wire.flag,
   isRepeatable: true,
@@ -109,7 +107,7 @@ export class SentinelDirectory implements SentinelApi {
   #send(peer: NodeId, { boot, port, runId, state }: Report): void {
     const { nodeId, gossip, options, log } = this.#node;
     const member = gossip.member(peer);
-    if (member?.state !== "alive" || member.meta.protocolMax < REPORT.since) return;
+    if (member?.state !== "alive") return;
     const content = `${member.meta.nonce} ${state}`;
     if (this.#sent.get(peer) === content || this.#inFlight.has(peer)) return;
     this.#sent.delete(peer);

@@ -1,4 +1,4 @@
-/** Release 0.2.0 deletes a single write without recording when. */
+/** Release 0.2.0 deleted a single write without recording when. Its data directories may hold such tombstones. */
 import type { LwwRecord } from "../../crdt/lww-map.ts";
 import { compareStamps } from "../../crdt/stamp.ts";
 

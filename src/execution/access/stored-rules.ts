@@ -5,8 +5,3 @@ import { credentialLines } from "../../foundation/encoding/credential-lines.ts";
 export function survivesSaving(word: string): boolean {
   return !/[ \t]/.test(word) && credentialLines(Buffer.from(word, "latin1"))[0]?.text === word;
 }
-
-/** Whether a valid rule, as `ACL LIST` shows it, needs `SINCE.utf8Rules`: older members read it as Latin-1, and refuse it. */
-export function needsUtf8Rules(rule: string): boolean {
-  return rule.startsWith("+") ? !survivesSaving(rule.toLowerCase()) : rule.includes("\xa0");
-}

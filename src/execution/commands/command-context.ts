@@ -68,8 +68,6 @@ export interface CommandContext extends ReplySink {
    * The moment, in milliseconds since 1970, at which `key` ends, of which its shard has said since `askedMs` that it has `remainingMs` left.
    */
   momentOf(key: string, remainingMs: number, askedMs: number): number;
-  /** `key` ends at `atMs`, as its client has said; its shard has heard of it since `sentMs`. Left out: nobody can ask for that moment. */
-  choosesMoment?(key: string, atMs: number, sentMs: number): void;
 
   /** Answers `value` in `form`. */
   answer(form: ReplyForm, value: Reply): void;

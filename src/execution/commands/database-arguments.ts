@@ -22,10 +22,10 @@ export const DATABASE_OUT_OF_RANGE = "ERR DB index is out of range";
 const RESERVED =
   "ERR a key must not begin with the bytes that stand in front of keys of other databases, see docs/reference/limits.md";
 
-/** Why a client must not use `key` in `database`; null when it may. */
-export function refusalOfKey(key: string, database: number, gate: VersionGate): string | null {
+/** Why a client must not use `key` in `database`; null when it may. `entry` is the log entry of a script. */
+export function refusalOfKey(key: string, database: number, entry?: VersionGate): string | null {
   const bytesMax = database === 0 ? KEY_BYTES_MAX : KEY_BYTES_MAX - DATABASE_MARK_BYTES;
-  if ((key === "" && !gate.allows(STORED_SINCE.emptyKey)) || key.length > bytesMax)
+  if ((key === "" && entry?.allows(STORED_SINCE.emptyKey) === false) || key.length > bytesMax)
     return keyTooLong(key.length, bytesMax);
   return databaseOf(key) === 0 ? null : RESERVED;
 }

@@ -55,8 +55,6 @@ interface NodeDeclaration<Context extends CommandContext> extends CommandDescrip
 interface ShardDeclaration extends CommandDescription, ShardExecution {
   readonly executes: "shard";
   readonly keys: Keys;
-  /** The first cluster version with the command. A new command needs the newest, because older replicas cannot apply it. */
-  readonly since: number;
 }
 
 type ShardFlag = Extract<CommandFlag, "blocking" | "denyoom" | "fast">;

@@ -1,8 +1,6 @@
 /** The node's part of a command that executes in the shard: it finds the shard, forwards the arguments and formats the reply. */
 
 import type { ArgumentEncoder } from "../../foundation/base/argument-bytes.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
-import type { ShardId } from "../../foundation/base/ids.ts";
 import { encodeArguments } from "../../storage/shard/execution/command-codec.ts";
 import { keyPositions } from "../../storage/shard/execution/command-metadata.ts";
 import type {
@@ -12,7 +10,7 @@ import type {
 } from "../../storage/shard/execution/shard-command.ts";
 import { CALL, type CallOp } from "../../storage/shard/ops/call.ts";
 import { callQuery } from "../../storage/shard/queries/call.ts";
-import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
+import { ErrorReply } from "../../storage/shard/reply.ts";
 import type { ShardApi } from "../../storage/shard/shard-api.ts";
 import type { CommandContext } from "./command-context.ts";
 import { hasOneKey } from "./command-facts.ts";
@@ -29,7 +27,6 @@ import {
   placesForm,
   plainForm,
   type ReplyForm,
-  replyArray,
   scoredForm,
   scoredListForm,
   scoresForm,
@@ -37,7 +34,7 @@ import {
   statusForm,
   streamsForm,
 } from "./replies/reply-forms.ts";
-import { anyShard, commonShard, gather } from "./shared/scatter-gather.ts";
+import { anyShard, commonShard, isConfined } from "./shared/scatter-gather.ts";
 import { withGroupsOf } from "./stream/arguments.ts";
 import { runSubcommand } from "./subcommands.ts";
 
@@ -141,14 +138,12 @@ function forward(context: CommandContext, spec: ShardCommand): void {
   const areApart = keys.length > 1 && commonShard(shardApi, keys) === null;
   const isSpread = areApart || patterns.some((pattern) => !staysOn(shardApi, first, pattern));
   const shard = isSpread ? anyShard(shardApi, keys) : shardApi.shardOf(first);
-  if (shard === null) {
-    if (!areApart) context.refuse(PATTERN_ELSEWHERE);
-    else if (spec.ofKeys === undefined || waitsMs !== null) context.refuse(CROSS_SLOT);
-    else readApart(context, spec.ofKeys, positions, form);
+  if (isConfined(shardApi, shard)) {
+    context.refuse(areApart ? CROSS_SLOT : PATTERN_ELSEWHERE);
     return;
   }
   const atMs = spec.isTimed ? Math.floor(shardApi.wallMs()) : null;
-  if (waitsMs !== null && shardApi.wait !== null && shardApi.allows(SINCE.blocking)) {
+  if (waitsMs !== null && shardApi.wait !== null) {
     context.waitOn(shard, atMs === null ? { args } : { args, atMs }, waitsMs, form);
     return;
   }
@@ -186,36 +181,6 @@ function formOf({ args, database }: CommandContext, spec: ShardCommand): ReplyFo
   const { keysInReply } = spec;
   if (database === 0 || keysInReply === undefined) return form;
   return (writer, value) => form(writer, withKeys(value, keysInReply));
-}
-
-/** Asks each shard for its own keys, and puts the answers together in the order of all keys. */
-function readApart(
-  context: CommandContext,
-  ofKeys: NonNullable<ShardCommand["ofKeys"]>,
-  positions: readonly number[],
-  form: ReplyForm,
-): void {
-  const { args, shardApi, consistency, timeoutMs } = context;
-  const shardOf = (at: number): ShardId => shardApi.shardOf(context.arg(at));
-  const shards = [...new Set(positions.map(shardOf))];
-  gather(
-    context,
-    shards,
-    (shard, sink) => {
-      const own = positions.filter((at) => shardOf(at) === shard);
-      shardApi.read(shard, { type: "call", args: ofKeys(args, own) }, consistency, timeoutMs, sink);
-    },
-    (answers) => {
-      const left = new Map<ShardId, Reply[]>();
-      for (const [at, shard] of shards.entries()) left.set(shard, [...replyArray(answers[at] ?? [])]);
-      const all: Reply[] = [];
-      for (const at of positions) {
-        const own = left.get(shardOf(at)) ?? [];
-        if (own[0] === context.arg(at)) all.push(...own.splice(0, 2));
-      }
-      context.answer(form, all.length === 0 ? null : all);
-    },
-  );
 }
 
 /** Whether all keys of `pattern` are on the shard of `key`: there is no other, or a hash tag in front of the asterisk says so. */

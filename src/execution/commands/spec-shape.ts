@@ -26,6 +26,7 @@ export function withOneShape<Spec extends object>(spec: Spec): Spec {
     channels: undefined,
     refusedInMulti: undefined,
     listsKeys: undefined,
+    needsCluster: undefined,
     takesLongValue: undefined,
     skipsMultiQueue: undefined,
     allowedWhileSubscribed: undefined,

@@ -84,7 +84,7 @@ export class ScriptCall extends CommandCall implements CommandContext {
   refuse(text: string): void {
     if (this.settled) return;
     this.errorText = text;
-    this.exceedsLimit ||= text === STRING_TOO_LONG || isFurtherLimit(text, this.shardApi);
+    this.exceedsLimit ||= text === STRING_TOO_LONG || isFurtherLimit(text, this.shardApi.entry);
     this.settled = true;
   }
 
@@ -95,7 +95,7 @@ export class ScriptCall extends CommandCall implements CommandContext {
 
   reply(value: Reply): void {
     if (value instanceof ErrorReply) {
-      this.exceedsLimit ||= isLimitReply(value, this.shardApi);
+      this.exceedsLimit ||= isLimitReply(value, this.shardApi.entry);
       this.refuse(faultText(value));
       return;
     }

@@ -82,8 +82,8 @@ export function scriptCommand(name: string): ScriptCommand | undefined {
 }
 
 /**
- * Returns `command` if a running script may know it. A command that the cluster version does not allow yet is unknown, as it is to replicas of the
- * older release, which run the same script and must get the same result.
+ * Returns `command` if a running script may know it. A command that is newer than the script's log entry is unknown, as it was to the
+ * release that wrote the entry.
  */
 export function availableCommand(
   command: ScriptCommand | undefined,

@@ -80,17 +80,16 @@ export interface RightsDescription {
   readonly keyRules: string;
   readonly channelRules: string;
   readonly forbidden: readonly string[];
-  /** `command|argument` pairs that are allowed although the command is forbidden. null: the encoding of cluster version 2, which has none. */
-  readonly exceptions: readonly string[] | null;
+  /** `command|argument` pairs that are allowed although the command is forbidden. */
+  readonly exceptions: readonly string[];
 }
 
 /** Encodes rights for {@link ScriptRights}. */
 export function describeRights({ keyRules, forbidden, channelRules, exceptions }: RightsDescription): string {
-  const lines = `${keyRules}\n${forbidden.join(" ")}\n${channelRules}`;
-  return exceptions === null ? lines : `${lines}\n${JSON.stringify(exceptions)}`;
+  return `${keyRules}\n${forbidden.join(" ")}\n${channelRules}\n${JSON.stringify(exceptions)}`;
 }
 
-/** Adds `selectors` to `root`. All are results of {@link describeRights} with exceptions. */
+/** Adds `selectors` to `root`. All are results of {@link describeRights}. */
 export function withSelectors(root: string, selectors: readonly string[]): string {
   return `${root}\n${JSON.stringify(selectors)}`;
 }

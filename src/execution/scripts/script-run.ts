@@ -145,7 +145,7 @@ export class ScriptRun {
     ignoresReply: boolean,
   ): LuaValue | ScriptFailure {
     this.#ignoresReply = ignoresReply;
-    const command = availableCommand(named, this.shardApi);
+    const command = availableCommand(named, this.shardApi.entry);
     const begun = this.#begin(command, args, interpreter);
     if (begun instanceof ScriptCall) begun.advance(FURTHER_STEPS, false);
     return this.#end(command, args, begun, interpreter);
@@ -156,7 +156,7 @@ export class ScriptRun {
     args: readonly string[],
     interpreter: Interpreter,
   ): Generator<undefined, LuaValue | ScriptFailure> {
-    const command = availableCommand(scriptCommand(args[0] as string), this.shardApi);
+    const command = availableCommand(scriptCommand(args[0] as string), this.shardApi.entry);
     const begun = this.#begin(command, args, interpreter);
     while (begun instanceof ScriptCall && !begun.advance(FURTHER_STEPS, true)) yield;
     return this.#end(command, args, begun, interpreter);
@@ -201,7 +201,7 @@ export class ScriptRun {
     if (!arityAllows(command.arity, args.length)) return new ScriptFailure(WRONG_NUMBER);
     const database = this.#database;
     const named = database === 0 ? args : argumentsIn(database, spec, args);
-    const tooLarge = sizeRefusalOf(command, args, bytes, database, this.shardApi);
+    const tooLarge = sizeRefusalOf(command, args, bytes, database, this.shardApi.entry);
     const refusal = tooLarge === null ? this.#refusalOf(command, args, named) : this.limit(tooLarge);
     if (refusal !== null) return new ScriptFailure(refusal);
     this.#growthLimit?.limit(command);
@@ -398,7 +398,7 @@ export class ScriptRun {
   /** Whether the caller may run a command with these arguments; null: there is no such command. */
   mayRun(args: readonly string[]): boolean | null {
     const name = (args[0] as string).toLowerCase();
-    const command = availableCommand(scriptCommand(name), this.shardApi);
+    const command = availableCommand(scriptCommand(name), this.shardApi.entry);
     if (name === "publish" || name === "spublish" || name === "wait" || this.isInspection(name))
       return this.#denialOf(BUILT_IN_COMMANDS[name], [name, args[1] ?? ""]) === null;
     if (command === undefined) return isRedisCommand(name) ? this.#rights.mayAll : null;

@@ -5,6 +5,7 @@ import { ARGUMENTS_MAX, COMMAND_BYTES_MAX } from "../../foundation/base/limits.t
 import { Random } from "../../foundation/base/random.ts";
 import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import type { ShardLayout, ShardMap, ShardMapCache } from "../../foundation/sharding/shard-map.ts";
+import type { CurrentEntry } from "../../storage/shard/current-entry.ts";
 import { refusalInScript } from "../../storage/shard/execution/effort.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../storage/shard/log-op-table.ts";
@@ -17,6 +18,7 @@ import type { Consistency, ReplySink, ShardApi } from "../../storage/shard/shard
 import type { ShardState } from "../../storage/shard/shard-state.ts";
 import { runStep, type SingleOp } from "../../storage/shard/transactions/step.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
+import { queryOfVersion2 } from "./migration/older-queries.ts";
 
 /** 64 bytes of a value that is written anew for a change of a part of it. */
 const REWRITTEN_PER_STEP_SHIFT = 6;
@@ -29,6 +31,8 @@ export class OtherShardsNeeded {}
 
 export class ScriptShardApi implements ShardApi {
   readonly shard: ShardState;
+  /** What a script does must not depend on when a replica hears of a new cluster version. */
+  readonly entry: CurrentEntry;
   /** All of a script happens at one moment. */
   readonly transact = null;
   readonly readAcrossShards = null;
@@ -61,6 +65,7 @@ export class ScriptShardApi implements ShardApi {
   ) {
     this.#interpreter = interpreter;
     this.shard = shard;
+    this.entry = shard.entry;
     this.#layout = command;
     this.#index = index;
     this.#shardMaps = shardMaps;
@@ -105,11 +110,6 @@ export class ScriptShardApi implements ShardApi {
     return this.#lastShard;
   }
 
-  /** What a script does must not depend on when a replica hears of a new cluster version. */
-  allows(needed: number): boolean {
-    return this.shard.entry.allows(needed);
-  }
-
   write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
     if (this.#execute !== undefined && this.#onCopy === undefined) {
       this.#queued.push({ shard, step: { command, query: null }, sink });
@@ -134,7 +134,7 @@ export class ScriptShardApi implements ShardApi {
   /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
   #refusalOfGrowth(command: SingleOp): ErrorReply | null {
     const { entryMeter } = this.shard;
-    if (!this.allows(STORED_SINCE.meteredEntries)) return null;
+    if (!this.entry.allows(STORED_SINCE.meteredEntries)) return null;
     const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
     if (isFarFromLimit || amplifies(command, this.shard.commands)) return null;
     const { bytes, entries } = logOpSpec(command).growth(this.shard, command);
@@ -147,7 +147,8 @@ export class ScriptShardApi implements ShardApi {
       if (refused === null) this.#queued.push({ shard, step: { command: null, query }, sink });
       else sink.reply(refused);
     } else if (shard === ANY_SHARD) throw new OtherShardsNeeded();
-    else sink.reply(this.answer(query));
+    else if (this.entry.allows(STORED_SINCE.commandsOfVersion3)) sink.reply(this.answer(query));
+    else sink.reply(this.answer(queryOfVersion2(query)));
   }
 
   /** Answers `query` from the shard of the script. A cross-shard script must use {@link read}. */

@@ -75,14 +75,10 @@ export interface ShardHost {
   readonly hasImmutableEntries: boolean;
   /** @see CacheMachine.countsLoggedReads */
   readonly countsLoggedReads: () => boolean;
-  /** The rules of the entries that this replica proposes as leader; null while the cluster version allows none. */
+  /** The rules of the entries that this replica proposes as leader; null outside a node. */
   rulesOf(pendingBytes: number): EntryRules | null;
   /** The clock marks for those entries; null: the logged ones are recent enough. */
   marksOf(): ClockMarks | null;
-  /** Whether the cluster version allows key blocks in snapshots. */
-  allowsKeyBlocks(): boolean;
-  /** @see StateMachine.allowsFollowerCommit */
-  allowsFollowerCommit(): boolean;
   /** An entry with `commands` is about to be applied. */
   onCommands(commands: readonly SessionOp[]): void;
   /** @see StateMachine.onApplied */
@@ -114,8 +110,6 @@ export const NO_HOST: ShardHost = Object.freeze({
   countsLoggedReads: () => true,
   rulesOf: () => null,
   marksOf: () => null,
-  allowsKeyBlocks: () => false,
-  allowsFollowerCommit: () => false,
   onCommands() {},
   onApplied() {},
   onChange() {},
@@ -161,6 +155,8 @@ export class ShardMachine implements StateMachine<Reply> {
   limitScale = 1;
   /** null unless the machine has halted and kept its state. */
   setAside: SetAsideState | null = null;
+  /** @see StateMachine.allowsFollowerCommit */
+  readonly allowsFollowerCommit = true;
   readonly recovery: MachineRecovery<Reply> = this.#recovery();
   readonly #host: ShardHost;
   readonly #held = new HeldChanges();
@@ -199,10 +195,6 @@ export class ShardMachine implements StateMachine<Reply> {
 
   get allowsLeases(): boolean {
     return this.repair === null;
-  }
-
-  get allowsFollowerCommit(): boolean {
-    return this.#host.allowsFollowerCommit();
   }
 
   get splitCount(): number {
@@ -257,7 +249,7 @@ export class ShardMachine implements StateMachine<Reply> {
     const wasRecorded = this.cache.recordsUntilMs !== 0;
     if (wasRecorded) this.tap?.beforeEntry();
     if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
-    // A leader that has not heard of cluster version 3 yet stamps by a clock that the logged marks do not describe.
+    // An entry of cluster version 2 was stamped by a clock that the logged marks do not describe.
     else if (batch.rules.version < STORED_SINCE.wallClockExpiry && data.length > 0)
       this.cache.clockMarks = null;
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.rules);
@@ -299,7 +291,7 @@ export class ShardMachine implements StateMachine<Reply> {
   }
 
   beginSnapshot(): SnapshotSource {
-    const source = this.cache.beginSnapshot(this.#host.allowsKeyBlocks() ? "blocks" : "entries");
+    const source = this.cache.beginSnapshot("blocks");
     const writer = new ByteWriter(SLICE_BYTES_USUAL);
     return {
       next: (maxBytes) => {

@@ -11,7 +11,6 @@ import {
   SCRIPT_STEPS,
   SCRIPT_STEPS_RANGE,
 } from "../../fleet/cluster/settings/script-steps.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
 import { isPresetName, type PresetName } from "../../foundation/config/presets.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
@@ -25,14 +24,10 @@ import { type NodePreset, presetValues } from "./node-preset.ts";
 export const SHARED_COMMANDS = "cluster-wide-commands";
 
 /**
- * The parameters that one node cannot honour, with the cluster version from which `CONFIG SET` changes them in the cluster. The leader of
- * each shard evicts by its own policy, and a client in cluster mode connects to all nodes. Every other parameter concerns only the
- * replicas or the connections of one node.
+ * The parameters that one node cannot honour, so that `CONFIG SET` changes them in the cluster. The leader of each shard evicts by its own
+ * policy, and a client in cluster mode connects to all nodes. Every other parameter concerns only the replicas or the connections of one node.
  */
-export const ALWAYS_SHARED: ReadonlyMap<string, number> = new Map([
-  ["maxmemory-policy", SINCE.sharedSettings],
-  ["cluster-enabled", SINCE.clusterEnabled],
-]);
+export const ALWAYS_SHARED: readonly string[] = ["maxmemory-policy", "cluster-enabled"];
 
 interface ClusterParameter {
   readonly defaultValue: string;
@@ -94,7 +89,7 @@ export class ClusterConfig {
   ) {
     this.#nodePreset = preset;
     this.#flags = flags;
-    this.#initial = new Map([...ALWAYS_SHARED.keys()].map((name) => [name, settings.get(name)]));
+    this.#initial = new Map(ALWAYS_SHARED.map((name) => [name, settings.get(name)]));
     // The delay lets all parameters of one change take effect first.
     if (flags.size > 0) settings.onChange = () => queueMicrotask(() => this.#logOverrides());
     this.#settings = settings;

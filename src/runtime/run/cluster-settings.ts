@@ -8,19 +8,16 @@ import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import type { OwnSettings } from "../../control/status/setting-differences.ts";
 import { changedRules, hasAdministrator, readUser } from "../../execution/access/cluster-users.ts";
 import { hashPassword } from "../../execution/access/passwords.ts";
-import { needsUtf8Rules } from "../../execution/access/stored-rules.ts";
 import { DEFAULT_USER } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
 import { findMember } from "../../fleet/cluster/cluster-map.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
 import { PRESET, presetText } from "../../fleet/cluster/settings/preset.ts";
-import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import {
   awaitsRestoredSettings,
   isRestoring,
   RESTORING,
 } from "../../fleet/cluster/settings/restore-state.ts";
-import { SCRIPT_STEPS } from "../../fleet/cluster/settings/script-steps.ts";
 import { restoredShardMode } from "../../fleet/cluster/settings/shard-mode.ts";
 import {
   NO_SHARED_SETTINGS,
@@ -28,7 +25,6 @@ import {
   type SharedSettings,
 } from "../../fleet/cluster/settings/shared-settings.ts";
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
@@ -63,15 +59,6 @@ const NODE_PARAMETERS: readonly string[] = [
 
 /** These parameters depend on the size of a machine, so they stay a node's own although Redis clients see one server. */
 const MACHINE_LIMITS: readonly string[] = ["max-entries", "maxclients", "maxmemory"];
-
-/** The cluster version from which all members obey a parameter. */
-const PARAMETER_VERSIONS: ReadonlyMap<string, number> = new Map([
-  [SCRIPT_STEPS, SINCE.largerScripts],
-  [READ_LEASES, SINCE.readLeases],
-  ["cluster-enabled", SINCE.clusterEnabled],
-  [PRESET, SINCE.presets],
-  [BACKUPS_EXPECTED, SINCE.lastingChoices],
-]);
 
 /** The maximum wait for the cluster's settings. Joining takes milliseconds, but a node without a cluster must answer its operator. */
 const HOLD_MS = 2_000;
@@ -193,7 +180,7 @@ export class ClusterSettings implements SettingsApi {
     const { map } = control;
     const own = this.#deps.preset?.own ?? null;
     if (own === null || map === null || map.clusterId === this.#presetClusterId) return;
-    if (findMember(map, nodeId)?.joinedAtVersion !== 1 || map.clusterVersion < SINCE.presets) return;
+    if (findMember(map, nodeId)?.joinedAtVersion !== 1) return;
     this.#presetClusterId = map.clusterId;
     this.presetStored = this.#storeUnlessSet(PRESET, presetText(own));
   }
@@ -203,7 +190,7 @@ export class ClusterSettings implements SettingsApi {
     const { control, options } = this.#deps.current();
     const { map } = control;
     if (!options.backupTo || map === null || map.clusterId === this.#backupsClusterId) return;
-    if (map.clusterVersion < SINCE.lastingChoices || isRestoring(map)) return;
+    if (isRestoring(map)) return;
     this.#backupsClusterId = map.clusterId;
     void this.#storeUnlessSet(BACKUPS_EXPECTED, "yes");
   }
@@ -266,12 +253,10 @@ export class ClusterSettings implements SettingsApi {
   }
 
   sharesParameter(name: string): boolean {
-    const { options, version, control } = this.#deps.current();
-    const since = ALWAYS_SHARED.get(name);
+    const { options, control } = this.#deps.current();
     // A node without a cluster must refuse the change, because it could not keep its promise after joining.
-    if (since !== undefined) return control.map === null || version.allows(since);
-    const looksLikeOne = options.sentinelPort !== null || this.#config.hidesCluster;
-    const isOneServer = looksLikeOne && version.allows(SINCE.sharedSettings);
+    if (ALWAYS_SHARED.includes(name)) return true;
+    const isOneServer = control.map !== null && (options.sentinelPort !== null || this.#config.hidesCluster);
     return this.sharesCommands || (isOneServer && !MACHINE_LIMITS.includes(name));
   }
 
@@ -317,13 +302,6 @@ export class ClusterSettings implements SettingsApi {
   async setConfig(values: ReadonlyMap<string, string | null>, by: string): Promise<SettingsChange> {
     const changes = [...values].map((given): SettingChange => {
       const [name, value] = this.#config.normalize(...given);
-      const since = PARAMETER_VERSIONS.get(name);
-      const { version, control } = this.#deps.current();
-      if (since !== undefined && value !== null && control.map !== null && !version.allows(since))
-        throw new CremaError(
-          "CREMA_PROTOCOL",
-          `${name} needs cluster version ${since}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
-        );
       return { kind: "config", name, value };
     });
     const text = changes.map(({ name, value }) => (value === null ? `unset ${name}` : `${name}=${value}`));
@@ -377,7 +355,6 @@ export class ClusterSettings implements SettingsApi {
       const changed = new Map(
         changes.filter(({ kind }) => kind === "user").map(({ name, value }) => [name, value]),
       );
-      refuseNewerRules(changed.values(), this.#deps.current().router);
       if (by !== BY_PROGRAM && !hasAdministrator(users, changed))
         throw new RangeError(
           "no user could manage users after this change: first create one with a password and +acl|setuser",
@@ -401,20 +378,6 @@ export class ClusterSettings implements SettingsApi {
         return compute(settings);
       }, options.requestTimeoutMs),
     );
-  }
-}
-
-/** Throws `RangeError` if an ACL rule needs a later cluster version, because an older member would disable its user. */
-function refuseNewerRules(ofUsers: Iterable<string | null>, gate: VersionGate): void {
-  const check = (what: string, since: number): void => {
-    if (gate.allows(since)) return;
-    throw new RangeError(
-      `${what} needs cluster version ${since}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
-    );
-  };
-  for (const rule of [...ofUsers].flatMap((rules) => rules?.split(" ") ?? [])) {
-    if (rule.startsWith("(")) check("a selector", SINCE.aclSelectors);
-    if (needsUtf8Rules(rule)) check(`the rule '${rule}'`, SINCE.utf8Rules);
   }
 }
 

@@ -8,7 +8,6 @@ import { findRestorePoint } from "../../streams/backup/history/restore-point.ts"
 import type { Feed, FeedOptions } from "../../streams/changes/redis-feed/feed.ts";
 
 export class CutFeed implements Feed {
-  readonly isResumable = false;
   isOpen = true;
   readonly #node: BackupNode;
   readonly #options: FeedOptions;
@@ -32,9 +31,7 @@ export class CutFeed implements Feed {
     }
   }
 
-  effects(): readonly AsyncIterable<Uint8Array>[] {
-    return [];
-  }
+  async *effects(): AsyncGenerator<Uint8Array, void> {}
 
   close(): void {
     this.isOpen = false;

@@ -7,7 +7,6 @@ import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import { EventLog } from "../../control/status/events/event-log.ts";
 import { isWorkerDetail } from "../../control/status/events/event-subject.ts";
 import type { NodeEvent } from "../../fleet/member/node-events.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isHex64, type NodeId, nodeId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
@@ -16,7 +15,6 @@ import type { RecentEvents, RecordedEvent } from "../../servers/admin/recorded-e
 
 /** Returns records as JSON: the whole history for null, or the member's own events since the given time. */
 const EVENTS = defineQuery("node.events", {
-  since: SINCE.eventHistory,
   request: wire.nullable(wire.number),
   response: wire.string,
   timeoutMs: 1_000,

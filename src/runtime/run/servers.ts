@@ -254,8 +254,8 @@ export class Servers {
 }
 
 /**
- * Each process counts its clients from a random number of 51 bits, so an id names one connection among all members and their restarts. Ids lie
- * above those of releases before 0.5.0, and stay below 2^53 even when such a release adds its offset of up to 2^52 in `CLIENT LIST`.
+ * Each process counts its clients from a random number of 51 bits, so an id names one connection among all members and their restarts. Ids stay
+ * below 2^53.
  */
 function drawFirstClientId(): number {
   return 2 ** 40 + Number(randomBytes(8).readBigUInt64BE() >> 13n);

@@ -11,17 +11,17 @@ import {
 } from "../../execution/commands/command-facts.ts";
 import { refusalOfKey } from "../../execution/commands/database-arguments.ts";
 import {
-  needsRelease,
+  failureText,
   SHORT_OF_MEMORY,
   valueTooLarge,
   wrongArguments,
 } from "../../execution/commands/replies/error-text.ts";
 import { findSubcommand } from "../../execution/commands/subcommands.ts";
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../foundation/base/databases.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import { isCheckpointKey } from "../../foundation/base/import-keys.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
-import type { AdminApi } from "../admin/admin-api.ts";
+import type { ShardApi } from "../../storage/shard/shard-api.ts";
 import { refusalOfAccess } from "./access-check.ts";
 import type { ServerCommand } from "./command-table.ts";
 import { runLoggedRead } from "./pipeline/logged-read.ts";
@@ -87,9 +87,9 @@ function refusalOf(request: Request, database: number): string | null {
   if (tooLong !== null) return tooLong;
   const unavailable = client.services.admin.replica === undefined ? null : refusalOnReplica(spec, args);
   if (unavailable !== null) return unavailable;
-  if (spec.since !== undefined && !client.services.shardApi.allows(spec.since))
-    return notJoined(client.services.admin) ?? needsRelease("this command needs", spec.since);
-  const refusal = hasKeys(spec) ? refusalOfKeys(spec, args, database, client.services.shardApi) : null;
+  const unjoined = spec.needsCluster === true ? notJoined(client.services.shardApi) : null;
+  if (unjoined !== null) return unjoined;
+  const refusal = hasKeys(spec) ? refusalOfKeys(spec, args, database) : null;
   return refusal ?? (isShortOfMemory(request) ? SHORT_OF_MEMORY : null);
 }
 
@@ -115,30 +115,29 @@ function needsMemory({ flags, subcommands }: ServerCommand, args: readonly strin
 }
 
 /** No command may run with the stand-in of an argument, unless it reads the value behind it. */
-function refusalOfLongArguments({ client, spec, longArguments }: Request): string | null {
-  const isAllowed = client.services.shardApi.allows(SINCE.wholeLongStrings);
+function refusalOfLongArguments({ spec, longArguments }: Request): string | null {
   for (const [index, { length }] of longArguments ?? [])
-    if (!isAllowed || spec.takesLongValue?.(index) !== true) return valueTooLarge(length);
+    if (spec.takesLongValue?.(index) !== true) return valueTooLarge(length);
   return null;
 }
 
-/** A node without a cluster does not know yet what the members run. */
-function notJoined(admin: AdminApi): string | null {
-  const reason = admin.clusterId === null ? admin.notReadyReason() : null;
-  return reason === null ? null : `CLUSTERDOWN ${reason}`;
+/** Returns the error that any use of a shard would get while the node has no cluster map, or null. */
+function notJoined(shardApi: ShardApi): string | null {
+  try {
+    void shardApi.shardMap;
+    return null;
+  } catch (error) {
+    if (error instanceof CremaError) return failureText(error);
+    throw error;
+  }
 }
 
 /** All keys have to be legal. */
-function refusalOfKeys(
-  spec: CommandFacts,
-  args: readonly string[],
-  database: number,
-  gate: VersionGate,
-): string | null {
-  if (hasOneKey(spec)) return refusalOfKey(args[1] as string, database, gate);
+function refusalOfKeys(spec: CommandFacts, args: readonly string[], database: number): string | null {
+  if (hasOneKey(spec)) return refusalOfKey(args[1] as string, database);
   let refusal: string | null = null;
   forEachKey(spec, args, (key) => {
-    refusal ??= refusalOfKey(key, database, gate);
+    refusal ??= refusalOfKey(key, database);
   });
   return refusal;
 }

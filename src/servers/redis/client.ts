@@ -5,7 +5,6 @@
 
 import type { User } from "../../execution/access/user.ts";
 import type { CommandContext } from "../../execution/commands/command-context.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { Message } from "../../foundation/base/message.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
@@ -245,7 +244,7 @@ export class Client {
   publish(message: Message): number {
     const count = this.services.messages.publish(message);
     this.services.publishers.published(count);
-    if (count > 0 && this.shardApi.allows(SINCE.loggedMessages)) this.hasMessagesInFlight = true;
+    if (count > 0) this.hasMessagesInFlight = true;
     return count;
   }
 

@@ -1,7 +1,6 @@
 /** The commands of the Redis server by name, each with the position of its counters. */
 
 import type { ByteCommand, CommandSpec } from "../../execution/commands/command-spec.ts";
-import { CLUSTER_VERSION_MIN } from "../../foundation/base/cluster-version.ts";
 import { CommandIndex } from "../../storage/shard/execution/command-table.ts";
 
 /** A command of the server, as far as it can be inspected. `Request.run` runs it. */
@@ -18,7 +17,6 @@ export interface CommandEntry {
   /** Copies from `spec`, for the byte path. */
   readonly name: string;
   readonly arity: number;
-  readonly since: number;
   readonly bytes: ByteCommand | null;
 }
 
@@ -30,9 +28,9 @@ export class CommandTable extends CommandIndex<CommandEntry> {
 }
 
 export function entryOf(spec: ServerCommand, index: number): CommandEntry {
-  const { name, arity, since = CLUSTER_VERSION_MIN, bytes = null } = spec;
+  const { name, arity, bytes = null } = spec;
   // Any script may write.
   const writes = spec.flags.includes("write") || spec.group === "scripting";
   const usesData = index >= 0 && spec.family !== "connection" && spec.family !== "server";
-  return { spec, index, writes, usesData, name, arity, since, bytes };
+  return { spec, index, writes, usesData, name, arity, bytes };
 }

@@ -6,12 +6,13 @@
 import { randomBytes } from "node:crypto";
 import process from "node:process";
 import { forEachKey } from "../../execution/commands/command-facts.ts";
+import { REDIS_VERSION } from "../../execution/commands/server/redis-version.ts";
 import { unreachable } from "../../foundation/base/assert.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClientServices } from "./client.ts";
 import { peakMemoryBytes, processMemory } from "./process-memory.ts";
 import { attachedReplicas, replicationOffset, sourceOf } from "./replicas/replication-state.ts";
-import { redisModeOf, redisVersionOf } from "./resp-services.ts";
+import { redisModeOf } from "./resp-services.ts";
 
 export const INFO_SECTIONS = [
   "server",
@@ -49,7 +50,8 @@ export function wantedSections(words: readonly string[]): ReadonlySet<InfoSectio
 
 export interface DatabaseCounts {
   keys: number;
-  readonly expiring: { keys: number; ttlSumMs: number } | null;
+  expiring: number;
+  ttlSumMs: number;
 }
 
 type Field = readonly [name: string, value: string | number];
@@ -171,11 +173,9 @@ export function lastSaveSeconds({ admin }: ClientServices): number {
   return Math.floor((admin.saves?.succeededAtMs ?? performance.timeOrigin) / 1_000);
 }
 
-/** Without the expiries before cluster version 3. */
-function databaseText({ keys, expiring }: DatabaseCounts): string {
-  if (expiring === null) return `keys=${keys}`;
-  const averageMs = expiring.keys === 0 ? 0 : Math.round(expiring.ttlSumMs / expiring.keys);
-  return `keys=${keys},expires=${expiring.keys},avg_ttl=${averageMs}`;
+function databaseText({ keys, expiring, ttlSumMs }: DatabaseCounts): string {
+  const averageMs = expiring === 0 ? 0 : Math.round(ttlSumMs / expiring);
+  return `keys=${keys},expires=${expiring},avg_ttl=${averageMs}`;
 }
 
 /** Clients that read it ask again after a while, and send nothing before. */
@@ -210,7 +210,7 @@ function watchFields({ clients }: ClientServices): readonly Field[] {
 function serverFields(services: ClientServices): readonly Field[] {
   const uptimeSeconds = Math.floor(process.uptime());
   return [
-    ["redis_version", redisVersionOf(services.shardApi)],
+    ["redis_version", REDIS_VERSION.text],
     ["redis_mode", redisModeOf(services)],
     ["crema_version", services.cremaVersion],
     ["crema_node_id", services.admin.nodeId],

@@ -284,11 +284,6 @@ export class Request extends CommandCall implements CommandContext {
     return moments.momentOf(key, remainingMs, askedMs, nowMs);
   }
 
-  choosesMoment(key: string, atMs: number, sentMs: number): void {
-    const { shardApi, moments } = this.client.services;
-    moments.choose(key, atMs, shardApi.wallMs() - sentMs);
-  }
-
   /** Some step of it has thrown `error`, which becomes the answer. */
   threw(error: unknown): void {
     this.fail(error instanceof CremaError ? error : this.client.connection.brokenBy(this, error));

@@ -5,8 +5,6 @@
 import type { UserStore } from "../../execution/access/user-store.ts";
 import type { Users } from "../../execution/access/users.ts";
 import type { AbsoluteExpiries } from "../../execution/commands/keys/absolute-expiries.ts";
-import { FORMER_REDIS_VERSION, REDIS_VERSION } from "../../execution/commands/server/redis-version.ts";
-import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { RequestNotes } from "../../foundation/logging/request-log.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
@@ -33,11 +31,6 @@ import type { RespStats } from "./resp-stats.ts";
 import type { KnownScripts } from "./scripts/known-scripts.ts";
 import type { ServerSettings } from "./server-settings.ts";
 import type { TrackingTable } from "./tracking/tracking-table.ts";
-
-/** The newest Redis whose data commands the cluster has. Client libraries choose features by it. */
-export function redisVersionOf(gate: VersionGate): string {
-  return gate.allows(SINCE.fieldExpiry) ? REDIS_VERSION.text : FORMER_REDIS_VERSION.text;
-}
 
 /** The kind of server that INFO and HELLO report. */
 export function redisModeOf({ mode, settings }: RespServices): RespServices["mode"] | "cluster" {

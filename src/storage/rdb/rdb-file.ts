@@ -16,7 +16,7 @@ const EXPIRES_AT = "\xfc";
 const IN_DATABASE = "\xfe";
 
 /** Of keys that are handed out together: a fraction of a millisecond. */
-export const PIECE_BYTES = 32 * 1024;
+const PIECE_BYTES = 32 * 1024;
 
 /** Encodes consecutive keys of a file. */
 export class RdbKeys {

@@ -16,14 +16,13 @@ import type { ComputedKeys } from "../store/computed-index.ts";
 import { DividedKeyspace } from "../store/engine/divided-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { ExpiryItem, Keyspace } from "../store/keyspace.ts";
-import { costsAt, entryBytes, type MemoryCosts } from "../store/memory-cost.ts";
+import { costsAt, ENGINE_COSTS, entryBytes, type MemoryCosts } from "../store/memory-cost.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change } from "./change.ts";
 import { applyRecord } from "./changes/apply-record.ts";
 import type { ChangeRecord } from "./changes/change-record.ts";
 import { copyOfKey, type KeyCopy } from "./cross-shard/key-copy.ts";
 import { type EntryRules, UNVERSIONED_RULES, unlimitedRules } from "./current-entry.ts";
-import type { EffectListener, EffectSetting } from "./effects/effect.ts";
 import { EntrySteps } from "./entry-steps.ts";
 import { Victims } from "./eviction/victims.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
@@ -37,7 +36,6 @@ import { dueRemovals, nextRemovalMs } from "./field-expiry.ts";
 import { type Growth, neverGrows } from "./growth.ts";
 import { readStrings } from "./key-lookup.ts";
 import { KeyPrefetch } from "./key-prefetch.ts";
-import { EffectRecorder } from "./legacy/effect-recorder.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
 import { logOpSpec } from "./log-op-table.ts";
@@ -397,25 +395,9 @@ export class CacheMachine {
     return this.#shard.observers;
   }
 
-  /** Before `SINCE.changeStream`: sends `listener` the effects of all later entries, until the returned function is called. All listeners have the same `setting`. */
-  followEffects(setting: EffectSetting, listener: EffectListener): () => void {
-    const recorder = this.#recorder ?? new EffectRecorder(this.#shard, setting);
-    assert(recorder instanceof EffectRecorder, "a shard has one recorder");
-    this.#setRecorder(recorder);
-    recorder.listeners.add(listener);
-    return () => {
-      recorder.listeners.delete(listener);
-      if (recorder.listeners.size === 0 && this.#recorder === recorder) this.#setRecorder(null);
-    };
-  }
-
   /** Reports all changes to the recorder that `create` returns, from the next entry on; null: to none. */
   recordChanges(create: ((shard: ShardState) => ShardObserver) | null): void {
-    if (this.#recorder instanceof EffectRecorder) this.#recorder.lose("the cluster was upgraded");
-    this.#setRecorder(create?.(this.#shard) ?? null);
-  }
-
-  #setRecorder(recorder: ShardObserver | null): void {
+    const recorder = create?.(this.#shard) ?? null;
     if (this.#recorder !== null) this.observers.remove(this.#recorder);
     if (recorder !== null) this.observers.add(recorder);
     this.#recorder = recorder;
@@ -490,9 +472,9 @@ export class CacheMachine {
     return this.#shard.keyspace.accountedBytes(costsAt(clusterVersion));
   }
 
-  /** @see ShardState.reportedCosts */
+  /** The costs by which the node keeps its limits. */
   get costs(): MemoryCosts {
-    return this.#shard.reportedCosts;
+    return ENGINE_COSTS;
   }
 
   get heapBytes(): number {

@@ -2,7 +2,7 @@
  * The cluster version and the limits of the log entry that a shard is applying.
  *
  * Replicas learn of an upgrade at different times, so the state machine must never use the version of its node. The leader writes its version
- * into each entry, and code whose result differs between versions asks `shard.entry.allows(SINCE.feature)`.
+ * into each entry, and code whose result differs between versions asks `shard.entry.allows(STORED_SINCE.feature)`.
  * @see docs/decisions/0028-cluster-version.md
  */
 import type { VersionGate } from "../../foundation/base/cluster-version.ts";
@@ -39,15 +39,19 @@ export function unlimitedRules(version: number, scriptSteps: number = SCRIPT_STE
 /** The rules of an entry that carries none. Cluster versions 1 and 2 write such entries, and apply them alike. */
 export const UNVERSIONED_RULES: EntryRules = unlimitedRules(STORED_SINCE.meteredEntries - 1);
 
+/**
+ * The rules between entries, under which queries and the leader's background work run. {@link CurrentEntry.allows} is false for every
+ * later version, so code that runs there too asks {@link CurrentEntry.isApplying} or {@link CurrentEntry.allowsOption}.
+ */
+const BETWEEN_ENTRIES: EntryRules = unlimitedRules(2);
+
 export class CurrentEntry implements VersionGate {
   /** Whether the running step repeats an operation of a cross-shard trial, and must have the same effect. */
   isReplaying = false;
-  /** The highest version among the entries that this replica has applied. It may differ between replicas. */
-  highestVersion = 0;
-  #rules = UNVERSIONED_RULES;
+  #rules = BETWEEN_ENTRIES;
   #isApplying = false;
 
-  /** The rules of the current entry, or {@link UNVERSIONED_RULES} between entries. */
+  /** The rules of the current entry, or {@link BETWEEN_ENTRIES}. */
   get rules(): EntryRules {
     return this.#rules;
   }
@@ -76,12 +80,11 @@ export class CurrentEntry implements VersionGate {
 
   begin(rules: EntryRules): void {
     this.#rules = rules;
-    this.highestVersion = Math.max(this.highestVersion, rules.version);
     this.#isApplying = true;
   }
 
   end(): void {
-    this.#rules = UNVERSIONED_RULES;
+    this.#rules = BETWEEN_ENTRIES;
     this.#isApplying = false;
   }
 }

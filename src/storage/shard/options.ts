@@ -1,9 +1,3 @@
-/**
- * Limits of one shard's state machine. Those marked *shared* affect the results of commands, so every replica
- * of a shard must always use the same values, or replicas diverge. The others concern one replica only.
- * The history, the sessions and the waiting bytes are stated for one of 16 shards: see limit-scale.ts.
- */
-import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
 import type { HashSeed } from "../store/engine/key-hasher.ts";
 
 export interface CacheOptions {
@@ -28,8 +22,6 @@ export interface CacheOptions {
   readonly hashSeed: HashSeed;
   /** Called during long work that cannot pause. It must not use the shard. A replica's own. @see TurnNotes.progress */
   readonly onProgress: (expectedMs?: number) => void;
-  /** The cluster version that the node knows, for sizes that are reported outside of log entries. Default: the newest. A replica's own. */
-  readonly clusterVersion: () => number;
 }
 
 const KEYS_LIMIT = 8_000_000;
@@ -43,13 +35,12 @@ export const DEFAULT_CACHE_OPTIONS: CacheOptions = Object.freeze({
   waitingBytesMax: 64 * 1024 * 1024,
   hashSeed: [0, 0] as const,
   onProgress: () => {},
-  clusterVersion: () => CLUSTER_VERSION_MAX,
 });
 
 /** Fills in defaults and validates. Throws `RangeError` naming the option. */
 export function resolveCacheOptions(given: Partial<CacheOptions> = {}): CacheOptions {
   const options: CacheOptions = { ...DEFAULT_CACHE_OPTIONS, ...given };
-  const { hashSeed: _, onProgress: __, clusterVersion: ___, ...limits } = options;
+  const { hashSeed: _, onProgress: __, ...limits } = options;
   for (const [name, value] of Object.entries(limits)) {
     if (!Number.isSafeInteger(value) || value < 1) {
       throw new RangeError(`cache option ${name} must be an integer >= 1, got ${value}`);

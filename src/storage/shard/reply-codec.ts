@@ -39,7 +39,7 @@ export function encodeReply(writer: FieldWriter, reply: Reply): void {
     writer.u8(ERROR_REPLY_CODES.indexOf(reply.code));
     if (WITH_TEXT.has(reply.code)) writer.latin1(reply.text);
   } else if (reply instanceof PagedString) {
-    // Only a request that a node has relayed for a client of an old release can have such a reply.
+    // A long string has no encoding in a reply. It travels as a reference.
     encodeReply(writer, FAULTS["value-too-large"]);
   } else if (reply instanceof PackedReply) {
     encodeReply(writer, reply.unpack());

@@ -70,7 +70,7 @@ export function refusal(text: string): ErrorReply {
   return new ErrorReply("refused", text);
 }
 
-/** The shard does not own a key of the request. It has the code `refused`, which clients of every version can read. @see placement/key-fence.ts */
+/** The shard does not own a key of the request. It has the code `refused`, and its text is stored in the replies of sessions. @see placement/key-fence.ts */
 export const MISPLACED = refusal(
   "TRYAGAIN a placement rule assigns this key to another shard, or is being changed: nothing was changed. Rules need clients of release 0.3.0",
 );

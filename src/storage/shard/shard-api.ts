@@ -80,7 +80,7 @@ export interface TransactionCondition extends Condition {
 
 /**
  * All steps in their order at one moment, or none. Answers their replies as an array, where a refused step has its fault and the others are
- * carried out; or null when a condition does not hold. Needs `SINCE.transactions`.
+ * carried out; or null when a condition does not hold.
  */
 export type Transact = (
   steps: readonly TransactionStep[],
@@ -96,7 +96,7 @@ export interface KeysQuestion {
 
 /**
  * The answers to `questions` in an array. Never stale, and none of them shows a transaction that another one does not show yet; single writes
- * may come between them. Needs `SINCE.transactions`.
+ * may come between them.
  */
 export type ReadAcrossShards = (
   questions: readonly KeysQuestion[],
@@ -119,7 +119,7 @@ export interface WaitingCall {
 export const NO_WAIT = -1;
 
 /**
- * Does `call`, and waits for up to `forMs` (0: as long as it takes, or {@link NO_WAIT}) if it finds nothing. `timeoutMs`: for the shard to answer. Needs `SINCE.blocking`.
+ * Does `call`, and waits for up to `forMs` (0: as long as it takes, or {@link NO_WAIT}) if it finds nothing. `timeoutMs`: for the shard to answer.
  */
 export type Wait = (
   shard: ShardId,
@@ -130,7 +130,9 @@ export type Wait = (
 ) => WaitingCall;
 
 /** What commands about keys need. */
-export interface ShardApi extends VersionGate {
+export interface ShardApi {
+  /** In a script: its log entry, whose cluster version decides how commands behave. Absent elsewhere, where the newest rules apply. */
+  readonly entry?: VersionGate;
   /** The shards of the cluster. Throws CREMA_NOT_READY until the cluster map is known. */
   readonly shardMap: ShardMap;
   /** The shard of `key` (a binary string), honouring {hash tags}. Unlike `shardMap.shardOf` it may reject a key that is not served here. */

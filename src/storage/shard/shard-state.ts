@@ -1,4 +1,3 @@
-import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { databaseOf, nameIn } from "../../foundation/base/databases.ts";
 import { SCRIPTS_KEPT_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
@@ -11,7 +10,7 @@ import { DeterministicRandom } from "../store/deterministic-random.ts";
 import { SegmentKeyspace } from "../store/engine/segment-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { Entry, Keyspace } from "../store/keyspace.ts";
-import { costsAt, HEAP_COSTS, type MemoryCosts } from "../store/memory-cost.ts";
+import { costsAt, ENGINE_COSTS, HEAP_COSTS, type MemoryCosts } from "../store/memory-cost.ts";
 import { isString, type StoredValue, type StringValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { blankChange, type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
@@ -232,19 +231,9 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     return this.history.lastRevision;
   }
 
-  /** The costs of the entry that is being applied, which are equal on all replicas. Between entries, {@link ShardState.reportedCosts}. */
+  /** The costs of the entry that is being applied, which are equal on all replicas. Between entries, those by which the node keeps its limits. */
   get costs(): MemoryCosts {
-    return this.entry.isApplying ? costsAt(this.entry.rules.version) : this.reportedCosts;
-  }
-
-  /** The costs by which the node keeps its limits. Its log may show an upgrade before its cluster map does, and the data may need the room. */
-  get reportedCosts(): MemoryCosts {
-    const { highestVersion } = this.entry;
-    return costsAt(
-      highestVersion === CLUSTER_VERSION_MAX
-        ? highestVersion
-        : Math.max(this.options.clusterVersion(), highestVersion),
-    );
+    return this.entry.isApplying ? costsAt(this.entry.rules.version) : ENGINE_COSTS;
   }
 
   /** The size of the shard by {@link ShardState.costs}. */

@@ -4,7 +4,6 @@ import { restoreCheckpoint } from "../../../consensus/host/group-beginning.ts";
 import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
 import { repairStateOf } from "../../../fleet/cluster/settings/repair-state.ts";
 import { scriptStepsOf } from "../../../fleet/cluster/settings/script-steps.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import {
   groupOfShard,
   logIndex,
@@ -13,7 +12,6 @@ import {
   shardId,
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
-import type { ShardSize } from "../../../requests/replica/capacity/growth-gate.ts";
 import { repairPhaseOf } from "../../../requests/replica/repair-gate.ts";
 import { type ShardHost, ShardMachine } from "../../../requests/replica/shard-machine.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
@@ -43,7 +41,6 @@ export function createShardMachine(
       // The boot nonce is random, and only members of the cluster know it.
       hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
       onProgress: node.turns.progress,
-      clusterVersion: () => node.version.current,
     },
   });
   machine.repair = repairPhaseOf(repairStateOf(node.control.map?.shared), shard);
@@ -69,25 +66,16 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
       return replica?.isLeader === true && !replica.isReplayingLeader;
     },
     rulesOf: (pendingBytes) => {
-      if (!version.allows(SINCE.meteredEntries)) return null;
-      const { current } = version;
       const { map } = node.control;
       const state = cache();
       return {
-        version: current,
+        version: version.current,
         scriptSteps: scriptStepsOf(map),
         limitScale: limitScaleOf(map?.shardCount ?? SHARDS_MAX),
-        ...capacity.gate.limitsOf(
-          shard,
-          sizeAt(state, current),
-          pendingBytes,
-          state.transactions.stagedGrowth,
-        ),
+        ...capacity.gate.limitsOf(shard, state, pendingBytes, state.transactions.stagedGrowth),
       };
     },
     marksOf: () => shardClocks.marksFor(shard),
-    allowsKeyBlocks: () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks),
-    allowsFollowerCommit: () => version.allows(SINCE.followerCommit),
     onCommands: (commands) => node.shards.sample?.noteCommands(commands),
     onApplied: (entry, term) => {
       node.digests.onApplied(shard, entry, term);
@@ -117,11 +105,6 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
       watches.onLayout(shard);
     },
   };
-}
-
-/** Returns the size of a replica as an entry of cluster version `version` counts it. */
-function sizeAt(cache: CacheMachine, version: number): ShardSize {
-  return { accountedBytes: cache.accountedBytesAt(version), entryCount: cache.entryCount };
 }
 
 /** Closes or opens the replicas of recovered shards, as the cluster map says. */

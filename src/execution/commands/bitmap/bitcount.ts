@@ -1,6 +1,5 @@
 /** Bits of a string that are counted and looked for: BITCOUNT and BITPOS. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
 import { scanSteps } from "../../../storage/shard/metering/prices.ts";
@@ -28,7 +27,6 @@ export const BITCOUNT = defineCommand({
   group: "bitmap",
   syntax: "key [start end [BYTE|BIT]]",
   summary: "Counts the number of set bits (population counting) in a string.",
-  since: SINCE.collections,
   run(context) {
     const value = context.findString(context.arg(1));
     if (value === undefined) return 0;
@@ -49,7 +47,6 @@ export const BITPOS = defineCommand({
   group: "bitmap",
   syntax: "key bit [start [end [BYTE|BIT]]]",
   summary: "Finds the first set (1) or clear (0) bit in a string.",
-  since: SINCE.collections,
   run(context): Reply {
     const bit = integerArgument(context.arg(2));
     if (bit instanceof ErrorReply) return bit;

@@ -1,6 +1,5 @@
 /** BITFIELD and BITFIELD_RO: integers of any width within a string. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { narrowInt64, parseInt64 } from "../../../foundation/base/integer-text.ts";
 import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
@@ -12,7 +11,6 @@ import { ErrorReply, FAULTS, type Reply, refusal } from "../../../storage/shard/
 import { type Patch, stringBytesMax } from "../../../storage/shard/string-values.ts";
 import type { StringValue } from "../../../storage/store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { STRING_LIMIT } from "../shared/differences.ts";
 import { stringLimitOf } from "../shared/string-limit.ts";
 
 const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range");
@@ -31,8 +29,6 @@ export const BITFIELD = defineCommand({
   syntax:
     "key [GET encoding offset] [OVERFLOW (WRAP|SAT|FAIL)] [SET encoding offset value] [INCRBY encoding offset increment]",
   summary: "Performs arbitrary bitfield integer operations on strings.",
-  differences: STRING_LIMIT,
-  since: SINCE.collections,
   notifies: events("string", "setbit"),
   replicates: VERBATIM,
   // What only reads goes past the log.
@@ -76,7 +72,6 @@ export const BITFIELD_RO = defineCommand({
   group: "bitmap",
   syntax: "key [GET encoding offset [GET encoding offset ...]]",
   summary: "Performs arbitrary read-only bitfield integer operations on strings.",
-  since: SINCE.collections,
   run(context): Reply {
     const steps = parseSteps(context.args, VALUE_BYTES_MAX);
     if (steps instanceof ErrorReply) return steps;

@@ -1,6 +1,5 @@
 /** BITOP: strings combined bit by bit. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
@@ -46,8 +45,6 @@ export const BITOP = defineCommand({
   group: "bitmap",
   syntax: "(AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE) destkey key [key ...]",
   summary: "Performs bitwise operations on multiple strings, and stores the result.",
-  differences: "DIFF, DIFF1, ANDOR and ONE need cluster version 3.",
-  since: SINCE.collections,
   optionsSince: (args) => (selects(args) ? STORED_SINCE.commandsOfVersion3 : undefined),
   notifies: events("string", "set"),
   replicates: (args, ...more) => (selects(args) ? null : VERBATIM(args, ...more)),

@@ -1,9 +1,7 @@
 /** Single bits: SETBIT and GETBIT. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { integerForm, type ReplyForm } from "../replies/reply-forms.ts";
-import { STRING_LIMIT } from "../shared/differences.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { stringLimitOf } from "../shared/string-limit.ts";
 
@@ -19,12 +17,10 @@ export const SETBIT = defineCommand({
   categories: ["bitmap"],
   syntax: "key offset value",
   summary: "Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.",
-  differences: STRING_LIMIT,
-  since: SINCE.bits,
   run(context) {
     const offset = parseBitOffset(context.arg(2));
     const value = context.arg(3);
-    const { bytesMax, offsetTooLarge } = stringLimitOf(context.shardApi);
+    const { bytesMax, offsetTooLarge } = stringLimitOf(context.shardApi.entry);
     const isTooLarge = offset !== null && offset >= bytesMax * 8;
     if (isTooLarge && context.isScripted === true && offsetTooLarge !== undefined)
       context.reply(offsetTooLarge);

@@ -1,6 +1,5 @@
 /** Places of members. They are sorted sets, whose scores are the places. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
@@ -27,7 +26,6 @@ export const GEOADD = defineCommand({
   syntax:
     "key [NX|XX] [CH] longitude:double latitude:double member [longitude:double latitude:double member ...]",
   summary: "Adds one or more members to a geospatial index. The key is created if it doesn't exist.",
-  since: SINCE.collections,
   notifies: events("zset", "zadd"),
   replicates: VERBATIM,
   form: "scored",
@@ -67,7 +65,6 @@ export const GEODIST = defineCommand({
   group: "geo",
   syntax: "key member1 member2 [M|KM|FT|MI]",
   summary: "Returns the distance between two members of a geospatial index.",
-  since: SINCE.collections,
   run(context): Reply {
     const { args } = context;
     const unit = args.length === 4 ? 1 : unitArgument(context.arg(4));
@@ -90,7 +87,6 @@ export const GEOHASH = defineCommand({
   group: "geo",
   syntax: "key [member [member ...]]",
   summary: "Returns members from a geospatial index as geohash strings.",
-  since: SINCE.collections,
   run(context): Reply {
     const set = context.find(context.arg(1), sortedSetKind);
     if (set instanceof ErrorReply) return set;
@@ -110,7 +106,6 @@ export const GEOPOS = defineCommand({
   group: "geo",
   syntax: "key [member [member ...]]",
   summary: "Returns the longitude and latitude of members from a geospatial index.",
-  since: SINCE.collections,
   form: "places",
   run(context): Reply {
     const set = context.find(context.arg(1), sortedSetKind);

@@ -1,6 +1,5 @@
 /** Members in a circle or a box: GEOSEARCH, and GEORADIUS that came before it. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { BY_VALUE } from "../../../storage/shard/effects/replication.ts";
 import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "../../../storage/shard/execution/arguments.ts";
@@ -79,7 +78,6 @@ export const GEOSEARCHSTORE = defineCommand({
   summary:
     "Queries a geospatial index for members inside an area of a box or a circle, optionally stores the result.",
   differences: STORED_DISTANCE,
-  since: SINCE.collections,
   notifies: events("zset", "geosearchstore"),
   replicates: BY_VALUE,
   ...inSteps(
@@ -98,7 +96,6 @@ function searching(command: SearchCommand, arity: number, syntax: string, summar
     group: "geo",
     syntax,
     summary,
-    since: SINCE.collections,
     form: "places",
     ...inSteps(
       (context) => placesLookedAt(context, context.arg(1), command),
@@ -130,7 +127,6 @@ function storingRadius(name: string, optionsAt: number, syntax: string, summary:
     syntax,
     summary,
     differences: STORED_DISTANCE,
-    since: SINCE.collections,
     notifies: events("zset", "georadiusstore"),
     replicates: BY_VALUE,
     form: "places",

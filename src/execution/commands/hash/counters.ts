@@ -1,6 +1,5 @@
 /** Fields of hashes that are counted up. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../../foundation/base/float-text.ts";
 import { addInt64, parseInt64 } from "../../../foundation/base/integer-text.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
@@ -21,7 +20,6 @@ export const HINCRBY = defineCommand({
   syntax: "key field increment",
   summary:
     "Increments the integer value of a field in a hash by a number. Uses 0 as initial value if the field doesn't exist.",
-  since: SINCE.collections,
   notifies: events("hash", "hincrby"),
   replicates: VERBATIM,
   run(context) {
@@ -50,7 +48,6 @@ export const HINCRBYFLOAT = defineCommand({
   summary:
     "Increments the floating point value of a field by a number. Uses 0 as initial value if the field doesn't exist.",
   differences: FLOAT_PRECISION,
-  since: SINCE.collections,
   notifies: events("hash", "hincrbyfloat"),
   replicates: ([, key = "", field = ""], sum, after) => setEffects(after, key, [field, String(sum)]),
   run(context) {

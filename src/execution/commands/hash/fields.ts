@@ -1,6 +1,5 @@
 /** Fields of hashes by name: HSET, HGET and their like. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { onKeyWith } from "../../../storage/shard/effects/effect.ts";
@@ -38,7 +37,6 @@ export const HSET = defineCommand({
   group: "hash",
   syntax: "key field value [field value ...]",
   summary: "Creates or modifies the value of a field in a hash.",
-  since: SINCE.collections,
   notifies: events("hash", "hset"),
   replicates: VERBATIM,
   ...SETTING,
@@ -55,7 +53,6 @@ export const HMSET = defineCommand({
   group: "hash",
   syntax: "key field value [field value ...]",
   summary: "Sets the values of multiple fields.",
-  since: SINCE.collections,
   notifies: events("hash", "hset"),
   replicates: VERBATIM,
   form: "status",
@@ -79,7 +76,6 @@ export const HSETNX = defineCommand({
   group: "hash",
   syntax: "key field value",
   summary: "Sets the value of a field in a hash only when the field doesn't exist.",
-  since: SINCE.collections,
   notifies: events("hash", "hset"),
   replicates: VERBATIM,
   run(context) {
@@ -101,7 +97,6 @@ export const HDEL = defineCommand({
   group: "hash",
   syntax: "key field [field ...]",
   summary: "Deletes one or more fields and their values from a hash. Deletes the hash if no fields remain.",
-  since: SINCE.collections,
   notifies: events("hash", "hdel"),
   replicates: VERBATIM,
   ...forEachMember({
@@ -137,7 +132,6 @@ export const HGET = defineCommand({
   group: "hash",
   syntax: "key field",
   summary: "Returns the value of a field in a hash.",
-  since: SINCE.collections,
   run(context) {
     const hash = context.find(context.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : (hash?.get(context.arg(2)) ?? null);
@@ -153,7 +147,6 @@ export const HMGET = defineCommand({
   group: "hash",
   syntax: "key field [field ...]",
   summary: "Returns the values of all fields in a hash.",
-  since: SINCE.collections,
   ...lookUpEach(hashKind, (hash, field) => hash?.get(field) ?? null),
 });
 
@@ -166,7 +159,6 @@ export const HEXISTS = defineCommand({
   group: "hash",
   syntax: "key field",
   summary: "Determines whether a field exists in a hash.",
-  since: SINCE.collections,
   run(context) {
     const hash = context.find(context.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : Number(hash?.has(context.arg(2)) ?? false);
@@ -182,7 +174,6 @@ export const HSTRLEN = defineCommand({
   group: "hash",
   syntax: "key field",
   summary: "Returns the length of the value of a field.",
-  since: SINCE.collections,
   run(context) {
     const hash = context.find(context.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : (hash?.get(context.arg(2))?.length ?? 0);

@@ -1,6 +1,5 @@
 /** Hashes as a whole: how large they are, and what is in them. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import {
   drawCount,
   MEMBERS_AT_ONCE_MAX,
@@ -29,7 +28,6 @@ export const HLEN = defineCommand({
   group: "hash",
   syntax: "key",
   summary: "Returns the number of fields in a hash.",
-  since: SINCE.collections,
   run(context) {
     const hash = context.find(context.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : (hash?.size ?? 0);
@@ -45,7 +43,6 @@ export const HGETALL = defineCommand({
   group: "hash",
   syntax: "key",
   summary: "Returns all fields and values in a hash.",
-  since: SINCE.collections,
   form: "map",
   ...listingPage(hashKind, telling("both")),
 });
@@ -59,7 +56,6 @@ export const HKEYS = defineCommand({
   group: "hash",
   syntax: "key",
   summary: "Returns all fields in a hash.",
-  since: SINCE.collections,
   ...telling("names"),
 });
 
@@ -72,7 +68,6 @@ export const HVALS = defineCommand({
   group: "hash",
   syntax: "key",
   summary: "Returns all values in a hash.",
-  since: SINCE.collections,
   ...telling("values"),
 });
 
@@ -86,7 +81,6 @@ export const HRANDFIELD = defineCommand({
   syntax: "key [count [WITHVALUES]]",
   summary: "Returns one or more random fields from a hash.",
   differences: RANDOM_COUNT_LIMIT,
-  since: SINCE.collections,
   form: (args) => (args.length === 4 ? "pairs" : "plain"),
   ...inSteps(drawnCount, function* (context) {
     const { args } = context;
@@ -115,8 +109,7 @@ export const HSCAN = defineCommand({
   group: "hash",
   syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
   summary: "Iterates over fields and values of a hash.",
-  differences: `${SCAN_LIMIT} NOVALUES needs cluster version 3.`,
-  since: SINCE.collections,
+  differences: SCAN_LIMIT,
   run: (context) => scanTable(context, hashKind),
 });
 

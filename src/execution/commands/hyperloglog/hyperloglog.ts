@@ -1,6 +1,5 @@
 /** PFADD, PFCOUNT and PFMERGE: about how many different members there were. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { BY_VALUE, VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
@@ -39,7 +38,6 @@ export const PFADD = defineCommand({
   syntax: "key [element [element ...]]",
   summary: "Adds elements to a HyperLogLog key. Creates the key if it doesn't exist.",
   differences: "A key takes at most 12 KiB. Values that Redis wrote can be read.",
-  since: SINCE.collections,
   notifies: events("string", "pfadd"),
   replicates: VERBATIM,
   makes(shard, args) {
@@ -70,7 +68,6 @@ export const PFCOUNT = defineCommand({
   group: "hyperloglog",
   syntax: "key [key ...]",
   summary: "Returns the approximated cardinality of the set(s) observed by the HyperLogLog key(s).",
-  since: SINCE.collections,
   run(context) {
     const union = unionOf(context, context.args.slice(1));
     return union instanceof ErrorReply ? union : union.count();
@@ -86,7 +83,6 @@ export const PFMERGE = defineCommand({
   group: "hyperloglog",
   syntax: "destkey [sourcekey [sourcekey ...]]",
   summary: "Merges one or more HyperLogLog values into a single key.",
-  since: SINCE.collections,
   notifies: events("string", "pfadd"),
   replicates: BY_VALUE,
   form: "status",

@@ -1,6 +1,5 @@
 /** COPY: a value of any kind under another key, with its expiry. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { DATABASES, databaseOf, keyOf, nameIn } from "../../../foundation/base/databases.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { onKey } from "../../../storage/shard/effects/effect.ts";
@@ -21,7 +20,6 @@ export const COPY = defineCommand({
   group: "generic",
   syntax: "source destination [DB destination-db] [REPLACE]",
   summary: "Copies the value of a key to a new key.",
-  since: SINCE.collections,
   notifies: events("generic", "copy_to"),
   replicates: ([, from = "", to = ""]) => [
     onKey("COPY", from, keyOf(to), "DB", `${databaseOf(to)}`, "REPLACE"),

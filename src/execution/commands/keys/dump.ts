@@ -1,5 +1,3 @@
-/** DUMP: a value of any kind as another Redis, or Crema, can restore it. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { dumping } from "../../../storage/rdb/dump-payload.ts";
 import { inSteps } from "../../../storage/shard/execution/incremental.ts";
@@ -22,7 +20,6 @@ export const DUMP = defineCommand({
   summary: "Returns a serialized representation of the value stored at a key.",
   differences:
     "Uses the format of Redis 7.0, without compression; for a hash whose fields expire, that of Redis 7.4. A value may take at most 16 MiB.",
-  since: SINCE.collections,
   ...inSteps(
     (context) => {
       const value = context.valueOf(context.arg(1));

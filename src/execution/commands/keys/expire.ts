@@ -1,11 +1,10 @@
 /** EXPIRE, its variants, and PERSIST. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { type KeyCall, keyCommand } from "../key-command.ts";
-import { invalidExpireTime, needsRelease } from "../replies/error-text.ts";
+import { invalidExpireTime } from "../replies/error-text.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { TTL_LIMIT } from "../shared/differences.ts";
 import { writeUntil } from "./absolute-expiry-write.ts";
@@ -45,12 +44,7 @@ function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpe
       context.refuse(condition);
       return;
     }
-    const { shardApi } = context;
-    if (condition === "if-some-earlier" && !shardApi.allows(SINCE.expireIfSomeEarlier)) {
-      context.refuse(XX_LT_REFUSED);
-      return;
-    }
-    const nowMs = shardApi.wallMs();
+    const nowMs = context.shardApi.wallMs();
     const ttlMs = parseExpiry(context.arg(2), unit, nowMs, invalidExpireTime(name));
     if (typeof ttlMs === "string") {
       context.refuse(ttlMs);
@@ -71,7 +65,7 @@ function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpe
     group: "generic",
     syntax: `key ${WORDS[unit]} [NX|XX|GT|LT]`,
     summary,
-    differences: `XX together with LT needs cluster version 2. ${TTL_LIMIT}${name.endsWith("at") ? " The time refers to the clock of the receiving node." : ""}`,
+    differences: `${TTL_LIMIT}${name.endsWith("at") ? " The time refers to the clock of the receiving node." : ""}`,
     ...(unit === "EX" || unit === "PX" ? keyCommand({ form: integerForm, parse, otherwise: run }) : { run }),
   });
 }
@@ -94,8 +88,6 @@ function parseCondition(args: readonly string[]): Condition | string {
   for (const option of ["NX", "GT", "LT", "XX"] as const) if (given.has(option)) return CONDITIONS[option];
   return "always";
 }
-
-const XX_LT_REFUSED = needsRelease("XX and LT options at the same time need", SINCE.expireIfSomeEarlier);
 
 const CONDITIONS = { NX: "if-none", XX: "if-some", GT: "if-later", LT: "if-earlier" } as const;
 

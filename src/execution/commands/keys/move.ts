@@ -1,6 +1,5 @@
 /** MOVE: a key with its value and expiry to another database. Both are on one shard, as a key has the same one in every database. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { keyOf, nameIn } from "../../../foundation/base/databases.ts";
 import { ErrorReply } from "../../../storage/shard/reply.ts";
 import { databaseArgument, refusalOfKey } from "../database-arguments.ts";
@@ -20,7 +19,6 @@ export const MOVE = defineCommand({
   categories: ["keyspace"],
   syntax: "key db",
   summary: "Moves a key to another database.",
-  since: SINCE.databases,
   run(context) {
     const { shardApi, timeoutMs, database } = context;
     const from = context.arg(1);
@@ -33,7 +31,7 @@ export const MOVE = defineCommand({
       context.refuse(SAME_OBJECTS);
       return;
     }
-    const tooLong = refusalOfKey(keyOf(from), target, shardApi);
+    const tooLong = refusalOfKey(keyOf(from), target, shardApi.entry);
     if (tooLong !== null) {
       context.refuse(tooLong);
       return;

@@ -1,6 +1,5 @@
 /** OBJECT: how a value is kept, and how much it is used. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Subcommands } from "../command-spec.ts";
@@ -24,7 +23,6 @@ export const OBJECT = defineCommand({
   syntax: "",
   summary: "A container for object introspection commands.",
   differences: "FREQ needs the policy `lfu` and a limit. IDLETIME needs `--idle-ttl`.",
-  since: SINCE.collections,
   subcommands: () => SUBCOMMANDS,
   run: (context) => runSubcommand(context, SUBCOMMANDS),
 });

@@ -1,18 +1,15 @@
 /** RESTORE: a key with a value that was dumped, here or elsewhere. It is read here, so that a shard only gets what is whole. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { DUMP_EXPANDED_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { type Restored, restoringFrom } from "../../../storage/rdb/dump-payload.ts";
 import { type LogOp, NO_TTL } from "../../../storage/shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
-import { uncounted } from "../../../storage/shard/supported-operations.ts";
-import { isExpiringHash } from "../../../storage/store/collections/hash.ts";
 import type { StoredValue } from "../../../storage/store/value-table.ts";
 import type { Work } from "../../../storage/store/work.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { NOT_AN_INTEGER, needsRelease, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { okForm } from "../replies/reply-forms.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { storedMoment } from "./absolute-expiry-write.ts";
@@ -37,20 +34,20 @@ export const RESTORE = defineCommand({
   syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
   summary: "Creates a key from the serialized representation of a value.",
   differences:
-    "Reads dumps of Redis 2.6 to 8.8 and Valkey, except arrays and module values. Formats newer than Redis 7.2 need cluster version 3. IDLETIME and FREQ are not kept.",
-  since: SINCE.collections,
+    "Reads dumps of Redis 2.6 to 8.8 and Valkey, except arrays and module values. IDLETIME and FREQ are not kept.",
   run(context) {
     const options = parseOptions(context.args);
     if (typeof options === "string") {
       context.refuse(options);
       return;
     }
+    const { entry } = context.shardApi;
     const key = context.arg(1);
     const ttlMs = ttlOf(context, options.isAbsolute);
     const restoring = restoringFrom(
       context.arg(3),
       (steps) => context.charge?.(steps),
-      context.shardApi.allows(STORED_SINCE.newerDumps),
+      entry?.allows(STORED_SINCE.newerDumps) !== false,
     );
     read(context, restoring, (restored) => {
       if (typeof ttlMs === "string") lookFirst(context, options, () => context.refuse(ttlMs));
@@ -59,8 +56,6 @@ export const RESTORE = defineCommand({
       else if (ttlMs === OVER && options.replaces)
         context.writeKey(key, { type: "delete", keys: [key] }, okForm);
       else if (ttlMs === OVER) lookFirst(context, options, () => context.ok());
-      else if (isExpiringHash(restored.value) && !context.shardApi.allows(STORED_SINCE.fieldExpiry))
-        context.refuse(needsRelease("hash fields that expire need", STORED_SINCE.fieldExpiry));
       else if (typeof restored.value !== "string" || context.valueFits(restored.value))
         store(context, options, restored.value, ttlMs);
     });
@@ -161,7 +156,7 @@ function lookFirst(context: CommandContext, { replaces }: RestoreOptions, step: 
   context.holdKeys?.();
   shardApi.read(
     shardApi.shardOf(key),
-    uncounted(shardApi, { type: "exists", keys: [key] }),
+    { type: "uncounted", query: { type: "exists", keys: [key] } },
     "linearizable",
     timeoutMs,
     {

@@ -3,7 +3,6 @@
  * the node keeps nothing between two calls, and any node can go on where another stopped.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
@@ -132,8 +131,7 @@ class ScanWalk implements ReplySink {
     this.#wanted -= count;
     this.#looked += count;
     const scan = { type: "scan", position, count, pattern } as const;
-    const asksKind = kind !== null && shardApi.allows(SINCE.collections);
-    const query = inDatabase(this.#context, asksKind ? { ...scan, kind } : scan);
+    const query = inDatabase(this.#context, kind === null ? scan : { ...scan, kind });
     shardApi.read(shard, query, consistency, timeoutMs, this);
   }
 
@@ -144,7 +142,7 @@ class ScanWalk implements ReplySink {
     }
     const [next, keys] = replyArray(value);
     const position = replyNumber(next);
-    if (this.#findsAny) this.#take(replyArray(keys ?? []) as readonly string[]);
+    this.#take(replyArray(keys ?? []) as readonly string[]);
     const shards = this.#context.shardApi.shardMap;
     const nextShard = shards.next(this.#shard);
     const isFull = this.#keys.length >= this.#options.count || this.#bytes >= ANSWER_BYTES_MAX;
@@ -162,12 +160,6 @@ class ScanWalk implements ReplySink {
       this.#wanted = this.#options.count;
       this.#askOn(nextShard, 0);
     }
-  }
-
-  /** Until all members know of other values, strings are all there is. */
-  get #findsAny(): boolean {
-    const { kind } = this.#options;
-    return kind === null || kind === "string" || this.#context.shardApi.allows(SINCE.collections);
   }
 
   #take(keys: readonly string[]): void {

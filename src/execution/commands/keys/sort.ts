@@ -3,7 +3,6 @@
  * field of the hash there, `#` the element itself.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { parseDouble } from "../../../foundation/base/double-text.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { BY_VALUE } from "../../../storage/shard/effects/replication.ts";
@@ -65,7 +64,6 @@ export const SORT = defineCommand({
   syntax: `${SYNTAX} [STORE destination:key]`,
   summary: "Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
   differences: SORT_ORDER,
-  since: SINCE.collections,
   notifies: events("list", "sortstore"),
   replicates: BY_VALUE,
   ...inSteps(elementCount, function* (context) {
@@ -102,7 +100,6 @@ export const SORT_RO = defineCommand({
   syntax: SYNTAX,
   summary: "Returns the sorted elements of a list, a set, or a sorted set.",
   differences: SORT_ORDER,
-  since: SINCE.collections,
   ...inSteps(elementCount, function* (context) {
     const options = sortOptions(context.args);
     if (options instanceof ErrorReply) return options;

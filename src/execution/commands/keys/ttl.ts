@@ -3,7 +3,6 @@
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
-import { supported } from "../../../storage/shard/supported-operations.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
@@ -49,14 +48,13 @@ function momentSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
     group: "generic",
     syntax: "key",
     summary: `Returns the expiration time of a key as a Unix ${unit} timestamp.`,
-    differences:
-      "Returns exactly the time that was set. Before cluster version 3 it is computed from the clock of the receiving node.",
+    differences: "Returns exactly the time that was set.",
     run(context) {
       const { shardApi, consistency, timeoutMs } = context;
       const key = context.arg(1);
       shardApi.read(
         shardApi.shardOf(key),
-        supported(shardApi, { type: "expiry", key }),
+        { type: "expiry", key },
         consistency,
         timeoutMs,
         new MomentSink(context, form),

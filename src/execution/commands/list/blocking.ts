@@ -1,6 +1,5 @@
 /** Lists that are waited for: BLPOP, BLMOVE and their like. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { keyOf } from "../../../foundation/base/databases.ts";
 import { onKey } from "../../../storage/shard/effects/effect.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
@@ -34,7 +33,6 @@ export const BLMPOP = defineCommand({
   syntax: "timeout:double numkeys:integer key [key ...] (LEFT|RIGHT) [COUNT count]",
   summary:
     "Pops elements from the first non-empty list, or blocks until an element is available. Deletes the list if the last element was popped.",
-  since: SINCE.collections,
   notifies: events("list", "lpop", "rpop"),
   replicates: asCountedPop(2),
   split: splitCountedPop(2),
@@ -78,7 +76,6 @@ function popping(name: string, end: ListEnd, which: string): CommandSpec {
     categories: ["list", "blocking"],
     syntax: "key [key ...] timeout:double",
     summary: `Removes and returns the ${which} element of the first non-empty list, or blocks until an element is available. Deletes the list if the last element was popped.`,
-    since: SINCE.collections,
     notifies: events("list", end === "left" ? "lpop" : "rpop"),
     replicates: asSinglePop(end === "left" ? "LPOP" : "RPOP"),
     split: splitTimedPop,
@@ -119,7 +116,6 @@ function moving(
     syntax,
     summary:
       "Pops an element from one list, pushes it to another and returns it, or blocks until an element is available. Deletes the list if the last element was moved.",
-    since: SINCE.collections,
     notifies: events("list", "lpop", "rpop", "lpush", "rpush", "lrem"),
     replicates: ([, from = "", to = "", ...rest]) => [
       onKey(name.slice(1).toUpperCase(), from, keyOf(to), ...rest.slice(0, -1)),

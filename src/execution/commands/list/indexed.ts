@@ -1,6 +1,5 @@
 /** Lists by place and by what stands there. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import {
@@ -36,7 +35,6 @@ export const LINDEX = defineCommand({
   group: "list",
   syntax: "key index",
   summary: "Returns an element from a list by its index.",
-  since: SINCE.collections,
   run(context) {
     const list = context.find(context.arg(1), listKind);
     if (list === undefined || list instanceof ErrorReply) return list ?? null;
@@ -57,7 +55,6 @@ export const LSET = defineCommand({
   group: "list",
   syntax: "key index element",
   summary: "Sets the value of an element in a list by its index.",
-  since: SINCE.collections,
   notifies: events("list", "lset"),
   replicates: VERBATIM,
   form: "status",
@@ -86,7 +83,6 @@ export const LINSERT = defineCommand({
   group: "list",
   syntax: "key (BEFORE|AFTER) pivot element",
   summary: "Inserts an element before or after another element in a list.",
-  since: SINCE.collections,
   notifies: events("list", "linsert"),
   replicates: VERBATIM,
   price: searchPrice,
@@ -126,7 +122,6 @@ export const LRANGE = defineCommand({
   group: "list",
   syntax: "key start stop:integer",
   summary: "Returns a range of elements from a list.",
-  since: SINCE.collections,
   effort(context) {
     const list = context.find(context.arg(1), listKind);
     if (list === undefined || list instanceof ErrorReply || list.size + list.savedBytes <= EFFORT_AT_ONCE_MAX)
@@ -181,7 +176,6 @@ export const LTRIM = defineCommand({
   group: "list",
   syntax: "key start stop:integer",
   summary: "Removes elements from both ends of a list. Deletes the list if all elements were trimmed.",
-  since: SINCE.collections,
   notifies: events("list", "ltrim"),
   replicates: VERBATIM,
   form: "status",
@@ -211,7 +205,6 @@ export const LREM = defineCommand({
   group: "list",
   syntax: "key count element",
   summary: "Removes elements from a list. Deletes the list if the last element was removed.",
-  since: SINCE.collections,
   notifies: events("list", "lrem"),
   replicates: VERBATIM,
   price: searchPrice,
@@ -249,7 +242,6 @@ export const LPOS = defineCommand({
   group: "list",
   syntax: "key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]",
   summary: "Returns the index of matching elements in a list.",
-  since: SINCE.collections,
   price: searchPrice,
   ...inSteps(
     sizeOfList,

@@ -1,6 +1,5 @@
 /** Lists that give and take: LMOVE, RPOPLPUSH and LMPOP. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import { countedKeys, popArguments, SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
@@ -26,7 +25,6 @@ export const LMOVE = defineCommand({
   syntax: "source:key destination:key (LEFT|RIGHT) (LEFT|RIGHT)",
   summary:
     "Returns an element after popping it from one list and pushing it to another. Deletes the list if the last element was moved.",
-  since: SINCE.collections,
   notifies: events("list", "lpop", "rpop", "lpush", "rpush"),
   replicates: VERBATIM,
   split: (args) => splitMove(args, endArgument(args[3] ?? ""), endArgument(args[4] ?? "")),
@@ -44,7 +42,6 @@ export const RPOPLPUSH = defineCommand({
   syntax: "source:key destination:key",
   summary:
     "Returns the last element of a list after removing and pushing it to another list. Deletes the list if the last element was popped.",
-  since: SINCE.collections,
   notifies: events("list", "rpop", "lpush"),
   replicates: VERBATIM,
   split: (args) => splitMove(args, "right", "left"),
@@ -61,7 +58,6 @@ export const LMPOP = defineCommand({
   syntax: "numkeys:integer key [key ...] (LEFT|RIGHT) [COUNT count]",
   summary:
     "Returns multiple elements from a list after removing them. Deletes the list if the last element was popped.",
-  since: SINCE.collections,
   notifies: events("list", "lpop", "rpop"),
   replicates: asCountedPop(1),
   split: splitCountedPop(1),

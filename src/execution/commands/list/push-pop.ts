@@ -1,6 +1,5 @@
 /** Lists at their ends: LPUSH, RPOP and their like. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
@@ -56,7 +55,6 @@ export const LLEN = defineCommand({
   group: "list",
   syntax: "key",
   summary: "Returns the length of a list.",
-  since: SINCE.collections,
   run(context) {
     const list = context.find(context.arg(1), listKind);
     return list instanceof ErrorReply ? list : (list?.size ?? 0);
@@ -104,7 +102,6 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): C
     group: "list",
     syntax: "key element [element ...]",
     summary,
-    since: SINCE.collections,
     notifies: events("list", end === "left" ? "lpush" : "rpush"),
     replicates: VERBATIM,
     ...inSteps(
@@ -141,7 +138,6 @@ function popping(name: string, end: ListEnd, summary: string): CommandSpec {
     group: "list",
     syntax: "key [count]",
     summary: `${summary} Deletes the list if the last element was popped.`,
-    since: SINCE.collections,
     notifies: events("list", name),
     replicates: VERBATIM,
     form: (args) => (args.length > 2 ? "list" : "plain"),

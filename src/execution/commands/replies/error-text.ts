@@ -3,7 +3,6 @@
  * people. Where Redis has the same error, the words are Redis'.
  */
 import { unreachable } from "../../../foundation/base/assert.ts";
-import { firstRelease } from "../../../foundation/base/cluster-version.ts";
 import { withoutMarks } from "../../../foundation/base/databases.ts";
 import type { CremaError, CremaErrorCode } from "../../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, SCRIPT_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -13,7 +12,7 @@ export const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
 export const NOT_A_FLOAT = "ERR value is not a valid float";
 export const SYNTAX_ERROR = "ERR syntax error";
 export const OVERFLOW = "ERR increment or decrement would overflow";
-export const NO_SUCH_KEY = "ERR no such key";
+const NO_SUCH_KEY = "ERR no such key";
 export const OFFSET_OUT_OF_RANGE = "ERR offset is out of range";
 export const STRING_TOO_LONG = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 export const SAME_OBJECTS = "ERR source and destination objects are the same";
@@ -21,9 +20,6 @@ export const CROSS_SLOT =
   "CROSSSLOT Keys in request don't hash to the same slot: use a {hash tag} to keep them on one shard";
 
 export const SHORT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
-
-export const NOT_AT_ONE_MOMENT =
-  "ERR this command looks at keys in several steps, so it cannot be part of a transaction";
 
 export const PATTERN_ELSEWHERE =
   "ERR BY and GET options of SORT need patterns with the same {hash tag} as the key, in front of the asterisk, unless there is one shard";
@@ -123,9 +119,4 @@ export function libraryTooLarge(bytes: number): string {
 /** Whether `text` refuses a string for its size, which Redis would mostly accept. */
 export function isSizeLimit(text: string): boolean {
   return text === STRING_TOO_LONG || text.endsWith(`is too large: at most ${VALUE_BYTES_MAX} are allowed`);
-}
-
-/** `what` is "XYZ needs": members of an older release do not know it. */
-export function needsRelease(what: string, clusterVersion: number): string {
-  return `ERR ${what} a cluster whose members all run ${firstRelease(clusterVersion)}, see crema upgrade`;
 }

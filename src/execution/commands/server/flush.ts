@@ -1,6 +1,6 @@
 /** FLUSHALL and FLUSHDB: remove every key, or every key of one database, on every shard. ASYNC and SYNC are accepted; the answer always means done. */
 
-import { clearing } from "../../../storage/shard/supported-operations.ts";
+import type { LogOp } from "../../../storage/shard/log-op.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { SYNTAX_ERROR } from "../replies/error-text.ts";
@@ -29,8 +29,9 @@ function flushSpec(name: string, summary: string): CommandSpec {
         context.refuse(SYNTAX_ERROR);
         return;
       }
-      const { shardApi, timeoutMs } = context;
-      const command = clearing(shardApi, name === "flushdb" ? context.database : null);
+      const { shardApi, database, timeoutMs } = context;
+      const command: LogOp =
+        name === "flushdb" ? { type: "clear-database", database } : { type: "clear-all" };
       gather(
         context,
         allShards(shardApi),

@@ -3,7 +3,6 @@
  * asked for them.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { shardId } from "../../../foundation/base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { dumpOfLibraries, librariesFrom } from "../../../storage/rdb/libraries-dump.ts";
@@ -32,7 +31,6 @@ export const FUNCTION = defineCommand({
   syntax: "",
   summary: "A container for function commands.",
   differences: "See [functions](#functions). KILL never finds a running function.",
-  since: SINCE.functions,
   subcommands: () => SUBCOMMANDS,
   run: (context) => runSubcommand(context, SUBCOMMANDS),
 });

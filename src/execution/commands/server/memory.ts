@@ -1,5 +1,3 @@
-/** MEMORY USAGE. The server adds the subcommands that describe its process. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Subcommands } from "../command-spec.ts";
@@ -47,10 +45,6 @@ export function answerUsage(context: CommandContext, shardApi = context.shardApi
   const isSampled = option?.toLowerCase() === "samples" && /^[0-9]+$/.test(samples ?? "");
   if (more.length > 0 || (option !== undefined && !isSampled)) {
     context.refuse(SYNTAX_ERROR);
-    return;
-  }
-  if (!shardApi.allows(SINCE.collections)) {
-    context.refuse("ERR MEMORY USAGE needs a cluster whose members all run 0.2.0");
     return;
   }
   const { consistency, timeoutMs } = context;

@@ -1,9 +1,7 @@
 /** SELECT: which database the commands that follow are for. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { databaseArgument } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
-import { needsRelease } from "../replies/error-text.ts";
 import { SEE_DATABASES } from "../shared/differences.ts";
 
 export const SELECT = defineCommand({
@@ -25,16 +23,8 @@ export const SELECT = defineCommand({
   },
   run(context) {
     const database = databaseArgument(context.arg(1));
-    const isKnown = database === 0 || context.shardApi.allows(SINCE.databases);
-    context.select(typeof database === "number" && isKnown ? database : null);
-    if (typeof database === "string") {
-      context.refuse(database);
-    } else if (isKnown) {
-      context.ok();
-    } else {
-      // Throws while the node has no cluster, and so cannot know what the members run.
-      context.shardApi.shardOf("");
-      context.refuse(needsRelease("databases other than 0 need", SINCE.databases));
-    }
+    context.select(typeof database === "number" ? database : null);
+    if (typeof database === "string") context.refuse(database);
+    else context.ok();
   },
 });

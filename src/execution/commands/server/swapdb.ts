@@ -1,6 +1,5 @@
 /** SWAPDB: two databases change their places, on all shards at one moment. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ErrorReply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
@@ -25,7 +24,6 @@ export const SWAPDB = defineCommand({
   syntax: "index1 index2",
   summary: "Swaps two Redis databases.",
   differences: SEE_DATABASES,
-  since: SINCE.databases,
   run(context) {
     const { shardApi, timeoutMs } = context;
     const which = parseInteger(context.arg(1)) === null ? "first" : "second";

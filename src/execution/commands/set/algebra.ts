@@ -1,6 +1,5 @@
 /** Several sets together: what they share, what one of them has, what only the first has. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import {
@@ -48,7 +47,6 @@ export const SINTERCARD = defineCommand({
   group: "set",
   syntax: "numkeys:integer key [key ...] [LIMIT limit:integer]",
   summary: "Returns the number of members of the intersect of multiple sets.",
-  since: SINCE.collections,
   price: (context) =>
     algebraPrice(
       context,
@@ -79,7 +77,6 @@ function combining(operation: SetOperation, summary: string): CommandSpec {
     group: "set",
     syntax: "key [key ...]",
     summary,
-    since: SINCE.collections,
     form: "set",
     price: (context) => algebraPrice(context, operation, context.args.slice(1)),
     ...inSteps(membersFrom(1), function* (context) {
@@ -101,7 +98,6 @@ function storing(operation: SetOperation, summary: string): CommandSpec {
     group: "set",
     syntax: "destination:key key [key ...]",
     summary,
-    since: SINCE.collections,
     notifies: events("set", `s${operation}store`),
     replicates: VERBATIM,
     price: (context) => algebraPrice(context, operation, context.args.slice(2)),

@@ -1,6 +1,5 @@
 /** Sets one by one: who belongs to them, and random members. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { type Aftermath, type Effect, onKey, onKeyWith } from "../../../storage/shard/effects/effect.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
@@ -33,7 +32,6 @@ export const SADD = defineCommand({
   group: "set",
   syntax: "key member [member ...]",
   summary: "Adds one or more members to a set. Creates the key if it doesn't exist.",
-  since: SINCE.collections,
   notifies: events("set", "sadd"),
   replicates: VERBATIM,
   ...forEachMember({
@@ -54,7 +52,6 @@ export const SREM = defineCommand({
   group: "set",
   syntax: "key member [member ...]",
   summary: "Removes one or more members from a set. Deletes the set if the last member was removed.",
-  since: SINCE.collections,
   notifies: events("set", "srem"),
   replicates: VERBATIM,
   ...forEachMember({
@@ -74,7 +71,6 @@ export const SMOVE = defineCommand({
   group: "set",
   syntax: "source:key destination:key member",
   summary: "Moves a member from one set to another.",
-  since: SINCE.collections,
   notifies: events("set", "srem", "sadd"),
   replicates: VERBATIM,
   *split([, source = "", target = "", member = ""]) {
@@ -109,7 +105,6 @@ export const SCARD = defineCommand({
   group: "set",
   syntax: "key",
   summary: "Returns the number of members in a set.",
-  since: SINCE.collections,
   run(context) {
     const set = context.find(context.arg(1), setKind);
     return set instanceof ErrorReply ? set : (set?.size ?? 0);
@@ -125,7 +120,6 @@ export const SISMEMBER = defineCommand({
   group: "set",
   syntax: "key member",
   summary: "Determines whether a member belongs to a set.",
-  since: SINCE.collections,
   run(context) {
     const set = context.find(context.arg(1), setKind);
     return set instanceof ErrorReply ? set : Number(set?.has(context.arg(2)) ?? false);
@@ -141,7 +135,6 @@ export const SMISMEMBER = defineCommand({
   group: "set",
   syntax: "key member [member ...]",
   summary: "Determines whether multiple members belong to a set.",
-  since: SINCE.collections,
   ...lookUpEach(setKind, (set, member) => Number(set?.has(member) ?? false)),
 });
 
@@ -154,7 +147,6 @@ export const SMEMBERS = defineCommand({
   group: "set",
   syntax: "key",
   summary: "Returns all members of a set.",
-  since: SINCE.collections,
   form: "set",
   ...listingPage(
     setKind,
@@ -180,7 +172,6 @@ export const SPOP = defineCommand({
   syntax: "key [count]",
   summary:
     "Returns one or more random members from a set after removing them. Deletes the set if the last member was popped.",
-  since: SINCE.collections,
   notifies: events("set", "spop"),
   replicates: replicateSpop,
   form: (args) => (args.length > 2 ? "set" : "plain"),
@@ -213,7 +204,6 @@ export const SRANDMEMBER = defineCommand({
   syntax: "key [count]",
   summary: "Get one or multiple random members from a set",
   differences: RANDOM_COUNT_LIMIT,
-  since: SINCE.collections,
   ...inSteps(drawnCount, function* (context) {
     if (context.args.length > 3) return SYNTAX_ERROR;
     const count = context.args.length === 2 ? null : drawCount(context.arg(2), false, context);
@@ -237,7 +227,6 @@ export const SSCAN = defineCommand({
   syntax: "key cursor [MATCH pattern] [COUNT count]",
   summary: "Iterates over members of a set.",
   differences: SCAN_LIMIT,
-  since: SINCE.collections,
   run: (context) => scanTable(context, setKind),
 });
 

@@ -1,17 +1,12 @@
-/** What a command does on several shards at one moment. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { KeysQuestion, Transact } from "../../../storage/shard/shard-api.ts";
 import type { SingleOp } from "../../../storage/shard/transactions/step.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { KeyWork, ShardPart } from "./scatter-gather.ts";
 
-/**
- * How `context` has several shards do something at one moment. null: it cannot, because it is part of a transaction itself, or members of the cluster
- * run an older release.
- */
+/** How `context` has several shards do something at one moment. null: it is part of a script or transaction itself. */
 export function transactOf({ shardApi }: CommandContext): Transact | null {
   const { transact } = shardApi;
-  if (transact === null || !shardApi.allows(SINCE.transactions)) return null;
+  if (transact === null) return null;
   return (steps, conditions, timeoutMs, sink) => transact.call(shardApi, steps, conditions, timeoutMs, sink);
 }
 
@@ -37,8 +32,7 @@ export function reading(
 ): KeyWork {
   const { shardApi, consistency, timeoutMs } = context;
   const { readAcrossShards } = shardApi;
-  const isWide =
-    readAcrossShards !== null && consistency === "linearizable" && shardApi.allows(SINCE.transactions);
+  const isWide = readAcrossShards !== null && consistency === "linearizable";
   return {
     ask: (part, sink) => {
       const query = queryFor(part);

@@ -1,6 +1,5 @@
 /** Differences from Redis that several commands declare, in Markdown. Links are relative to docs/reference/redis-commands.md. */
 
-export const STRING_LIMIT = "Before cluster version 5, a string has at most 16 MiB.";
 export const TTL_LIMIT = "A TTL above 142,000 years is shortened to that.";
 export const FLOAT_PRECISION = "Uses 64-bit floating point where Redis uses 80 bits, so 17 digits are kept.";
 export const RANDOM_COUNT_LIMIT = "A negative count must be at least -1,000,000.";

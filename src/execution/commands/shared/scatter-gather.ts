@@ -1,6 +1,6 @@
 /**
- * One request over several shards, whose answers are merged. What it does to keys happens at one moment on all of them, unless the cluster has
- * members that know no transactions; a write that only some shards took is then reported as ambiguous.
+ * One request over several shards, whose answers are merged. What it does to keys happens at one moment on all of them. Where it goes shard by shard
+ * or in steps, as FLUSHALL does, a write that only some shards took is reported as ambiguous.
  */
 
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -66,15 +66,19 @@ export function commonShard(shardApi: ShardApi, keys: readonly string[]): ShardI
   return shard;
 }
 
-/** Where to send an operation on `keys`: their common shard, or {@link ANY_SHARD}. null: they have none, and the cluster is not upgraded yet. */
-export function targetShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
+/** Where to send an operation on `keys`: their common shard, or {@link ANY_SHARD}. */
+export function targetShard(shardApi: ShardApi, keys: readonly string[]): ShardId {
   return commonShard(shardApi, keys) ?? anyShard(shardApi, keys);
 }
 
 /** As {@link targetShard}, for an operation that has keys on several shards or may find some there. */
-export function anyShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
-  if (!shardApi.allows(STORED_SINCE.crossShardExecution)) return null;
+export function anyShard(shardApi: ShardApi, keys: readonly string[]): ShardId {
   return keys.some((key) => shardApi.shardOf(key) === NO_SHARD) ? NO_SHARD : ANY_SHARD;
+}
+
+/** Whether an operation that goes to `shard` is refused, because it needs several shards and its script's log entry is too old for that. */
+export function isConfined({ entry }: ShardApi, shard: ShardId): boolean {
+  return shard === ANY_SHARD && entry?.allows(STORED_SINCE.crossShardExecution) === false;
 }
 
 /** The shard that all of `keys` share; null when they do not, or nobody knows it yet. */

@@ -1,6 +1,5 @@
 /** Entries of streams: XADD, XRANGE, XDEL and their like. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
@@ -53,7 +52,6 @@ export const XADD = defineCommand({
     "key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [(MAXLEN|MINID) [=|~] threshold [LIMIT count]] (*|id) field value [field value ...]",
   summary: "Appends a new message to a stream. Creates the key if it doesn't exist.",
   differences: "`*` uses the clock of the receiving node. See [streams](#streams).",
-  since: SINCE.collections,
   notifies: events("stream", "xadd", "xtrim"),
   replicates: replicateXadd,
   isTimed: true,
@@ -98,7 +96,6 @@ export const XTRIM = defineCommand({
   syntax: "key (MAXLEN|MINID) [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]",
   summary: "Deletes messages from the beginning of a stream.",
   differences: "See [streams](#streams).",
-  since: SINCE.collections,
   notifies: events("stream", "xtrim"),
   replicates: replicateXtrim,
   run(context) {
@@ -124,7 +121,6 @@ export const XDEL = defineCommand({
   group: "stream",
   syntax: "key id [id ...]",
   summary: "Returns the number of messages after removing them from a stream.",
-  since: SINCE.collections,
   notifies: events("stream", "xdel"),
   replicates: VERBATIM,
   ...inSteps(
@@ -155,7 +151,6 @@ export const XLEN = defineCommand({
   group: "stream",
   syntax: "key",
   summary: "Return the number of messages in a stream.",
-  since: SINCE.collections,
   run(context) {
     const stream = context.find(context.arg(1), streamKind);
     return stream instanceof ErrorReply ? stream : (stream?.length ?? 0);
@@ -171,7 +166,6 @@ export const XRANGE = defineCommand({
   group: "stream",
   syntax: "key start end [COUNT count]",
   summary: "Returns the messages from a stream within a range of IDs.",
-  since: SINCE.collections,
   form: "list",
   price: chargedByPiece,
   ...inSteps(entriesTold, (context) => range(context, context.arg(2), context.arg(3), false)),
@@ -186,7 +180,6 @@ export const XREVRANGE = defineCommand({
   group: "stream",
   syntax: "key end start [COUNT count]",
   summary: "Returns the messages from a stream within a range of IDs in reverse order.",
-  since: SINCE.collections,
   form: "list",
   price: chargedByPiece,
   ...inSteps(entriesTold, (context) => range(context, context.arg(3), context.arg(2), true)),
@@ -201,7 +194,6 @@ export const XSETID = defineCommand({
   group: "stream",
   syntax: "key last-id [ENTRIESADDED entries-added:integer] [MAXDELETEDID max-deleted-id]",
   summary: "An internal command for replicating stream values.",
-  since: SINCE.collections,
   notifies: events("stream", "xsetid"),
   replicates: VERBATIM,
   form: "status",

@@ -1,6 +1,5 @@
 /** XCLAIM and XAUTOCLAIM: a consumer takes over what others were given and have not acknowledged. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
 import type { OpenCollection, ShardContext } from "../../../storage/shard/execution/shard-context.ts";
@@ -56,7 +55,6 @@ export const XCLAIM = defineCommand({
     "key group consumer min-idle-time id [id ...] [IDLE ms:integer] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
   summary:
     "Changes, or acquires, ownership of a message in a consumer group, as if the message was delivered a consumer group member.",
-  since: SINCE.collections,
   notifies: events("stream", "xgroup-createconsumer"),
   replicates: replicateClaim,
   isTimed: true,
@@ -90,7 +88,6 @@ export const XAUTOCLAIM = defineCommand({
   summary:
     "Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to as consumer group member.",
   differences: "COUNT is capped at 10,000.",
-  since: SINCE.collections,
   notifies: events("stream", "xgroup-createconsumer"),
   replicates: replicateClaim,
   isTimed: true,

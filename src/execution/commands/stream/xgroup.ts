@@ -1,6 +1,5 @@
 /** Groups that read a stream together: XGROUP, XACK. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { UNTOLD } from "../../../storage/shard/change.ts";
 import { events, NO_EVENTS } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
@@ -113,7 +112,6 @@ export const XGROUP = defineCommand({
   flags: ["write"],
   group: "stream",
   summary: "A container for consumer groups commands.",
-  since: SINCE.collections,
   notifies: events("stream", ...Object.keys(XGROUP_MEMBERS).map((name) => `xgroup-${name}`)),
   replicates: VERBATIM,
   ...withSubcommands("xgroup", XGROUP_MEMBERS, "RW update"),
@@ -130,7 +128,6 @@ export const XACK = defineCommand({
   syntax: "key group id [id ...]",
   summary:
     "Returns the number of messages that were successfully acknowledged by the consumer group member of a stream.",
-  since: SINCE.collections,
   notifies: NO_EVENTS,
   replicates: VERBATIM,
   run(context) {

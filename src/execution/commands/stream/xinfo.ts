@@ -1,6 +1,5 @@
 /** XINFO: what is known of a stream, its groups and their consumers. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { integerArgument } from "../../../storage/shard/execution/arguments.ts";
 import type { ShardSubcommands } from "../../../storage/shard/execution/shard-command.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
@@ -110,7 +109,6 @@ export const XINFO = defineCommand({
   group: "stream",
   summary: "A container for stream introspection commands.",
   differences: "`radix-tree-keys` counts pages of entries.",
-  since: SINCE.collections,
   ...withSubcommands("xinfo", XINFO_MEMBERS, "RO access"),
   isTimed: true,
 });

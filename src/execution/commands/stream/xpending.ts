@@ -1,6 +1,5 @@
 /** XPENDING: entries that were delivered and not acknowledged. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
 import { affordableOnce } from "../../../storage/shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../../storage/shard/reply.ts";
@@ -20,7 +19,6 @@ export const XPENDING = defineCommand({
   group: "stream",
   syntax: "key group [[IDLE min-idle-time:integer] start end count [consumer]]",
   summary: "Returns the information and entries from a stream consumer group's pending entries list.",
-  since: SINCE.collections,
   form: (args) => (args.length === 3 ? "pending" : "plain"),
   isTimed: true,
   run(context) {

@@ -1,6 +1,5 @@
 /** XREAD: what has come to several streams since an id. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { ErrorReply, type Reply, refusal } from "../../../storage/shard/reply.ts";
 import type { OrderedMember } from "../../../storage/store/collections/ordered-page.ts";
@@ -38,8 +37,6 @@ export const XREAD = defineCommand({
   categories: ["stream", "blocking"],
   syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
   summary: "Returns messages from multiple streams with IDs greater than the ones requested.",
-  differences: "The id `+` needs cluster version 3.",
-  since: SINCE.collections,
   form: "streams",
   keysInReply: "every-other",
   ofKeys: argumentsOfStreams,

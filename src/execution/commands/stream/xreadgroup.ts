@@ -1,6 +1,5 @@
 /** XREADGROUP: entries for one consumer of a group. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal } from "../../../storage/shard/reply.ts";
@@ -51,7 +50,6 @@ export const XREADGROUP = defineCommand({
   categories: ["stream", "blocking"],
   syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
   summary: "Returns new or historical messages from a stream for a consumer in a group.",
-  since: SINCE.collections,
   notifies: events("stream", "xgroup-createconsumer"),
   replicates: replicateXreadgroup,
   form: "streams",

@@ -1,7 +1,6 @@
 /** GET and its variants GETDEL, GETSET and GETEX. */
 
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
-import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { keyCommand } from "../key-command.ts";
@@ -111,7 +110,7 @@ function refuseIfPresent(context: CommandContext, text: string): void {
   context.holdKeys?.();
   shardApi.read(
     shardApi.shardOf(key),
-    uncounted(shardApi, { type: "exists", keys: [key] }),
+    { type: "uncounted", query: { type: "exists", keys: [key] } },
     "linearizable",
     timeoutMs,
     {

@@ -1,15 +1,14 @@
 /** MSET and MSETNX: several pairs at once. All are stored at one moment or none, wherever their keys are. */
 
-import { ErrorReply } from "../../../storage/shard/reply.ts";
 import type { StringValue } from "../../../storage/store/value-table.ts";
 import type { CommandContext } from "../command-context.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../command-facts.ts";
 import { defineCommand } from "../define-command.ts";
 import { CROSS_SLOT } from "../replies/error-text.ts";
-import { integerForm, replyArray } from "../replies/reply-forms.ts";
-import { transactOf, writing } from "../shared/cross-shard.ts";
+import { integerForm } from "../replies/reply-forms.ts";
+import { writing } from "../shared/cross-shard.ts";
 import { MULTI_KEY_WRITE } from "../shared/differences.ts";
-import { gatherByKey, mergeUnlessRefused, targetShard } from "../shared/scatter-gather.ts";
+import { gatherByKey, isConfined, targetShard } from "../shared/scatter-gather.ts";
 
 type Pair = readonly [key: string, value: StringValue];
 
@@ -65,33 +64,10 @@ export const MSETNX = defineCommand({
     const pairs = Array.from({ length: count }, (_, position) => pairAt(context, position));
     const keys = pairs.map(([key]) => key);
     const shard = targetShard(context.shardApi, keys);
-    if (shard === null) storeOnMany(context, pairs);
+    if (isConfined(context.shardApi, shard)) context.refuse(CROSS_SLOT);
     else context.writeOn(shard, { type: "set-many", pairs, onlyIfAllAbsent: true }, integerForm);
   },
 });
-
-/** Before `STORED_SINCE.crossShardExecution`. All or nothing over several shards: the condition is that every key is absent. */
-function storeOnMany(context: CommandContext, pairs: readonly Pair[]): void {
-  const transact = transactOf(context);
-  if (transact === null) {
-    context.refuse(CROSS_SLOT);
-    return;
-  }
-  const { shardApi, timeoutMs } = context;
-  const conditions = pairs.map(([key]) => ({ shard: shardApi.shardOf(key), key, version: 0 }));
-  const steps = pairs.map((pair) => {
-    const command = { type: "set-many", pairs: [pair], onlyIfAllAbsent: false } as const;
-    return { shard: shardApi.shardOf(pair[0]), command, query: null };
-  });
-  transact(steps, conditions, timeoutMs, {
-    reply: (replies) => {
-      if (replies === null) context.answer(integerForm, 0);
-      else if (replies instanceof ErrorReply) context.reply(replies);
-      else mergeUnlessRefused(context, replyArray(replies), () => context.answer(integerForm, 1));
-    },
-    fail: (error) => context.fail(error),
-  });
-}
 
 function pairAt(context: CommandContext, position: number): Pair {
   return [context.arg(1 + 2 * position), context.valueArg(2 + 2 * position)];

@@ -1,6 +1,5 @@
 /** MSETEX: several pairs with one expiry and one condition. All are stored at one moment or none, wherever their keys are. */
 
-import type { ShardId } from "../../../foundation/base/ids.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
 import type { SetManyExpiringOp } from "../../../storage/shard/ops/set-many-expiring.ts";
@@ -33,12 +32,8 @@ export const MSETEX = defineCommand({
     const op = parseOp(context);
     if (typeof op === "string") context.refuse(op);
     else if (op.pairs.every(([, value]) => context.valueFits(value))) {
-      // The command needs the same cluster version as cross-shard execution.
-      const shard = targetShard(
-        context.shardApi,
-        op.pairs.map(([key]) => key),
-      ) as ShardId;
-      context.writeOn(shard, op, integerForm);
+      const keys = op.pairs.map(([key]) => key);
+      context.writeOn(targetShard(context.shardApi, keys), op, integerForm);
     }
   },
 });

@@ -2,13 +2,12 @@
 
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { KEEP_TTL, NO_TTL } from "../../../storage/shard/log-op.ts";
-import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import type { ValueTest } from "../../../storage/shard/value-test.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { type KeyCall, keyCommand } from "../key-command.ts";
 import { chosenMoment, writeUntil } from "../keys/absolute-expiry-write.ts";
-import { needsRelease, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { SYNTAX_ERROR } from "../replies/error-text.ts";
 import { bulkForm, okForm, okOrNullForm, oldValueForm, type ReplyForm } from "../replies/reply-forms.ts";
 import { TTL_LIMIT } from "../shared/differences.ts";
 import { parseSetOptions, type SetOptions, ttlOf } from "./set-options.ts";
@@ -33,7 +32,7 @@ export const SET = defineCommand({
   syntax:
     "key value [NX|XX|IFEQ ifeq-value|IFNE ifne-value|IFDEQ ifdeq-digest|IFDNE ifdne-digest] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
   summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
-  differences: `IFEQ, IFNE, IFDEQ and IFDNE need cluster version 3. ${TTL_LIMIT}`,
+  differences: TTL_LIMIT,
   ...keyCommand({ form: okOrNullForm, parse: parseUsualSet, otherwise: runWithOptions }),
 });
 
@@ -58,15 +57,9 @@ function parseUsualSet(call: KeyCall): boolean {
 function runWithOptions(context: CommandContext): void {
   if (!context.valueFits(context.arg(2))) return;
   const options = parseSetOptions(context.args);
-  // A script gets the error of a replica that does not know the option.
-  if (
-    options === null ||
-    (options.test !== null && !context.shardApi.allows(STORED_SINCE.commandsOfVersion3))
-  ) {
-    const isUnknown = options === null || context.isScripted === true;
-    context.refuse(
-      isUnknown ? SYNTAX_ERROR : needsRelease("this option needs", STORED_SINCE.commandsOfVersion3),
-    );
+  const hasTests = context.shardApi.entry?.allows(STORED_SINCE.commandsOfVersion3) !== false;
+  if (options === null || (options.test !== null && !hasTests)) {
+    context.refuse(SYNTAX_ERROR);
     return;
   }
   const ttlMs = ttlOf(context, options);
@@ -114,9 +107,9 @@ function sendSetIf(
 function sendExpiredSet(context: CommandContext, options: SetOptions): void {
   const key = context.arg(1);
   if (options.condition === "if-absent") {
-    if (options.returnOld) context.readKey(key, uncounted(context.shardApi, { type: "get", key }), bulkForm);
+    if (options.returnOld) context.readKey(key, { type: "uncounted", query: { type: "get", key } }, bulkForm);
     else
-      context.readKey(key, uncounted(context.shardApi, { type: "exists", keys: [key] }), okUnlessFoundForm);
+      context.readKey(key, { type: "uncounted", query: { type: "exists", keys: [key] } }, okUnlessFoundForm);
   } else if (options.returnOld) {
     context.writeKey(key, { type: "get-delete", key }, bulkForm);
   } else {

@@ -1,12 +1,10 @@
 /** Commands on the length and parts of a string: STRLEN, GETRANGE, SUBSTR, SETRANGE and APPEND. */
 
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import { uncounted } from "../../../storage/shard/supported-operations.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { NOT_AN_INTEGER, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from "../replies/error-text.ts";
 import { bulkForm, integerForm } from "../replies/reply-forms.ts";
-import { STRING_LIMIT } from "../shared/differences.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { stringLimitOf } from "../shared/string-limit.ts";
 
@@ -68,7 +66,6 @@ export const SETRANGE = defineCommand({
   syntax: "key offset value",
   summary:
     "Overwrites a part of a string value with another by an offset. Creates the key if it doesn't exist.",
-  differences: STRING_LIMIT,
   run(context) {
     const key = context.arg(1);
     const value = context.valueArg(3);
@@ -78,10 +75,10 @@ export const SETRANGE = defineCommand({
       return;
     }
     const offset = clamped(given);
-    const { bytesMax } = stringLimitOf(context.shardApi);
+    const { bytesMax } = stringLimitOf(context.shardApi.entry);
     if (offset < 0) context.refuse(OFFSET_OUT_OF_RANGE);
     else if (value === "")
-      context.readKey(key, uncounted(context.shardApi, { type: "length", key }), integerForm);
+      context.readKey(key, { type: "uncounted", query: { type: "length", key } }, integerForm);
     else if (
       offset + value.length > bytesMax ||
       (typeof value === "string" && value.length > VALUE_BYTES_MAX)
@@ -103,7 +100,6 @@ export const APPEND = defineCommand({
   group: "string",
   syntax: "key value",
   summary: "Appends a string to the value of a key. Creates the key if it doesn't exist.",
-  differences: STRING_LIMIT,
   run(context) {
     const value = context.valueArg(2);
     if (!context.valueFits(value)) return;

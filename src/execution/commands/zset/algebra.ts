@@ -1,6 +1,5 @@
 /** Several sorted sets together. Plain sets may be among them: each of their members has the score 1. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { BY_VALUE, VERBATIM } from "../../../storage/shard/effects/replication.ts";
@@ -30,7 +29,6 @@ const OPTIONS = "[WEIGHTS weight:integer [weight:integer ...]] [AGGREGATE (SUM|M
 
 /** What unions and intersections declare about AGGREGATE COUNT. */
 const COUNTING = {
-  differences: "AGGREGATE COUNT needs cluster version 4.",
   optionsSince: (args: readonly string[]) =>
     args.some((arg, at) => /^aggregate$/i.test(arg) && /^count$/i.test(args[at + 1] ?? ""))
       ? STORED_SINCE.aggregateCount
@@ -53,7 +51,6 @@ export const ZINTERCARD = defineCommand({
   group: "sorted-set",
   syntax: "numkeys:integer key [key ...] [LIMIT limit:integer]",
   summary: "Returns the number of members of the intersect of multiple sorted sets.",
-  since: SINCE.collections,
   price: priceAt(1, "inter"),
   ...inSteps(membersAt(1), function* (context) {
     const inputs = inputsOf(context, 1);
@@ -86,7 +83,6 @@ function combining(operation: Operation, summary: string): CommandSpec {
     syntax: `numkeys:integer key [key ...] ${operation === "diff" ? "" : `${OPTIONS} `}[WITHSCORES]`,
     summary,
     ...(operation === "diff" ? {} : COUNTING),
-    since: SINCE.collections,
     form: (args) => (withScores(args.slice(2 + countedKeys(args, 1).length)) ? "scores" : "plain"),
     price: priceAt(1, operation),
     ...inSteps(membersAt(1), function* (context) {
@@ -120,7 +116,6 @@ function storing(operation: Operation, summary: string): CommandSpec {
     syntax: `destination:key numkeys:integer key [key ...]${operation === "diff" ? "" : ` ${OPTIONS}`}`,
     summary,
     ...(operation === "diff" ? {} : COUNTING),
-    since: SINCE.collections,
     notifies: events("zset", `z${operation}store`),
     // Redis may round sums of scores differently.
     replicates: operation === "diff" ? VERBATIM : BY_VALUE,

@@ -1,6 +1,5 @@
 /** Sorted sets that are waited for: BZPOPMIN, BZPOPMAX and BZMPOP. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { countedKeys, secondsArgument, waitedMs } from "../../../storage/shard/execution/arguments.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
@@ -27,7 +26,6 @@ export const BZMPOP = defineCommand({
   syntax: "timeout:double numkeys:integer key [key ...] (MIN|MAX) [COUNT count]",
   summary:
     "Removes and returns members of the first non-empty sorted set, or blocks until a member is available. Deletes the sorted set if the last member was popped.",
-  since: SINCE.collections,
   notifies: events("zset", "zpopmin", "zpopmax"),
   replicates: asCountedPop(2),
   split: splitCountedPop(2),
@@ -56,7 +54,6 @@ function popping(name: string, isLast: boolean, which: string): CommandSpec {
     categories: ["sortedset", "blocking"],
     syntax: "key [key ...] timeout:double",
     summary: `Removes and returns the member with the ${which} score of the first non-empty sorted set, or blocks until a member is available. Deletes the sorted set if the last member was popped.`,
-    since: SINCE.collections,
     notifies: events("zset", isLast ? "zpopmax" : "zpopmin"),
     replicates: asSinglePop(isLast ? "ZPOPMAX" : "ZPOPMIN"),
     split: splitTimedPop,

@@ -1,6 +1,5 @@
 /** Members of sorted sets by name: ZADD, ZSCORE and their like. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../../storage/shard/execution/arguments.ts";
@@ -24,7 +23,6 @@ export const ZADD = defineCommand({
   syntax: "key [NX|XX] [GT|LT] [CH] [INCR] score:double member [score:double member ...]",
   summary:
     "Adds one or more members to a sorted set, or updates their scores. Creates the key if it doesn't exist.",
-  since: SINCE.collections,
   notifies: events("zset", "zadd", "zincr"),
   replicates: VERBATIM,
   form: "scored",
@@ -45,7 +43,6 @@ export const ZINCRBY = defineCommand({
   group: "sorted-set",
   syntax: "key increment member",
   summary: "Increments the score of a member in a sorted set.",
-  since: SINCE.collections,
   notifies: events("zset", "zincr"),
   replicates: VERBATIM,
   form: "scored",
@@ -62,7 +59,6 @@ export const ZREM = defineCommand({
   syntax: "key member [member ...]",
   summary:
     "Removes one or more members from a sorted set. Deletes the sorted set if all members were removed.",
-  since: SINCE.collections,
   notifies: events("zset", "zrem"),
   replicates: VERBATIM,
   ...forEachMember({
@@ -82,7 +78,6 @@ export const ZCARD = defineCommand({
   group: "sorted-set",
   syntax: "key",
   summary: "Returns the number of members in a sorted set.",
-  since: SINCE.collections,
   run(context) {
     const set = context.find(context.arg(1), sortedSetKind);
     return set instanceof ErrorReply ? set : (set?.size ?? 0);
@@ -98,7 +93,6 @@ export const ZSCORE = defineCommand({
   group: "sorted-set",
   syntax: "key member",
   summary: "Returns the score of a member in a sorted set.",
-  since: SINCE.collections,
   form: "scored",
   run(context) {
     const set = context.find(context.arg(1), sortedSetKind);
@@ -115,7 +109,6 @@ export const ZMSCORE = defineCommand({
   group: "sorted-set",
   syntax: "key member [member ...]",
   summary: "Returns the score of one or more members in a sorted set.",
-  since: SINCE.collections,
   form: "scored",
   ...lookUpEach(sortedSetKind, (set, member) => set?.get(member) ?? null),
 });

@@ -1,6 +1,5 @@
 /** Members of a sorted set between two places: ZRANGE and what came before it. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import {
@@ -86,7 +85,6 @@ export const ZRANGESTORE = defineCommand({
   syntax: `dst:key src:key min max [BYSCORE|BYLEX] [REV] ${LIMIT}`,
   summary: "Stores a range of members from sorted set in a key.",
   differences: LEX_ORDER,
-  since: SINCE.collections,
   notifies: events("zset", "zrangestore"),
   replicates: VERBATIM,
   ...inSteps(
@@ -119,7 +117,6 @@ function ranging(name: string, fixed: FixedRange, syntax: string, summary: strin
     syntax: `key ${syntax}`,
     summary,
     differences: name === "zrange" || name.endsWith("lex") ? LEX_ORDER : undefined,
-    since: SINCE.collections,
     form: (args) =>
       args.some((arg, at) => at > 3 && arg.toUpperCase() === "WITHSCORES") ? "scores" : "plain",
     effort(context) {

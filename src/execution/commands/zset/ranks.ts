@@ -1,6 +1,5 @@
 /** Where members stand, and how many stand between two places. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SYNTAX_ERROR, wrongArguments } from "../../../storage/shard/execution/arguments.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import { sortedSetKind } from "../../../storage/store/values/sorted-set.ts";
@@ -35,7 +34,6 @@ function ranking(name: string, isReverse: boolean, order: string): CommandSpec {
     group: "sorted-set",
     syntax: "key member [WITHSCORE]",
     summary: `Returns the index of a member in a sorted set ordered by ${order} scores.`,
-    since: SINCE.collections,
     form: (args) => (args.length > 3 ? "scored-list" : "plain"),
     run(context): Reply {
       const { args } = context;
@@ -62,7 +60,6 @@ function counting(name: string, kind: RangeKind, syntax: string, summary: string
     syntax: `key ${syntax}`,
     summary,
     differences: kind === "name" ? LEX_ORDER : undefined,
-    since: SINCE.collections,
     run(context): Reply {
       const find = rangeFinder(kind, context.arg(2), context.arg(3));
       if (find instanceof ErrorReply) return find;

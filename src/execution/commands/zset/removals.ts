@@ -1,6 +1,5 @@
 /** Members of sorted sets that are removed by their place: ranges, and the first or last ones. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import { VERBATIM } from "../../../storage/shard/effects/replication.ts";
 import {
@@ -43,7 +42,6 @@ export const ZMPOP = defineCommand({
   syntax: "numkeys:integer key [key ...] (MIN|MAX) [COUNT count]",
   summary:
     "Returns the highest- or lowest-scoring members from one or more sorted sets after removing them. Deletes the sorted set if the last member was popped.",
-  since: SINCE.collections,
   notifies: events("zset", "zpopmin", "zpopmax"),
   replicates: asCountedPop(1),
   split: splitCountedPop(1),
@@ -94,7 +92,6 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
     syntax: `key ${syntax}`,
     summary: `Removes members in a sorted set within a range of ${what}. Deletes the sorted set if all members were removed.`,
     differences: kind === "name" ? LEX_ORDER : undefined,
-    since: SINCE.collections,
     notifies: events("zset", name),
     replicates: VERBATIM,
     ...inSteps(
@@ -141,7 +138,6 @@ function popping(name: string, isLast: boolean, which: string): CommandSpec {
     group: "sorted-set",
     syntax: "key [count]",
     summary: `Returns the ${which}-scoring members from a sorted set after removing them. Deletes the sorted set if the last member was popped.`,
-    since: SINCE.collections,
     notifies: events("zset", name),
     replicates: VERBATIM,
     form: (args) => (args.length > 2 ? "scores" : "scored"),

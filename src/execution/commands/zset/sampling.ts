@@ -1,6 +1,5 @@
 /** Some members of a sorted set, whatever their scores: at random, or all in steps. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import {
   drawCount,
@@ -29,7 +28,6 @@ export const ZRANDMEMBER = defineCommand({
   syntax: "key [count [WITHSCORES]]",
   summary: "Returns one or more random members from a sorted set.",
   differences: RANDOM_COUNT_LIMIT,
-  since: SINCE.collections,
   form: (args) => (args.length > 3 ? "scores" : "plain"),
   ...inSteps(drawnCount, function* (context) {
     const { args } = context;
@@ -63,7 +61,6 @@ export const ZSCAN = defineCommand({
   syntax: "key cursor [MATCH pattern] [COUNT count]",
   summary: "Iterates over members and scores of a sorted set.",
   differences: SCAN_LIMIT,
-  since: SINCE.collections,
   run: (context) => scanTable(context, sortedSetKind),
 });
 

@@ -5,11 +5,11 @@
  * that is in use, and how deep calls may go depends on the script alone.
  */
 import { Random } from "../../../foundation/base/random.ts";
-import { UnmeteredAllowance } from "../legacy/unmetered-allowance.ts";
 import type { FunctionTree } from "../syntax/tree.ts";
 import { Closure, Frame, type FunctionCode, type TailCall } from "./closure.ts";
 import { LimitError, LuaError } from "./lua-error.ts";
 import type { TableWalk } from "./table-walk.ts";
+import { UnmeteredAllowance } from "./unmetered-allowance.ts";
 import { LuaFunction, type LuaResults, LuaTable, type LuaValue, NOTHING, typeName } from "./value.ts";
 
 /**

@@ -30,8 +30,8 @@ export interface WorkerState {
   /** The advertised cluster address. */
   readonly address: string;
   readonly boundPort: number;
-  /** The worker's entry in the map. An `unnamed` entry lacks the machine, which with `needs-upgrade` the map cannot hold yet. */
-  readonly membership: "none" | "needs-upgrade" | "unnamed" | "named";
+  /** The worker's entry in the map. An `unnamed` entry lacks the machine. */
+  readonly membership: "none" | "unnamed" | "named";
   readonly isListening: boolean;
   readonly notReadyReason: string | null;
   readonly notServingReason: string | null;

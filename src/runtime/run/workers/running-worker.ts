@@ -5,7 +5,6 @@ import { handOverReplicas } from "../../../control/node/lifecycle/retirement.ts"
 import { findMember } from "../../../fleet/cluster/cluster-map.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { formatAddress } from "../../../foundation/base/address.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeMetrics } from "../../../servers/admin/status.ts";
 import { inheritFiles } from "../accepted-files.ts";
 import { RunningNode, type RunningNodeHooks } from "../running-node.ts";
@@ -112,7 +111,6 @@ export class RunningWorker {
     const { node } = this.#running;
     const { map } = node.control;
     const member = map === null ? null : findMember(map, node.nodeId);
-    const unnamed = node.version.allows(SINCE.workers) ? "unnamed" : "needs-upgrade";
     return {
       machine: this.#link.machine,
       nodeId: node.nodeId,
@@ -120,7 +118,7 @@ export class RunningWorker {
       address: formatAddress(node.address),
       boundPort: node.boundPort,
       membership:
-        member === null ? "none" : member.worker?.machine === this.#link.machine ? "named" : unnamed,
+        member === null ? "none" : member.worker?.machine === this.#link.machine ? "named" : "unnamed",
       isListening: this.#link.isListening,
       notReadyReason: node.notReadyReason(),
       notServingReason: node.notServingReason(),

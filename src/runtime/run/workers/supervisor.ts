@@ -58,7 +58,6 @@ export class Supervisor {
   /** The one worker that is notified of lost workers, and recovers their shards. */
   #recovering: WorkerSlot | undefined;
   #exitCode = 0;
-  #isUpgradeLogged = false;
   /** Folders that are being removed. */
   #removals: Promise<unknown> = Promise.resolve();
   #end: (code: number) => void = () => {};
@@ -91,13 +90,9 @@ export class Supervisor {
     return this.#slots.filter((slot) => slot.isRunning);
   }
 
-  /** The workers that should serve. Before `crema upgrade` that is only the first. */
+  /** The workers that should serve. */
   get #staying(): readonly WorkerSlot[] {
-    return this.#slots.slice(0, this.#needsUpgrade ? 1 : this.#deps.count);
-  }
-
-  get #needsUpgrade(): boolean {
-    return this.#slots[0]?.lastState?.membership === "needs-upgrade";
+    return this.#slots.slice(0, this.#deps.count);
   }
 
   get #isEnding(): boolean {
@@ -264,7 +259,7 @@ export class Supervisor {
   }
 
   #publish(): void {
-    const { count, log } = this.#deps;
+    const { count } = this.#deps;
     const staying = this.#staying;
     const serving = staying.filter(({ state }) => state?.isListening === true);
     const firstOf = (reason: "notReadyReason" | "notServingReason"): string | null => {
@@ -280,12 +275,6 @@ export class Supervisor {
         .filter(({ number }) => number > count)
         .map(({ number }) => `worker ${number} is handing over its data`),
     ];
-    if (this.#needsUpgrade && count > 1) {
-      const problem = `only 1 of ${count} workers runs: the others start after 'crema upgrade'`;
-      if (!this.#isUpgradeLogged) log("warn", problem);
-      this.#isUpgradeLogged = true;
-      problems.push(problem);
-    }
     const starting = this.#phase === "starting" ? (problems[0] ?? "the workers are starting") : null;
     const state: MachineState = {
       notReadyReason: firstOf("notReadyReason") ?? starting,

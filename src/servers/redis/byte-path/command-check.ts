@@ -1,7 +1,6 @@
 /** Decides whether a received command may take the byte path. Every check is at least as strict as the one of the general path. */
 import type { ByteCommand } from "../../../execution/commands/command-spec.ts";
 import { type ArgumentBytes, BYTE_REQUEST_BYTES_MAX } from "../../../foundation/base/argument-bytes.ts";
-import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import { DATABASE_MARK_START } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { arityAllows } from "../../../storage/shard/execution/command-metadata.ts";
@@ -37,7 +36,6 @@ export function admittedShard(
   const { shardApi } = client.services;
   const { isUnrestricted } = client.user;
   if (!arityAllows(entry.arity, args.count)) return null;
-  if (entry.since > CLUSTER_VERSION_MIN && !shardApi.allows(entry.since)) return null;
   if (!isUnrestricted && !mayRun(client, entry)) return null;
   args.database = client.database;
   const { shardMap } = shardApi;

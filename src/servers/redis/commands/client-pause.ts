@@ -1,12 +1,10 @@
 /** CLIENT PAUSE and CLIENT UNPAUSE, and the requests that a pause holds back. */
 
 import type { Subcommand } from "../../../execution/commands/command-spec.ts";
-import { needsRelease } from "../../../execution/commands/replies/error-text.ts";
 import { replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
 import { findSubcommand } from "../../../execution/commands/subcommands.ts";
 import { readHeader } from "../../../execution/scripts/shebang.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
@@ -39,8 +37,6 @@ export const PAUSE: Subcommand<Request> = {
     else if (forMs === null) request.refuse("ERR timeout is not an integer or out of range");
     else if (forMs < 0) request.refuse("ERR timeout is negative");
     else if (forMs > Number.MAX_SAFE_INTEGER) request.refuse("ERR timeout is out of range");
-    else if (!client.shardApi.allows(SINCE.clientPause))
-      request.refuse(needsRelease("this command needs", SINCE.clientPause));
     else {
       client.runningPauses++;
       const paused = client.services.admin.clients
@@ -57,10 +53,7 @@ export const UNPAUSE: Subcommand<Request> = {
   summary: "End the pause on every node.",
   isAdmin: true,
   run(request) {
-    const { shardApi, admin } = request.client.services;
-    if (shardApi.allows(SINCE.clientPause))
-      answerWhenDone(request, admin.clients.unpause(), () => request.ok());
-    else request.refuse(needsRelease("this command needs", SINCE.clientPause));
+    answerWhenDone(request, request.client.services.admin.clients.unpause(), () => request.ok());
   },
 };
 

@@ -1,10 +1,9 @@
 /** CLIENT TRACKING and what belongs to it: clients that keep what they read are told when it changes. */
 
 import type { Subcommand } from "../../../execution/commands/command-spec.ts";
-import { needsRelease, SYNTAX_ERROR } from "../../../execution/commands/replies/error-text.ts";
+import { SYNTAX_ERROR } from "../../../execution/commands/replies/error-text.ts";
 import { integerForm, type ReplyForm } from "../../../execution/commands/replies/reply-forms.ts";
 import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
 import { ClientTracking, type TellForget, type TrackingWishes } from "../tracking/client-tracking.ts";
@@ -58,10 +57,7 @@ function setTracking(request: Request): void {
   } else if (state !== "ON") {
     request.refuse(SYNTAX_ERROR);
   } else {
-    const isKnown = !options.words.has("NOLOOP") || client.services.shardApi.allows(SINCE.transactions);
-    const refusal = isKnown
-      ? refusalOf(client.tracking, options)
-      : needsRelease("NOLOOP needs", SINCE.transactions);
+    const refusal = refusalOf(client.tracking, options);
     const isLocal = options.redirect === 0 || client.services.clients.has(options.redirect);
     if (refusal !== null) request.refuse(refusal);
     else if (isLocal) turnOn(request, options, tellerOf(client, options.redirect));

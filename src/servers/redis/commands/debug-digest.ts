@@ -1,7 +1,6 @@
 /** DEBUG DIGEST-VALUE: equal for equal values, in whatever order their members came. */
 import { createHash } from "node:crypto";
 import { listForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { Request } from "../request.ts";
@@ -16,9 +15,7 @@ export function digestValues(request: Request): void {
     if (digests.length === keys.length) request.answer(listForm, digests);
     else digestNext(request, keys[digests.length] as string, goOn);
   };
-  if (!request.client.shardApi.allows(SINCE.collections))
-    request.refuse("ERR DEBUG DIGEST-VALUE needs a cluster whose members all run 0.2.0");
-  else digestNext(request, keys[0] as string, goOn);
+  digestNext(request, keys[0] as string, goOn);
 }
 
 function digestNext(request: Request, name: string, done: (digest: string) => void): void {

@@ -6,7 +6,6 @@ import { replyArray, statusForm } from "../../../execution/commands/replies/repl
 import { exampleOf } from "../../../execution/commands/server/debug-protocol.ts";
 import { SLEEP_SECONDS_MAX, sleepMsOf } from "../../../execution/commands/server/debug-sleep.ts";
 import { runSubcommand } from "../../../execution/commands/subcommands.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
 import { ErrorReply } from "../../../storage/shard/reply.ts";
 import type { Request } from "../request.ts";
@@ -131,10 +130,6 @@ function describeKey(request: Request): void {
   // Inside MULTI it is asked behind the transaction.
   const { shardApi } = client;
   const key = nameIn(request.database, request.arg(2));
-  if (!shardApi.allows(SINCE.collections)) {
-    request.refuse("ERR DEBUG OBJECT needs a cluster whose members all run 0.2.0");
-    return;
-  }
   // As it lies there: nothing is removed because somebody looks at it.
   const query = { type: "object", key, limits: request.encodingLimits } as const;
   shardApi.read(shardApi.shardOf(key), query, "local", timeoutMs, {

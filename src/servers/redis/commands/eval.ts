@@ -3,8 +3,7 @@
  */
 
 import type { CommandSpec } from "../../../execution/commands/command-spec.ts";
-import { CROSS_SLOT, NOT_AN_INTEGER } from "../../../execution/commands/replies/error-text.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { NOT_AN_INTEGER } from "../../../execution/commands/replies/error-text.ts";
 import { NO_SHARD } from "../../../foundation/base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { Request } from "../request.ts";
@@ -33,7 +32,6 @@ function evalSpec(name: string, isReadOnly: boolean, summary: string): CommandSp
     isReadOnly,
     syntax: `${isNamed ? "sha1" : "script"} numkeys:integer [key [key ...]] [arg [arg ...]]`,
     summary,
-    since: SINCE.scripts,
     run(request) {
       // Only a request that runs alone may wait before it is sent. EXEC looks up the scripts of its transaction.
       if (isNamed && request.steps === null && request.footprint.path === "exclusive")
@@ -53,10 +51,6 @@ function evaluate(request: Request, isNamed: boolean, isReadOnly: boolean): void
   }
   const name = isNamed ? text.toLowerCase() : scripts.learn(text);
   const order = orderOf(request, name, isReadOnly);
-  if (order === null) {
-    request.refuse(CROSS_SLOT);
-    return;
-  }
   // Cross-shard execution stores no scripts, and other nodes must be able to find this one.
   const maySkipShard =
     !isNamed && order.shard !== NO_SHARD && (request.steps !== null || request.footprint.path === "executor");

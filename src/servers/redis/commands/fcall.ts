@@ -1,8 +1,6 @@
 /** FCALL and FCALL_RO: a function of a library runs as a script does. */
 
 import type { CommandSpec } from "../../../execution/commands/command-spec.ts";
-import { CROSS_SLOT } from "../../../execution/commands/replies/error-text.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { Request } from "../request.ts";
 import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../scripts/script-orders.ts";
 
@@ -15,17 +13,16 @@ function callingSpec(name: string, isReadOnly: boolean, summary: string): Comman
     isReadOnly,
     syntax: "function numkeys:integer [key [key ...]] [arg [arg ...]]",
     summary,
-    since: SINCE.functions,
     run: (request) => call(request, isReadOnly),
   });
 }
 
 function call(request: Request, isReadOnly: boolean): void {
   const refusal = refusalOfKeyCount(request, "ERR Bad number of keys provided");
-  const order = refusal === null ? orderOf(request, request.arg(1), isReadOnly) : null;
-  if (order === null) {
-    request.refuse(refusal ?? CROSS_SLOT);
+  if (refusal !== null) {
+    request.refuse(refusal);
     return;
   }
+  const order = orderOf(request, request.arg(1), isReadOnly);
   sendScript(request, { order, commandOf: (placed) => ({ type: "call-function", order: placed }) });
 }

@@ -3,9 +3,10 @@
 import { REDACTED } from "../../../execution/commands/command-facts.ts";
 import { defineCommand, NO_KEYS } from "../../../execution/commands/define-command.ts";
 import { mapForm } from "../../../execution/commands/replies/reply-forms.ts";
+import { REDIS_VERSION } from "../../../execution/commands/server/redis-version.ts";
 import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
 import type { Request } from "../request.ts";
-import { redisModeOf, redisVersionOf } from "../resp-services.ts";
+import { redisModeOf } from "../resp-services.ts";
 import { signIn } from "../sign-in.ts";
 import { BAD_CLIENT_NAME, isClientName } from "./client.ts";
 
@@ -57,7 +58,7 @@ function answerWhoIsThere(request: Request, version: number): void {
     "server",
     "redis",
     "version",
-    redisVersionOf(request.client.services.shardApi),
+    REDIS_VERSION.text,
     "proto",
     version,
     "id",

@@ -8,7 +8,6 @@ import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
-import { supported } from "../../../storage/shard/supported-operations.ts";
 import {
   type DatabaseCounts,
   human,
@@ -50,8 +49,8 @@ export const INFO = defineCommand<Request>({
       reply(request, sections, "unknown");
       return;
     }
-    const query = supported(shardApi, { type: "expiry-counts" });
-    const count = new KeyCount(request, sections, shards, query.type === "expiry-counts");
+    const query = { type: "expiry-counts" } as const;
+    const count = new KeyCount(request, sections, shards);
     for (const shard of allShards(shardApi)) shardApi.read(shard, query, "local", COUNT_TIMEOUT_MS, count);
   },
 });
@@ -96,11 +95,8 @@ class KeyCount implements ReplySink {
   /** By database. */
   #keys: DatabaseCounts[] | null;
 
-  constructor(request: Request, sections: ReadonlySet<InfoSection>, shards: number, withExpiries: boolean) {
-    this.#keys = Array.from({ length: DATABASES }, () => ({
-      keys: 0,
-      expiring: withExpiries ? { keys: 0, ttlSumMs: 0 } : null,
-    }));
+  constructor(request: Request, sections: ReadonlySet<InfoSection>, shards: number) {
+    this.#keys = Array.from({ length: DATABASES }, () => ({ keys: 0, expiring: 0, ttlSumMs: 0 }));
     this.#request = request;
     this.#sections = sections;
     this.#shardMap = request.client.services.shardApi.shardMap;
@@ -109,16 +105,13 @@ class KeyCount implements ReplySink {
 
   reply(value: Reply): void {
     if (value instanceof ErrorReply) this.#keys = null;
-    const counts = typeof value === "number" ? [value] : value;
     for (const [database, total] of this.#keys?.entries() ?? []) {
-      const own = replyArray(counts)[database] ?? 0;
-      const [keys = 0, expiring = 0, ttlMs = 0] = (typeof own === "number" ? [own] : replyArray(own)).map(
+      const [keys = 0, expiring = 0, ttlMs = 0] = replyArray(replyArray(value)[database] ?? []).map(
         replyNumber,
       );
       total.keys += keys;
-      if (total.expiring === null) continue;
-      total.expiring.keys += expiring;
-      total.expiring.ttlSumMs += expiring * ttlMs;
+      total.expiring += expiring;
+      total.ttlSumMs += expiring * ttlMs;
     }
     this.#ended();
   }

@@ -1,18 +1,12 @@
 /** MULTI, EXEC and DISCARD: commands that are carried out together, at one moment, or not at all. */
 
 import { defineCommand, NO_KEYS } from "../../../execution/commands/define-command.ts";
-import { needsRelease } from "../../../execution/commands/replies/error-text.ts";
 import { SEE_TRANSACTIONS } from "../../../execution/commands/shared/differences.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { inPublishingOrder } from "../messages/publishing-order.ts";
 import type { Request } from "../request.ts";
 import { withScripts } from "../scripts/script-lookup.ts";
 import { Execution } from "../transactions/execution.ts";
 import { Transaction } from "../transactions/transaction.ts";
-
-const REFUSED = `${needsRelease("unknown command 'MULTI': transactions need", SINCE.transactions)}. Further commands are refused until EXEC or DISCARD`;
-const AFTER_REFUSAL =
-  "ERR not executed: MULTI was refused on this connection. Send EXEC, DISCARD or RESET to end the transaction";
 
 export const MULTI = defineCommand<Request>({
   name: "multi",
@@ -31,13 +25,9 @@ export const MULTI = defineCommand<Request>({
     const { client } = request;
     if (client.transaction !== null) {
       request.refuse("ERR MULTI calls can not be nested");
-    } else if (client.services.shardApi.allows(SINCE.transactions)) {
+    } else {
       client.transaction = new Transaction(client.database);
       request.ok();
-    } else {
-      // Most clients send the rest without waiting: carried out by itself, it would be half a transaction.
-      client.transaction = new Transaction(client.database, AFTER_REFUSAL);
-      request.refuse(REFUSED);
     }
   },
 });
@@ -51,6 +41,7 @@ export const EXEC = defineCommand<Request>({
   family: "write",
   // Unless the footprint of its transaction is known.
   order: "alone",
+  needsCluster: true,
   skipsMultiQueue: true,
   group: "transactions",
   syntax: "",

@@ -3,7 +3,6 @@
 import { defineCommand, NO_KEYS } from "../../../execution/commands/define-command.ts";
 import { bulkForm } from "../../../execution/commands/replies/reply-forms.ts";
 import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Request } from "../request.ts";
 
@@ -26,7 +25,7 @@ export const POSITION = defineCommand<Request>({
   arity: 1,
   syntax: "",
   summary: "Returns a position of the change stream that includes all acknowledged writes.",
-  since: SINCE.changeStream,
+  needsCluster: true,
   run(request: Request) {
     request.client.services.admin.position(request.timeoutMs).then(
       (position) => request.answer(bulkForm, position),

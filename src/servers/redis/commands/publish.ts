@@ -4,7 +4,6 @@ import type { CommandSpec } from "../../../execution/commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../../execution/commands/define-command.ts";
 import { channelTooLong, valueTooLarge } from "../../../execution/commands/replies/error-text.ts";
 import { integerForm } from "../../../execution/commands/replies/reply-forms.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { ChannelKind } from "../../../requests/pubsub/topic-table.ts";
 import type { Request } from "../request.ts";
@@ -29,7 +28,7 @@ function publishingSpec(name: string, kind: ChannelKind, summary: string): Comma
     order: "alone",
     group: "pubsub",
     channels: { last: 1, arePatterns: false },
-    since: SINCE.messages,
+    needsCluster: true,
     syntax: "channel message",
     summary,
     differences: `Counts the [subscriptions of the whole cluster](../guides/messages.md#the-reply-to-publish). A channel name has at most 65,535 bytes, a message at most 16 MiB.${kind === "shard-channel" ? " Any node accepts any shard channel." : ""}`,

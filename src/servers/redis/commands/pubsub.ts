@@ -4,7 +4,6 @@ import type { Subcommands } from "../../../execution/commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../../execution/commands/define-command.ts";
 import { integerForm, plainForm } from "../../../execution/commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../../execution/commands/subcommands.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { TopicKind } from "../../../requests/pubsub/topic-table.ts";
 import type { Request } from "../request.ts";
 
@@ -17,7 +16,7 @@ export const PUBSUB = defineCommand<Request>({
   family: "server",
   order: "alone",
   group: "pubsub",
-  since: SINCE.messages,
+  needsCluster: true,
   syntax: "",
   summary: "A container for Pub/Sub commands.",
   differences: "Covers the whole cluster.",

@@ -5,7 +5,6 @@ import { defineCommand, NO_KEYS } from "../../../execution/commands/define-comma
 import { bulkForm, plainForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { allShards, gather } from "../../../execution/commands/shared/scatter-gather.ts";
 import { runSubcommand } from "../../../execution/commands/subcommands.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { Request } from "../request.ts";
 import { shareChange } from "../workers/share-change.ts";
@@ -25,7 +24,7 @@ export const SCRIPT = defineCommand<Request>({
   summary: "A container for Lua scripts management commands.",
   differences:
     "LOAD reaches all shards. KILL never finds a running script, because a script runs within one turn.",
-  since: SINCE.scripts,
+  needsCluster: true,
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
@@ -90,7 +89,7 @@ function tellKnown(request: Request): void {
     (answers) => {
       const known = answers.map(replyArray);
       const runs = (name: string, at: number): boolean =>
-        (scripts.needsLookup(name, shardApi) && known.some((ofShard) => ofShard[at] === 1)) ||
+        (scripts.needsLookup(name) && known.some((ofShard) => ofShard[at] === 1)) ||
         shards.every((shard) => known[shard]?.[at] === 1 || scripts.textFor(name, shard) !== null);
       request.answer(
         plainForm,

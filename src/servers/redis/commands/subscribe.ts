@@ -8,7 +8,6 @@ import type { CommandSpec } from "../../../execution/commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../../execution/commands/define-command.ts";
 import { channelTooLong } from "../../../execution/commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { KEY_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { TopicKind } from "../../../requests/pubsub/topic-table.ts";
 import type { Request } from "../request.ts";
@@ -20,7 +19,7 @@ const COMMON = Object.freeze({
   // What comes after it finds a client that listens, or does not any more.
   order: "alone",
   group: "pubsub",
-  since: SINCE.messages,
+  needsCluster: true,
 } as const);
 
 export const SUBSCRIBE = comingSpec("subscribe", "channel", "Listens for messages published to channels.");

@@ -5,7 +5,6 @@ import { defineCommand, NO_KEYS } from "../../../execution/commands/define-comma
 import { failureText, NOT_AN_INTEGER, SYNTAX_ERROR } from "../../../execution/commands/replies/error-text.ts";
 import { SEE_REPLICAS } from "../../../execution/commands/shared/differences.ts";
 import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { someRules } from "../../../foundation/base/selectors.ts";
 import { RedisReplica, type ReplicaWishes } from "../replicas/redis-replica.ts";
@@ -88,7 +87,7 @@ function syncSpec(name: string, arity: number, syntax: string): CommandSpec<Requ
     syntax,
     summary: "Sends all keys of the cluster, and then every change, as Redis does to a replica.",
     differences: `Sends all keys of the cluster, so the user must be allowed to read them. ${SEE_REPLICAS}`,
-    since: SINCE.feeds,
+    needsCluster: true,
     refusedInMulti: () => NOT_IN_MULTI,
     run(request) {
       const refusal = refusalOf(request);

@@ -7,7 +7,6 @@ import { defineCommand, NO_KEYS } from "../../../execution/commands/define-comma
 import { NOT_AN_INTEGER } from "../../../execution/commands/replies/error-text.ts";
 import { plainForm } from "../../../execution/commands/replies/reply-forms.ts";
 import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { ClusterStatus } from "../../admin/status.ts";
@@ -49,7 +48,7 @@ export const WAITAOF = defineCommand<Request>({
   summary: "Reports how many copies of all preceding writes of the connection are synced to disk.",
   differences:
     "Does not block. If all members have a disk and `--fsync always`, returns 1 and the size of the smallest majority minus one. Otherwise returns 0 and 0.",
-  since: SINCE.commandsOfVersion3,
+  needsCluster: true,
   run(request) {
     const { settings } = request.client.services;
     const error = countsError(request.arg(1), request.arg(2)) ?? timeoutError(request.arg(3));

@@ -5,7 +5,6 @@ import { defineCommand, NO_KEYS } from "../../../execution/commands/define-comma
 import { replyArray, replyNumber } from "../../../execution/commands/replies/reply-forms.ts";
 import { SEE_TRANSACTIONS } from "../../../execution/commands/shared/differences.ts";
 import { gatherByKey } from "../../../execution/commands/shared/scatter-gather.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { NO_MARK } from "../../../storage/shard/log-op.ts";
 import type { Request } from "../request.ts";
@@ -27,7 +26,6 @@ export const WATCH = defineCommand<Request>({
   syntax: "key [key ...]",
   summary: "Monitors changes to keys to determine the execution of a transaction.",
   differences: `Watches at most 10,000 keys. ${SEE_TRANSACTIONS}`,
-  since: SINCE.transactions,
   run(request) {
     const { client, shardApi, timeoutMs, args } = request;
     const { watched } = client;
@@ -57,7 +55,7 @@ export const WATCH = defineCommand<Request>({
         for (const [at, key] of keys.entries()) {
           const [version, expiresAtMs] = [replyNumber(told[at * 2]), replyNumber(told[at * 2 + 1])];
           if (!added.has(key)) continue;
-          if (version === 0 && shardApi.allows(SINCE.absenceMarks)) missing.add(key);
+          if (version === 0) missing.add(key);
           else watched.set(key, { shard, key, version, expiresAtMs });
         }
       },

@@ -2,7 +2,6 @@
 
 import { KEYS_AT_ONCE_MAX, keyListOf } from "../../../execution/commands/command-facts.ts";
 import { knownShard, knownShardMap } from "../../../execution/commands/shared/scatter-gather.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { familyOf } from "../../../foundation/base/key-family.ts";
 import { arityAllows } from "../../../storage/shard/execution/command-metadata.ts";
 import type { Client } from "../client.ts";
@@ -40,7 +39,7 @@ export function footprintOf({
 /** A read in the log is ordered like a write, so the write behind it need not wait. Reads that combine collections may be too long for it. */
 function mayBeLogged(client: Client, { spec }: CommandEntry, { keys }: Footprint): boolean {
   const isPlain = spec.family === "read" && spec.order === "keys" && client.tracking === null;
-  return isPlain && client.shardApi.allows(SINCE.transactions) && isOnOneShard(client, keys);
+  return isPlain && isOnOneShard(client, keys);
 }
 
 /** The footprint that a command has outside a transaction. */
@@ -60,7 +59,7 @@ export function commandFootprint(
     const path = writes ? "log" : client.consistency === "local" ? "local-read" : "read";
     return { path, sequence: null, keys };
   }
-  return order === "cross-shard" && client.shardApi.allows(SINCE.crossShardExecution)
+  return order === "cross-shard"
     ? { path: "executor", sequence: familyOf(keys[0] ?? ""), keys }
     : { path: "multi-step", sequence: null, keys };
 }
@@ -81,15 +80,13 @@ function scriptFootprint(
   const script = args[1] ?? "";
   const isNamed = command.startsWith("evalsha");
   const shardMap = knownShardMap(shardApi);
-  if (shardMap === null || (isNamed && scripts.needsLookup(script, shardApi))) return EXCLUSIVE;
+  if (shardMap === null || (isNamed && scripts.needsLookup(script))) return EXCLUSIVE;
   if (client.hasMessagesInFlight || (!messages.isFlushed && mayPublish(client, command, args)))
     return EXCLUSIVE;
   const [first] = declared;
   const isDeclared =
     first !== undefined && command.startsWith("eval") && scripts.usesOnlyDeclaredKeys(script, isNamed);
   const keys = isDeclared ? declared : null;
-  const mayLeave = shardApi.allows(shardMap.count === 1 ? SINCE.scriptInspection : SINCE.crossShardExecution);
-  if (!mayLeave) return first === undefined ? EXCLUSIVE : { path: "log", sequence: null, keys };
   const areApart = first !== undefined && !isOnOneShard(client, declared);
   if (isDeclared && !areApart) return { path: "log", sequence: null, keys };
   const hasLeft = areApart || scripts.routes.hasLeft(shardMap, args);

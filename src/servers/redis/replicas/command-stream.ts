@@ -1,4 +1,4 @@
-/** The one stream of commands that a replica of Redis reads, made of the effects that come from several nodes. */
+/** The stream of commands that a replica of Redis reads, made of the effects of its feed. */
 
 import { requestText } from "../../../execution/resp/request-text.ts";
 import { DEFAULT_RESP_PARSER_LIMITS } from "../../../execution/resp/resp-limits.ts";
@@ -17,33 +17,34 @@ export class CommandStream {
   readonly #settings: { readonly unlinks: boolean };
   /** That of the last command; null before the first. */
   #database: string | null = null;
+  /** The effects of the group that has begun; null outside a group. */
+  #together: string[][] | null = null;
+  #text = "";
+  readonly #parser = new RespRequestParser((effect) => this.#take(effect), LIMITS);
 
   constructor(settings: { readonly unlinks: boolean }) {
     this.#settings = settings;
   }
 
-  /** For the bytes of one node. It answers the commands that are whole by now, to be sent before any others. */
-  source(): (bytes: Uint8Array) => string {
-    let text = "";
-    let together: string[][] | null = null;
-    const parser = new RespRequestParser((effect) => {
-      if (effect[0] === TOGETHER) {
-        together = [];
-      } else if (effect[0] === TOGETHER_END) {
-        text += MULTI + together?.map((each) => this.#textOf(each)).join("") + EXEC;
-        together = null;
-      } else if (together === null) {
-        text += this.#textOf(effect);
-      } else {
-        together.push(effect);
-      }
-    }, LIMITS);
-    return (bytes) => {
-      text = "";
-      const error = parser.push(bytes);
-      assert(error === null, "effects come as requests", { error });
-      return text;
-    };
+  /** Takes the next bytes of the feed, and returns the commands that are whole by now. */
+  push(bytes: Uint8Array): string {
+    this.#text = "";
+    const error = this.#parser.push(bytes);
+    assert(error === null, "effects come as requests", { error });
+    return this.#text;
+  }
+
+  #take(effect: string[]): void {
+    if (effect[0] === TOGETHER) {
+      this.#together = [];
+    } else if (effect[0] === TOGETHER_END) {
+      this.#text += MULTI + this.#together?.map((each) => this.#textOf(each)).join("") + EXEC;
+      this.#together = null;
+    } else if (this.#together === null) {
+      this.#text += this.#textOf(effect);
+    } else {
+      this.#together.push(effect);
+    }
   }
 
   #textOf([database = "", ...args]: readonly string[]): string {

@@ -58,9 +58,7 @@ export class ReplicationStream {
   /** Starts to send commands, once the replica has its RDB file. */
   flow(): void {
     this.#isFlowing = true;
-    const commands = new CommandStream(this.#settings);
-    for (const effects of this.feed.effects())
-      this.#pass(effects, commands.source()).catch((error: Error) => this.#fail(error));
+    this.#pass().catch((error: Error) => this.#fail(error));
   }
 
   send(text: string): void {
@@ -108,7 +106,7 @@ export class ReplicationStream {
   detach(sink: StreamSink, mayReturn: boolean): void {
     if (this.#sink !== sink) return;
     this.#sink = null;
-    if (mayReturn && this.#isFlowing && this.feed.isOpen && this.feed.isResumable)
+    if (mayReturn && this.#isFlowing && this.feed.isOpen)
       this.#expiry = setTimeout(() => this.close(), DETACHED_MS_MAX).unref();
     else this.close();
   }
@@ -121,9 +119,10 @@ export class ReplicationStream {
     this.#onClosed();
   }
 
-  async #pass(effects: AsyncIterable<Uint8Array>, commandsOf: (bytes: Uint8Array) => string): Promise<void> {
-    for await (const bytes of effects) {
-      this.send(commandsOf(bytes));
+  async #pass(): Promise<void> {
+    const commands = new CommandStream(this.#settings);
+    for await (const bytes of this.feed.effects()) {
+      this.send(commands.push(bytes));
       if (!this.feed.isOpen) return;
       // Without a connection, the changes wait in the cluster's backlog.
       await new Promise<void>((resolve) => {

@@ -5,7 +5,6 @@
 
 import { type CommandCount, countsOf } from "../../../execution/commands/replies/script-reply.ts";
 import { usesOnlyDeclaredKeys } from "../../../execution/scripts/key-analysis.ts";
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../../../foundation/base/limits.ts";
 import { sha1 } from "../../../foundation/base/sha1.ts";
@@ -87,8 +86,8 @@ export class KnownScripts {
   }
 
   /** Whether only some shards may have the script with this SHA-1, and this node could not send it to the others. */
-  needsLookup(name: string, gate: VersionGate): boolean {
-    if (this.#byName.has(name) || !gate.allows(SINCE.crossShardExecution)) return false;
+  needsLookup(name: string): boolean {
+    if (this.#byName.has(name)) return false;
     return (
       name.length === SHA1_DIGITS &&
       !this.#copied.has(name.toLowerCase()) &&

@@ -13,7 +13,7 @@ const TIMEOUT_MS = 500;
 /** Calls `proceed` when the scripts called `names` are on all shards, as far as any has them; at once if none needs a lookup. */
 export function withScripts(request: Request, names: readonly string[], proceed: () => void): void {
   const { services } = request.client;
-  const unknown = names.filter((name) => services.scripts.needsLookup(name, services.shardApi));
+  const unknown = names.filter((name) => services.scripts.needsLookup(name));
   if (unknown.length === 0) {
     proceed();
     return;

@@ -6,7 +6,6 @@ import { newsOf, type ScriptNews, scriptForm } from "../../../execution/commands
 import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
 import { commonShard, targetShard } from "../../../execution/commands/shared/scatter-gather.ts";
 import { withDebug } from "../../../execution/scripts/script-rights.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { ANY_SHARD, NO_SHARD, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { someRules } from "../../../foundation/base/selectors.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
@@ -52,22 +51,18 @@ export function refusalOfKeyCount({ args }: Request, notANumber: string): string
   return count < 0 ? "ERR Number of keys can't be negative" : null;
 }
 
-/**
- * An order to run what is called `name`, on the shard of its first key; without keys on that of the name. null: its keys are on several shards,
- * and the cluster cannot run it. `args`: in the form of EVAL.
- */
+/** An order to run what is called `name`, on the shard of its first key; without keys on that of the name. `args`: in the form of EVAL. */
 export function orderOf(
   request: Request,
   name: string,
   isReadOnly: boolean,
   args = request.args,
-): PlacedOrder | null {
+): PlacedOrder {
   const { shardApi } = request;
   const keys = args.slice(FIRST_KEY, FIRST_KEY + Number(args[2]));
   // A name is no key: whatever the shardApi says of keys that begin like it does not concern it.
   const target =
     keys.length === 0 ? shardApi.shardMap.shardOfKeylessScript(name) : targetShard(shardApi, keys);
-  if (target === null) return null;
   const shard = target === ANY_SHARD ? shardApi.shardOf(keys[0] as string) : target;
   return orderOn(request, shard, name, isReadOnly, args);
 }
@@ -109,7 +104,7 @@ export function runOptionsOf(
   shard: ShardId,
   database: number,
 ): RunOptions {
-  const rights = rightsInScripts(user, shardApi);
+  const rights = rightsInScripts(user);
   const mayDebug = services.scripts.mayDebug && someRules(user, (rules) => rules.mayRun("debug"));
   const { shardCount, keyHash } = shardApi.shardMap.layout;
   return {
@@ -169,7 +164,6 @@ export function awaitSentScript(request: Request, shard: ShardId): ReplySink {
  */
 export function sendScript(request: Request, sending: ScriptSending): void {
   const { order } = sending;
-  // The cluster may have been upgraded since the route was chosen.
   const areApart = order.keys.length > 1 && commonShard(request.shardApi, order.keys) === null;
   const { path } = request.footprint;
   const isSpread = order.shard !== NO_SHARD && (areApart || path === "executor");
@@ -180,7 +174,7 @@ export function sendScript(request: Request, sending: ScriptSending): void {
     true,
     request.chainNumber ?? undefined,
   );
-  if (number !== null && request.shardApi.allows(SINCE.chainedScripts)) request.chainNumber = number;
+  if (number !== null) request.chainNumber = number;
   else leaveChain(request);
 }
 
@@ -244,8 +238,7 @@ function onReply(
     const order = { ...sending.order, ...shardApi.shardMap.layout, shard: shardId(news.movesTo) };
     send(request, { ...sending, order }, order.shard, false);
     // Otherwise a split has moved its first key on.
-  } else if (shardApi.allows(SINCE.crossShardExecution)) send(request, sending, ANY_SHARD, false);
-  else answerScript(request, value, news);
+  } else send(request, sending, ANY_SHARD, false);
 }
 
 /** Sends a script with declared keys to where these are now. */
@@ -303,7 +296,7 @@ function tell(request: Request, value: Reply, { messages, error }: ScriptNews): 
   line?.releaseBehindAnswer();
 }
 
-type ScriptFacts = Required<Pick<CommandSpec<Request>, "name" | "syntax" | "summary" | "since" | "run">>;
+type ScriptFacts = Required<Pick<CommandSpec<Request>, "name" | "syntax" | "summary" | "run">>;
 
 /** A command that runs a script or a function on the shard of the keys that it counts. */
 export function scriptSpec({
@@ -314,6 +307,7 @@ export function scriptSpec({
     ...facts,
     run: (request) => inPublishingOrder(request, () => facts.run(request)),
     arity: -3,
+    needsCluster: true,
     executes: "node",
     flags: isReadOnly ? ["noscript", "readonly"] : ["noscript"],
     keys: { find: scriptKeyPositions, flags: isReadOnly ? "RO access" : "RW access update" },

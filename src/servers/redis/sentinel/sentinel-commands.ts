@@ -11,8 +11,8 @@ import {
   statusForm,
   verbatimForm,
 } from "../../../execution/commands/replies/reply-forms.ts";
+import { REDIS_VERSION } from "../../../execution/commands/server/redis-version.ts";
 import { runSubcommand } from "../../../execution/commands/subcommands.ts";
-import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import type { KnownSentinel } from "../../admin/sentinel-api.ts";
 import {
   AUTH,
@@ -30,7 +30,6 @@ import {
   UNSUBSCRIBE,
 } from "../commands/all-commands.ts";
 import type { Request } from "../request.ts";
-import { redisVersionOf } from "../resp-services.ts";
 import { choosePrimary } from "./primary-choice.ts";
 import {
   primaryFields,
@@ -62,7 +61,7 @@ export function sentinelCommands(state: SentinelState): readonly CommandSpec<Req
     // Events are local, so they need no cluster.
     ...[SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE].map((spec) => ({
       ...spec,
-      since: CLUSTER_VERSION_MIN,
+      needsCluster: undefined,
     })),
     { ...CLIENT, subcommands: () => ofClient, run: (request) => runSubcommand(request, ofClient) },
     { ...ROLE, run: (request) => request.answer(plainForm, ["sentinel", [state.name]]) },
@@ -161,11 +160,7 @@ function infoText(state: SentinelState, request: Request): string {
   const status = primary === null ? "sdown" : `ok,address=${primary.host}:${primary.respPort}`;
   const known = state.view.known.length;
   const sections = {
-    Server: [
-      `redis_version:${redisVersionOf(services.shardApi)}`,
-      "redis_mode:sentinel",
-      `tcp_port:${services.port()}`,
-    ],
+    Server: [`redis_version:${REDIS_VERSION.text}`, "redis_mode:sentinel", `tcp_port:${services.port()}`],
     Clients: [`connected_clients:${services.stats.connectionsOpen}`],
     Sentinel: [
       "sentinel_masters:1",

@@ -6,8 +6,6 @@
 import { isSizeLimit } from "../../../execution/commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { scriptForm } from "../../../execution/commands/replies/script-reply.ts";
-import { assert } from "../../../foundation/base/assert.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../../foundation/base/ids.ts";
 import { sha1 } from "../../../foundation/base/sha1.ts";
@@ -68,8 +66,7 @@ export class Execution implements RequestOwner, ReplySink {
       run(request);
       bytes += request.argumentBytes;
       const text = request.errorText;
-      if (text === null || !client.shardApi.allows(SINCE.atomicLimits)) continue;
-      if (isSizeLimit(text) || isFurtherLimit(text, client.shardApi)) {
+      if (text !== null && (isSizeLimit(text) || isFurtherLimit(text))) {
         this.#exec.reply(rolledBack(text));
         return;
       }
@@ -167,7 +164,6 @@ const NAME = sha1(source);
 /** Adds the step for `request` to its transaction. */
 function recordListing(request: Request): void {
   const order = orderOf(request, NAME, true, ["eval", source, "0", ...request.sent]);
-  assert(order !== null, "a script without keys has a shard");
   request.writeOn(
     ANY_SHARD,
     { type: "run-script", source, order: { ...order, tells: undefined } },

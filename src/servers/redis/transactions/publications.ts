@@ -5,7 +5,6 @@
 
 import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
 import { integerForm } from "../../../execution/commands/replies/reply-forms.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { Message } from "../../../foundation/base/message.ts";
 import { firstKeyOf } from "../../../storage/shard/log-op.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
@@ -39,7 +38,7 @@ export class Publications {
   /** Returns `steps` with a step for each message, if the messages can be logged. */
   insertInto(steps: readonly TransactionStep[]): readonly TransactionStep[] {
     const { shardApi } = this.#client;
-    const key = shardApi.allows(SINCE.loggedMessages) ? firstKeyOf(steps, SHARD_COMMANDS) : undefined;
+    const key = firstKeyOf(steps, SHARD_COMMANDS);
     if (key === undefined) return steps;
     this.#key = key;
     const shard = shardApi.shardOf(key);

@@ -34,10 +34,6 @@ export class RecordedSteps implements ShardApi {
     return this.#shardApi.shardOf(key);
   }
 
-  allows(needed: number): boolean {
-    return this.#shardApi.allows(needed);
-  }
-
   wallMs(): number {
     return this.#shardApi.wallMs();
   }

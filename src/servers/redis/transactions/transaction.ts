@@ -1,11 +1,9 @@
 import type { CommandContext } from "../../../execution/commands/command-context.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../../../execution/commands/command-facts.ts";
-import { NOT_AT_ONE_MOMENT } from "../../../execution/commands/replies/error-text.ts";
 import type { ReplyForm } from "../../../execution/commands/replies/reply-forms.ts";
 import { SELECT } from "../../../execution/commands/server/select.ts";
 import { refusalOfMember } from "../../../execution/commands/subcommands.ts";
 import type { LongArguments } from "../../../execution/resp/long-arguments.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { CommandEntry, ServerCommand } from "../command-table.ts";
 
@@ -25,21 +23,16 @@ export interface QueuedCommand {
 }
 
 export class Transaction {
-  /** Why all of its commands are refused; null when they are not. */
-  readonly #refusal: string | null;
   /** The one that the next command concerns. */
   database: number;
   #commands: QueuedCommand[] = [];
   #arguments = 0;
   #bytes = 0;
   #longBytes = 0;
-  #isSpoilt: boolean;
+  #isSpoilt = false;
 
-  /** `refusal`: MULTI was refused with it, and the client may send on without looking. */
-  constructor(database: number, refusal: string | null = null) {
+  constructor(database: number) {
     this.database = database;
-    this.#refusal = refusal;
-    this.#isSpoilt = refusal !== null;
   }
 
   /** In the order in which they came. */
@@ -80,7 +73,7 @@ export class Transaction {
     this.#arguments += args.length;
     this.#bytes += argumentBytes;
     if (longArguments !== null) for (const { length } of longArguments.values()) this.#longBytes += length;
-    const refusal = this.#refusal ?? this.#limitOf(request) ?? refusalOfArguments(entry.spec, args);
+    const refusal = this.#limitOf(request) ?? refusalOfArguments(entry.spec, args);
     if (refusal !== null) {
       this.spoil();
       request.refuse(refusal);
@@ -91,8 +84,7 @@ export class Transaction {
     request.answer(queuedForm, null);
   }
 
-  #limitOf({ spec, args, shardApi }: CommandContext): string | null {
-    if (spec.listsKeys === true && !shardApi.allows(SINCE.crossShardExecution)) return NOT_AT_ONE_MOMENT;
+  #limitOf({ spec, args }: CommandContext): string | null {
     if (spec.firstKey > 0 && args.length > KEYS_AT_ONCE_MAX && keysOf(spec, args).count > KEYS_AT_ONCE_MAX)
       return `ERR a command in a transaction may have at most ${KEYS_AT_ONCE_MAX} keys`;
     if (this.#commands.length >= COMMANDS_MAX)

@@ -1,10 +1,3 @@
-/**
- * Applies the rule for full nodes to cross-shard execution: a job that removes or moves data may afterwards add some, within the reserve. The
- * copies of a trial say nothing about the size of the shards, so this class only decides whether the writes are entitled to the reserve. The leader
- * of each shard checks that its part fits.
- * @see ../metering/reserve.ts
- */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { logOpSpec } from "../log-op-table.ts";
 import type { ShardState } from "../shard-state.ts";
 import { mayStepGrow, type Step } from "../transactions/step.ts";
@@ -15,7 +8,6 @@ export class TrialGrowthLimit {
   /** Whether the running script began on a full node. */
   isShortOfMemory = false;
   readonly #copies: ShardState;
-  readonly #isEnabled: boolean;
   /** Whether the current job has removed or moved data. */
   #hasRemoved = false;
   /**
@@ -25,9 +17,8 @@ export class TrialGrowthLimit {
   #addsBeforeRemoval = false;
   #addsAfterRemoval = false;
 
-  constructor(copies: ShardState, version: number) {
+  constructor(copies: ShardState) {
     this.#copies = copies;
-    this.#isEnabled = version >= SINCE.removalsAtLimit;
   }
 
   /**
@@ -35,7 +26,7 @@ export class TrialGrowthLimit {
    * is refused, its jobs are tried singly.
    */
   get usesReserve(): boolean {
-    return this.#isEnabled && this.#addsAfterRemoval && !this.#addsBeforeRemoval;
+    return this.#addsAfterRemoval && !this.#addsBeforeRemoval;
   }
 
   beginJob(): void {
@@ -47,7 +38,7 @@ export class TrialGrowthLimit {
     const copies = this.#copies;
     this.#hasRemoved ||=
       command.type === "call" && copies.commands.find(command.args[0] ?? "")?.moves === true;
-    if (!this.#isEnabled || !this.isShortOfMemory || this.#hasRemoved) return true;
+    if (!this.isShortOfMemory || this.#hasRemoved) return true;
     const { bytes, entries } = logOpSpec(command).growth(copies, command);
     return bytes <= 0 && entries <= 0;
   }

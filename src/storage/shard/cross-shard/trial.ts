@@ -1,6 +1,5 @@
 /** One attempt to run commands, scripts and transactions one after the other, on copies of their keys. It changes no shard. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { Message } from "../../../foundation/base/message.ts";
 import { isLimitReply, LimitExceeded } from "../metering/limit-replies.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
@@ -93,8 +92,8 @@ export class Trial {
 
   /** Plans a step for each message in the `result` of a script, on the shard of the first key of its job. Returns the script's reply. */
   *#logMessages(result: Reply, steps: Job["steps"]): Task<Reply> {
-    const { version, commands, source } = this.#workspace.deps;
-    if (version < SINCE.loggedMessages || !hasMessages(result)) return result;
+    const { commands, source } = this.#workspace.deps;
+    if (!hasMessages(result)) return result;
     const key = firstKeyOf(steps, commands) ?? this.#scripts?.firstKey;
     if (key === undefined) return result;
     const shard = source.shardMap.shardOf(key);

@@ -3,7 +3,6 @@
  * state has an empty placeholder with its type and expiry, and calls on it are tried at its replica.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { databaseOf } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
@@ -131,7 +130,7 @@ export class WorkingSet {
   /** Whether further queries about the remote `key` would cost more than to copy it. */
   isWorthCopying(key: string): boolean {
     const remote = this.keys.get(key)?.remote;
-    return remote != null && remote.bytes <= Math.min(this.#copyBytesMax, remote.spentBytes);
+    return remote != null && remote.bytes <= Math.min(this.#receivedBytesMax, remote.spentBytes);
   }
 
   /** Tries `call` on the remote `key`, after the earlier writes of this attempt. undefined: the query or its reply is too large. */
@@ -163,7 +162,7 @@ export class WorkingSet {
     const copied = this.keys.get(key) as CopiedKey;
     const { shard, remote } = copied;
     if (remote === null) return;
-    if (remote.bytes > this.#copyBytesMax) throw tooLargeToCopy(remote.bytes, this.#copyBytesMax);
+    if (remote.bytes > this.#receivedBytesMax) throw tooLargeToCopy(remote.bytes, this.#receivedBytesMax);
     const copy = yield* remote.bytes > VALUE_BYTES_MAX
       ? this.#copyInPieces(shard, key)
       : this.#copyAtOnce(shard, key);
@@ -192,10 +191,6 @@ export class WorkingSet {
   isFlushed(shard: ShardId, database: number): boolean {
     const flushed = this.#flushed.get(shard);
     return flushed !== undefined && (flushed.has(null) || flushed.has(database));
-  }
-
-  get #copyBytesMax(): number {
-    return this.#scratch.entry.allows(SINCE.largeTransactions) ? this.#receivedBytesMax : VALUE_BYTES_MAX;
   }
 
   *#copyAtOnce(shard: ShardId, key: string): Task<KeyCopy> {
@@ -246,7 +241,7 @@ export class WorkingSet {
       return {
         shard,
         query: {
-          type: this.#scratch.entry.allows(SINCE.longStrings) ? "copy-small-keys" : "copy-keys",
+          type: "copy-small-keys",
           keys: waits ? [] : this.#withListed(shard, own),
           bytesMax: SMALL_BYTES_MAX,
         } as const,
@@ -302,7 +297,7 @@ function setOf(sets: Map<ShardId, Set<string>>, shard: ShardId): Set<string> {
   return keys;
 }
 
-export function tooLargeToCopy(bytes: number, bytesMax: number = VALUE_BYTES_MAX): CremaError {
+function tooLargeToCopy(bytes: number, bytesMax: number): CremaError {
   return new CremaError(
     "CREMA_VALUE_TOO_LARGE",
     `a value of ${bytes} bytes would have to be copied between shards, and at most ${Math.floor(bytesMax)} can be; ` +

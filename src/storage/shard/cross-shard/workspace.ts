@@ -5,16 +5,12 @@
  * @see docs/decisions/0033-transactions.md
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { fitsKeyLimit } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
-import {
-  COMMAND_BYTES_MAX,
-  COMMAND_MEMORY_BYTES_MAX,
-  VALUE_BYTES_MAX,
-} from "../../../foundation/base/limits.ts";
+import { COMMAND_MEMORY_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import { kindOf, plainBytesOf, portable } from "../../store/value-table.ts";
@@ -42,7 +38,7 @@ import { asListing, enlargeScan, list } from "./listings.ts";
 import { createScratchWith, type Interpreters } from "./scratch.ts";
 import { type Assumption, type KeySource, Restart, type Task } from "./task.ts";
 import { TrialGrowthLimit } from "./trial-growth-limit.ts";
-import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
+import { WorkingSet } from "./working-set.ts";
 
 const IGNORING_VALUES: ReadonlySet<string> = new Set([
   "delete",
@@ -126,7 +122,7 @@ export class Workspace {
   publishes = false;
   readonly #scratch: ShardState<ShardComponents & { readonly precomputed: Precomputations }>;
   readonly #queryContext: { readonly shard: ShardState; readonly cursors: ScanCursors };
-  readonly #writes = new Map<ShardId, { readonly steps: Step[]; bytes: number }>();
+  readonly #writes = new Map<ShardId, Step[]>();
   #grownBytes = 0;
   #scans = 0;
   /** Set while the changes of an operation are collected. */
@@ -139,7 +135,7 @@ export class Workspace {
       precomputed: new Precomputations(shard),
     }));
     this.#scratch = scratch;
-    this.growthLimit = new TrialGrowthLimit(scratch, deps.version);
+    this.growthLimit = new TrialGrowthLimit(scratch);
     this.#queryContext = { shard: scratch, cursors: new ScanCursors() };
     this.copies = new WorkingSet(scratch, deps.source, deps.random, this.#bytesMax);
     scratch.observers.add({
@@ -155,19 +151,15 @@ export class Workspace {
     return this.#scratch.entryMeter.steps;
   }
 
-  get #canStage(): boolean {
-    return this.deps.version >= SINCE.largeTransactions;
-  }
-
   /** How much the trial may receive from other nodes, and how much it may plan to write. */
   get #bytesMax(): number {
-    return COMMAND_MEMORY_BYTES_MAX + (this.#canStage ? this.deps.growthBytesMax : 0);
+    return COMMAND_MEMORY_BYTES_MAX + this.deps.growthBytesMax;
   }
 
   /** Returns the planned part of each shard, in ascending shard order. */
   parts(): PlannedPart[] {
     const parts = new Map<ShardId, PlannedPart>();
-    for (const [shard, { steps }] of this.#writes) parts.set(shard, { shard, steps, conditions: [] });
+    for (const [shard, steps] of this.#writes) parts.set(shard, { shard, steps, conditions: [] });
     for (const [key, { shard, version, expiresAtMs, mark, isUsed }] of this.copies.keys) {
       if (!isUsed) continue;
       const part = parts.get(shard) ?? { shard, steps: [], conditions: [] };
@@ -235,7 +227,7 @@ export class Workspace {
       keys.length === 1 &&
       shard !== null &&
       // A replica tries calls with the options of this version only.
-      (spec.optionsSince?.(call.args) ?? 0) <= SINCE.crossShardExecution &&
+      (spec.optionsSince?.(call.args) ?? 0) <= STORED_SINCE.crossShardExecution &&
       this.copies.isRemote(only)
     ) {
       const reply = yield* this.#tryRemotely(only, call, step.command);
@@ -292,7 +284,7 @@ export class Workspace {
         valueOf: (key) => {
           if (this.copies.keys.get(key)?.isUsed === true && !this.copies.isRemote(key))
             return scratch.keyspace.get(key)?.value;
-          if (fitsKeyLimit(key) && (key !== "" || this.deps.version >= SINCE.emptyKey)) missing.add(key);
+          if (fitsKeyLimit(key)) missing.add(key);
           return undefined;
         },
         nextSeed: () => 0,
@@ -359,8 +351,6 @@ export class Workspace {
     for (const [key, { event }] of changes) {
       const entry = keyspace.get(key);
       const value = entry === undefined ? null : portable(kindOf(entry.value).freeze(entry.value));
-      const bytes = value === null ? 0 : plainBytesOf(value);
-      if (bytes > VALUE_BYTES_MAX && !this.#canStage) throw tooLargeToCopy(bytes);
       const expiresAtMs = expiryOf(key);
       const isKept = expiresAtMs !== NEVER_MS && expiresAtMs === expiriesBefore.get(key);
       const ttlMs = expiresAtMs === NEVER_MS ? NO_TTL : isKept ? KEEP_TTL : expiresAtMs - machineTimeMs;
@@ -392,19 +382,12 @@ export class Workspace {
   }
 
   #plan(shard: ShardId, command: SingleOp, seed: number, changesValue = true): void {
-    const writes = this.#writes.get(shard) ?? { steps: [], bytes: 0 };
-    this.#writes.set(shard, writes);
-    const bytes = plannedBytesOf(command);
-    writes.steps.push({ command, query: null, seed });
-    writes.bytes += bytes;
+    const steps = this.#writes.get(shard) ?? [];
+    this.#writes.set(shard, steps);
+    steps.push({ command, query: null, seed });
     this.growthLimit.planned(command, changesValue);
-    this.writtenBytes += bytes;
-    if (this.#canStage && this.writtenBytes > this.#bytesMax) throw new LimitExceeded(OUT_OF_MEMORY);
-    if (writes.bytes > COMMAND_BYTES_MAX && !this.#canStage)
-      throw new CremaError(
-        "CREMA_VALUE_TOO_LARGE",
-        `a cross-shard script or transaction may write at most ${COMMAND_BYTES_MAX} bytes to one shard; nothing was changed`,
-      );
+    this.writtenBytes += plannedBytesOf(command);
+    if (this.writtenBytes > this.#bytesMax) throw new LimitExceeded(OUT_OF_MEMORY);
   }
 
   #commonShard(keys: readonly string[]): ShardId | null {

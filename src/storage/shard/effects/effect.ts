@@ -72,21 +72,3 @@ export function onKey(command: string, name: string, ...more: readonly string[])
 export function onKeyWith(command: string, name: string, more: readonly string[]): Effect {
   return { database: databaseOf(name), args: [command, keyOf(name)].concat(more) };
 }
-
-/** Neither method may call back into the machine. */
-export interface EffectListener {
-  /** Effects that belong together: nobody should see only some of them. */
-  take(effects: readonly Effect[]): void;
-  /** Something happened that cannot be told. */
-  lost(reason: string): void;
-}
-
-/** The place of a shard in its cluster. */
-export interface EffectSetting {
-  /** Whether all keys are here: else those of other shards must survive when this one is emptied. */
-  readonly isOnlyShard: boolean;
-  /** All shards have the same libraries of functions, and one tells them. */
-  readonly tellsLibraries: boolean;
-  /** A machine time in milliseconds since 1970. */
-  readonly wallMsOf: (machineMs: number) => number;
-}

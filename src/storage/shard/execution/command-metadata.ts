@@ -73,7 +73,7 @@ export interface CommandDescription {
   readonly summary: string;
   /** The differences from Redis, in Markdown, for the reference. The reference adds what follows from other fields. */
   readonly differences?: string | undefined;
-  /** The cluster version that the command needs, from `SINCE`. Without it, the command works in every version. */
+  /** The first cluster version whose scripts know the command, from `STORED_SINCE`. Absent: scripts in entries of every version know it. */
   readonly since?: number;
   /** Finds patterns of further keys that the command reads, each with an asterisk. These keys must be on the same shard. */
   readonly findPatterns?: FindPositions;

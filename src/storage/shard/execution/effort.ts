@@ -1,5 +1,5 @@
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
-import { refusalOfMembers } from "../legacy/script-members.ts";
+import { refusalOfMembers } from "../migration/script-members.ts";
 import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { checkedCommand } from "./command-table.ts";

@@ -1,6 +1,6 @@
 /**
- * The locks of clusters and clients below `SINCE.lockTable`: keys with a time to live whose value is a random owner id. The lock
- * table honours them, so that old and new clients exclude each other. A key with such a name and any other value is user data.
+ * The locks that release 0.2.0 stored: keys with a time to live whose value is a random owner id. The lock table
+ * honours them, which decides grants in log entries. A key with such a name and any other value is user data.
  */
 
 import { SEMAPHORE_PREFIX } from "../../../foundation/base/computed-keys.ts";
@@ -32,7 +32,7 @@ export function lineKeyOf(name: string): string {
 }
 
 /** Whether `value` has the form of the owner id that release 0.2.0 stores in a lease key. */
-export function isLeaseOwner(value: unknown): value is string {
+function isLeaseOwner(value: unknown): value is string {
   return typeof value === "string" && OWNER.test(value);
 }
 

@@ -1,5 +1,5 @@
 /**
- * The commands of the lock table; every export is one. All need `SINCE.lockTable`. They name no keys, so they do not wait for transactions,
+ * The commands of the lock table; every export is one. They name no keys, so they do not wait for transactions,
  * cannot be part of one, and are accepted at the memory limit: the table has a limit of its own.
  */
 

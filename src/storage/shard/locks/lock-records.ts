@@ -1,4 +1,4 @@
-/** The contents of a lock table as data, for snapshots and digests. They exist only from `SINCE.lockTable` on. */
+/** The contents of a lock table as data, for snapshots and digests. */
 
 import {
   choiceAt,

@@ -125,7 +125,7 @@ export class LockTable {
     return this.#locks.size;
   }
 
-  /** False in every cluster below `SINCE.lockTable`, where this table must not affect any result. */
+  /** False until the first token has been issued. Until then this table must not affect any result. */
   get isActive(): boolean {
     return this.tokens.last !== 0;
   }

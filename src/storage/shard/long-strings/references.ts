@@ -5,7 +5,6 @@
  */
 // @public
 
-import { TOO_LONG_TO_READ } from "../metering/entry-meter.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 
 /** A range of bytes in one version of a key's string. */
@@ -51,13 +50,4 @@ export function referencesIn(reply: Reply): ErrorReply[] {
 export function replaceReferences(reply: Reply, resolve: (reference: ErrorReply) => Reply): Reply {
   if (Array.isArray(reply)) return reply.map((each) => replaceReferences(each, resolve));
   return isReference(reply) ? resolve(reply) : reply;
-}
-
-/**
- * Converts `reply` for a release that knows no references. A list of values with a long one fails as a whole, as it does in that
- * release.
- */
-export function withoutReferences(reply: Reply): Reply {
-  if (!hasReference(reply)) return reply;
-  return Array.isArray(reply) && !reply.some(isReference) ? reply.map(withoutReferences) : TOO_LONG_TO_READ;
 }

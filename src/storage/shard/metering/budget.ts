@@ -31,6 +31,16 @@ export const BUDGET: Budget = {
   replyBytes: () => COMMAND_MEMORY_BYTES_MAX,
 };
 
+/** The budget of cluster version 3. Its entries have it, and so has the query `try-calls`, which carries no version. */
+export const VERSION_3_BUDGET: Budget = {
+  commandSteps: 400_000_000,
+  entrySteps: 160_000_000,
+  scriptSteps: 20_000_000,
+  predictedSteps: 1_000_000,
+  blockingWeight: 4,
+  replyBytes: () => 128 * 1024 * 1024,
+};
+
 /** The budget of an entry whose scripts have `scriptSteps`. Commands and entries grow with a higher limit, so that such scripts fit. */
 export function budgetWith(scriptSteps: number): Budget {
   if (scriptSteps === BUDGET.scriptSteps) return BUDGET;

@@ -10,10 +10,10 @@
 import { COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { CurrentEntry } from "../current-entry.ts";
-import { legacyBudgetOf } from "../legacy/budgets.ts";
+import { UNMETERED_BUDGET } from "../migration/unmetered-budget.ts";
 import type { CacheOptions } from "../options.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
-import { BUDGET, type Budget, budgetWith } from "./budget.ts";
+import { BUDGET, type Budget, budgetWith, VERSION_3_BUDGET } from "./budget.ts";
 import type { SizeLimits } from "./reserve.ts";
 
 /** The size of the shard, which is the same on all replicas. */
@@ -110,9 +110,9 @@ export class EntryMeter {
 
   /** Starts to count for the shard's current entry. Between entries, each query is checked against the limits of one command. */
   reset(): void {
-    this.#budget = this.entry.allows(STORED_SINCE.largerScripts)
-      ? budgetWith(this.entry.rules.scriptSteps)
-      : legacyBudgetOf(this.entry);
+    const { entry } = this;
+    if (entry.allows(STORED_SINCE.largerScripts)) this.#budget = budgetWith(entry.rules.scriptSteps);
+    else this.#budget = entry.allows(STORED_SINCE.meteredEntries) ? VERSION_3_BUDGET : UNMETERED_BUDGET;
     this.#steps = 0;
     this.#script = null;
   }

@@ -12,7 +12,7 @@ import { callOp } from "./call.ts";
 
 /**
  * Runs a blocking command. The reply is that of the command, or null if it blocks. It then waits under its ticket, and a `wait-news` query
- * reports when it has its answer. Needs `SINCE.blocking`.
+ * reports when it has its answer.
  */
 export interface WaitOp extends CommandInvocation {
   readonly type: "wait";
@@ -22,7 +22,7 @@ export interface WaitOp extends CommandInvocation {
   readonly ticket: number;
   /**
    * The operation stands for this many equal calls, at least two, with consecutive tickets. Its reply is then null, and each answer is kept as
-   * if its call had waited. Needs `SINCE.groupedWaits`.
+   * if its call had waited.
    */
   readonly count?: number;
 }
@@ -66,8 +66,7 @@ export const waitOp: LogOpSpec<WaitOp> = {
 
 /**
  * Ends blocked calls and forgets their answers. The reply for each is null if it had no answer, 0 if the shard does not know it, or an array of
- * just its answer. With `STORED_SINCE.resumedStreamReads`, `[null, args]` means an unknown call that continues with these arguments. Needs
- * `SINCE.blocking`.
+ * just its answer. With `STORED_SINCE.resumedStreamReads`, `[null, args]` means an unknown call that continues with these arguments.
  */
 export interface EndWaitsOp {
   readonly type: "end-waits";
@@ -106,7 +105,7 @@ export const endWaitsOp: LogOpSpec<EndWaitsOp> = {
 
 /**
  * Ends the blocked calls of a node that no longer polls, and puts back what was popped for them. Only the leader proposes it. The reply is the
- * number of calls, or null if nothing was done because a transaction locks their keys. Needs `SINCE.blocking`.
+ * number of calls, or null if nothing was done because a transaction locks their keys.
  */
 export interface DropWaitsOp {
   readonly type: "drop-waits";

@@ -18,8 +18,7 @@ import type { ShardState } from "../shard-state.ts";
 import { rewrittenBytes } from "../string-values.ts";
 
 /**
- * One of Redis' commands on collections, with its own arguments, name first. Reply: as it declares, or a fault. Needs
- * `SINCE.collections`.
+ * One of Redis' commands on collections, with its own arguments, name first. Reply: as it declares, or a fault.
  */
 export interface CallOp extends CommandInvocation {
   readonly type: "call";

@@ -45,7 +45,7 @@ export const clearOp: LogOpSpec<ClearOp> = {
 
 /**
  * Removes every key of the shard, expired ones with the others: `clear` expires each of those by itself, which takes as long as there are
- * many. Reply: how many lived. Needs `SINCE.clearAll`.
+ * many. Reply: how many lived.
  */
 export interface ClearAllOp {
   readonly type: "clear-all";
@@ -72,7 +72,7 @@ export const clearAllOp: LogOpSpec<ClearAllOp> = {
   },
 };
 
-/** Removes every key of one database from the shard. Reply: how many lived. Needs `SINCE.databases`. */
+/** Removes every key of one database from the shard. Reply: how many lived. */
 export interface ClearDatabaseOp {
   readonly type: "clear-database";
   readonly database: number;

@@ -14,7 +14,7 @@ export interface EvictOp {
   readonly type: "evict";
   readonly reason: EvictionReason;
   readonly items: readonly EvictItem[];
-  /** Spares keys that have no expiry by now, which does not show in their version. Needs `SINCE.volatileEviction`. */
+  /** Spares keys that have no expiry by now, which does not show in their version. */
   readonly onlyExpiring?: true;
 }
 

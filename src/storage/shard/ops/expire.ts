@@ -20,8 +20,7 @@ export interface ExpireOp extends WithMoment {
   readonly key: string;
   readonly ttlMs: number;
   /**
-   * Redis EXPIRE's NX, XX, GT and LT: no expiry yet, has one, later than now's, earlier than now's (none counts as infinite); and XX with LT,
-   * which needs `SINCE.expireIfSomeEarlier`.
+   * Redis EXPIRE's NX, XX, GT and LT: no expiry yet, has one, later than now's, earlier than now's (none counts as infinite); and XX with LT.
    */
   readonly condition: "always" | "if-none" | "if-some" | "if-later" | "if-earlier" | "if-some-earlier";
 }

@@ -12,7 +12,7 @@ const SPECS = [setOp, restoreOp, clearAllOp, changeLibrariesOp] as const;
 
 /**
  * Applies `op` only while the shard's revision is below a limit. A restore raises the revisions to that limit when it ends or is taken
- * over, so late writes of its node have no effect. It is for a cluster that serves no clients yet. Needs `SINCE.restoreAtFounding`.
+ * over, so late writes of its node have no effect. It is for a cluster that serves no clients yet.
  */
 export interface FencedOp {
   readonly type: "fenced";

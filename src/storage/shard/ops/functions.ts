@@ -13,7 +13,7 @@ import { isInTurn } from "../scripts/predecessor.ts";
 import { publishMessages } from "../scripts/script-messages.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
 
-/** Calls a function of a library, as `run-script` runs a script. Needs `SINCE.functions`. */
+/** Calls a function of a library, as `run-script` runs a script. */
 export interface CallFunctionOp {
   readonly type: "call-function";
   readonly order: ScriptOrder;
@@ -49,7 +49,7 @@ export const callFunctionOp: LogOpSpec<CallFunctionOp> = {
 
 /**
  * Changes the libraries of functions that a shard knows: all that is asked for, or nothing. Reply: the names of those that came, or a fault. To be sent to
- * every shard at one moment. Needs `SINCE.functions`.
+ * every shard at one moment.
  */
 export interface ChangeLibrariesOp {
   readonly type: "change-libraries";

@@ -5,7 +5,7 @@ import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { NO_MARK } from "../transactions/absence-marks.ts";
 
-/** Marks missing keys for WATCH. Reply: the mark of each key, or {@link NO_MARK} if it exists. Needs `SINCE.absenceMarks`. */
+/** Marks missing keys for WATCH. Reply: the mark of each key, or {@link NO_MARK} if it exists. */
 export interface MarkAbsentOp {
   readonly type: "mark-absent";
   readonly keys: readonly string[];

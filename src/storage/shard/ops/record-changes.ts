@@ -3,7 +3,7 @@ import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 
-/** Makes all replicas record their changes for the change stream, for at least `forMs` of machine time. Reply: null. Needs `SINCE.changeStream`. */
+/** Makes all replicas record their changes for the change stream, for at least `forMs` of machine time. Reply: null. */
 export interface RecordChangesOp {
   readonly type: "record-changes";
   readonly forMs: number;

@@ -26,7 +26,7 @@ import { NO_TTL } from "../time-to-live.ts";
 
 /**
  * Stores a collection or a paged string from a backup. A large one comes in several commands. Reply: the new version, or null when nothing was done.
- * Needs `SINCE.collections`, for a hash whose fields expire `STORED_SINCE.fieldExpiry`, and for a string `STORED_SINCE.longStrings`.
+ * A hash whose fields expire needs `STORED_SINCE.fieldExpiry`, and a string `STORED_SINCE.longStrings`.
  */
 export interface RestoreOp extends WithMoment {
   readonly type: "restore";

@@ -22,7 +22,7 @@ import { isInTurn } from "../scripts/predecessor.ts";
 import { publishMessages } from "../scripts/script-messages.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
 
-/** Makes a script known without running it. Reply: null, or a fault when it is none. Needs `SINCE.scripts`. */
+/** Makes a script known without running it. Reply: null, or a fault when it is none. */
 export interface LoadScriptOp {
   readonly type: "load-script";
   /** SHA-1 of the source, in lower case. */
@@ -56,7 +56,6 @@ export const loadScriptOp: LogOpSpec<LoadScriptOp> = {
 
 /**
  * Runs a script with all replicas of a shard. Reply: as the runner encodes its result. A script that fails has done what it did until then.
- * Needs `SINCE.scripts`.
  */
 export interface RunScriptOp {
   readonly type: "run-script";
@@ -126,7 +125,7 @@ export function encodeRunScript(
   writeRunOptions(to, options);
 }
 
-/** Forgets all scripts. Reply: null. Needs `SINCE.scripts`. */
+/** Forgets all scripts. Reply: null. */
 export interface ForgetScriptsOp {
   readonly type: "forget-scripts";
 }

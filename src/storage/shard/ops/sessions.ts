@@ -49,7 +49,7 @@ export const openSessionOp: LogOpSpec<OpenSessionOp> = {
 };
 
 /**
- * Forgets a session whose owner will never use it again. Reply: 1, or 0 when it is not known any more. Needs `SINCE.clients`.
+ * Forgets a session whose owner will never use it again. Reply: 1, or 0 when it is not known any more.
  */
 export interface CloseSessionOp {
   readonly type: "close-session";

@@ -6,7 +6,7 @@ import { readPlacement, type ShardPlacement, writePlacement } from "../placement
 
 /**
  * Gives a shard newer placement rules. It names no key, so it waits for every transaction that holds or awaits locks on the shard.
- * Reply: null. Needs `SINCE.placementRules`.
+ * Reply: null.
  */
 export interface SetPlacementOp {
   readonly type: "set-placement";

@@ -10,7 +10,7 @@ import { affordableOnce, STEPS_PER_CHANGED, STEPS_PER_LOOKUP } from "../metering
 import { removedKeySteps } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
 
-/** Gives each key of two databases, on this shard, to the other one. Reply: null. Takes as long as there are keys. Needs `SINCE.databases`. */
+/** Gives each key of two databases, on this shard, to the other one. Reply: null. Takes as long as there are keys. */
 export interface SwapDatabasesOp {
   readonly type: "swap-databases";
   readonly first: number;

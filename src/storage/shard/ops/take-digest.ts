@@ -3,7 +3,7 @@ import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 
-/** Marks the entry after which every replica computes the digest of its state. It changes nothing. Reply: null. Needs `SINCE.replicaChecks`. */
+/** Marks the entry after which every replica computes the digest of its state. It changes nothing. Reply: null. */
 export interface TakeDigestOp {
   readonly type: "take-digest";
 }

@@ -1,7 +1,7 @@
 import { readKeys, writeKeys } from "../../../foundation/base/field-codec.ts";
 import type { QuerySpec } from "../query-spec.ts";
 
-/** Reply: the current mark of each of `keys`, as `mark-absent` returns them. Needs `SINCE.absenceMarks`. */
+/** Reply: the current mark of each of `keys`, as `mark-absent` returns them. */
 export interface AbsenceMarksQuery {
   readonly type: "absence-marks";
   readonly keys: readonly string[];

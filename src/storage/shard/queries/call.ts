@@ -12,7 +12,7 @@ import { dueFirst } from "./key-listing.ts";
 
 /**
  * One of Redis' commands on collections that only read, with its own arguments, name first. Reply: as it declares, or a
- * fault. Needs `SINCE.collections`.
+ * fault.
  */
 export interface CallQuery extends CommandInvocation {
   readonly type: "call";

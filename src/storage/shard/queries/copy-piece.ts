@@ -9,7 +9,7 @@ const PIECE_BYTES = 1024 * 1024;
 
 /**
  * Reply: a packed `KeyCopy` with the next members; that of an absent key after the last ones; null if the replica has not answered the previous
- * piece, or has forgotten it. Needs `SINCE.largeTransactions`.
+ * piece, or has forgotten it.
  */
 export interface CopyPieceQuery {
   readonly type: "copy-piece";

@@ -5,7 +5,7 @@ import { keyCountsQuery } from "./keyspace.ts";
 
 /**
  * Reply for each database, from 0 on: its keys, those with an expiry, and their average time to live in milliseconds. The average is
- * estimated from a sample, as in Redis. Needs `SINCE.expiryCounts`.
+ * estimated from a sample, as in Redis.
  */
 export interface ExpiryCountsQuery {
   readonly type: "expiry-counts";

@@ -6,7 +6,7 @@ import type { QuerySpec } from "../query-spec.ts";
 /**
  * Looks for a key that `placement` would not admit, among the next few thousand that were created after revision `after`. With the last
  * of them it also checks the keys of blocked clients. Reply: `[outcome, revision to continue after, key or null]`, where the outcome is
- * a {@link FOREIGN_KEY}. Needs `SINCE.placementRules`.
+ * a {@link FOREIGN_KEY}.
  */
 export interface ForeignKeyQuery {
   readonly type: "foreign-key";

@@ -8,8 +8,7 @@ const KEY_BYTES_MAX = 1024 * 1024;
 
 /**
  * A uniform sample of the shard: it visits up to `count` keys of all databases from `position` on, and returns those of `database` that begin with
- * `prefix`. Reply: [next position as in `Keyspace.sample`, keys in the shard, keys visited, keys, their accounted bytes]. Needs
- * `SINCE.inspectionQueries`.
+ * `prefix`. Reply: [next position as in `Keyspace.sample`, keys in the shard, keys visited, keys, their accounted bytes].
  */
 export interface KeySampleQuery {
   readonly type: "key-sample";

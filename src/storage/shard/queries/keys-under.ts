@@ -8,7 +8,7 @@ const STEPS_PER_KEY = 6;
 
 /**
  * Lists the keys of database 0 that begin with `prefix`, for a live map. The reply is [next position, end, keys], and the position 0 ends the
- * listing. It may name keys that have expired, or that an undecided transaction may create. Needs `SINCE.logHeads`.
+ * listing. It may name keys that have expired, or that an undecided transaction may create.
  */
 export interface KeysUnderQuery {
   readonly type: "keys-under";

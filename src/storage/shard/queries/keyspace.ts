@@ -21,7 +21,7 @@ export const countQuery: QuerySpec<CountQuery> = {
   answer: ({ shard }, _query, nowMs) => answerCount(shard, nowMs),
 };
 
-/** Reply: the number of keys in each database, from 0 on. Needs `SINCE.databases`. */
+/** Reply: the number of keys in each database, from 0 on. */
 export interface KeyCountsQuery {
   readonly type: "key-counts";
 }
@@ -84,7 +84,7 @@ export interface ScanQuery {
   readonly position: number;
   readonly count: number;
   readonly pattern: string | null;
-  /** Returns only keys of this TYPE. Default: all keys. Needs `SINCE.collections`. */
+  /** Returns only keys of this TYPE. Default: all keys. */
   readonly kind?: string;
 }
 

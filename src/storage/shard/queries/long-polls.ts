@@ -6,7 +6,7 @@ import type { QuerySpec } from "../query-spec.ts";
 
 /**
  * Which waiting calls of a node should be ended, because they have their answers, or because the shard does not know them. Reply: their tickets. The
- * leader holds the question until there are some, for a while. Needs `SINCE.blocking`.
+ * leader holds the question until there are some, for a while.
  */
 export interface WaitNewsQuery extends NewsWanted {
   readonly type: "wait-news";
@@ -33,7 +33,7 @@ export const waitNewsQuery: QuerySpec<WaitNewsQuery> = {
   answer: ({ shard }, query) => shard.waits.news(query),
 };
 
-/** Which waiters of an owner have got their locks. The leader holds the query for a while until there are some. Needs `SINCE.lockTable`. */
+/** Which waiters of an owner have got their locks. The leader holds the query for a while until there are some. */
 export interface LockNewsQuery extends LockNewsWanted {
   readonly type: "lock-news";
 }

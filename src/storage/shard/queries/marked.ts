@@ -7,7 +7,7 @@ import { getManyQuery } from "./strings.ts";
 
 /**
  * A question about `keys` for who asks several shards at one moment. Reply: the entry that was applied last; that one or an earlier one
- * since which no transaction over several shards has changed this shard; and the answer. Needs `SINCE.transactions`.
+ * since which no transaction over several shards has changed this shard; and the answer.
  * @see src/requests/routing/transactions/cross-shard-read.ts
  */
 export interface MarkedQuery<Type extends string> {

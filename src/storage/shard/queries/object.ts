@@ -4,7 +4,7 @@ import { usesOf } from "../../store/heat.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { peek } from "../key-lookup.ts";
-import { storedEncodingOf } from "../legacy/stored-encoding.ts";
+import { storedEncodingOf } from "../migration/stored-encoding.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import {
   ENCODING_LIMITS,
@@ -16,7 +16,7 @@ import {
 
 /**
  * Reply: [encoding, milliseconds without use, uses, accounted bytes] of a key, or null. Use is that of the replica that answers; -1: it does not count it, or
- * answers together with others. Needs `SINCE.collections`.
+ * answers together with others.
  */
 export interface ObjectQuery {
   readonly type: "object";

@@ -10,7 +10,7 @@ import {
   scanQuery,
 } from "./keyspace.ts";
 
-/** Asks of any database what `query` asks of database 0. Reply: as that of `query`. Needs `SINCE.databases`. */
+/** Asks of any database what `query` asks of database 0. Reply: as that of `query`. */
 export interface OfDatabaseQuery {
   readonly type: "of-database";
   readonly database: number;

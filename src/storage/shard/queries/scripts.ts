@@ -2,7 +2,7 @@
 import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import type { QuerySpec } from "../query-spec.ts";
 
-/** Reply: for each name 1 when the shard knows such a script, else 0. Needs `SINCE.scripts`. */
+/** Reply: for each name 1 when the shard knows such a script, else 0. */
 export interface KnownScriptsQuery {
   readonly type: "known-scripts";
   /** SHA-1, in lower case. */
@@ -53,7 +53,6 @@ export const scriptSourceQuery: QuerySpec<ScriptSourceQuery> = {
 
 /**
  * Reply: the libraries of functions, each as its name, its source and its functions; each of these as its name, its description or null, and its flags.
- * Needs `SINCE.functions`.
  */
 export interface LibrariesQuery {
   readonly type: "libraries";

@@ -1,6 +1,6 @@
 import type { QuerySpec } from "../query-spec.ts";
 
-/** Reply: the node id and the boot nonce of the process that opened session `id`; null if it is unknown. Needs `SINCE.userLogins`. */
+/** Reply: the node id and the boot nonce of the process that opened session `id`; null if it is unknown. */
 export interface SessionOwnerQuery {
   readonly type: "session-owner";
   readonly id: number;

@@ -22,7 +22,7 @@ export type CountedQuery =
 
 /**
  * Runs `query` without counting a cache hit or miss, for a read that is part of a write, or an inspection. A call is answered in
- * one piece, so it must be short. Needs `SINCE.inspectionQueries`.
+ * one piece, so it must be short.
  */
 export interface UncountedQuery {
   readonly type: "uncounted";

@@ -5,7 +5,7 @@ import type { QuerySpec } from "../query-spec.ts";
 
 /**
  * Reply: the version of each of `keys`, for the conditions of a transaction; 0 for one that is absent. With `withExpiry` each is followed by when it
- * expires, as {@link watchedExpiryOf} tells. Needs `SINCE.transactions`.
+ * expires, as {@link watchedExpiryOf} tells.
  */
 export interface VersionsQuery {
   readonly type: "versions";

@@ -8,7 +8,7 @@ import { type BootNonce, type NodeId, SHARDS_MAX } from "../../../foundation/bas
 import { LateResult } from "../../../foundation/base/late-result.ts";
 import { type LateReply, type Reply, replyMemoryBytes } from "../reply.ts";
 
-/** The layout version of a session whose sender cannot follow splits. Only the keys of its commands are checked. */
+/** The layout version of a session that a stored `relay-session` has marked. Only the keys of its commands are checked. */
 export const ANY_SHARD_COUNT = SHARDS_MAX + 1;
 
 /** From `STORED_SINCE.scaledLimits`, a session's window is this much larger, so that one shard takes all outstanding requests of a node. */

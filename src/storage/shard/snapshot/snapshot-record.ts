@@ -31,13 +31,13 @@ export interface SnapshotClock {
   readonly marks: ClockMarks;
 }
 
-/** Only while the change stream is recorded, which needs `SINCE.changeStream`. */
+/** Only while the change stream is recorded. */
 export interface SnapshotRecording {
   readonly type: "recording";
   readonly untilMs: number;
 }
 
-/** Only in a cluster that has had a placement rule or a split, which needs `SINCE.placementRules`. */
+/** Only in a cluster that has had a placement rule or a split. */
 export interface SnapshotPlacement {
   readonly type: "placement";
   readonly placement: ShardPlacement;
@@ -79,14 +79,14 @@ export interface SnapshotReply {
   readonly reply: Reply;
 }
 
-/** A script that the shard knows, in the order of their last use. Only where there are any, which needs `SINCE.scripts`. */
+/** A script that the shard knows, in the order of their last use. Only where there are any. */
 export interface SnapshotScript {
   readonly type: "script";
   readonly name: string;
   readonly source: string;
 }
 
-/** A library of functions, in the order in which they came. Only where there are any, which needs `SINCE.functions`. */
+/** A library of functions, in the order in which they came. Only where there are any. */
 export interface SnapshotLibrary {
   readonly type: "library";
   readonly source: string;
@@ -110,7 +110,7 @@ export interface SnapshotMore {
   readonly value: Collection;
 }
 
-/** Consecutive entries with small values. Needs `SINCE.keyBlocks`. Its bytes are valid until the next chunk is read or decoded. */
+/** Consecutive entries with small values. Its bytes are valid until the next chunk is read or decoded. */
 export interface SnapshotBlock extends KeyBlock {
   readonly type: "block";
 }
@@ -122,7 +122,7 @@ export interface SnapshotEnd {
   readonly entries: number;
 }
 
-/** Only where there is such a thing, which needs `SINCE.transactions`. */
+/** Only where there is such a thing. */
 export type TransactionRecord = KeyLockRecord | DecisionRecord | StagedRecord;
 
 export type SnapshotRecord =

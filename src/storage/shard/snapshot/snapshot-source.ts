@@ -32,7 +32,7 @@ const RECORD_BYTES = 32;
 const PART_BYTES = 64 * 1024;
 
 /**
- * How a snapshot carries keys. `blocks`: in bulk where values are small, which needs `SINCE.keyBlocks`. `entries`: one record each. `plain`: also
+ * How a snapshot carries keys. `blocks`: in bulk where values are small. `entries`: one record each. `plain`: also
  * one record each, with whole members and nothing that only spares a replica work.
  */
 export type SnapshotForm = "blocks" | "entries" | "plain";

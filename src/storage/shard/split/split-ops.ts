@@ -25,8 +25,8 @@ export interface FollowSplitOp {
 }
 
 /**
- * Proposed only by the leader, ahead of the commands of a client that cannot follow splits. The shard then refuses only those commands
- * of session `id` whose keys have moved, and members relay them. Reply: null.
+ * Occurs only in stored logs, ahead of the commands of a client that could not follow splits. The shard then refuses only those commands
+ * of session `id` whose keys have moved. Reply: null.
  */
 export interface RelaySessionOp {
   readonly type: "relay-session";

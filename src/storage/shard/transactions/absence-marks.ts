@@ -18,7 +18,7 @@ export const NO_MARK = 0;
 export const MARKS_BYTES_MAX = 2 * 1024 * 1024;
 const MARK_BYTES = 64;
 
-/** One mark, in a snapshot or in the copy of a merging shard. Needs `SINCE.absenceMarks`. */
+/** One mark, in a snapshot or in the copy of a merging shard. */
 export interface AbsenceRecord {
   readonly type: "absence";
   readonly key: string;

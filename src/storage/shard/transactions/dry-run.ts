@@ -4,8 +4,8 @@
  */
 
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
-import { exceededLimitOnCopies } from "../legacy/estimated-dry-run.ts";
 import { exceededLimitIn } from "../metering/limit-replies.ts";
+import { exceededLimitOnCopies } from "../migration/estimated-dry-run.ts";
 import { leaseTakenBy } from "../ops/set.ts";
 import type { Reply } from "../reply.ts";
 import { UndoJournal } from "../scripts/undo-journal.ts";

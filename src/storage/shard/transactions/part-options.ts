@@ -1,4 +1,4 @@
-/** Optional fields of `prepare` and `commit`. They need `SINCE.largeTransactions`. */
+/** Optional fields of `prepare` and `commit`. */
 import type { FieldReader, FieldWriter } from "../../../foundation/base/field-codec.ts";
 
 /** The longest extra time that a transaction can get for its size. */
@@ -28,11 +28,11 @@ export const NO_PART_OPTIONS: PartOptions = Object.freeze({
   staged: null,
 });
 
-/** Bits of the byte that holds the flags. Releases before 0.6.0 read it as a boolean. */
+/** Bits of the byte that holds the flags. */
 const CHECKS_LIMITS = 1;
 const USES_RESERVE = 2;
 
-/** The field for an operation. It is left out if all options have their defaults, so that earlier releases can read the operation. */
+/** The field for an operation. It is left out if all options have their defaults. */
 export function optionsField(
   given: Partial<PartOptions>,
   staged = given.staged ?? null,

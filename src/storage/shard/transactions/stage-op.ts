@@ -6,7 +6,7 @@ import { carryStep, readStep, type Step, writeStep } from "./step.ts";
 
 /**
  * One piece of a part that is too large for a log entry. It changes and locks no key: a later `prepare` or `commit` refers to the pieces.
- * Reply: 1; 0 if the earlier pieces are gone; or the error of the memory limit. Needs `SINCE.largeTransactions`.
+ * Reply: 1; 0 if the earlier pieces are gone; or the error of the memory limit.
  */
 export interface StageOp {
   readonly type: "stage";

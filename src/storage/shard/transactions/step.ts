@@ -146,7 +146,7 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
     const step = steps[at] as Step;
     // The loop below would drop this reply anyway. The limit on replies is all that bounds the copies of queries without a price.
     if (step.query !== null && bytes > COMMAND_BYTES_MAX) {
-      // Older releases run the query, and its price decides what later steps may do.
+      // An older entry runs the query, and its price decides what later steps may do.
       if (!shard.entry.allows(STORED_SINCE.skippedQueries)) runStep(asked, step, index);
       replies[at] = FAULTS["value-too-large"];
       firstDropped = Math.min(firstDropped, at);

@@ -29,7 +29,7 @@ export interface DecisionRecord {
   readonly sinceMs: number;
 }
 
-/** One piece of a staged part. Needs `SINCE.largeTransactions`. */
+/** One piece of a staged part. */
 export interface StagedRecord {
   readonly type: "staged";
   readonly command: StageOp;

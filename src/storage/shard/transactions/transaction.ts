@@ -6,10 +6,10 @@ import { BY_VALUE } from "../effects/replication.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
 import type { Growth } from "../growth.ts";
 import { watchedExpiryOf } from "../key-lookup.ts";
-import { runWithPartialRollback } from "../legacy/partial-rollback.ts";
 import type { LogOpSpec, Payload } from "../log-op-spec.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
 import { exceededLimitIn, isLimitReply } from "../metering/limit-replies.ts";
+import { runWithPartialRollback } from "../migration/partial-rollback.ts";
 import { needsOtherShards, type Reply } from "../reply.ts";
 import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -50,7 +50,7 @@ export interface Part {
 
 /**
  * All steps at one moment, in their order, or none. Reply: theirs in an array, where a refused step has its fault and the others are
- * carried out; null when a condition does not hold; the fault alone if a limit has rolled all steps back. Needs `SINCE.transactions`.
+ * carried out; null when a condition does not hold; the fault alone if a limit has rolled all steps back.
  */
 export interface TransactionOp extends Part {
   readonly type: "transaction";

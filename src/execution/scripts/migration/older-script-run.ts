@@ -11,12 +11,13 @@ export class OlderScriptRun extends ScriptRun {
   #declared: ReadonlySet<string> | null = null;
 
   override get isAtomic(): boolean {
-    return this.shardApi.allows(STORED_SINCE.atomicLimits);
+    return this.shardApi.entry.allows(STORED_SINCE.atomicLimits);
   }
 
   override get needsJournal(): boolean {
     return (
-      this.isAtomic || (this.order.shardCount > 1 && this.shardApi.allows(STORED_SINCE.crossShardExecution))
+      this.isAtomic ||
+      (this.order.shardCount > 1 && this.shardApi.entry.allows(STORED_SINCE.crossShardExecution))
     );
   }
 
@@ -30,15 +31,15 @@ export class OlderScriptRun extends ScriptRun {
   }
 
   protected override isInspection(name: string): name is "info" | "pubsub" {
-    return this.shardApi.allows(STORED_SINCE.scriptInspection) && super.isInspection(name);
+    return this.shardApi.entry.allows(STORED_SINCE.scriptInspection) && super.isInspection(name);
   }
 
   protected override countsSubscribers(): boolean {
-    return this.shardApi.allows(STORED_SINCE.scriptInspection) && super.countsSubscribers();
+    return this.shardApi.entry.allows(STORED_SINCE.scriptInspection) && super.countsSubscribers();
   }
 
   protected override grantFor(replyBytes: number, interpreter: Interpreter): void {
-    if (this.shardApi.allows(STORED_SINCE.largerScripts)) super.grantFor(replyBytes, interpreter);
+    if (this.shardApi.entry.allows(STORED_SINCE.largerScripts)) super.grantFor(replyBytes, interpreter);
   }
 
   /** A shortage of memory refuses every command that needs some. Redis does that only before the first write. */
@@ -61,7 +62,7 @@ export class OlderScriptRun extends ScriptRun {
   }
 
   protected override leaveShard(command: string | null): string {
-    if (this.shardApi.allows(STORED_SINCE.crossShardExecution)) return super.leaveShard(command);
+    if (this.shardApi.entry.allows(STORED_SINCE.crossShardExecution)) return super.leaveShard(command);
     return command === null ? ELSEWHERE : `ERR ${command} concerns all shards, and a script works on one`;
   }
 }

@@ -1,6 +1,7 @@
 /**
- * An unmetered script's budget for the work and memory that release 0.2.0 did not count. Such a script must have the result that
- * it has in that release, so the allowance is large: several seconds, and half of the smallest default heap.
+ * The budget of unmetered Lua code for the work and memory that its steps do not count. Function libraries register in this mode, and
+ * scripts in entries of cluster version 2 run in it. Those must have the results of release 0.2.0, so the allowance is large: several
+ * seconds, and half of the smallest default heap.
  */
 
 /** Smaller objects do not count, because the limits of 0.2.0 bound their number. */

@@ -39,12 +39,12 @@ class CallTracer implements Tracer {
     this.#spans = spans;
   }
 
-  asked(what: string, shard: ShardId, mayTravel: boolean): RequestSpan {
+  asked(what: string, shard: ShardId): RequestSpan {
     const span = this.#spans.startSpan(`crema ${what}`, {
       kind: SpanKind.CLIENT,
       attributes: attributesOf(what, shard),
     });
-    return new AskedSpan(span, mayTravel ? traceParent(span) : null);
+    return new AskedSpan(span, traceParent(span));
   }
 
   served(what: string, shard: ShardId, from: string): ServedSpan {

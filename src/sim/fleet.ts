@@ -21,6 +21,7 @@ import { describeEvent } from "../control/status/events/event-text.ts";
 import type { LogLevel, NodeEvent } from "../fleet/member/node-events.ts";
 import { type Address, formatAddress } from "../foundation/base/address.ts";
 import { poisonReleasedBuffers } from "../foundation/base/buffers/buffer-pool.ts";
+import { CLUSTER_VERSION_MIN } from "../foundation/base/cluster-version.ts";
 import { CremaError } from "../foundation/base/errors.ts";
 import { parseFsync } from "../foundation/base/fsync-policy.ts";
 import type { ClusterId } from "../foundation/base/ids.ts";
@@ -127,7 +128,7 @@ export class Fleet {
       lost: false,
       disk,
       notes: new VolatileNoteFile(),
-      format: 1,
+      format: CLUSTER_VERSION_MIN,
       speaks: undefined,
       clocks,
     };
@@ -168,7 +169,7 @@ export class Fleet {
 
   #archive(machine: Machine): void {
     machine.disk = this.#newDisk();
-    machine.format = 1;
+    machine.format = CLUSTER_VERSION_MIN;
   }
 
   /** Machines with data that run a process which stays, or will run one again. */

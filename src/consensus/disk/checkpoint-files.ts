@@ -25,7 +25,7 @@ const COPIED_AT_ONCE_BYTES = 1024 * 1024;
 /** A writer wants no further slice while so much waits for the disk. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 
-/** Returns the name of the copy of a checkpoint file. No record names a copy, so releases before 0.6.0 remove it. */
+/** Returns the name of the copy of a checkpoint file. No record names a copy. */
 export const copyOf = (file: string): string => `${file}.copy`;
 
 /** A finished file, which a record may name. */

@@ -13,17 +13,20 @@
  * Node.js has no locks of its own, and LevelDB has one that ends with its process. So an empty database stands for the lock, and
  * is taken before anything else is looked at: what another process is writing must not be taken for damaged.
  *
- * The format is the cluster version of what the folder may hold: a node writes nothing that an older release cannot read before its
- * cluster was raised, and says so here first. So an older release refuses the folder, and until then it can have it back.
+ * The format is the cluster version of what the folder may hold. A node raises it before it writes anything of a newer version, so a
+ * release that could not read the folder refuses it whole.
  */
 
 import { access, constants, mkdir, open, readdir, readFile, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { Level } from "level";
-import { CLUSTER_VERSION_MAX, firstRelease } from "../../foundation/base/cluster-version.ts";
+import {
+  CLUSTER_VERSION_FIRST,
+  CLUSTER_VERSION_MAX,
+  firstRelease,
+} from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isIncidentalFile } from "../../foundation/base/incidental-files.ts";
-import { STORED_VERSION_MIN } from "../../foundation/base/stored-versions.ts";
 import { errorCode } from "../../foundation/base/system-error.ts";
 import type { StoreFormat } from "../log-store/log-store.ts";
 import { syncFolder } from "./checkpoint-files.ts";
@@ -74,9 +77,9 @@ export class DataDirectory implements StoreFormat {
       const version = await formatOf(absolute, role);
       const lock = new Level(join(absolute, "lock"));
       await lock.open();
-      const directory = new DataDirectory(absolute, lock, version ?? STORED_VERSION_MIN, role);
+      const directory = new DataDirectory(absolute, lock, version ?? CLUSTER_VERSION_FIRST, role);
       try {
-        if (version === null) await describe(absolute, STORED_VERSION_MIN, role);
+        if (version === null) await describe(absolute, CLUSTER_VERSION_FIRST, role);
         // A promotion may have been committed before the lock was taken.
         else await formatOf(absolute, role);
         if (role === "replica") await directory.discardMemberData();
@@ -131,7 +134,9 @@ export class DataDirectory implements StoreFormat {
 
   async raise(version: number): Promise<void> {
     if (version <= this.#version) return;
-    await this.#describe(version);
+    await this.#describe(version).catch((error: unknown) => {
+      throw storeError(this.path, error);
+    });
   }
 
   async #describe(version: number): Promise<void> {
@@ -155,7 +160,7 @@ export class DataDirectory implements StoreFormat {
       for (const old of names.sort().slice(0, -ARCHIVES_KEPT))
         await rm(join(archives, old), { recursive: true, force: true });
       // What is left is empty, and may come to belong to an older cluster.
-      if (this.#version > STORED_VERSION_MIN) await this.#describe(STORED_VERSION_MIN);
+      if (this.#version > CLUSTER_VERSION_FIRST) await this.#describe(CLUSTER_VERSION_FIRST);
       return target;
     } catch (error) {
       throw storeError(this.path, error);

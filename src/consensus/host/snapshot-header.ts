@@ -12,7 +12,7 @@ export interface SnapshotHeader {
   readonly group: GroupId;
   readonly leaderTerm: number;
   readonly metadata: SnapshotMetadata;
-  /** The accounted size of the state. It is null unless both ends speak `SINCE.snapshotBacklogs`. */
+  /** The accounted size of the state. It is null in a copy for a halted replica. */
   readonly sizeBytes: number | null;
 }
 

@@ -30,8 +30,6 @@ export interface SnapshotTransferParts extends SnapshotReceiverDeps {
   readonly calls: Pick<Rpc, "call" | "handle">;
   /** Where `node` listens; null when it is no peer. */
   readonly addressOf: (node: NodeId) => Address | null;
-  /** Whether this node and `node` both speak `SINCE.snapshotBacklogs`. */
-  readonly takesBacklog: (node: NodeId) => boolean;
   /** Told about transfers that failed, for the log; they are tried again by raft. */
   readonly onFailed: (group: GroupId, node: NodeId, error: unknown) => void;
   /** Told about transfers that wait for their turn: one of the two nodes has as many bulk streams as it takes. */
@@ -104,27 +102,25 @@ export class SnapshotTransfer {
     source: SnapshotSource,
     catchUp: CatchUp,
   ): Promise<void> {
-    const { clock, calls, bulk, groups, isUrgent, takesBacklog } = this.#parts;
+    const { clock, calls, bulk, groups, isUrgent } = this.#parts;
     const { raft } = replica;
     const urgency = (): Urgency => {
       if (catchUp.isPressing) return "pressing";
       return isUrgent(raft.configuration.voters, node) ? "urgent" : "ordinary";
     };
     const bytesMin = groups.options.logBytesMin;
-    const backlog = takesBacklog(node)
-      ? new BacklogSender({ clock, calls, replica, node, catchUp, urgency, bytesMin })
-      : null;
+    const backlog = new BacklogSender({ clock, calls, replica, node, catchUp, urgency, bytesMin });
     const header = encodeHeader({
       group: replica.id,
       leaderTerm: raft.term,
       metadata: raft.snapshotMetadata(catchUp.position),
-      sizeBytes: backlog === null ? null : catchUp.snapshotBytes,
+      sizeBytes: catchUp.snapshotBytes,
     });
     const cutter = new SliceCutter(source);
     const pieces: BulkSource = {
       urgency,
       next: (bytesMax) => {
-        backlog?.pump();
+        backlog.pump();
         const piece = cutter.next(bytesMax);
         catchUp.sentBytes += piece?.length ?? 0;
         return piece;
@@ -138,7 +134,7 @@ export class SnapshotTransfer {
     this.counters.sent++;
     this.#busyUntilMs.delete(node);
     catchUp.phase = "buffer";
-    await backlog?.replay();
+    await backlog.replay();
   }
 
   /** Sends the present state of `group` to the halted replica on `node`, which keeps its log. Any replica may; Raft takes no part. */

@@ -107,7 +107,7 @@ export interface TimeoutNow extends Envelope {
   readonly type: "timeout-now";
 }
 
-/** Asks the leader for a read lease. Needs `SINCE.readLeases`. @see leases/leasing.ts */
+/** Asks the leader for a read lease. @see leases/leasing.ts */
 export interface LeaseRequest extends Envelope {
   readonly type: "lease-request";
   /** The sender's monotonic clock. The lease counts from this time, which also identifies the request. */
@@ -127,7 +127,7 @@ export interface LeaseGrant extends Envelope {
   readonly commit: LogIndex;
 }
 
-/** Lets a follower commit what it has stored of the entries up to `index`. Needs `SINCE.followerCommit`. @see follower-commit.ts */
+/** Lets a follower commit what it has stored of the entries up to `index`. @see follower-commit.ts */
 export interface CommitOffer extends Envelope {
   readonly type: "commit-offer";
   /** The leader has stored its log up to this entry, which has the leader's term. */

@@ -43,8 +43,6 @@ type InnerPart =
   | "lookout"
   | "memberAddresses"
   | "memberEvents"
-  | "oldClients"
-  | "olderClients"
   | "orphanWatch"
   | "outages"
   | "ownAddress"

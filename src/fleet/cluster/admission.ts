@@ -3,7 +3,11 @@
  */
 
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
-import { type ClusterVersion, firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
+import {
+  CLUSTER_VERSION_FIRST,
+  CLUSTER_VERSION_MIN,
+  type ClusterVersion,
+} from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -12,13 +16,12 @@ import * as wire from "../../foundation/encoding/wire.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { defineCall } from "../../network/transport/call.ts";
 import type { Identity } from "../../network/transport/format/handshake-codec.ts";
-import { tooOld } from "../../network/transport/handshake.ts";
+import { errorOfObjection, NOT_RAISED_YET, tooOld } from "../../network/transport/handshake.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import {
   decodeMap,
   encodeMap,
-  memberAt,
   readBoots,
   readIdentity,
   withMachineName,
@@ -27,13 +30,15 @@ import {
   writeIdentity,
   writeWorker,
 } from "./cluster-codec.ts";
-import { type ClusterMap, findMember, type MemberIdentity, type WorkerIdentity } from "./cluster-map.ts";
+import { type ClusterMap, findMember, type MemberIdentity } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
 import { acceptsState } from "./recovery/timeline.ts";
 import type { SystemGroup } from "./system-group.ts";
 
 const TIMEOUT_MS = 5_000;
+/** A node of any release gets an answer, which names the release that it needs. */
 const JOIN = defineCall("cluster.join", {
+  since: CLUSTER_VERSION_FIRST,
   request: wire.bytes,
   response: wire.bytes,
   isRepeatable: true,
@@ -51,10 +56,6 @@ export interface AdmissionParts {
   readonly store: MapStore;
   readonly system: SystemGroup;
   readonly version: ClusterVersion;
-  /** undefined: this node is alone on its machine. */
-  readonly worker: WorkerIdentity | undefined;
-  /** The value of `--machine`, which the node's identity lacks until it knows the cluster version. */
-  readonly machineName: string;
   /** Why nobody may join through this node, for people; null when everybody may. */
   readonly refusal: (applicant: MemberIdentity) => string | null;
   /** The cause and the remedy if the system group has lost its majority; else null. */
@@ -68,14 +69,14 @@ export class Admission {
 
   constructor(parts: AdmissionParts) {
     this.#parts = parts;
-    parts.calls.handle(JOIN, (params, from, _timeoutMs, speaks) => {
+    parts.calls.handle(JOIN, (params, from, _timeoutMs, _login, speaks) => {
+      this.#refuseTooOld(from, speaks);
       const reader = new ByteReader(params);
       const plain = readIdentity(reader);
       const formerBoots = readBoots(reader);
       const unnamed = reader.remaining > 0 ? withWorker(reader, plain) : plain;
       const identity = reader.remaining > 0 ? withMachineName(reader, unnamed) : unnamed;
       reader.expectEnd();
-      this.#refuseTooOld(from, speaks);
       const { map } = parts.store;
       if (map !== null && from.clusterId !== null && !acceptsState(map, from.node, from.timeline))
         throw new CremaError("CREMA_REMOVED", `a recovery has superseded the state of node ${from.node}`);
@@ -89,32 +90,15 @@ export class Admission {
     identity: MemberIdentity,
     formerBoots: readonly BootNonce[],
   ): Promise<ClusterMap> {
-    const { calls } = this.#parts;
-    const call = async (worker: WorkerIdentity | undefined, machineName: string): Promise<ClusterMap> => {
-      const isNamed = machineName !== "";
-      const writer = new ByteWriter(128);
-      writeIdentity(writer, identity);
-      writeBoots(writer, formerBoots);
-      if (worker !== undefined || isNamed) writeWorker(writer, worker === undefined ? {} : { worker });
-      if (isNamed) writer.utf8(machineName);
-      const needs = Math.max(
-        worker === undefined ? 1 : SINCE.workers,
-        identity.weight === 0 ? SINCE.membersWithoutData : 1,
-        isNamed ? SINCE.machineNames : 1,
-      );
-      try {
-        const { value } = await calls.callAddress(address, JOIN, writer.take(), { needs });
-        return decodeMap(value);
-      } catch (error) {
-        if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
-        // A member of an older release admits the node without its machine's name, and the first worker as an ordinary node.
-        if (isNamed) return call(worker, "");
-        if (identity.weight === 0) throw needsUpgrade();
-        if (worker?.number !== 1) throw error;
-        return call(undefined, "");
-      }
-    };
-    return call(this.#parts.worker, this.#parts.machineName);
+    const { worker, machineName } = identity;
+    const writer = new ByteWriter(128);
+    writeIdentity(writer, identity);
+    writeBoots(writer, formerBoots);
+    if (worker !== undefined || machineName !== undefined) writeWorker(writer, identity);
+    if (machineName !== undefined) writer.utf8(machineName);
+    return decodeMap(
+      await this.#parts.calls.call(address, JOIN, writer.take(), { needs: CLUSTER_VERSION_MIN }),
+    );
   }
 
   /**
@@ -123,20 +107,10 @@ export class Admission {
    */
   async add(member: MemberIdentity, formerBoots: readonly BootNonce[], speaks: number): Promise<number> {
     const { system, version } = this.#parts;
+    if (version.isOutdated) throw errorOfObjection(NOT_RAISED_YET);
     // No more than is in force: an older member would have to read it.
     const proved = Math.min(speaks, version.current);
-    const listed = memberAt(version.current, member);
-    if (listed.worker === undefined && (member.worker?.number ?? 1) > 1)
-      throw new CremaError("CREMA_NOT_READY", "further workers can join only after 'crema upgrade'", {
-        retryable: true,
-      });
-    if (member.weight === 0 && !version.allows(SINCE.membersWithoutData)) throw needsUpgrade();
-    const command = {
-      type: "add-member",
-      member: listed,
-      formerBoots,
-      speaks: proved,
-    } as const;
+    const command = { type: "add-member", member, formerBoots, speaks: proved } as const;
     const result = await system.propose(command, TIMEOUT_MS);
     if (result.type === "applied") return result.version;
     if (result.reason === "too-old" && proved < speaks) {
@@ -214,11 +188,4 @@ export class Admission {
       check();
     });
   }
-}
-
-/** Why a cluster of an older version has no members of weight 0. */
-export const WEIGHT_NEEDS_UPGRADE = `weight 0 needs release ${firstRelease(SINCE.membersWithoutData)} on all members, and then 'crema upgrade'`;
-
-function needsUpgrade(): CremaError {
-  return new CremaError("CREMA_NOT_READY", WEIGHT_NEEDS_UPGRADE, { retryable: true });
 }

@@ -1,8 +1,6 @@
 /** The cluster map as a client may see it. */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ClusterMap } from "./cluster-map.ts";
-import { mapForOlderClient } from "./legacy/older-client-map.ts";
 import { ANCESTORS } from "./settings/restore-state.ts";
 import { settingsForClients } from "./settings/rule-state.ts";
 
@@ -11,10 +9,9 @@ export function needsClientCopy(map: ClusterMap, speaks: number): boolean {
   return speaks < map.clusterVersion || map.shared !== undefined || map.raisedFrom !== undefined;
 }
 
-/** Returns `map` without password hashes, and without the fields and cluster version that the client would refuse as unknown. */
+/** Returns `map` without password hashes, and at a cluster version that the client knows. */
 export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
-  const known = speaks >= SINCE.shardMerges ? map : mapForOlderClient(map, speaks);
-  const { shared, raisedFrom: _, ...forClients } = known;
+  const { shared, raisedFrom: _, ...forClients } = map;
   const ancestors = shared?.restore.get(ANCESTORS);
   const restore = new Map(ancestors === undefined ? [] : [[ANCESTORS, ancestors]]);
   return {

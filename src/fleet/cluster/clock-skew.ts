@@ -89,7 +89,7 @@ export class ClockSkew {
     this.#leads = new Map(links.linkedPeers.map((peer) => [peer, this.#leads.get(peer) ?? unmeasured]));
     for (const [peer, { sampledAtMs, estimateMs, confirmedMs }] of this.#leads) {
       const isStale = nowMs - sampledAtMs >= STALE_MS;
-      // A peer of an older release never reports its clock, and is still pinged only once in that time.
+      // A peer that has never answered is pinged only once in that time.
       if (isStale && confirmedMs === null)
         this.#leads.set(peer, { ...unmeasured, sampledAtMs: nowMs - SAMPLE_GAP_MS });
       if (isStale || Math.abs(estimateMs) > SKEW_MS_MAX) links.ask(peer);

@@ -9,7 +9,11 @@
 
 import type { Address } from "../../foundation/base/address.ts";
 import { unreachable } from "../../foundation/base/assert.ts";
-import { CLUSTER_VERSION_MAX, firstRelease } from "../../foundation/base/cluster-version.ts";
+import {
+  CLUSTER_VERSION_FIRST,
+  CLUSTER_VERSION_MAX,
+  firstRelease,
+} from "../../foundation/base/cluster-version.ts";
 import { type BootNonce, type NodeId, SHARDS_MAX, shardId } from "../../foundation/base/ids.ts";
 import {
   FORMER_BOOTS_MAX,
@@ -20,7 +24,7 @@ import {
   SYSTEM_VOTERS_MAX,
   WORKERS_MAX,
 } from "../../foundation/base/limits.ts";
-import { STORED_SINCE, STORED_VERSION_MIN } from "../../foundation/base/stored-versions.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
@@ -306,7 +310,7 @@ export function versionOf(command: MapCommand): number {
     return STORED_SINCE.shardSplits;
   return command.type === "add-member" && command.speaks >= STORED_SINCE.provenMembers
     ? STORED_SINCE.provenMembers
-    : STORED_VERSION_MIN;
+    : CLUSTER_VERSION_FIRST;
 }
 
 export function writeBoots(writer: ByteWriter, boots: readonly BootNonce[]): void {
@@ -325,7 +329,7 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
     case "add-member": {
       const member = readIdentity(reader);
       const formerBoots = readBoots(reader);
-      const speaks = since >= STORED_SINCE.provenMembers ? reader.u8() : STORED_VERSION_MIN;
+      const speaks = since >= STORED_SINCE.provenMembers ? reader.u8() : CLUSTER_VERSION_FIRST;
       return { type, member: withAdditions(reader, member, since), formerBoots, speaks };
     }
     case "update-member": {
@@ -383,7 +387,6 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
 interface MemberAddition {
   readonly since: number;
   readonly isUsed: (member: MemberIdentity) => boolean;
-  readonly without: (member: MemberIdentity) => MemberIdentity;
   readonly write: (writer: ByteWriter, member: MemberIdentity) => void;
   readonly read: (reader: ByteReader, member: MemberIdentity) => MemberIdentity;
 }
@@ -393,33 +396,22 @@ const MEMBER_ADDITIONS: readonly MemberAddition[] = [
   {
     since: STORED_SINCE.workers,
     isUsed: ({ worker }) => worker !== undefined,
-    without: ({ worker: _, ...member }) => member,
     write: writeWorker,
     read: withWorker,
   },
   {
     since: STORED_SINCE.slowMembers,
     isUsed: (member) => leadershipFlags(member) !== 0,
-    without: ({ avoidsLeadership: _, slowness: __, ...member }) => member,
     write: (writer, member) => writer.u8(leadershipFlags(member)),
     read: (reader, member) => withFlags(reader, member, reader.u8()),
   },
   {
     since: STORED_SINCE.machineNames,
     isUsed: ({ machineName }) => machineName !== undefined,
-    without: ({ machineName: _, ...member }) => member,
     write: (writer, { machineName = "" }) => writer.utf8(machineName),
     read: withMachineName,
   },
 ];
-
-/** Returns `member` without the fields that a map of cluster version `version` cannot list. */
-export function memberAt(version: number, member: MemberIdentity): MemberIdentity {
-  return MEMBER_ADDITIONS.reduce(
-    (rest, { since, without }) => (since > version ? without(rest) : rest),
-    member,
-  );
-}
 
 function additionsAt(version: number): readonly MemberAddition[] {
   return MEMBER_ADDITIONS.filter(({ since }) => since <= version);
@@ -602,7 +594,7 @@ function readFactor(reader: ByteReader): number {
 
 function readClusterVersion(reader: ByteReader): number {
   const version = reader.u8();
-  if (version >= STORED_VERSION_MIN && version <= CLUSTER_VERSION_MAX) return version;
+  if (version >= CLUSTER_VERSION_FIRST && version <= CLUSTER_VERSION_MAX) return version;
   throw new WireError(
     `written at cluster version ${version}, which needs release ${firstRelease(version)}; this release reads up to version ${CLUSTER_VERSION_MAX}`,
     reader.offset - 1,

@@ -43,18 +43,17 @@ export interface MemberIdentity {
   readonly name: string;
   /** Failure domain; empty = none. */
   readonly zone: string;
-  /** Set by `--machine`. Needs `SINCE.machineNames`. @see hostOf */
+  /** Set by `--machine`. @see hostOf */
   readonly machineName?: string;
-  /** Share of replicas relative to the others. 0 needs `SINCE.membersWithoutData`. @see holders.ts */
+  /** Share of replicas relative to the others. @see holders.ts */
   readonly weight: number;
   /** 0 = closed. */
   readonly respPort: number;
   readonly httpPort: number;
-  /** Absent: the member is alone on its machine. Needs `SINCE.workers`. */
+  /** Absent: the member is alone on its machine. */
   readonly worker?: WorkerIdentity;
-  /** Set by `--avoid-leadership`. Needs `SINCE.slowMembers`. */
+  /** Set by `--avoid-leadership`. */
   readonly avoidsLeadership?: true;
-  /** Needs `SINCE.slowMembers`. */
   readonly slowness?: Slowness;
 }
 
@@ -88,7 +87,6 @@ export interface SplitProgress {
   readonly isDoubling: boolean;
   /**
    * `copying`: parents copy their children. `halving`: requests go to the lower half of the shards, and the upper half retires.
-   * Needs `SINCE.shardMerges`.
    */
   readonly mergePhase?: "copying" | "halving";
 }
@@ -117,33 +115,33 @@ export interface ClusterMap {
   readonly clusterId: ClusterId;
   /** It only doubles and halves. During a halving it includes the shards that retire. @see servingLayout */
   readonly shardCount: number;
-  /** The fewest shards that the cluster has had. Absent if it has so many now. Needs `SINCE.shardSplits`. */
+  /** The fewest shards that the cluster has had. Absent if it has so many now. */
   readonly foundingShards?: number;
-  /** The halvings that have begun. Absent until the first. Needs `SINCE.shardMerges`. */
+  /** The halvings that have begun. Absent until the first. */
   readonly halvings?: number;
-  /** Absent unless a split or a merge is in progress. Needs `SINCE.shardSplits`. */
+  /** Absent unless a split or a merge is in progress. */
   readonly split?: SplitProgress;
-  /** How a key finds its shard. Fixed at founding. Absent: xxhash64. Else it needs `SINCE.slots`. */
+  /** How a key finds its shard. Fixed at founding. Absent: xxhash64. */
   readonly keyHash?: "crc16";
   /** Voters per shard once there are enough members. */
   readonly replicationFactor: number;
   /**
    * The factor before it was raised, until every shard is assigned the new number of replicas. Replicas beyond it repair nothing, so
-   * they are paced and paused like moves for balance. The map of a client omits it. Needs `SINCE.replicationFactorChanges`.
+   * they are paced and paused like moves for balance. The map of a client omits it.
    */
   readonly raisedFrom?: number;
   /** Sorted by node id. */
   readonly members: readonly MapMember[];
   /** Ids that were members once, the newest last, bounded: so that one of them can be told so. */
   readonly removed: readonly NodeId[];
-  /** The latest forced recoveries, the newest last. Absent until the first. Needs `SINCE.timelines`. */
+  /** The latest forced recoveries, the newest last. Absent until the first. */
   readonly recoveries?: readonly RecoveryRecord[];
   /** Who should vote in the system group; the first is the preferred leader. */
   readonly systemVoters: readonly NodeId[];
   /** By shard id. */
   readonly shards: readonly ShardPlacement[];
   readonly settings: ClusterSettings;
-  /** Absent until the first is set. The map of a client has only the placement rules. Needs `SINCE.sharedSettings`. */
+  /** Absent until the first is set. The map of a client has only the placement rules. */
   readonly shared?: SharedSettings;
   /** The placement rules in force, derived from {@link shared}. Absent until the first is added. */
   readonly keyRules?: string;

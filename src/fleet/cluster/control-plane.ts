@@ -13,7 +13,7 @@ import type { Configuration } from "../../consensus/raft/configuration.ts";
 import type { RaftMessage } from "../../consensus/raft/messages.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
-import { type ClusterVersion, SINCE } from "../../foundation/base/cluster-version.ts";
+import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import {
   type BootNonce,
@@ -31,13 +31,7 @@ import { Admission } from "./admission.ts";
 import { FleetHistory } from "./capacity/fleet-history.ts";
 import { UsagePoll } from "./capacity/usage-poll.ts";
 import { decodeMap } from "./cluster-codec.ts";
-import {
-  type ClusterMap,
-  findMember,
-  type MapMember,
-  type MemberIdentity,
-  type WorkerIdentity,
-} from "./cluster-map.ts";
+import { type ClusterMap, findMember, type MapMember, type MemberIdentity } from "./cluster-map.ts";
 import { type ControlOptions, gossipView } from "./control-situation.ts";
 import { type FleetFacts, FleetSnapshot } from "./fleet-snapshot.ts";
 import type { FoundingValue } from "./founding/founding.ts";
@@ -63,9 +57,6 @@ import { Upgrade } from "./upgrade.ts";
 
 export interface ControlPlaneParts {
   readonly identity: () => MemberIdentity;
-  readonly worker?: WorkerIdentity | undefined;
-  /** @see AdmissionParts.machineName */
-  readonly machineName: string;
   /** The earlier lives of this node id; empty in memory mode. */
   readonly formerBoots: () => readonly BootNonce[];
   readonly clock: Clock;
@@ -142,7 +133,14 @@ export class ControlPlane {
       const map = this.map ?? this.#firstMap;
       return map?.recoveries === undefined || (sender !== null && findMember(map, sender) !== null);
     };
-    this.system = new SystemGroup({ self, groups, calls, clock, candidates: () => this.#systemCandidates() });
+    this.system = new SystemGroup({
+      self,
+      groups,
+      calls,
+      clock,
+      version: parts.version,
+      candidates: () => this.#systemCandidates(),
+    });
     this.driver = new ReplicaDriver({
       self,
       groups,
@@ -206,8 +204,6 @@ export class ControlPlane {
       store: this.store,
       system: this.system,
       version: parts.version,
-      worker: parts.worker,
-      machineName: parts.machineName,
       refusal: parts.refusesMembers,
       lostMajority: parts.lostMajority,
     });
@@ -250,7 +246,6 @@ export class ControlPlane {
       clock,
       system: this.system,
       spread: this.#spread,
-      version: parts.version,
       map: () => this.#knownMap(),
     });
     this.#groupLinks = new GroupLinks({ self, groups, links: parts.links, tasks });
@@ -264,11 +259,9 @@ export class ControlPlane {
     return this.#clusterId;
   }
 
-  /** This node as the map should list it. A member that restarts with weight 0 keeps its weight until the cluster version allows 0. */
+  /** This node as the map should list it. */
   get listedIdentity(): MemberIdentity {
-    const identity = this.#parts.identity();
-    if (identity.weight > 0 || this.#parts.version.allows(SINCE.membersWithoutData)) return identity;
-    return { ...identity, weight: (this.map && findMember(this.map, this.#self))?.weight ?? 0 };
+    return this.#parts.identity();
   }
 
   /** The map lists this node as a member. */

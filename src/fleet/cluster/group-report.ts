@@ -94,7 +94,6 @@ function isLagging(peer: MemberProgress, lastIndex: number): boolean {
 const NODES = wire.list(wire.nodeId, NODES_MAX);
 const LEARNER = wire.row({ nodeId: wire.nodeId, entriesBehind: wire.natural, snapshot: wire.flag });
 
-/** Releases before 0.7.0 refuse this row if it has further fields. */
 export const GROUP_REPORT: wire.Codec<GroupReport> = wire.row({
   group: wire.groupId,
   leader: wire.nullable(wire.nodeId),

@@ -68,7 +68,7 @@ export interface RemoveLost {
   readonly shards: readonly WantedReplicas[];
   /** Not empty. */
   readonly systemVoters: readonly NodeId[];
-  /** Begins a timeline, also if `lost` is empty. A repetition is recognised by its id. Needs `SINCE.timelines`. */
+  /** Begins a timeline, also if `lost` is empty. A repetition is recognised by its id. */
   readonly record?: RecoveryRecord;
 }
 

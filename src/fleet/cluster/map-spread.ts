@@ -11,13 +11,14 @@
 
 import type { Gossip } from "../../consensus/host/gossip.ts";
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MIN } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import { defineCall, defineQuery } from "../../network/transport/call.ts";
+import { errorOfObjection, NOT_RAISED_YET } from "../../network/transport/handshake.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { mapForClient, needsClientCopy } from "./client-map.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
@@ -83,12 +84,13 @@ export class MapSpread {
         throw new CremaError("CREMA_CLUSTER_MISMATCH", "this node is on another timeline");
       return parts.store.version;
     });
-    parts.calls.handle(FETCH_MAP, (known, from, _timeoutMs, speaks) => {
+    parts.calls.handle(FETCH_MAP, (known, from, _timeoutMs, _login, speaks) => {
       const { map } = parts.store;
       if (map === null || map.version <= known) return null;
-      const hasLeases = speaks >= SINCE.readLeases && parts.hasReadLeases?.() === true;
-      if (!(hasLeases || needsClientCopy(map, speaks)) || findMember(map, from.node) !== null)
-        return this.#bytesOf(map);
+      const isMember = findMember(map, from.node) !== null;
+      if (!isMember && map.clusterVersion < CLUSTER_VERSION_MIN) throw errorOfObjection(NOT_RAISED_YET);
+      const hasLeases = parts.hasReadLeases?.() === true;
+      if (isMember || !(hasLeases || needsClientCopy(map, speaks))) return this.#bytesOf(map);
       // Without a map a client sends no requests.
       if (isRestoring(map)) throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
       const clientMap = mapForClient(map, speaks);

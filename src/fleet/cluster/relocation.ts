@@ -1,5 +1,5 @@
 /**
- * Has the cluster map say where this node is, after its address has changed or its machine can be named, and whether it is slow.
+ * Has the cluster map say where this node is, after its address or its machine has changed, and whether it is slow.
  * It keeps telling until the map does: when all machines
  * have moved there is no majority at first, and the members find each other by gossip before the map can change.
  */

@@ -6,12 +6,14 @@
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
+import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import { defineCall, mayRepeat } from "../../network/transport/call.ts";
+import { errorOfObjection, NOT_RAISED_YET } from "../../network/transport/handshake.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { decodeMapCommand, encodeMapCommand, versionOf } from "./cluster-codec.ts";
 import type { MapCommand, MapRefusal, MapResult } from "./map-command.ts";
@@ -34,6 +36,7 @@ export interface SystemGroupParts {
   readonly groups: MultiRaft;
   readonly calls: Rpc;
   readonly clock: Clock;
+  readonly version: ClusterVersion;
   /** Who may lead, the likeliest first. */
   readonly candidates: () => readonly NodeId[];
 }
@@ -93,6 +96,11 @@ export class SystemGroup {
     return new Promise((resolve, reject) => {
       if (group === undefined) {
         reject(notLeader());
+        return;
+      }
+      // A map of an old version cannot hold all that today's commands put into it.
+      if (this.#parts.version.isOutdated && command.type !== "raise-cluster-version") {
+        reject(errorOfObjection(NOT_RAISED_YET));
         return;
       }
       this.#writer.reset();

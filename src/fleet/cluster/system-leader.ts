@@ -1,8 +1,9 @@
 /**
  * What the leader of the system group does all day: compares the map with what gossip and reports say, and commits what
- * `controller.ts` answers. On every other node this sleeps.
+ * `controller.ts` answers. On every other node this sleeps. The first command on the data of an old release raises its cluster version.
  */
 
+import { CLUSTER_VERSION_MIN } from "../../foundation/base/cluster-version.ts";
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { SoonestTimer } from "../../foundation/scheduler/soonest-timer.ts";
@@ -87,14 +88,31 @@ export class SystemLeader {
   }
 
   #beat(): void {
-    const { system, clock, self, options } = this.#parts;
     const map = this.#parts.map();
-    if (map === null || !system.isLeader || this.#busy) return;
+    if (map === null || !this.#parts.system.isLeader || this.#busy) return;
+    const raise = {
+      type: "raise-cluster-version",
+      clusterVersion: CLUSTER_VERSION_MIN,
+      mapVersion: map.version,
+    } as const;
+    const commands = map.clusterVersion < CLUSTER_VERSION_MIN ? [raise] : this.#plan(map);
+    if (commands.length === 0) return;
+    this.#busy = true;
+    this.#commit(commands)
+      .catch((error: unknown) => this.#parts.onCommand(`not committed: ${String(error)}`))
+      .finally(() => {
+        this.#busy = false;
+        this.look();
+      });
+  }
+
+  #plan(map: ClusterMap): ReturnType<typeof planControl> {
+    const { clock, self, options } = this.#parts;
     this.#noteMembers(map);
     const usage = this.#parts.usage.forPlanning(map, this.#membersChangedAtMs, () => this.reportArrived());
     if (usage !== null) this.#warnOfUnmetGoals(map, usage);
     const gossip = this.#parts.gossip();
-    const commands = planControl(
+    return planControl(
       {
         map,
         self,
@@ -107,14 +125,6 @@ export class SystemLeader {
       },
       options,
     );
-    if (commands.length === 0) return;
-    this.#busy = true;
-    this.#commit(commands)
-      .catch((error: unknown) => this.#parts.onCommand(`not committed: ${String(error)}`))
-      .finally(() => {
-        this.#busy = false;
-        this.look();
-      });
   }
 
   async #commit(commands: ReturnType<typeof planControl>): Promise<void> {

@@ -2,7 +2,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
 import { type CallSpec, noResponse } from "../../network/transport/call.ts";
 import type { Member } from "./member.ts";
 
-/** Calls all other members, or `only` some, that are alive and support the call. Omits those whose call fails. */
+/** Calls all other members, or `only` some, that are alive. Omits those whose call fails. */
 export async function askMembers<Request, Response>(
   { nodeId: self, control, gossip, calls }: Member,
   spec: CallSpec<Request, Response>,
@@ -11,8 +11,7 @@ export async function askMembers<Request, Response>(
 ): Promise<readonly (readonly [NodeId, Response])[]> {
   const responses = await Promise.all(
     (control.map?.members ?? []).map(async ({ nodeId }) => {
-      const { state, meta } = gossip.member(nodeId) ?? {};
-      if (nodeId === self || state !== "alive" || (meta?.protocolMax ?? 0) < spec.since) return [];
+      if (nodeId === self || gossip.member(nodeId)?.state !== "alive") return [];
       if (only?.includes(nodeId) === false) return [];
       const response = await calls.call(nodeId, spec, request).catch(noResponse);
       return response === undefined ? [] : [[nodeId, response] as const];

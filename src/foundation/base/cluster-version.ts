@@ -1,14 +1,17 @@
 /**
- * The cluster version: how much of what newer releases know all members of a cluster may use. It stands in the cluster map and only
- * rises, when a person says so; until then every node behaves towards the others, and on its disk, as the version in force does.
+ * The cluster version decides which features of newer releases the members of a cluster may use. It is stored in the cluster map, and
+ * only rises. A release speaks its own version and the previous one, and rises to its own only on an operator's order.
  *
- * A command, message or stored format that an older release does not know gets a name in {@link SINCE}, and is only
- * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
+ * A message that the previous release does not know gets a name in {@link SINCE}. The rules of stored data are in `stored-versions.ts`.
+ * @see docs/decisions/0028-cluster-version.md
  */
 
 /** Oldest and newest cluster version that this program speaks. */
 export const CLUSTER_VERSION_MIN = 8;
 export const CLUSTER_VERSION_MAX = 9;
+
+/** The version of release 0.1.0. The handshake and the founding probe work with every release from there. */
+export const CLUSTER_VERSION_FIRST = 1;
 
 /** The cluster version that each of these needs. */
 export const SINCE = Object.freeze({
@@ -271,22 +274,11 @@ export interface VersionGate {
   allows(needed: number): boolean;
 }
 
-/** The first release that speaks each version, the oldest first. */
-const FIRST_RELEASES: readonly string[] = [
-  "0.1.0",
-  "0.2.0",
-  "0.3.0",
-  "0.4.0",
-  "0.5.0",
-  "0.6.0",
-  "0.7.0",
-  "0.8.0",
-  "0.9.0",
-];
-
-/** The oldest release that speaks `version`, in words: "0.2.0"; of a version that is not known here "newer than 0.2.0". */
+/** The oldest release that speaks `version`, such as "0.2.0", or "newer than 0.9.0" if this program does not know the version. */
 export function firstRelease(version: number): string {
-  return FIRST_RELEASES[version - 1] ?? `newer than ${FIRST_RELEASES.at(-1)}`;
+  return version <= CLUSTER_VERSION_MAX
+    ? `0.${version}.0`
+    : `newer than ${firstRelease(CLUSTER_VERSION_MAX)}`;
 }
 
 /** What one node knows of the version in force. */
@@ -294,22 +286,30 @@ export class ClusterVersion implements VersionGate {
   /** What this program speaks. */
   readonly speaks: VersionRange;
   #current = CLUSTER_VERSION_MIN;
+  #isOutdated = false;
 
   constructor(speaks: VersionRange = SPOKEN_VERSIONS) {
     this.speaks = speaks;
   }
 
-  /** What every member speaks, and everybody has to who wants to be one. */
+  /** The version that every member must speak. It is never below {@link CLUSTER_VERSION_MIN}. */
   get current(): number {
     return this.#current;
   }
 
+  /** Whether the cluster map is still below {@link CLUSTER_VERSION_MIN}, as it is after a start on the data of an old release. */
+  get isOutdated(): boolean {
+    return this.#isOutdated;
+  }
+
+  /** Whether a feature of version `needed` may be used: `version.allows(SINCE.feature)`. */
   allows(needed: number): boolean {
     return needed <= this.#current;
   }
 
-  /** The cluster map says `version`. True when that is news. */
+  /** Records the version of a new cluster map. Returns whether {@link current} has risen. */
   learn(version: number): boolean {
+    this.#isOutdated = version < CLUSTER_VERSION_MIN;
     if (version <= this.#current) return false;
     this.#current = version;
     return true;

@@ -13,9 +13,6 @@ export const LOADING = "loading";
 /** The value of a guard that remembers a miss. */
 export const MISSING = "missing";
 
-/** The prefix of the key by which programs of release 0.2.0 exclude other loads of a value. */
-export const LOAD_LEASE_PREFIX = "lease:";
-
 /** By how much a guard's name is longer than its key, at most. */
 export const GUARD_NAME_BYTES = GUARD_PREFIX.length + 2;
 
@@ -62,7 +59,7 @@ export function tagScoreOf(high: number, low: number): string {
 
 /**
  * Each shard has a tag index, which lists the tags of its own values. It rebuilds the tag records of a shard that was lost. An index is
- * itself a tag record, so it is swept and never evicted. Needs `SINCE.recoveryRepair`.
+ * itself a tag record, so it is swept and never evicted.
  */
 export const TAG_INDEX_PREFIX = `${TAG_RECORD_PREFIX}crema:index:`;
 

@@ -70,7 +70,7 @@ export const SHARDS_MAX = 4_096;
 /** Where keys are that lie on no shard. */
 export const NO_SHARD: ShardId = SHARDS_MAX as ShardId;
 
-/** The shard of a request whose keys are on several shards, or may be. Needs `SINCE.crossShardExecution`. */
+/** The shard of a request whose keys are on several shards, or may be. */
 export const ANY_SHARD: ShardId = (SHARDS_MAX + 1) as ShardId;
 
 /** The group that owns the cluster map. */

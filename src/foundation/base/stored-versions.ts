@@ -6,9 +6,6 @@
  * @see docs/decisions/0028-cluster-version.md
  */
 
-/** The oldest cluster version whose data this program reads. */
-export const STORED_VERSION_MIN = 1;
-
 /** The first cluster version whose log entries and formats have each of these. */
 export const STORED_SINCE = Object.freeze({
   /** Map commands that tell what the program of a new member speaks. */

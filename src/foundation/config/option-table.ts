@@ -272,7 +272,7 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "failure domain, such as a rack; replicas are spread over zones",
     placeholder: "zone",
   }),
-  /** The machine that runs this node. Replicas are placed on different machines where possible. Takes effect at cluster version 7. */
+  /** The machine that runs this node. Replicas are placed on different machines where possible. */
   machine: label(
     {
       flag: "machine",
@@ -304,7 +304,7 @@ export const NODE_OPTIONS = Object.freeze({
     group: "cluster",
     meaning: "share of replicas relative to other nodes; 0: no data and no vote",
   }),
-  /** The node holds replicas and votes, but leads a group only while no other voter can. Takes effect at cluster version 5. */
+  /** The node holds replicas and votes, but leads a group only while no other voter can. */
   avoidLeadership: toggle({
     flag: "avoid-leadership",
     group: "cluster",

@@ -5,7 +5,6 @@
 import type { Socket, TcpSocketConnectOpts } from "node:net";
 import { connect, createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import { formatAddress } from "../../foundation/base/address.ts";
-import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { LINK_TLS, type SecureDial } from "./secret/secure-links.ts";
 import { type ServerTrust, tlsOptionsFor } from "./server-trust.ts";
@@ -60,7 +59,7 @@ export function dialAsUser(to: TcpSocketConnectOpts, trust: ServerTrust): Secure
   socket.setNoDelay(to.noDelay);
   socket.setKeepAlive(to.keepAlive, to.keepAliveInitialDelay);
   const address = formatAddress({ host, port });
-  const advice = `logins need release ${firstRelease(SINCE.userLogins)} and --server-cert on all nodes`;
+  const advice = "logins need --server-cert on all nodes";
   return {
     socket,
     keyId: PROTOCOL,

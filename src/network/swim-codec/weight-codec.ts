@@ -1,6 +1,6 @@
 /**
- * Encodes a member's weight in gossip, founding messages and the cluster map. Releases before 0.5.0 reject a message with weight
- * 0, together with all other members in it. So 0 travels as the smallest positive number, which no option allows.
+ * Encodes a member's weight in gossip, founding messages and the cluster map. These formats hold only positive weights, so 0
+ * is written as the smallest positive number, which no option allows.
  */
 
 export function encodeWeight(weight: number): number {

@@ -3,7 +3,6 @@
  * little time, and one of few places, and whatever it sends harms nobody else.
  */
 
-import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
@@ -37,11 +36,6 @@ const WRONG_PASSWORD: Objection = Object.freeze({
 const NO_LOGINS_YET: Objection = Object.freeze({
   code: "CREMA_NOT_READY",
   message: "this node does not accept logins yet",
-});
-
-const LOGINS_NEED_UPGRADE: Objection = Object.freeze({
-  code: "CREMA_PROTOCOL",
-  message: `user logins need release ${firstRelease(SINCE.userLogins)} on all members, and then 'crema upgrade'`,
 });
 
 /** Failed logins that wait for their refusal; further ones are closed without one. They take no place from the handshakes of members. */
@@ -147,8 +141,6 @@ export class Acceptor {
       this.#refuse(frames, local, NO_LOGINS_YET);
     } else if (typeof login === "number") {
       this.#refuseLater(frames, local, login);
-    } else if (!this.#context.version.allows(SINCE.userLogins)) {
-      this.#refuse(frames, local, LOGINS_NEED_UPGRADE);
     } else {
       const verdict = judgeHello({ ...hello, proof: NO_PROOF }, local, this.#context.version);
       const objection =

@@ -4,13 +4,14 @@
  */
 // @public
 
+import { CLUSTER_VERSION_FIRST, CLUSTER_VERSION_MIN } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 
 export interface CallSpec<Request = unknown, Response = unknown> {
   readonly name: string;
-  /** The first cluster version with this call. A call to an older peer fails with CREMA_PROTOCOL without being sent. Default 1. */
+  /** The version that both ends must speak, or the call fails with CREMA_PROTOCOL. Default: the oldest supported one. */
   readonly since: number;
   /** Both codecs default to `wire.none`. */
   readonly request: wire.Codec<Request>;
@@ -29,7 +30,7 @@ export function defineCall<Request = null, Response = unknown>(
   spec: Partial<CallSpec<Request, Response>>,
 ): CallSpec<Request, Response>;
 export function defineCall(name: string, spec: Partial<CallSpec>): CallSpec {
-  const defaults = { since: 1, isForClients: false, isRepeatable: false, timeoutMs: 2_000 };
+  const defaults = { since: CLUSTER_VERSION_MIN, isForClients: false, isRepeatable: false, timeoutMs: 2_000 };
   return Object.freeze({ name, request: wire.none, response: wire.none, ...defaults, ...spec });
 }
 
@@ -37,8 +38,8 @@ export function defineCall(name: string, spec: Partial<CallSpec>): CallSpec {
 export const defineQuery: typeof defineCall = (name, spec) =>
   defineCall(name, { isRepeatable: true, timeoutMs: 800, ...spec });
 
-/** Asks which node runs at an address. */
-export const WHO = defineQuery("node.who", { response: wire.nodeId });
+/** Asks which node runs at an address. Every release answers. */
+export const WHO = defineQuery("node.who", { since: CLUSTER_VERSION_FIRST, response: wire.nodeId });
 
 /** Whether `error` is the failure of a call, and sending that call again cannot duplicate its effect. */
 export function mayRepeat(spec: CallSpec, error: unknown): error is CremaError {

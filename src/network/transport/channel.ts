@@ -3,7 +3,6 @@
  * here; every other frame goes to the owner.
  */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
@@ -13,10 +12,10 @@ import type { Identity, Purpose } from "./format/handshake-codec.ts";
 import type { FrameManner, FrameStream } from "./frame-stream.ts";
 import type { Login } from "./logins.ts";
 
-/** A ping between members carries the time at which it was sent, and its pong repeats that. */
+/** A ping between members carries the time at which it was sent. */
 const PING_TIME_BYTES = 8;
-/** From `SINCE.clockReadings` on, the pong adds the wall clock of its sender. */
-const PONG_WITH_CLOCK_BYTES = 16;
+/** Its pong repeats that time, and adds the wall clock of its sender. */
+const PONG_TIMES_BYTES = 16;
 
 /** What the handshake agreed on. */
 export interface ChannelTerms {
@@ -45,7 +44,7 @@ export class Channel {
   /** @see FrameStream.onDrain */
   onDrain: () => void = () => {};
   /** A ping of this end has returned. `peerWallMs` is null if the other end does not report its clock. */
-  onRoundTrip: (roundTripMs: number, peerWallMs: number | null) => void = () => {};
+  onRoundTrip: (roundTripMs: number, peerWallMs: number) => void = () => {};
   /** Called once. Null: this end or the other said goodbye. An error: the other end may be dead. */
   onClose: (error: Error | null) => void = () => {};
 
@@ -170,8 +169,7 @@ export class Channel {
   ping(): void {
     const writer = this.#frames.beginFrame(FRAME_PING);
     if (writer === null) return;
-    const { purpose, protocol } = this.terms;
-    if (purpose === "link" && protocol >= SINCE.slowMembers) writer.f64(this.#frames.nowMs);
+    if (this.terms.purpose === "link") writer.f64(this.#frames.nowMs);
     this.#frames.endFrame();
   }
 
@@ -186,8 +184,7 @@ export class Channel {
         this.#pong(body);
         return;
       case FRAME_PONG:
-        if (body.length === PING_TIME_BYTES || body.length === PONG_WITH_CLOCK_BYTES)
-          this.#timeRoundTrip(new ByteReader(body));
+        if (body.length === PONG_TIMES_BYTES) this.#timeRoundTrip(new ByteReader(body));
         return;
       case FRAME_GOODBYE:
         this.#farewell = true;
@@ -202,7 +199,7 @@ export class Channel {
     if (writer === null) return;
     if (ping.length === PING_TIME_BYTES) {
       writer.raw(ping);
-      if (this.terms.protocol >= SINCE.clockReadings) writer.f64(this.#frames.wallMs);
+      writer.f64(this.#frames.wallMs);
     }
     this.#frames.endFrame();
   }
@@ -210,9 +207,8 @@ export class Channel {
   #timeRoundTrip(pong: ByteReader): void {
     const roundTripMs = this.lastHeardMs - pong.f64();
     // Earlier frames may have delayed this one, so the reading is advanced to the present.
-    const wallMs = pong.remaining > 0 ? pong.f64() + (this.#frames.nowMs - this.lastHeardMs) : Number.NaN;
-    if (Number.isFinite(roundTripMs) && roundTripMs >= 0)
-      this.onRoundTrip(roundTripMs, Number.isFinite(wallMs) ? wallMs : null);
+    const wallMs = pong.f64() + (this.#frames.nowMs - this.lastHeardMs);
+    if (Number.isFinite(roundTripMs + wallMs) && roundTripMs >= 0) this.onRoundTrip(roundTripMs, wallMs);
   }
 
   #closed(error: Error | null): void {

@@ -3,6 +3,7 @@
  * there is none. Every attempt ends, by success, failure or a deadline.
  */
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
+import { CLUSTER_VERSION_FIRST } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -148,7 +149,8 @@ class Attempt implements Dial {
     const writer = this.#frames.beginFrame(FRAME_HELLO);
     if (writer === null) return;
     writeHello(writer, {
-      protocolMin: this.#context.version.speaks.min,
+      // Every release must answer, so that this end can name the step to take.
+      protocolMin: CLUSTER_VERSION_FIRST,
       protocolMax: this.#context.version.speaks.max,
       purpose: this.#target.purpose,
       identity: this.#local,

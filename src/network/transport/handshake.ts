@@ -3,7 +3,12 @@
  * makes of the answer. Two clusters never merge because no link between them passes here.
  */
 import { type Address, formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
-import { type ClusterVersion, firstRelease } from "../../foundation/base/cluster-version.ts";
+import {
+  CLUSTER_VERSION_MAX,
+  CLUSTER_VERSION_MIN,
+  type ClusterVersion,
+  firstRelease,
+} from "../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode, isCremaErrorCode } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Hello, Identity, Purpose, Refusal, Welcome } from "./format/handshake-codec.ts";
@@ -15,6 +20,15 @@ export interface Objection {
   readonly message: string;
 }
 
+/** The state of a node whose cluster map is still below the supported versions. */
+export const NOT_RAISED_YET: Objection = Object.freeze({
+  code: "CREMA_NOT_READY",
+  message:
+    `this node's data is below cluster version ${CLUSTER_VERSION_MIN}, which it reaches when a majority of the members run release ` +
+    `${firstRelease(CLUSTER_VERSION_MAX)}: start them, or run 'crema recover' if they are lost, or 'crema upgrade' ` +
+    `if they run ${firstRelease(CLUSTER_VERSION_MIN)}`,
+});
+
 /** What the accepting end answers. */
 export type HelloVerdict =
   | { readonly type: "welcome"; readonly protocol: number }
@@ -24,7 +38,7 @@ export type HelloVerdict =
 export function judgeHello(hello: Hello, local: Identity, version: ClusterVersion): HelloVerdict {
   const { min, max } = version.speaks;
   const protocol = Math.min(hello.protocolMax, max);
-  if (protocol < Math.max(hello.protocolMin, min)) {
+  if (protocol < hello.protocolMin) {
     return refuse(
       "CREMA_PROTOCOL",
       `this node supports cluster versions ${min} to ${max}, the connecting node ${hello.protocolMin} to ${hello.protocolMax}`,
@@ -51,7 +65,7 @@ export function judgeWelcome(
   expected: NodeId | null,
   version: ClusterVersion,
 ): Objection | null {
-  if (welcome.protocol < version.speaks.min || welcome.protocol > version.speaks.max) {
+  if (welcome.protocol > version.speaks.max) {
     return { code: "CREMA_PROTOCOL", message: `cluster version ${welcome.protocol} was never offered` };
   }
   if (welcome.proof.scheme !== 0) {
@@ -78,19 +92,34 @@ export function tooOld(who: string, speaks: number, current: number): Objection 
   };
 }
 
+/** Why this release does not work with the program at `address`, which speaks only versions below the supported ones. */
+export function unsupportedRelease(address: Address, speaks: number): Objection {
+  const who = address.port === 0 ? "the client" : formatAddress(address);
+  const needed = firstRelease(CLUSTER_VERSION_MIN);
+  return {
+    code: "CREMA_PROTOCOL",
+    message:
+      `${who} runs release ${firstRelease(speaks)}, and release ${firstRelease(CLUSTER_VERSION_MAX)} works only with ${needed} or newer: ` +
+      `upgrade all clients and then all nodes to ${needed}, and run 'crema upgrade'`,
+  };
+}
+
 /**
- * Once a version is in force, no link and no stream leads to a program that speaks less, so nothing of it can get there. Calls stay:
- * whoever could not ask whether a cluster exists would found another, and who cannot exchange gossip is not known for what it is.
- * So do clients: what they ask keeps its meaning.
+ * Links and streams need the version in force, and clients a supported one. The handshake of a call succeeds with every release,
+ * because a node that could not ask whether a cluster exists would found another.
  */
 function tooOldFor(
-  { current }: ClusterVersion,
-  remote: Identity,
+  version: ClusterVersion,
+  { address }: Identity,
   speaks: number,
   purpose: Purpose,
 ): Objection | null {
-  if (speaks >= current || purpose === "call" || purpose === "client") return null;
-  return tooOld(formatAddress(remote.address), speaks, current);
+  if (purpose === "call") return null;
+  if (speaks < CLUSTER_VERSION_MIN) return unsupportedRelease(address, speaks);
+  // A client, or a node of the previous release, would act on the old version in the map.
+  if (version.isOutdated && (purpose === "client" || speaks < version.speaks.max)) return NOT_RAISED_YET;
+  if (speaks >= version.current || purpose === "client") return null;
+  return tooOld(formatAddress(address), speaks, version.current);
 }
 
 /** A refusal as the error that the dialling end reports. */

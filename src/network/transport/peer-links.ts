@@ -83,7 +83,7 @@ export class PeerLinks {
   /** A link of either direction has sent all that it was given. */
   onDrain: (channel: Channel) => void = () => {};
   /** A ping on the outgoing link to `node` has returned. */
-  onRoundTrip: (node: NodeId, roundTripMs: number, peerWallMs: number | null) => void = () => {};
+  onRoundTrip: (node: NodeId, roundTripMs: number, peerWallMs: number) => void = () => {};
   /** A node of another cluster was met. `dialled`: where this node found it; null: it came by itself. */
   onForeignCluster: (remote: Identity, dialled: Address | null) => void = () => {};
   /** A member of a cluster dialled while this node has none. */

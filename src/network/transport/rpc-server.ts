@@ -3,6 +3,7 @@
  */
 
 import { assert } from "../../foundation/base/assert.ts";
+import { CLUSTER_VERSION_MIN } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
@@ -11,6 +12,7 @@ import type { Channel } from "./channel.ts";
 import { FRAME_CALL_RESULT } from "./format/frame-types.ts";
 import type { Identity } from "./format/handshake-codec.ts";
 import { type CallFrame, type CallResultFrame, readCall, writeCallResult } from "./format/rpc-codec.ts";
+import { errorOfObjection, unsupportedRelease } from "./handshake.ts";
 import type { Login } from "./logins.ts";
 
 /**
@@ -22,8 +24,8 @@ export type RpcHandler<Request = unknown, Response = unknown> = (
   request: Request,
   from: Identity,
   timeoutMs: number,
+  login: Login | undefined,
   speaks: number,
-  login?: Login,
 ) => Response | Promise<Response>;
 
 /** Returns why the caller may not make a call, or null. */
@@ -37,6 +39,7 @@ interface Served {
 /** Handlers by method name, with a bound on the calls that are being served. */
 export class RpcServer {
   readonly #servedMax: number;
+  readonly #onTooOld: (remote: Identity, reason: string) => void;
   readonly #handlers = new Map<string, Served>();
   #serving = 0;
   /** Those of users. They get at most half of the places, so that members always find one. */
@@ -44,8 +47,10 @@ export class RpcServer {
   /** A handler failed with something that is not a `CremaError`: a bug, or a broken invariant. */
   onHandlerFailure: (method: string, error: unknown) => void = () => {};
 
-  constructor(servedMax: number) {
+  /** `onTooOld` is called when the call of an unsupported release is refused. */
+  constructor(servedMax: number, onTooOld: (remote: Identity, reason: string) => void) {
     this.#servedMax = servedMax;
+    this.#onTooOld = onTooOld;
   }
 
   get methods(): readonly string[] {
@@ -64,7 +69,12 @@ export class RpcServer {
     const served = this.#handlers.get(call.method);
     const refusal = screen?.(call.method, call.params) ?? null;
     const isUser = channel.terms.login !== undefined;
-    if (refusal !== null) {
+    const since = served?.spec.since ?? CLUSTER_VERSION_MIN;
+    if (channel.terms.protocol < since) {
+      const error = unsupportedCall(channel, call.method, since);
+      this.#onTooOld(channel.remote, error.message);
+      this.#refuse(channel, call, error);
+    } else if (refusal !== null) {
       this.#refuse(channel, call, refusal);
     } else if (screen !== undefined && served?.spec.isForClients !== true) {
       this.#refuse(channel, call, new CremaError("CREMA_PROTOCOL", `'${call.method}' is for members only`));
@@ -84,7 +94,7 @@ export class RpcServer {
     try {
       const { protocol, login } = channel.terms;
       const request = decodePart(spec, "request", call.params);
-      const response = await handler(request, channel.remote, call.timeoutMs, protocol, login);
+      const response = await handler(request, channel.remote, call.timeoutMs, login, protocol);
       this.#answer(channel, call, { type: "value", id: call.id, value: spec.response.encode(response) });
     } catch (error) {
       if (!(error instanceof CremaError)) this.onHandlerFailure(call.method, error);
@@ -120,6 +130,14 @@ export class RpcServer {
     }
     channel.endFrame();
   }
+}
+
+/** The error of a call that `needs` a newer version than the other end of `channel` speaks. */
+export function unsupportedCall({ remote, terms }: Channel, method: string, needs: number): CremaError {
+  if (terms.protocol < CLUSTER_VERSION_MIN)
+    return errorOfObjection(unsupportedRelease(remote.address, terms.protocol));
+  const message = `node ${remote.node} supports up to cluster version ${terms.protocol}, but '${method}' needs ${needs}`;
+  return new CremaError("CREMA_PROTOCOL", message);
 }
 
 function asCremaError(error: unknown): CremaError {

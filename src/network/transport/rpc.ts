@@ -17,17 +17,14 @@ import { FRAME_CALL, FRAME_CALL_RESULT } from "./format/frame-types.ts";
 import type { Identity } from "./format/handshake-codec.ts";
 import { readCallResult, writeCall } from "./format/rpc-codec.ts";
 import type { PeerLinks } from "./peer-links.ts";
-import { type CallScreen, type RpcHandler, RpcServer } from "./rpc-server.ts";
+import { type CallScreen, type RpcHandler, RpcServer, unsupportedCall } from "./rpc-server.ts";
 
 /** Options of a remote call between nodes. */
 export interface RpcOptions {
   /** Maximum wait for the response, including connecting, in milliseconds. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
-  /**
-   * The cluster version that the parameters require. A call to an older peer fails with CREMA_PROTOCOL without being
-   * sent. Default 1.
-   */
+  /** The version that the request needs, if that is above the `since` of its call. */
   readonly needs?: number;
 }
 
@@ -78,7 +75,9 @@ export class Rpc {
 
   constructor(links: PeerLinks) {
     this.#links = links;
-    this.#server = new RpcServer(links.options.callsServedMax);
+    this.#server = new RpcServer(links.options.callsServedMax, (remote, reason) =>
+      links.onTooOld(remote, reason),
+    );
     links.setRoute(FRAME_CALL, (channel, body) => this.#server.serve(channel, body));
     links.setRoute(FRAME_CALL_RESULT, (channel, body) => this.#resolve(channel, body));
     links.addCloseListener((channel) => this.#channelLost(channel));
@@ -179,7 +178,7 @@ export class Rpc {
     send: (call: OpenCall) => void,
   ): Promise<AddressedResult<Response>> {
     const { name: method, timeoutMs, since } = spec;
-    const options = { timeoutMs, ...given, needs: Math.max(since, given.needs ?? 1) };
+    const options = { timeoutMs, ...given, needs: Math.max(since, given.needs ?? since) };
     if (this.#closed) return Promise.reject(new CremaError("CREMA_CLOSED", "this node is closing"));
     if (options.signal?.aborted) return Promise.reject(aborted(method, false, options.signal.reason));
     const { callsWaitingMax, callsReservedPerNode } = this.#links.options;
@@ -204,7 +203,7 @@ export class Rpc {
     node: NodeId | null,
     method: string,
     params: unknown,
-    options: RpcOptions,
+    options: RpcOptions & Pick<OpenCall, "needs">,
     resolve: (result: AddressedResult) => void,
     reject: (error: Error) => void,
   ): OpenCall {
@@ -225,7 +224,7 @@ export class Rpc {
       node,
       method,
       params,
-      needs: options.needs ?? 1,
+      needs: options.needs,
       deadlineMs: clock.nowMs() + options.timeoutMs,
       resolve,
       reject,
@@ -258,8 +257,7 @@ export class Rpc {
       return;
     }
     if (channel.terms.protocol < call.needs) {
-      const message = `node ${channel.remote.node} supports up to cluster version ${channel.terms.protocol}, but '${call.method}' needs ${call.needs}`;
-      this.#fail(call, new CremaError("CREMA_PROTOCOL", message));
+      this.#fail(call, unsupportedCall(channel, call.method, call.needs));
       return;
     }
     const writer = channel.beginFrame(FRAME_CALL, "ahead");

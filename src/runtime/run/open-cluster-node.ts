@@ -11,6 +11,7 @@ import { optionsAfterDamage, optionsWithoutCluster } from "../../control/node/li
 import { advertisedAddress } from "../../control/node/membership/own-address.ts";
 import { type Address, isWildcardHost } from "../../foundation/base/address.ts";
 import { type CloseStack, openOrClose } from "../../foundation/base/close-stack.ts";
+import { CLUSTER_VERSION_MIN } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { Random } from "../../foundation/base/random.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
@@ -23,6 +24,7 @@ import { SYSTEM_MACHINE } from "../../network/net/system-machine.ts";
 import type { UserTlsAcceptor } from "../../network/net/user-tls.ts";
 import { OwnRoute } from "../../network/transport/own-route.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
+import { type WaitHooks, waitForOldFleet } from "./old-fleet-wait.ts";
 import { processorShareMeter } from "./processor-share.ts";
 import type { Promotion } from "./promotion.ts";
 import { VERSION } from "./version.ts";
@@ -34,20 +36,24 @@ interface Memory {
   readonly past: StoredPast;
 }
 
+export interface NodeOpenHooks extends WaitHooks {
+  readonly promotion?: Promotion | undefined;
+}
+
 /** The node owns its store and sockets. If opening fails, they are closed. */
 export function openClusterNode(
   world: World,
   given: NodeOptions,
-  promotion?: Promotion,
+  hooks: NodeOpenHooks = {},
 ): Promise<ClusterNode> {
-  return openOrClose((resources) => open(world, given, resources, promotion));
+  return openOrClose((resources) => open(world, given, resources, hooks));
 }
 
 async function open(
   world: World,
   given: NodeOptions,
   resources: CloseStack,
-  promotion?: Promotion,
+  { promotion, ...hooks }: NodeOpenHooks,
 ): Promise<ClusterNode> {
   const {
     clock,
@@ -68,6 +74,10 @@ async function open(
   } = world;
   const { options, store, past } = await openMemory(world, given);
   resources.add(store);
+  const seed = randomBytes(8);
+  const random = new Random(seed.readUInt32BE(0), seed.readUInt32BE(4));
+  await waitForOldFleet(world, options, past, random, hooks);
+  await directory?.raise(CLUSTER_VERSION_MIN);
   const disk =
     directory === null
       ? {}
@@ -90,8 +100,6 @@ async function open(
   resources.add(streams);
   whereabouts?.listensOn(streams);
   const route = ownRoute(world, options, streams.local);
-  const seed = randomBytes(8);
-  const random = new Random(seed.readUInt32BE(0), seed.readUInt32BE(4));
   const node = createClusterNode(
     {
       clock,

@@ -191,13 +191,17 @@ export class RunningNode {
     const options = resolveNodeOptions(given);
     const misplaced = misplacedOption(given, false);
     if (misplaced !== undefined) throw new TypeError(`option ${misplaced} needs CremaReplica.open`);
-    const { promotion } = hooks;
+    const { promotion, signal } = hooks;
     return openOrClose(async (onFailure) => {
       const resources = onFailure.add(new CloseStack());
       const world = await openWorld(options, given, hooks, resources);
       const running = new RunningNode(
         world,
-        await openClusterNode(world, options, promotion),
+        await openClusterNode(world, options, {
+          promotion,
+          signal,
+          onWaiting: (reason) => warnOfWait(hooks, reason),
+        }),
         resources,
         given,
         hooks.ownsMachine ?? hooks.worker !== undefined,
@@ -435,18 +439,19 @@ export class RunningNode {
     );
   }
 
-  /** Waits for a cluster, its restore and the check after a restart, through every life that this takes. */
-  async #membership({ signal, onLog, onLogEntry }: RunningNodeHooks): Promise<void> {
+  /** Waits for a cluster, its restore, the rise of an old version and the check after a restart, through every life that this takes. */
+  async #membership(hooks: RunningNodeHooks): Promise<void> {
+    const { signal } = hooks;
     const listed = (): boolean =>
       this.node.control.isListed &&
       !isRestoring(this.node.control.map) &&
+      !this.node.version.isOutdated &&
       !this.node.otherClusters.isChecking;
     const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
     let warned: string | null = null;
     for (let waitMs = OPEN_WARNING_MS; !(await this.node.waitFor(() => listed() || givenUp(), waitMs)); ) {
       const reason = this.node.notReadyReason();
-      if ((onLog ?? onLogEntry) === undefined && reason !== warned)
-        process.emitWarning(`CremaNode.open() has not finished: ${reason}`, { code: "CREMA_NOT_READY" });
+      if (reason !== warned) warnOfWait(hooks, reason);
       warned = reason;
       waitMs = OPEN_WARNING_REPEAT_MS;
     }
@@ -529,7 +534,6 @@ export class RunningNode {
         capacity: () => this.node.repairs.capacity(),
         acceptPartial: () => this.node.repairs.acceptPartial(),
       },
-      backupShard: (shard, sink, signal) => this.#restored().backups.send(shard, sink, signal),
       openFeed: (wishes) => openFeed(this.#restored(), wishes),
       openChanges: (options, rights) => this.#restored().changes.export(options, rights),
       setRebalancePaused: (paused, by) => this.setRebalancePaused(paused, by),
@@ -555,4 +559,10 @@ export class RunningNode {
     await this.#drain(target, REMOTE_LEAVE_TIMEOUT_MS, options, by);
     if (isSelf) this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
   }
+}
+
+/** Tells a program without a logger why `open` is waiting. */
+function warnOfWait({ onLog, onLogEntry }: RunningNodeHooks, reason: string | null): void {
+  if ((onLog ?? onLogEntry) === undefined)
+    process.emitWarning(`CremaNode.open() has not finished: ${reason}`, { code: "CREMA_NOT_READY" });
 }

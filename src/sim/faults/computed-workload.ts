@@ -4,7 +4,6 @@
  * and that tag records end with their values.
  */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
@@ -161,13 +160,12 @@ export class ComputedWorkload implements CheckedWorkload {
     await this.#read(program, row);
   }
 
-  #invalidate({ cache, source, name }: Program, tag: string): Promise<void> {
+  #invalidate({ cache, name }: Program, tag: string): Promise<void> {
     const tagged = this.#rows.filter((row) => row.tag === tag || row.lateTag === tag);
-    const mustFit = source.router.allows(SINCE.removalsAtLimit);
     return change(tagged, () => {
       const invalidation = cache.invalidateTag(tag);
       invalidation.catch((error: unknown) => {
-        if (mustFit && error instanceof CremaError && error.code === "CREMA_CAPACITY")
+        if (error instanceof CremaError && error.code === "CREMA_CAPACITY")
           this.#violation ??= `invalidateTag on ${name} was refused for lack of memory`;
       });
       return invalidation;

@@ -50,11 +50,7 @@ export class FeedBooks {
       // Else the node has no shards to ask.
       else if (length === "refused") break;
       if (number !== EARLY_APPENDS) continue;
-      const options = { content: "both", onFailed: () => {} } as const;
-      // The first replicas get the feed of a cluster that is not upgraded yet.
-      feed = openFeed(() =>
-        replica <= REPLICAS_MAX / 2 ? feeds.openAtLeaders(options) : feeds.open(options),
-      );
+      feed = openFeed(() => feeds.open({ content: "both", onFailed: () => {} }));
       if (feed === null) break;
       void this.#follow(feed, key, acknowledged);
     }
@@ -82,7 +78,8 @@ export class FeedBooks {
       told.add(number);
       check(number);
     };
-    for (const effects of feed.effects()) void pass(effects, new RespRequestParser(take));
+    const parser = new RespRequestParser(take);
+    for await (const bytes of feed.effects()) parser.push(bytes);
   }
 }
 
@@ -94,10 +91,6 @@ function openFeed(open: () => Feed): Feed | null {
     if (error instanceof CremaError) return null;
     throw error;
   }
-}
-
-async function pass(effects: AsyncIterable<Uint8Array>, parser: RespRequestParser): Promise<void> {
-  for await (const bytes of effects) parser.push(bytes);
 }
 
 export function feedFaults(books: FeedBooks): readonly Fault[] {

@@ -75,8 +75,8 @@ export class LockBooks {
     return { ...call, tokenBefore: this.#bookOf(call).highest, ahead };
   }
 
-  /** Checks a grant. `isQueued`: the call went through the lock table, which promises order. */
-  granted(holding: Holding, isQueued: boolean): void {
+  /** Checks a grant. */
+  granted(holding: Holding): void {
     const { call, token } = holding;
     const book = this.#bookOf(call);
     // An exclusive holder must be above every earlier one, also those granted while it waited.
@@ -89,7 +89,7 @@ export class LockBooks {
     this.look(holding);
     if (holding.isHeld() && this.#overfills(holding, (other) => other.isAwake() && !other.signal.aborted))
       this.fail("lock-signal", call, `got ${token} while the signal of a running holder had not aborted`);
-    if (isQueued) this.#checkOrder(holding);
+    this.#checkOrder(holding);
     this.#checkWithdrawn();
   }
 

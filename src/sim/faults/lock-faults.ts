@@ -1,14 +1,12 @@
 /**
- * Programs that contend for a read/write lock, a semaphore and an election. Calls wait, try, time out or are aborted. Some programs take
- * their locks as release 0.2.0 does, by keys. `lock-books.ts` judges what they observe.
+ * Programs that contend for a read/write lock, a semaphore and an election. Calls wait, try, time out or are aborted.
+ * `lock-books.ts` judges what they observe.
  */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
-import type { DataSource } from "../../library/api/data-source.ts";
-import { Lock, type LockOptions } from "../../library/api/locks/lock.ts";
+import type { Lock, LockOptions } from "../../library/api/locks/lock.ts";
 import { lockName, semaphoreName } from "../../storage/shard/locks/key-leases.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Program } from "../program.ts";
@@ -33,7 +31,7 @@ const LOOK_MS = 25;
 /** For all queues to drain after the faults. */
 const DRAIN_MS = 40_000;
 const KINDS = ["write", "write", "write", "read", "read", "permit", "permit"] as const;
-const MANNERS = ["wait", "wait", "wait", "time-out", "abort", "try", "by-key"] as const;
+const MANNERS = ["wait", "wait", "wait", "time-out", "abort", "try", "wait"] as const;
 
 interface Plan {
   readonly kind: (typeof KINDS)[number];
@@ -100,7 +98,6 @@ export class LockWorkload implements ProgramWorkload {
     const { kind } = plan;
     const tableName = kind === "permit" ? semaphoreName(NAME) : lockName(NAME);
     const permits = { write: 1, read: Number.POSITIVE_INFINITY, permit: PERMITS }[kind];
-    const isByKey = plan.manner === "by-key" && kind !== "read";
     const { router } = program.source;
     const call = this.books.begin(program, tableName, permits);
     const { owner } = router.locks.pollerOf(router.shardOf(tableName));
@@ -108,7 +105,7 @@ export class LockWorkload implements ProgramWorkload {
     let lock: Lock | null = null;
     let isAmbiguous = false;
     this.#waiting.add(call);
-    const asked = isByKey ? askByKey(program, plan) : ask(program, plan);
+    const asked = ask(program, plan);
     // Keeps another call from getting this id, if this one has failed before it drew one.
     router.locks.nextTicketId();
     try {
@@ -119,15 +116,11 @@ export class LockWorkload implements ProgramWorkload {
     }
     this.#waiting.delete(call);
     if (lock === null) {
-      if (!isAmbiguous && !isByKey) this.books.refused(call, ticket);
+      if (!isAmbiguous) this.books.refused(call, ticket);
       return;
     }
     const held = lock;
-    await this.#hold(
-      { call, token: lock.token, signal: lock.signal, isHeld: () => held.isHeld },
-      plan,
-      !isByKey,
-    );
+    await this.#hold({ call, token: lock.token, signal: lock.signal, isHeld: () => held.isHeld }, plan);
     await lock.release().catch((error: unknown) => {
       if (!(error instanceof CremaError)) throw error;
     });
@@ -142,20 +135,20 @@ export class LockWorkload implements ProgramWorkload {
       const stop = election.on("elected", (term) => {
         stop();
         timer.cancel();
-        resolve(this.#hold({ call, ...term, isHeld: () => election.leadership === term }, plan, true));
+        resolve(this.#hold({ call, ...term, isHeld: () => election.leadership === term }, plan));
       });
     });
     await election.resign();
   }
 
-  async #hold(grant: Omit<Holding, "isAwake">, { holdMs }: Plan, isQueued: boolean): Promise<void> {
+  async #hold(grant: Omit<Holding, "isAwake">, { holdMs }: Plan): Promise<void> {
     const { process } = grant.call.program;
     let lookedMs = process.nowMs();
     let wokeMs = Number.NEGATIVE_INFINITY;
     const isAwake = (): boolean =>
       process.running && process.nowMs() - lookedMs <= LOOK_MS + 1 && process.nowMs() > wokeMs;
     const holding = { ...grant, isAwake };
-    this.books.granted(holding, isQueued);
+    this.books.granted(holding);
     const untilMs = lookedMs + holdMs;
     while (!grant.signal.aborted && !this.#isDraining && lookedMs < untilMs) {
       const delayMs = Math.min(LOOK_MS, untilMs - lookedMs + 1);
@@ -179,23 +172,4 @@ function ask({ cache, process }: Program, { kind, manner, ttlMs, patienceMs }: P
   const options: LockOptions = { ttlMs, timeoutMs, signal: stop.signal };
   if (kind === "permit") return cache.semaphore(NAME, PERMITS, options);
   return kind === "read" ? cache.readLock(NAME, options) : cache.lock(NAME, options);
-}
-
-/** As a client that does not know of the lock table. */
-function askByKey({ source }: Program, { kind, ttlMs, patienceMs }: Plan): Promise<Lock> {
-  const { router } = source;
-  const unaware: DataSource = {
-    cache: source.cache,
-    clock: source.clock,
-    watches: source.watches,
-    router: new Proxy(router, {
-      get(_, name: keyof typeof router) {
-        if (name === "allows") return (needed: number) => needed < SINCE.lockTable && router.allows(needed);
-        const member = router[name];
-        return typeof member === "function" ? member.bind(router) : member;
-      },
-    }),
-  };
-  const options = { ttlMs, timeoutMs: patienceMs };
-  return Lock.acquire(unaware, NAME, kind === "permit" ? { permits: PERMITS } : "exclusive", options);
 }

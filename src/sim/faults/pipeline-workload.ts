@@ -3,7 +3,6 @@
  * must be applied in the order in which they were sent, and a read must see those that were sent before it.
  */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
@@ -43,8 +42,6 @@ export class PipelineWorkload implements CheckedWorkload {
       Array.from({ length: random.nextBetween(1, BURST_CALLS_MAX) }, () => random.nextBelow(3) !== 0),
     );
     return async (program) => {
-      // Earlier cluster versions may reorder writes when a leader changes.
-      if (!program.source.router.allows(SINCE.batchedRequests)) return;
       const key = `pipeline-${++this.#pipelines}`;
       const calls: Call[] = [];
       for (const burst of bursts) {

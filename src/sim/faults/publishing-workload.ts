@@ -1,9 +1,3 @@
-/**
- * In this workload, scripts number events and publish them, on one shard and across shards, while every member subscribes. A
- * subscriber must get the numbers of a channel in ascending order, and must get all of them unless it is notified of a loss. A
- * script that is rolled back publishes nothing.
- */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Message } from "../../foundation/base/message.ts";
 import type { Random } from "../../foundation/base/random.ts";
@@ -107,7 +101,6 @@ export class PublishingWorkload implements CheckedWorkload {
     const room = `room-${random.nextBelow(ROOMS)}`;
     const form = FORMS[random.nextBelow(FORMS.length)] ?? "alone";
     return async (program) => {
-      if (!program.source.router.allows(SINCE.loggedMessages)) return;
       const subscriptions = this.#subscribeAll().flatMap(({ subscription }) => subscription ?? []);
       const reply = await outcomeOf(publish(program, room, form));
       const number: unknown = Array.isArray(reply) ? reply.at(-1) : null;

@@ -4,7 +4,6 @@
  * missing only if the process of a client that may have taken it has ended.
  */
 
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
@@ -94,13 +93,12 @@ export class WaitingBooks {
   async #wait(
     life: FleetLife,
     name: string,
-    wanted: readonly string[],
+    keys: readonly string[],
     forMs: number,
     leaves: boolean,
     timeoutMs: number,
   ): Promise<void> {
     const { router } = life.node;
-    const keys = router.allows(SINCE.crossShardExecution) ? wanted : wanted.slice(0, 1);
     const key = keys[0] as string;
     const call = { args: [name, ...keys, "0"] };
     const isOnOneShard = keys.every((each) => router.shardOf(each) === router.shardOf(key));

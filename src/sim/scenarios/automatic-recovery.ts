@@ -4,7 +4,6 @@
  */
 
 import { ballotOf } from "../../fleet/cluster/recovery/recovery.ts";
-import { CLUSTER_VERSION_MIN, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type GroupId, SYSTEM_GROUP, shardOfGroup } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
@@ -36,10 +35,7 @@ export const automaticRecovery: Scenario = {
   losesHistory: true,
   async run(world) {
     const { fleet } = world;
-    // Before the upgrade no repair follows a recovery, so the shard alone must keep its counters rising.
-    const speaks = { min: CLUSTER_VERSION_MIN, max: SINCE.recoveryRepair - 1 };
-    const options = world.pick([OPTIONS, { ...OPTIONS, speaks }]);
-    await world.found(world.pick([5, 7]), () => options);
+    await world.found(world.pick([5, 7]), () => OPTIONS);
     const pasts = await usePast(world);
     const victims = chooseVictims(world, pasts);
     const observer = world.pick(fleet.lives.filter((life) => !victims.includes(life)));

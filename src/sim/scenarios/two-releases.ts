@@ -24,11 +24,7 @@ export const twoReleases: Scenario = {
   storage: "disk",
   async run(world) {
     const { fleet, workload, random } = world;
-    // Any earlier release: a fleet may skip one.
-    const old = {
-      min: SPOKEN_VERSIONS.min,
-      max: SPOKEN_VERSIONS.min + random.nextBelow(SPOKEN_VERSIONS.max - SPOKEN_VERSIONS.min),
-    };
+    const old = { ...SPOKEN_VERSIONS, max: SPOKEN_VERSIONS.min };
     await world.found(random.nextBetween(3, 5), () => ({ speaks: old }));
     workload.start();
     const orders = new Orders(world);

@@ -6,7 +6,6 @@
  * @see backlog-buffer.ts
  */
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type LogIndex, logIndex, type NodeId, type Term } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
@@ -22,7 +21,6 @@ import { type CatchUp, offsetOf } from "./catch-up.ts";
 
 /** The response is null if the receiver has no such snapshot. */
 export const BACKLOG = defineCall("raft.backlog", {
-  since: SINCE.snapshotBacklogs,
   isRepeatable: true,
   timeoutMs: 5_000,
   request: wire.record({

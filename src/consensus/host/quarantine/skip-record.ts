@@ -1,6 +1,6 @@
 /**
  * The log entry by which an operator skips a step of an earlier entry. It is replicated like any other entry, so every replica learns of it,
- * also one that is down now. Needs `SINCE.skippedEntries`.
+ * also one that is down now.
  *
  *   eight bytes 0xff (where a batch has its stamp) | varint index | signed step | bool | node id
  */

@@ -1,7 +1,6 @@
 /** Layer 1 of a node: its identity, its lifecycle, and its links to peers. */
 
 import type { Standing } from "../../../consensus/host/standing.ts";
-import { memberAt } from "../../../fleet/cluster/cluster-codec.ts";
 import type { MemberIdentity } from "../../../fleet/cluster/cluster-map.ts";
 import { StoreVersion } from "../../../fleet/cluster/store-version.ts";
 import type { LogLevel } from "../../../fleet/member/node-events.ts";
@@ -60,7 +59,6 @@ export interface BaseLayer {
   readonly worker: WorkerContext | undefined;
   /** Whether the node was restarted from its log store. */
   readonly isBack: boolean;
-  /** The cluster version, which gates features: `version.allows(SINCE.provenMembers)`. */
   readonly version: ClusterVersion;
   readonly storeVersion: StoreVersion;
   readonly turns: TurnWatch;
@@ -180,7 +178,7 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
       const address = ownAddress.value;
       const name = options.name === "" ? formatAddress(address) : options.name;
       const { zone, weight, machine } = options;
-      return memberAt(version.current, {
+      return {
         nodeId,
         boot,
         address,
@@ -192,7 +190,7 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
         ...(standing.slowness === undefined ? {} : { slowness: standing.slowness }),
         ...(machine === "" ? {} : { machineName: machine }),
         ...(worker === undefined ? {} : { worker: { machine: worker.machine, number: worker.number } }),
-      });
+      };
     },
     linkIdentity,
     waitFor: (condition, timeoutMs) => waitFor(clock, condition, timeoutMs),

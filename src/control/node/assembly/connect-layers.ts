@@ -12,6 +12,7 @@ import { serveKeyspaces } from "../../../library/eventual-api/keyspace-calls.ts"
 import type { EventualSource } from "../../../library/eventual-api/local-keyspaces.ts";
 import { serveServices } from "../../../library/services/service.ts";
 import type { ServiceRegistry } from "../../../library/services/service-registry.ts";
+import { NOT_RAISED_YET } from "../../../network/transport/handshake.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { type ExpiringMember, serveExpirySwitch } from "../../../requests/replica/expiry-switch.ts";
 import { type ServingNode, serveClients } from "../../../servers/client-access/serve-clients.ts";
@@ -104,7 +105,6 @@ function raftListener(node: NodeLayers): ConsensusListener["raft"] {
       node.control.leadershipChanged(group);
       node.moves.leadershipChanged(group);
       const { leader, term } = leadership;
-      if (leader !== null) node.oldClients.noteLeader(group, leader);
       node.events.emit({ type: "leader-changed", group, leader, term });
     },
     onConfiguration: (group, configuration) => {
@@ -133,6 +133,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     formerBoots: () => membership.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
+      node.otherClusters.oldVersionFound(node.version.isOutdated ? NOT_RAISED_YET.message : null);
       node.tasks.wake();
       followRepairs(node);
       if (map.halvings !== undefined)

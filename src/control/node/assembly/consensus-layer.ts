@@ -19,7 +19,6 @@ import { Responsiveness } from "../../../fleet/cluster/responsiveness/responsive
 import { readLeasesOf } from "../../../fleet/cluster/settings/read-leases.ts";
 import type { PresumedState } from "../../../fleet/member/member.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
 import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
@@ -93,13 +92,12 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const { base, random, resources, above } = deps;
   const { clock, tasks, options, links, calls, version, storeVersion, identity } = base;
   const leases = new LeasePolicy(deps.ports.leaseClock ?? clock, {
-    isConfigured: (): boolean =>
-      readLeasesOf(control.map, options.readLeases) && version.allows(SINCE.readLeases),
+    isConfigured: (): boolean => readLeasesOf(control.map, options.readLeases),
     isSlow: () => base.standing.slowness !== undefined,
     warn: (text) => base.log("warn", text),
   });
   const groups = resources.add(createGroups(deps, leases));
-  const shards = resources.add(new ShardService(groups, clock, base.turns, version));
+  const shards = resources.add(new ShardService(groups, clock, base.turns));
   const gossip = resources.add(createGossip(deps, groups));
   links.isBusy = (peer) => groups.keepAlive.isBusy(peer);
   base.turns.onProgress = (expectedMs) => {
@@ -109,9 +107,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const presumedState = (member: NodeId): PresumedState => knownLeaders.unheard.stateOf(member);
   const control = resources.add(
     new ControlPlane({
-      machineName: options.machine,
       identity,
-      worker: base.worker,
       clock,
       tasks,
       random: random.control,
@@ -149,7 +145,6 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
         gossip,
         system: control.system,
         recovery: control.recovery,
-        version,
         map: () => control.map,
         warn: (text) => base.log("warn", text),
       }),
@@ -171,7 +166,6 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       control,
       leaders,
       presumedState,
-      version,
       routeChanged,
     }),
   );
@@ -180,7 +174,6 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
     groups,
     links,
     calls,
-    version,
     processorShare: deps.ports.processorShare ?? (() => 1),
     onChange: (slowness, reason) => {
       base.standing.slownessChanged(slowness, reason);
@@ -205,7 +198,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   });
   links.onRoundTrip = (peer, roundTripMs, peerWallMs) => {
     responsiveness.meter.pongReceived(peer, roundTripMs);
-    if (peerWallMs !== null) clockSkew.pongReceived(peer, roundTripMs, peerWallMs);
+    clockSkew.pongReceived(peer, roundTripMs, peerWallMs);
   };
   return {
     groups,

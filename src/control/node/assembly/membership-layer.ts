@@ -69,7 +69,7 @@ export function createMembershipLayer({
     }),
   );
   const relays = resources.add(
-    new Relays({ links, calls, version, log, stateOf: (peer) => gossip.member(peer)?.state }),
+    new Relays({ links, calls, log, stateOf: (peer) => gossip.member(peer)?.state }),
   );
   const lookout = resources.add(
     new ClusterProbe({
@@ -116,7 +116,6 @@ export function createMembershipLayer({
         clock,
         gossip,
         control,
-        version,
         witness: membership.witness,
         lacksMajority: () => !lifecycle.isEnding && quorumLoss(member, SYSTEM_GROUP) !== null,
         warn: (text) => log("warn", text),

@@ -51,7 +51,6 @@ export function createSupervisionLayer({ node }: SupervisionLayerDeps): Supervis
     }),
     replicaChecks: new ReplicaChecks({
       ...member,
-      version: node.version,
       digests: node.digests,
       automaticBackups,
     }),

@@ -39,12 +39,8 @@ export function choicesOf({ control: { map, clusterId }, options }: Member): Fou
   };
 }
 
-/** Orders clusters so that the one to keep comes first. The unknown choices of an earlier release tie with all others. */
-export function compareChoices(
-  left: FoundingChoices | undefined,
-  right: FoundingChoices | undefined,
-): number {
-  if (left === undefined || right === undefined) return 0;
+/** Orders clusters so that the one to keep comes first. */
+export function compareChoices(left: FoundingChoices, right: FoundingChoices): number {
   return Number(right.preset !== null) - Number(left.preset !== null) || right.count - left.count;
 }
 
@@ -52,15 +48,14 @@ export function compareChoices(
 export interface JoinedCluster {
   /** The node that stands for the cluster in a message. */
   readonly label: string;
-  readonly choices: FoundingChoices | undefined;
+  readonly choices: FoundingChoices;
 }
 
 /** Returns the error message if one of the `discarded` clusters has a preset that `kept` lacks, and otherwise null. */
 export function presetConflict(kept: JoinedCluster, discarded: readonly JoinedCluster[]): string | null {
-  if (kept.choices === undefined) return null;
   const { preset } = kept.choices;
   for (const { label, choices } of discarded)
-    if (choices?.preset != null && choices.preset !== preset)
+    if (choices.preset !== null && choices.preset !== preset)
       return (
         `${label} has the preset ${choices.preset}, but would join the cluster of ${kept.label}, which has ` +
         `${preset === null ? "no preset" : `the preset ${preset}`}. ` +

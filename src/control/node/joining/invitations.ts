@@ -7,7 +7,7 @@
 
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
@@ -18,20 +18,19 @@ import type { NodeHooks } from "../assembly/base-layer.ts";
 import type { OwnAddress } from "../membership/own-address.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./cluster-switch.ts";
 import { choicesOf, type FoundingChoices } from "./founding-choices.ts";
+import { refuseOldCluster } from "./old-clusters.ts";
 
 /** Asks whether a node would follow an invitation. The request says whether it should keep its cluster for {@link HOLD_MS}. */
 const JOIN_STATE = defineCall("cluster.join-state", {
-  since: SINCE.checkedJoins,
   request: wire.flag,
   response: wire.row({
     followsInvitation: wire.nullable(wire.flag),
     obstacle: wire.nullable(wire.string),
-    choices: wire.optional(wire.row({ preset: wire.nullable(wire.string), count: wire.natural })),
+    choices: wire.row({ preset: wire.nullable(wire.string), count: wire.natural }),
   }),
 });
 /** Invites a node to join through the given address. */
 const INVITE = defineCall("cluster.invite", {
-  since: SINCE.invitations,
   request: wire.string,
   response: wire.flag,
 });
@@ -51,12 +50,8 @@ export interface NamedNode {
   readonly followsInvitation: boolean | null;
   /** The reason why the node cannot admit a member now, or null. */
   readonly obstacle: string | null;
-  /** The choices of the node's cluster. Releases before 0.8.0 neither send nor read them. */
-  readonly choices?: FoundingChoices | undefined;
-  /** Whether the node runs an older release, which cannot answer this request. */
-  readonly isOlder: boolean;
-  /** Whether the node can be invited. A node of an old release that waits for a cluster tries only its own seeds. */
-  readonly isInvitable: boolean;
+  /** The choices of the node's cluster. */
+  readonly choices: FoundingChoices;
 }
 
 /** An address at which no node could be asked. */
@@ -138,10 +133,8 @@ export class Invitations {
   }
 
   /** Asks `named` to join this node's cluster. The caller finds out whether it does. */
-  async invite({ address, clusterId, isOlder }: NamedNode): Promise<void> {
-    const { calls, gossip, log, nodeId, ownAddress } = this.#node;
-    // A node of an earlier release leaves its empty cluster when it meets another by gossip. A ping for this node's id claims no address.
-    if (isOlder && clusterId !== null) return gossip.look(address, nodeId);
+  async invite({ address }: NamedNode): Promise<void> {
+    const { calls, log, ownAddress } = this.#node;
     try {
       await calls.callAddress(address, INVITE, formatAddress(ownAddress.value), CALL);
     } catch (error) {
@@ -160,20 +153,9 @@ export class Invitations {
   async #ask(address: Address, hold: boolean): Promise<NamedNode | SilentAddress> {
     const { calls } = this.#node;
     try {
-      const { remote, speaks, value } = await calls
-        .callAddress(address, JOIN_STATE, hold, CALL)
-        .catch((error: unknown) => {
-          if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
-          return calls.callAddress(address, WHO, null, CALL);
-        });
-      return {
-        address,
-        nodeId: remote.node,
-        clusterId: remote.clusterId,
-        ...(typeof value === "string" ? { followsInvitation: false, obstacle: null } : value),
-        isOlder: speaks < SINCE.checkedJoins,
-        isInvitable: speaks >= SINCE.invitations || remote.clusterId !== null,
-      };
+      const { remote, speaks, value } = await calls.callAddress(address, JOIN_STATE, hold, CALL);
+      if (speaks < CLUSTER_VERSION_MAX) await refuseOldCluster(calls, address);
+      return { address, nodeId: remote.node, clusterId: remote.clusterId, ...value };
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
       return { address, nodeId: null, reason: error.message, isBlocked: BLOCKED.includes(error.code) };

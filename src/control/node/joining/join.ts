@@ -27,11 +27,6 @@ const ROUND_MS = 50;
 const ROUND_MS_MAX = 500;
 /** An address counts as dead only after this time, because a node does not respond while it changes clusters. */
 const SILENCE_MS = 500;
-/**
- * The time that a node of an earlier release gets to change clusters. A lone node of an earlier release leaves its empty cluster
- * at its second meeting with another, and gossip reports one every 5 s.
- */
-const OLDER_SWITCH_MS = 8_000;
 /** After a failed join, the call waits at most this long for the node to serve again. */
 const UNDO_MS = 5_000;
 
@@ -106,7 +101,7 @@ class Join {
     const others = named.filter(({ nodeId }) => nodeId !== node.nodeId);
     const unsettled = silent.find((each) => this.#isUnsettled(each));
     if (unsettled !== undefined) return this.#wait(unsettled.address, unsettled.reason);
-    const founder = others.find(({ clusterId, choices }) => clusterId === null && choices?.preset != null);
+    const founder = others.find(({ clusterId, choices }) => clusterId === null && choices.preset !== null);
     if (founder !== undefined) return this.#wait(founder.address, "it is founding a cluster with a preset");
     const foreign = others.filter(({ clusterId }) => clusterId !== null && clusterId !== node.clusterId);
     const undecided = foreign.find(({ followsInvitation }) => followsInvitation === null);
@@ -156,13 +151,11 @@ class Join {
       );
     if (fixed.length > 0 && mayMove)
       return fixed.find(({ obstacle }) => obstacle === null) ?? fixed[0] ?? null;
-    const mayStillCome =
-      fixed.every(({ isOlder }) => isOlder) && this.#clock.nowMs() - this.#startMs < OLDER_SWITCH_MS;
-    if (fixed.length > 0 && !mayStillCome) throw await this.#refusal(node);
+    if (fixed.length > 0) throw await this.#refusal(node);
     const [lowest] = byCluster;
     if (lowest === undefined || !mayMove) return null;
     const own = choicesOf(node);
-    const theirPreset = lowest.choices?.preset ?? own.preset;
+    const theirPreset = lowest.choices.preset ?? own.preset;
     if (this.#order.force && own.preset !== null && theirPreset !== own.preset) return lowest;
     const order = isLoneAndEmpty(node) ? compareChoices(own, lowest.choices) : 0;
     if (order !== 0) return order < 0 ? null : lowest;
@@ -199,18 +192,11 @@ class Join {
   }
 
   async #invite(node: ClusterNode, missing: readonly NamedNode[]): Promise<false> {
-    const old = missing.find(({ isInvitable }) => !isInvitable);
-    if (old !== undefined) {
-      const reason = "its release accepts no invitation: run 'crema join' there";
-      // The older node may still find this cluster through its own seeds.
-      if (this.#clock.nowMs() - this.#startMs < OLDER_SWITCH_MS) return this.#wait(old.address, reason);
-      throw this.#error("CREMA_CLUSTER_MISMATCH", `${formatAddress(old.address)}: ${reason}`);
-    }
     const { obstacle } = node.invitations;
     const addresses = missing.map(({ address }) => formatAddress(address)).join(", ");
     this.#waitingFor = obstacle ?? `not all of ${addresses} have joined yet; they keep trying`;
     const outside = obstacle === null ? missing.filter(({ clusterId }) => clusterId !== node.clusterId) : [];
-    this.#hasInvited ||= outside.some(({ isOlder, clusterId }) => !isOlder || clusterId === null);
+    this.#hasInvited ||= outside.length > 0;
     await Promise.all(outside.map((named) => node.invitations.invite(named)));
     return false;
   }

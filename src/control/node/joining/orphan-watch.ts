@@ -12,7 +12,6 @@ import { holdersIn } from "../../../fleet/cluster/holders.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import type { Address } from "../../../foundation/base/address.ts";
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
@@ -22,7 +21,6 @@ import { defineQuery, mayRepeat, WHO } from "../../../network/transport/call.ts"
 import { holdsNothing } from "../lifecycle/without-data.ts";
 
 const ORPHANED = defineQuery("cluster.orphaned", {
-  since: SINCE.membersWithoutData,
   response: wire.flag,
   timeoutMs: 4_000,
 });

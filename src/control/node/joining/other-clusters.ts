@@ -66,6 +66,7 @@ export class OtherClusters {
   #atSeed: Encounter | null = null;
   #ofOtherWorker: string | null = null;
   #ofClone: string | null = null;
+  #ofOldVersion: string | null = null;
   #refusal: string | null = null;
   /** People were told what to do about it. */
   #told = false;
@@ -119,6 +120,13 @@ export class OtherClusters {
   /** A clone of this node runs, as `reason` says, or none does (null). @see clone-watch.ts */
   cloneFound(reason: string | null): void {
     this.#ofClone = reason;
+    this.#look();
+  }
+
+  /** The cluster map is below the supported versions, as `reason` says, or has reached them (null). */
+  oldVersionFound(reason: string | null): void {
+    if (reason === this.#ofOldVersion) return;
+    this.#ofOldVersion = reason;
     this.#look();
   }
 
@@ -212,7 +220,7 @@ export class OtherClusters {
 
   #look(): void {
     this.#node.tasks.wake();
-    const reason = this.#reason() ?? this.#ofClone ?? this.#ofOtherWorker;
+    const reason = this.#reason() ?? this.#ofClone ?? this.#ofOtherWorker ?? this.#ofOldVersion;
     if (reason === this.#refusal) return;
     this.#refusal = reason;
     this.#onRefusal(reason);

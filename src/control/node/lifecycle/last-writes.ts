@@ -7,7 +7,6 @@
 import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
@@ -24,7 +23,6 @@ import { holdsNothing } from "./without-data.ts";
 
 /** Returns the member's {@link STEPS step}, or null if it is not ending. */
 export const STOP_STEP_CALL = defineQuery("node.stop-step", {
-  since: SINCE.backupClaims,
   response: wire.nullable(wire.number),
 });
 const STEPS = Object.freeze({ serving: 0, sealed: 1, delivered: 2 });

@@ -161,19 +161,12 @@ async function drainVotes(node: StoppingMember, untilMs: number, isCancelled: ()
 async function presenceOf(node: StoppingMember, only?: readonly NodeId[]): Promise<Presence> {
   const steps = new Map(await askMembers(node, STOP_STEP_CALL, null, only));
   const going = membersLeavingWith(node);
-  const running = new Set(steps.keys());
   const staying = new Set<NodeId>();
   for (const { nodeId, state } of holdersIn(node.control.map)) {
-    const heard = node.gossip.member(nodeId);
     if (typeof steps.get(nodeId) === "number") node.ending.add(nodeId);
-    // A member of an earlier release does not support this call. It declines leadership while it stops, so that flag is used
-    // instead.
-    const isOlder = heard?.state === "alive" && heard.meta.protocolMax < STOP_STEP_CALL.since;
-    if (isOlder) running.add(nodeId);
-    const stays = isOlder ? !heard.meta.reluctant : steps.get(nodeId) === null;
-    if (stays && state === "alive" && !going.includes(nodeId)) staying.add(nodeId);
+    if (steps.get(nodeId) === null && state === "alive" && !going.includes(nodeId)) staying.add(nodeId);
   }
-  return { running, staying };
+  return { running: new Set(steps.keys()), staying };
 }
 
 /**

@@ -13,7 +13,6 @@ import { Returning } from "../../../fleet/cluster/returning.ts";
 import type { StoreVersion } from "../../../fleet/cluster/store-version.ts";
 import type { LogLevel, NodeEvent } from "../../../fleet/member/node-events.ts";
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { NODE_OPTIONS } from "../../../foundation/config/option-table.ts";
@@ -28,6 +27,7 @@ import type { Finding } from "../../../servers/admin/problems.ts";
 import type { OutageWatch } from "../../status/outage-watch.ts";
 import type { ShardMoves } from "../../status/shard-moves.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
+import { refuseOldCluster } from "../joining/old-clusters.ts";
 import type { Encounter } from "../joining/other-clusters.ts";
 import { SeedWatch } from "../joining/seed-watch.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
@@ -116,7 +116,10 @@ export class Membership {
         this.startingNodes.seedsResolved(addresses, initial);
       },
       onReport: (report) => this.#reported(report),
-      checkCluster: (address) => this.timelines.refuseSuperseded(address),
+      checkCluster: async (address) => {
+        await refuseOldCluster(calls, address);
+        await this.timelines.refuseSuperseded(address);
+      },
       onRefusedForEver: (address) => this.outcast([address]),
     });
     this.startingNodes = new StartingNodes(node, this.#joining);
@@ -300,11 +303,6 @@ export class Membership {
       node.hooks.onDrainAsked();
     if (previous === null) {
       for (const warning of ignoredFoundingOptions(node.options, map)) node.log("warn", warning);
-      if (node.options.machine !== "" && map.clusterVersion < SINCE.machineNames)
-        node.log(
-          "warn",
-          "--machine takes effect after 'crema upgrade': until then each host counts as a machine",
-        );
       for (const group of shardsOf(map).groups) node.router.routeChanged(group);
     }
   }

@@ -10,13 +10,11 @@ import type { Joining } from "../../../fleet/cluster/founding/joining.ts";
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineQuery, noResponse, WHO } from "../../../network/transport/call.ts";
 
 /** The result is the member's own evidence as text, null if it has none, or false while it is looking. */
 const EVIDENCE_CALL = defineQuery("node.starting-nodes", {
-  since: SINCE.startingNodes,
   response: wire.nullable(
     wire.checked<string | false>("evidence", (data) => data === false || typeof data === "string"),
   ),

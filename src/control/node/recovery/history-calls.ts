@@ -6,11 +6,8 @@
 
 import { decodeMap, encodeMap } from "../../../fleet/cluster/cluster-codec.ts";
 import { type ClusterMap, findMember } from "../../../fleet/cluster/cluster-map.ts";
-import { FETCH_MAP } from "../../../fleet/cluster/map-spread.ts";
 import { compareTimelines, timelineOf } from "../../../fleet/cluster/recovery/timeline.ts";
 import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineCall, noResponse } from "../../../network/transport/call.ts";
@@ -28,7 +25,6 @@ export type HistoryState = (typeof STATES)[number];
 
 const MAP = wire.nullable(wire.mapped(wire.bytes, decodeMap, encodeMap));
 const HISTORY = defineCall("cluster.history", {
-  since: SINCE.timelines,
   request: wire.row({
     clusterId: wire.string,
     version: wire.number,
@@ -91,21 +87,7 @@ export async function askHistory(
   const request = { clusterId, version, beganAtMs, id, referrals: referrals.map(formatAddress) };
   // The call is anonymous, because a seed may belong to another cluster, which must not treat the call as a contact between two
   // clusters.
-  const options = { isAnonymous: true };
-  const found = await calls
-    .callAddress(address, HISTORY, request, options)
-    .catch(async (error: unknown) => {
-      if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
-      // An earlier release has no timelines, and returns its map if that has a higher version.
-      const { remote, value } = await calls.callAddress(
-        address,
-        { ...FETCH_MAP, response: MAP },
-        version,
-        options,
-      );
-      return { remote, value: { state: "running", map: value } as const };
-    })
-    .catch(noResponse);
+  const found = await calls.callAddress(address, HISTORY, request, { isAnonymous: true }).catch(noResponse);
   if (found === undefined) return null;
   const { state, map } = found.value;
   return { remote: found.remote, state, map: map?.clusterId === clusterId ? map : null };

@@ -1,14 +1,11 @@
 /**
  * Founding questions and answers as plain tuples of texts and numbers, as calls carry them, and what a founder remembers. Decoding trusts nothing:
  * a malformed field is a `WireError`.
- *
- * A value of cluster version 1 has no version field; any other names its version at the end.
  */
 
-import { CLUSTER_VERSION_MAX } from "../../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_FIRST, CLUSTER_VERSION_MAX } from "../../../foundation/base/cluster-version.ts";
 import { SHARDS_MAX } from "../../../foundation/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../../foundation/base/limits.ts";
-import { STORED_VERSION_MIN } from "../../../foundation/base/stored-versions.ts";
 import { decodeValue, encodeValue } from "../../../foundation/encoding/value-codec.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { decodeWeight, encodeWeight } from "../../../network/swim-codec/weight-codec.ts";
@@ -56,7 +53,7 @@ const VOTERS = wire.where(
     new Set(voters.map(({ nodeId }) => nodeId)).size === voters.length &&
     voters.every(({ weight }) => weight > 0),
 );
-/** The last three fields are sent only as far as they are needed, because earlier releases refuse a longer row. */
+/** The last three fields are written only as far as they are needed. A stored value of cluster version 1 has none of them. */
 const VALUE = wire.mapped(
   wire.row({
     clusterId: wire.clusterId,
@@ -64,21 +61,17 @@ const VALUE = wire.mapped(
     voters: VOTERS,
     shardCount: wire.integer(1, SHARDS_MAX),
     replicationFactor: wire.integer(1, REPLICATION_FACTOR_MAX),
-    clusterVersion: wire.optional(wire.integer(STORED_VERSION_MIN, CLUSTER_VERSION_MAX)),
+    clusterVersion: wire.optional(wire.integer(CLUSTER_VERSION_FIRST, CLUSTER_VERSION_MAX)),
     keyHash: wire.optional(wire.nullable(wire.oneOf(["crc16"]))),
     restores: wire.optional(BIT),
   }),
-  ({ clusterVersion = STORED_VERSION_MIN, keyHash, restores, ...rest }): FoundingValue => ({
+  ({ clusterVersion = CLUSTER_VERSION_FIRST, keyHash, restores, ...rest }): FoundingValue => ({
     ...rest,
     clusterVersion,
     ...(keyHash && { keyHash }),
     ...(restores && { restores }),
   }),
-  (value) => {
-    const { clusterVersion, ...rest } = value;
-    if (value.restores) return { ...value, keyHash: value.keyHash ?? null };
-    return clusterVersion === STORED_VERSION_MIN && value.keyHash === undefined ? rest : value;
-  },
+  (value) => (value.restores ? { ...value, keyHash: value.keyHash ?? null } : value),
 );
 const BALLOT = wire.row({ round: wire.integer(1, Number.MAX_SAFE_INTEGER - 1), nodeId: wire.nodeId });
 const ACCEPTED = wire.nullable(wire.row({ ballot: BALLOT, value: VALUE }));

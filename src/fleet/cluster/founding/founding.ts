@@ -7,6 +7,7 @@
 
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import { BACKOFF, backoffMs } from "../../../foundation/base/backoff.ts";
+import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import { type ClusterId, randomClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
@@ -222,6 +223,7 @@ export class Founding {
   onAnswer(callId: number, answer: FoundingAnswer, self: boolean, nowMs: number, speaks: number): void {
     const at = this.#endCall(callId);
     if (at === null || this.#phase === "settled") return;
+    at.speaks = speaks;
     if (this.#met.get(at.text) === at) {
       this.#met.answered(at, answer, self, nowMs);
       const isOurs =
@@ -268,7 +270,9 @@ export class Founding {
     nowMs: number,
     speaks: number,
   ): FoundingAnswer {
-    const from = this.#responder;
+    // This node founds nothing with an unsupported release.
+    const mayFound = this.#options.bootstrap === "auto" && speaks >= CLUSTER_VERSION_MIN;
+    const from = { identity: this.#self, seeds: this.#seeds.texts, mayFound };
     const { decided } = this.#acceptor.state;
     if (clusterId !== null) {
       this.#settle();
@@ -304,10 +308,6 @@ export class Founding {
     return { nodeId: this.#self.nodeId, boot: this.#self.boot, seeds: this.#seeds.texts };
   }
 
-  get #responder(): FoundingResponder {
-    return { identity: this.#self, seeds: this.#seeds.texts, mayFound: this.#options.bootstrap === "auto" };
-  }
-
   #answer(message: FoundingMessage, from: FoundingResponder, nowMs: number, speaks: number): FoundingAnswer {
     if (message.type === "decided") this.#learn(message.value);
     const { decided, promised, accepted } = this.#acceptor.state;
@@ -316,7 +316,7 @@ export class Founding {
       return { type: "cluster", from, clusterId: decided.clusterId, member: false, value };
     }
     if (message.type === "probe" || message.type === "decided") return { type: "none", from };
-    if (this.#options.bootstrap !== "auto") return { type: "refused", from, reason: "never", promised };
+    if (!from.mayFound) return { type: "refused", from, reason: "never", promised };
     if (!sameSeeds(message.from.seeds, this.#seeds.texts)) {
       return { type: "refused", from, reason: "seeds", promised };
     }

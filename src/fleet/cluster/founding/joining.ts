@@ -4,6 +4,7 @@
  */
 
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
+import { CLUSTER_VERSION_FIRST } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
@@ -31,7 +32,9 @@ import { NO_DATA_MEMBER } from "./reports.ts";
 import { isIpAddress } from "./seed-list.ts";
 import { SeedResolver } from "./seed-resolver.ts";
 
+/** Every release is answered, because a node takes a seed that refuses for a silent one, and would found a second cluster. */
 const FOUNDING = defineCall("cluster.founding", {
+  since: CLUSTER_VERSION_FIRST,
   request: FOUNDING_MESSAGE,
   response: FOUNDING_ANSWER,
   isRepeatable: true,
@@ -142,7 +145,7 @@ export class Joining {
       advertised: () => parts.identity().address,
       seeds: () => this.#seeds,
     });
-    parts.calls.handle(FOUNDING, (message, _from, _timeoutMs, speaks) => {
+    parts.calls.handle(FOUNDING, (message, _from, _timeoutMs, _login, speaks) => {
       const { listening } = parts;
       const isStranger = parts.control.clusterId === null && message.from.boot !== parts.identity().boot;
       if (isStranger && this.#resolver.askedBy(message.from.seeds)) this.#resolveForEver();
@@ -277,10 +280,11 @@ export class Joining {
     const { identity, options, speaks, random, clock } = this.#parts;
     const { bootstrap, bootstrapExpect, foundingDelayMs, shards, replicationFactor, keyHash } = options;
     const isProvided = this.#poller !== null;
-    const onlyJoins =
-      identity().weight === 0 || (isProvided && bootstrap === "auto" && bootstrapExpect === 0);
+    // All founders must build the same map, so this node leaves out the fields that founding messages do not carry.
+    const { nodeId, boot, address, name, zone, weight, respPort, httpPort } = identity();
+    const onlyJoins = weight === 0 || (isProvided && bootstrap === "auto" && bootstrapExpect === 0);
     const founding = new Founding({
-      self: identity(),
+      self: { nodeId, boot, address, name, zone, weight, respPort, httpPort },
       seeds: this.#seeds,
       isProvided,
       options: {

@@ -3,6 +3,7 @@
  * A question goes to an address; which process answers there is told by the answer.
  */
 import type { Address } from "../../../foundation/base/address.ts";
+import { CLUSTER_VERSION_FIRST, CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, ClusterId, NodeId } from "../../../foundation/base/ids.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 
@@ -20,9 +21,9 @@ export interface FoundingValue {
   /** Everybody who promised, the founder first; at least a majority of the seed list. They start the system group. */
   readonly voters: readonly MemberIdentity[];
   readonly shardCount: number;
-  /** Absent: xxhash64. Else it needs `SINCE.slots`. */
+  /** Absent: xxhash64. */
   readonly keyHash?: "crc16";
-  /** The cluster serves nothing until it has restored a backup. Needs `SINCE.restoreAtFounding`. */
+  /** The cluster serves nothing until it has restored a backup. */
   readonly restores?: true;
   readonly replicationFactor: number;
   /** The newest that all voters speak. Whoever speaks less is never shown the value. @see base/cluster-version.ts */
@@ -128,7 +129,7 @@ export interface FoundingOptions {
   readonly shardCount: number;
   /** Absent: xxhash64. */
   readonly keyHash?: "crc16";
-  /** The cluster serves nothing until it has restored a backup. Needs `SINCE.restoreAtFounding`. */
+  /** The cluster serves nothing until it has restored a backup. */
   readonly restores?: true;
   readonly replicationFactor: number;
   /** The newest cluster version that this program speaks. */
@@ -141,9 +142,10 @@ export function compareBallots(left: Ballot, right: Ballot): number {
   return left.nodeId === right.nodeId ? 0 : left.nodeId < right.nodeId ? -1 : 1;
 }
 
-/** The cluster version that a program must speak to read `message`. */
+/** The cluster version that a program must speak to be sent `message`. */
 export function versionOfMessage(message: FoundingMessage): number {
-  return message.type === "accept" || message.type === "decided" ? message.value.clusterVersion : 1;
+  if (message.type === "probe") return CLUSTER_VERSION_FIRST;
+  return Math.max(CLUSTER_VERSION_MIN, message.type === "prepare" ? 0 : message.value.clusterVersion);
 }
 
 /** Whether `value` names this node: the id alone counts, for whoever kept it over a restart kept its promises too. */

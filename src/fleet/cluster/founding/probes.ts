@@ -3,6 +3,7 @@
  * Asking is quick while things change and slows down while nothing does; any newcomer makes it quick again.
  */
 import type { Address } from "../../../foundation/base/address.ts";
+import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { FoundingAnswer, FoundingResponder } from "./messages.ts";
@@ -24,6 +25,8 @@ export interface ProbedAddress {
   /** Who answered last; null before. */
   from: FoundingResponder | null;
   answeredAtMs: number;
+  /** The newest cluster version that this program and the last responder speak. */
+  speaks: number;
   /** It is this very process. */
   self: boolean;
   /** The cluster it says it belongs to. Stays until the same address says something else: silence undoes nothing. */
@@ -75,6 +78,7 @@ export class FoundingProbes {
       sinceMs: nowMs,
       from: null,
       answeredAtMs: Number.NEGATIVE_INFINITY,
+      speaks: CLUSTER_VERSION_MIN,
       self: false,
       heard: null,
       failure: null,
@@ -144,6 +148,13 @@ export class FoundingProbes {
       if (each.from !== null && isFresh(each, nowMs)) found.set(each.from.identity.boot, each.from);
     }
     return found;
+  }
+
+  /** Returns an address at which an unsupported release has answered not long ago. */
+  unsupported(nowMs: number): ProbedAddress | undefined {
+    return [...this.#byText.values()].find(
+      (each) => each.speaks < CLUSTER_VERSION_MIN && isFresh(each, nowMs),
+    );
   }
 
   /** For how long nothing was heard from `text`, in milliseconds. */

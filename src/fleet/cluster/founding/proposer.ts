@@ -12,9 +12,9 @@
 import { formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import { assert } from "../../../foundation/base/assert.ts";
 import { backoffMs } from "../../../foundation/base/backoff.ts";
-import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { randomClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import { unsupportedRelease } from "../../../network/transport/handshake.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import { isMajority } from "../quorum.ts";
 import type { FoundingAcceptor } from "./acceptor.ts";
@@ -102,6 +102,8 @@ export class FoundingProposer {
     const { seeds, probes, options, acceptor } = this.#parts;
     if (this.#deadValue !== null) return this.#deadValue;
     if (!seeds.isResolved) return "the seed names have not been resolved yet";
+    const old = probes.unsupported(nowMs);
+    if (old !== undefined) return unsupportedRelease(old.address, old.speaks).message;
     const founders = this.#founders(nowMs);
     const mismatch = this.mismatches(nowMs)[0];
     if (mismatch !== undefined)
@@ -283,16 +285,6 @@ export class FoundingProposer {
     const { self, options, random } = this.#parts;
     const bound = ballot.boundValue;
     if (bound === null) {
-      if (options.restores && ballot.clusterVersion < SINCE.restoreAtFounding) {
-        this.#lose(nowMs);
-        this.#deadValue = `--restore-from needs seeds that all run ${firstRelease(SINCE.restoreAtFounding)}`;
-        return null;
-      }
-      if (options.keyHash !== undefined && ballot.clusterVersion < SINCE.slots) {
-        this.#lose(nowMs);
-        this.#deadValue = `--key-hash ${options.keyHash} needs seeds that all run ${firstRelease(SINCE.slots)}`;
-        return null;
-      }
       return {
         clusterId: randomClusterId(random),
         founder: self.nodeId,

@@ -4,13 +4,12 @@
  */
 
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { defineCall } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 
-const EXITS = defineCall("cluster.exits", { since: SINCE.exitNotices, isRepeatable: true, timeoutMs: 1_000 });
+const EXITS = defineCall("cluster.exits", { isRepeatable: true, timeoutMs: 1_000 });
 /** A notice expires, because a node with a disk may return under the same id. */
 const VALID_MS = 5_000;
 

@@ -6,7 +6,6 @@
  */
 
 import type { Gossip } from "../../../consensus/host/gossip.ts";
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
@@ -26,7 +25,6 @@ export interface AutoRecoveryDeps {
   readonly gossip: Pick<Gossip, "member">;
   readonly system: Pick<SystemGroup, "isLeader">;
   readonly recovery: Pick<Recovery, "survey" | "runAsLeader">;
-  readonly version: VersionGate;
   readonly map: () => ClusterMap | null;
   readonly warn: (text: string) => void;
 }
@@ -54,9 +52,9 @@ export class AutoRecovery {
   }
 
   async #check(): Promise<void> {
-    const { afterMs, clock, system, recovery, version, warn } = this.#deps;
+    const { afterMs, clock, system, recovery, warn } = this.#deps;
     const map = this.#deps.map();
-    if (map === null || !system.isLeader || !version.allows(SINCE.automaticRecovery)) {
+    if (map === null || !system.isLeader) {
       this.#lostSinceMs = new Map();
       return;
     }

@@ -4,7 +4,6 @@
  */
 
 import { type Address, formatAddress, parseAddress, sameAddress } from "../../../foundation/base/address.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
@@ -22,7 +21,6 @@ const ADDRESS = wire.mapped(
   formatAddress,
 );
 const VOTE = defineCall("cluster.recovery-vote", {
-  since: SINCE.recoveryVotes,
   request: wire.row({
     clusterId: wire.string,
     mapVersion: wire.natural,

@@ -29,7 +29,7 @@ export interface RecoveryFacts {
   readonly replicas: readonly ReplicaFacts[];
 }
 
-/** Of those of `ids` that are or were on this node. A destroyed replica has the end of its log and no voters, so older planners ignore it. */
+/** Of those of `ids` that are or were on this node. A destroyed replica has the end of its log and no voters. */
 export function replicasIn(groups: MultiRaft, ids: readonly GroupId[]): readonly ReplicaFacts[] {
   const facts = new Map([...groups.groups()].map((group) => [group.id, replicaFacts(group)]));
   for (const group of ids) {
@@ -68,7 +68,6 @@ const REPLICA = wire.row({
   sequenceOffset: wire.optional(wire.natural),
 });
 
-/** Releases before 0.7.0 refuse these rows if they have further fields. */
 export const RECOVERY_FACTS: wire.Codec<RecoveryFacts> = wire.row({
   mapVersion: wire.natural,
   hears: NODES,

@@ -11,7 +11,6 @@
 
 import type { Gossip } from "../../../consensus/host/gossip.ts";
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import {
   type GroupId,
@@ -166,11 +165,9 @@ export class Recovery {
   }
 
   #removalOf({ map, plan, answers }: Survey): RemoveLost {
-    const removal = removalOf(map, plan, answers);
-    if (map.clusterVersion < SINCE.timelines) return removal;
     const { clock, random } = this.#parts;
     const timeline = { beganAtMs: Math.max(0, Math.floor(clock.wallMs())), id: randomBootNonce(random) };
-    return { ...removal, record: recordOf(map, plan, answers, timeline) };
+    return { ...removalOf(map, plan, answers), record: recordOf(map, plan, answers, timeline) };
   }
 
   /** A survey in which every member has `ballot`. */
@@ -246,7 +243,7 @@ export class Recovery {
   /** Closes the shards of the plan on all members, until the leader of the system group has refilled them. */
   async #close({ map, answers, plan }: Survey, ballot: number | null): Promise<void> {
     const shards = survivingIndexes(map, answers, plan.steps);
-    if (shards.size === 0 || map.clusterVersion < SINCE.recoveryRepair) return;
+    if (shards.size === 0) return;
     const next = withRecovered(repairStateOf(map.shared), shards);
     const unconfirmed = await this.#parts.settings().change((settings) => {
       if (ballot !== null && ballot !== ballotOf(this.#parts.map()?.version ?? 0))

@@ -6,7 +6,6 @@
 
 import type { Gossip } from "../../../consensus/host/gossip.ts";
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
@@ -29,7 +28,6 @@ export interface SystemRecoveryDeps {
   readonly gossip: Pick<Gossip, "member">;
   readonly control: Pick<ControlPlane, "map" | "system" | "recovery" | "askForMap">;
   readonly witness: Pick<LossWitness, "vote" | "ask">;
-  readonly version: VersionGate;
   /** Whether gossip suggests that the system group has no majority. */
   readonly lacksMajority: () => boolean;
   readonly warn: (text: string) => void;
@@ -90,8 +88,8 @@ export class SystemRecovery {
 
   /** Whether this node holds a system replica or has the lowest id, which is chosen if no replica is left. Others need not survey. */
   #mayCoordinate(): boolean {
-    const { self, control, gossip, version, lacksMajority } = this.#deps;
-    if (!version.allows(SINCE.automaticRecovery) || !lacksMajority()) return false;
+    const { self, control, gossip, lacksMajority } = this.#deps;
+    if (!lacksMajority()) return false;
     const lowest = holdersIn(control.map).find(
       ({ nodeId }) => nodeId === self || gossip.member(nodeId)?.state === "alive",
     );

@@ -5,7 +5,6 @@
  */
 
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
@@ -19,9 +18,8 @@ import { causeName } from "./slow-text.ts";
 import { type Delays, lowerMedian, slowVerdict, withoutSharedThrottling } from "./slow-verdict.ts";
 
 const DELAY = wire.nullable(wire.number);
-/** `processorShare` is left out if the member gets a whole processor, and by releases before 0.7.0. */
+/** `processorShare` is left out if the member gets a whole processor. */
 const DELAYS = defineQuery("node.delays", {
-  since: SINCE.slowMembers,
   request: wire.oneOf(["short", "long"], "short"),
   response: wire.record({
     "event-loop": DELAY,
@@ -43,7 +41,6 @@ export interface ResponsivenessDeps {
   readonly groups: Pick<MultiRaft, "coReplicas">;
   readonly links: Pick<PeerLinks, "ask" | "isUp">;
   readonly calls: Rpc;
-  readonly version: VersionGate;
   /** @see NodePorts.processorShare */
   readonly processorShare: () => number;
   /** Called when this node becomes slow, begins to recover or has recovered. `reason` is a human-readable explanation. */
@@ -84,11 +81,11 @@ export class Responsiveness {
    * of that timer is the event loop's delay.
    */
   tick(intervalMs: number): void {
-    const { clock, groups, links, version } = this.#deps;
+    const { clock, groups, links } = this.#deps;
     const nowMs = clock.nowMs();
     const previousMs = this.#tickedAtMs;
     this.#tickedAtMs = nowMs;
-    if (previousMs === null || nowMs < this.#warmAtMs || !version.allows(SINCE.slowMembers)) return;
+    if (previousMs === null || nowMs < this.#warmAtMs) return;
     this.meter.timerFired(Math.max(0, nowMs - previousMs - intervalMs));
     const periodMs = nowMs - this.#periodBeganMs;
     const endsPeriod = periodMs >= PERIOD_MS;

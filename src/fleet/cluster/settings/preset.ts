@@ -1,6 +1,6 @@
 /**
  * The cluster's preset, as one shared setting of the kind `config`. Its value is the name of the preset, followed by the parameters
- * that the founder's flags have changed in it, as in `cache read-leases=yes`. Needs `SINCE.presets`.
+ * that the founder's flags have changed in it, as in `cache read-leases=yes`.
  */
 import { isPresetName, type PresetName } from "../../../foundation/config/presets.ts";
 

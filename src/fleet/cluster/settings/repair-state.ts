@@ -1,6 +1,6 @@
 /**
  * The work that remains after forced recoveries, as one shared setting. A recovery closes its shards here before it forces them, so
- * that no client and no backup sees them empty. Needs `SINCE.recoveryRepair`. @see backup/restore/repairs.ts
+ * that no client and no backup sees them empty. @see backup/restore/repairs.ts
  */
 
 import { CremaError } from "../../../foundation/base/errors.ts";

@@ -1,8 +1,3 @@
-/**
- * Changes the shared settings by compare-and-set: a change is computed from this node's copy, and computed again if the system group
- * has a newer one. It is complete when every member that gossip considers alive has the result.
- */
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
@@ -22,7 +17,6 @@ export interface SettingsWriterDeps {
   readonly clock: Clock;
   readonly system: Pick<SystemGroup, "propose">;
   readonly spread: Pick<MapSpread, "ask" | "deliver">;
-  readonly version: VersionGate;
   /** Returns the cluster map. Throws CREMA_NOT_READY while the node has none. */
   readonly map: () => ClusterMap;
 }
@@ -36,22 +30,17 @@ export class SettingsWriter {
 
   /**
    * Commits what `compute` returns, which may be called several times. Resolves with the members that have not confirmed the change;
-   * they fetch it when they can. Rejects with what `compute` throws, `RangeError` above the size limit, CREMA_NOT_READY, CREMA_PROTOCOL
-   * before cluster version 3, CREMA_NO_LEADER or CREMA_TIMEOUT.
+   * they fetch it when they can. Rejects with what `compute` throws, `RangeError` above the size limit, CREMA_NOT_READY,
+   * CREMA_NO_LEADER or CREMA_TIMEOUT.
    */
   async change(
     compute: (settings: SharedSettings) => readonly SettingChange[],
     timeoutMs: number,
   ): Promise<readonly NodeId[]> {
-    const { clock, system, spread, version, map } = this.#deps;
+    const { clock, system, spread, map } = this.#deps;
     const deadlineMs = clock.nowMs() + timeoutMs;
     for (;;) {
       const { shared = NO_SHARED_SETTINGS } = map();
-      if (!version.allows(SINCE.sharedSettings))
-        throw new CremaError(
-          "CREMA_PROTOCOL",
-          `cluster-wide users and settings need cluster version ${SINCE.sharedSettings}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
-        );
       const changes = compute(shared);
       const tooLarge = sizeRefusal(changes);
       if (tooLarge !== null) throw new RangeError(tooLarge);

@@ -1,6 +1,5 @@
 /** The shared settings that say whether the cluster chooses its number of shards, and within which limits. */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SHARD_OPTIONS } from "../../../foundation/config/shard-options.ts";
 import type { ShardLimits } from "../../placement/planner.ts";
 import type { ClusterMap } from "../cluster-map.ts";
@@ -8,9 +7,8 @@ import { PRESET } from "./preset.ts";
 import { restoreSetting } from "./restore-state.ts";
 import type { SettingChange } from "./shared-settings.ts";
 
-/** This setting needs `SINCE.shardMode`. */
 const NAME = "shard-mode";
-/** This setting needs `SINCE.shardLimits`. Its value is five numbers, separated by commas. */
+/** The value of this setting is five numbers, separated by commas. */
 const LIMITS_NAME = "shard-limits";
 
 /** With `auto`, the cluster chooses the number of shards. With `pinned`, an operator has fixed it. */
@@ -58,7 +56,7 @@ export function restoredShardMode(
   restored: readonly SettingChange[],
 ): readonly SettingChange[] {
   const isChosen = shardModeOf(map) !== undefined || map.shardCount !== SHARD_OPTIONS.shards.default;
-  if (isChosen || map.clusterVersion < SINCE.presets) return [];
+  if (isChosen) return [];
   const stored = restored.filter(isShardSetting);
   const mode = stored.find(({ name }) => name === NAME)?.value;
   if (mode !== undefined) return mode === "auto" ? stored : [];

@@ -17,11 +17,11 @@ export const FRAME_PONG = 7;
 export const FRAME_WATCH = 8;
 /** The sender closes this link on purpose, so its silence afterwards is no sign of death. */
 export const FRAME_GOODBYE = 9;
-/** Messages of clients to each other, and who listens to what. @see SINCE.messages */
+/** Messages of clients to each other, and who listens to what. */
 export const FRAME_MESSAGES = 10;
-/** Writes of eventual keyspaces, and the repair of what was missed. @see SINCE.eventual */
+/** Writes of eventual keyspaces, and the repair of what was missed. */
 export const FRAME_EVENTUAL = 11;
-/** Requests the confirmation of linearizable reads at the sender's replica. @see SINCE.replicaReads */
+/** Requests the confirmation of linearizable reads at the sender's replica. */
 export const FRAME_CONFIRM_READ = 12;
 /** Its response, on the same channel. */
 export const FRAME_READ_CONFIRMED = 13;
@@ -48,7 +48,7 @@ export const FRAME_BULK_RESULT = 37;
 /** Either side gives up or refuses a stream, with the reason. */
 export const FRAME_BULK_ABORT = 38;
 
-/** The first frame on a connection of purpose `relay`: the node at which the tunnel ends. @see SINCE.relays */
+/** The first frame on a connection of purpose `relay`: the node at which the tunnel ends. */
 export const FRAME_TUNNEL_OPEN = 48;
 /** Bytes of the relayed connection. */
 export const FRAME_TUNNEL_DATA = 49;

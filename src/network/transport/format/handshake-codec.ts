@@ -24,7 +24,7 @@ const TIMELINE_BYTES_MIN = 9;
 /**
  * What a connection is for. `link`: the permanent connection of two members; `call`: one question, perhaps
  * between strangers; `bulk`: one large stream; `client`: the permanent connection of a program that uses the cache and is no member.
- * Only who speaks `SINCE.clients` knows `client`. `relay`: one hop of a tunnel between members; needs `SINCE.relays`.
+ * `relay`: one hop of a tunnel between members.
  */
 export type Purpose = "link" | "call" | "bulk" | "client" | "relay";
 const PURPOSES: readonly Purpose[] = ["link", "call", "bulk", "client", "relay"];

@@ -5,7 +5,6 @@
  */
 
 import { formatAddress } from "../../../foundation/base/address.ts";
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
@@ -32,7 +31,6 @@ const REACHES = defineQuery("relay.reaches", {
 export interface RelaysDeps {
   readonly links: PeerLinks;
   readonly calls: Rpc;
-  readonly version: VersionGate;
   /** Returns the state of `peer` in gossip, which also probes through other members. */
   readonly stateOf: (peer: NodeId) => "alive" | "suspect" | "dead" | "left" | undefined;
   readonly log: (level: "info" | "warn", message: string) => void;
@@ -109,8 +107,8 @@ export class Relays {
   }
 
   #needsRelay(peer: NodeId): boolean {
-    const { links, version, stateOf } = this.#deps;
-    if (this.#isClosed || !version.allows(SINCE.relays)) return false;
+    const { links, stateOf } = this.#deps;
+    if (this.#isClosed) return false;
     const state = stateOf(peer);
     return (state === "alive" || state === "suspect") && links.addressOf(peer) !== null && !links.isUp(peer);
   }

@@ -1,5 +1,4 @@
 /** The command tables of docs/reference/redis-commands.md, generated from the declarations. Update the page with `vitest run docs.test -u`. */
-import { firstRelease } from "../../src/foundation/base/cluster-version.ts";
 import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
 import type { ServerCommand } from "../../src/servers/redis/command-table.ts";
 import type { CommandGroup } from "../../src/storage/shard/execution/command-metadata.ts";
@@ -42,8 +41,8 @@ export function withCommandTables(page: string): string {
       `### ${heading} commands`,
       "",
       ...(GROUPS_WITH_SUMMARIES.includes(group)
-        ? ["| Command | Since | Summary | Differences from Redis |", "|---|---|---|---|"]
-        : ["| Command | Since | Differences from Redis |", "|---|---|---|"]),
+        ? ["| Command | Summary | Differences from Redis |", "|---|---|---|"]
+        : ["| Command | Differences from Redis |", "|---|---|"]),
       ...COMMAND_SPECS.filter((spec) => spec.group === group).flatMap(rowsOf),
     ].join("\n"),
   );
@@ -52,12 +51,10 @@ export function withCommandTables(page: string): string {
 
 function rowsOf(spec: ServerCommand): string[] {
   const name = spec.name.toUpperCase();
-  const since = firstRelease(spec.since ?? 1);
   const row = (usage: string, summary: string, differences: string) => {
     const call = `${name} ${usage}`.replace(/:(?:key|string|integer|double|pattern|unix-time)\b/g, "").trim();
     const cells = [
       `\`${call}\``,
-      spec.since === undefined ? "" : since,
       ...(GROUPS_WITH_SUMMARIES.includes(spec.group) ? [summary.replaceAll("<", "\\<")] : []),
       differences,
     ];

@@ -56,7 +56,6 @@ function sentByRun(spec, args: readonly string[], database: number) {
     database,
     shardApi: {
       wallMs: () => 1_800_000_000_000,
-      allows: () => true,
       shardOf: () => 0,
       read(_shard, query, _consistency, _timeoutMs, sink) {
         encodeQuery(writer, query);

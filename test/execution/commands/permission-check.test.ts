@@ -1,10 +1,9 @@
 /** Every path to a command gives the same access decision. */
 // @tier main-timing
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { missingPermission } from "../../../src/execution/commands/permission-check.ts";
 import { scriptCommand, scriptCommandNames } from "../../../src/execution/scripts/script-commands.ts";
 import { ScriptRights } from "../../../src/execution/scripts/script-rights.ts";
-import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
 import { openRespDoor, type RespDoorFixture } from "../../servers/redis/resp-fixture.ts";
 
 const LIBRARY = `#!lua name=relay
@@ -45,8 +44,7 @@ beforeAll(async () => {
 });
 afterAll(() => fixture.close());
 
-async function connectWith(rules: readonly string[], clusterVersion: number) {
-  fixture.door.clusterVersion = clusterVersion;
+async function connectWith(rules: readonly string[]) {
   await fixture.ask("ACL", "SETUSER", "app", "reset", "on", "nopass", ...rules);
   const client = await fixture.connect();
   await client.ask("AUTH", "app", "any");
@@ -56,8 +54,8 @@ async function connectWith(rules: readonly string[], clusterVersion: number) {
 const passes = (reply: unknown) =>
   !/NOPERM|no permissions|The user executing/.test(String((reply as { text?: string })?.text ?? reply));
 
-async function decisions(rules: string, request: string, clusterVersion: number) {
-  const client = await connectWith(rules.split(" "), clusterVersion);
+async function decisions(rules: string, request: string) {
+  const client = await connectWith(rules.split(" "));
   const args = request.split(" ");
   await client.ask("MULTI");
   const queued = passes(await client.ask(...args));
@@ -73,37 +71,17 @@ async function decisions(rules: string, request: string, clusterVersion: number)
 }
 
 test.each(CASES)("with %s, every path decides %s alike", async (rules, request, isAllowed) => {
-  const found = await decisions(rules, request, CLUSTER_VERSION_MAX);
+  const found = await decisions(rules, request);
   for (const [path, decision] of Object.entries(found)) expect(decision, path).toBe(isAllowed);
 });
 
-describe("at cluster version 2", () => {
-  test.each(CASES.filter(([, , isAllowed]) => !isAllowed))("%s is refused %s", async (rules, request) => {
-    expect(Object.values(await decisions(rules, request, 2))).not.toContain(true);
-  });
-
-  test("rights that need no exception still pass", async () => {
-    expect(Object.values(await decisions("~app:* %R~* +@all", "SORT app:list GET a*", 2))).not.toContain(
-      false,
-    );
-    expect(Object.values(await decisions("~app:* +@all", "OBJECT ENCODING app:a", 2))).not.toContain(false);
-  });
-
-  test("SORT is refused as a whole, which replicas of 0.2.0 understand", async () => {
-    expect(await decisions("~app:* +@all", "SORT app:list", 2)).toMatchObject({
-      direct: true,
-      script: false,
-    });
-  });
-
-  test("an entry that 0.2.0 wrote is replayed without the check of patterns", () => {
-    const { spec } = scriptCommand("sort") ?? expect.unreachable();
-    expect(missingPermission(new ScriptRights("~app:*\n\n"), spec, ["sort", "app:a", "get", "*"])).toBeNull();
-  });
+test("an entry that 0.2.0 wrote is replayed without the check of patterns", () => {
+  const { spec } = scriptCommand("sort") ?? expect.unreachable();
+  expect(missingPermission(new ScriptRights("~app:*\n\n"), spec, ["sort", "app:a", "get", "*"])).toBeNull();
 });
 
 test("redis.acl_check_cmd answers for every command with too few arguments", async () => {
-  const client = await connectWith(["~app:*", "+@all"], CLUSTER_VERSION_MAX);
+  const client = await connectWith(["~app:*", "+@all"]);
   for (const name of scriptCommandNames())
     expect([1, null], name).toContain(
       await client.ask("EVAL", "return redis.acl_check_cmd(ARGV[1])", "0", name),
@@ -111,7 +89,7 @@ test("redis.acl_check_cmd answers for every command with too few arguments", asy
 });
 
 test("white space in a rule cannot add rights to those of a script", async () => {
-  const client = await connectWith(["~*", "+eval", "+echo|a get|key\n"], CLUSTER_VERSION_MAX);
+  const client = await connectWith(["~*", "+eval", "+echo|a get|key\n"]);
   expect(passes(await client.ask("EVAL", "return redis.call('get', 'key')", "0"))).toBe(false);
   expect(await client.ask("EVAL", "return redis.call('echo', ARGV[1])", "0", "a get|key\n")).toBe(
     "a get|key\n",
@@ -119,7 +97,7 @@ test("white space in a rule cannot add rights to those of a script", async () =>
 });
 
 test("ACL DRYRUN names a channel as a channel", async () => {
-  await connectWith(["+@all"], CLUSTER_VERSION_MAX);
+  await connectWith(["+@all"]);
   expect(await fixture.ask("ACL", "DRYRUN", "app", "PUBLISH", "news", "text")).toBe(
     "User app has no permissions to access the 'news' channel",
   );
@@ -144,7 +122,7 @@ test("a prepared check decides as the full one, for every command of scripts", (
 });
 
 test("scripts of alternating users each run with their own rights", async () => {
-  const client = await connectWith(["~app:*", "+@all"], CLUSTER_VERSION_MAX);
+  const client = await connectWith(["~app:*", "+@all"]);
   const request = ["EVAL", "return redis.call('hlen', 'not-of-app')", "0"];
   for (let round = 0; round < 3; round++) {
     expect(await fixture.ask(...request)).toBe(0);

@@ -43,16 +43,13 @@ export class ReplicaPair implements ShardUnderTest {
   readonly #first = newMachine();
   #second = newMachine();
   readonly #rules: EntryRules;
-  readonly #onEntry: (index: number, data: Uint8Array) => void;
   readonly #session: number;
   #index = 0;
   #sequence = 0;
   /** The first exception. The server answers it as an error, so it has to be kept. */
   failure: unknown = null;
 
-  /** `onEntry` receives each entry too. */
-  constructor(rules: EntryRules, onEntry: (index: number, data: Uint8Array) => void = () => {}) {
-    this.#onEntry = onEntry;
+  constructor(rules: EntryRules) {
     this.#rules = rules;
     const open = {
       type: "open-session",
@@ -127,7 +124,6 @@ export class ReplicaPair implements ShardUnderTest {
   #apply(command: LogOp, nowMs: number, session: number): Reply {
     const data = this.#entry(command, nowMs, session);
     const index = logIndex(++this.#index);
-    this.#onEntry(index, data);
     const bytesBefore = this.machine.accountedBytes;
     this.#first.prepare(index, data, () => false);
     const [reply] = this.#first.apply(index, data);

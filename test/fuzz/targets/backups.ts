@@ -24,7 +24,7 @@ const BLOCK = 2;
 function read(dice: Dice, parts: readonly string[]): number | undefined {
   const input = parts.join("");
   return survives("backup", input, BackupFault, () => {
-    const reader = new BackupReader({ of: "file", deep: true });
+    const reader = new BackupReader({ deep: true });
     for (const chunk of dice.chunks(input)) Array.from(reader.push(chunk));
     reader.finish();
     return reader.totals.entries;

@@ -1,5 +1,5 @@
 /** Names and rules are bytes. UTF-8 text contains bytes that are spaces or capitals in Latin-1. */
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { formatAclFile, parseAclFile } from "../../../src/execution/access/acl-file.ts";
 import { unconfiguredUsers } from "../../../src/runtime/run/access.ts";
 import { RunningNode } from "../../../src/runtime/run/running-node.ts";
@@ -8,7 +8,6 @@ import { binaryFromText } from "../../../src/storage/shard-codec/binary-text.ts"
 import { RespClient } from "../../integration/resp-client.ts";
 
 const WORDS = ["città", "Россия", "张", "así", "müller"];
-const VERSION_3 = { allows: (needed: number) => needed <= 3 };
 
 let running: RunningNode;
 beforeAll(async () => {
@@ -51,18 +50,7 @@ it("a first argument that release 0.3.0 stored in Latin-1 lower case still appli
   expect(user.mayRun("get", binaryFromText("müller"))).toBe(true);
 });
 
-it("below cluster version 4, scripts carry no pattern that older replicas would ignore", () => {
+it("scripts carry such patterns", () => {
   const { user } = localUser("~città:*", "~a:*", "&张", "&b", "+@all");
-  expect(rightsInScripts(user, VERSION_3)).toBe(
-    rightsInScripts(localUser("~a:*", "&b", "+@all").user, VERSION_3),
-  );
-  expect(rightsInScripts(user, { allows: () => true })).toContain(binaryFromText("~città:*"));
-});
-
-it("below cluster version 4, a rule is refused that would disable its user on older members", async () => {
-  const gate = vi.spyOn(running.node.router, "allows").mockImplementation(VERSION_3.allows);
-  onTestFinished(() => gate.mockRestore());
-  for (const rule of ["~città:*", "%R~张", "&Россия", "+get|así"])
-    await expect(setUser("app", rule)).rejects.toThrow(/needs cluster version 4/);
-  await setUser("app", "~müller:*", "+get|张", ">città");
+  expect(rightsInScripts(user)).toContain(binaryFromText("~città:*"));
 });

@@ -104,10 +104,10 @@ describe("a backup that exceeds the socket buffers", () => {
     for (let at = 0; at < 16; at++) await node.put(`large:${at}`, randomBytes(2 ** 20));
   });
 
-  it.each(["/backup/cut", "/backup/shards/0"])("is cut off when its user is disabled: %s", async (path) => {
+  it("is cut off when its user is disabled", async () => {
     const user = await newUser();
     const [response] = await once(
-      request({ ...node.httpAddress, path, auth: `${user}:pw` }).end(),
+      request({ ...node.httpAddress, path: "/backup/cut", auth: `${user}:pw` }).end(),
       "response",
     );
     const ended = once(response, "end").then(() => "complete", String);

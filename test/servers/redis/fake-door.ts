@@ -9,9 +9,8 @@ import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";
 import type { RecoveryPlan } from "../../../src/fleet/cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../../../src/fleet/cluster/upgrade.ts";
 import type { NodeEvent } from "../../../src/fleet/member/node-events.ts";
-import type { AbortSignalLike } from "../../../src/foundation/base/abort-signal.ts";
 import type { Address } from "../../../src/foundation/base/address.ts";
-import { CLUSTER_VERSION_MAX, SINCE } from "../../../src/foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
 import { keyOf } from "../../../src/foundation/base/databases.ts";
 import {
   CremaError,
@@ -32,7 +31,7 @@ import { LateResult } from "../../../src/foundation/base/late-result.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { ShardMap } from "../../../src/foundation/sharding/shard-map.ts";
 import type { RequestApi } from "../../../src/requests/contracts/request-api.ts";
-import type { AdminApi, BackupSink, RuntimeConfig } from "../../../src/servers/admin/admin-api.ts";
+import type { AdminApi, RuntimeConfig } from "../../../src/servers/admin/admin-api.ts";
 import { type Finding, type Problem, problem } from "../../../src/servers/admin/problems.ts";
 import type {
   ClusterStatus,
@@ -150,8 +149,6 @@ export class FakeDoor implements RequestApi, ChangeApi {
   answers: NonNullable<FakeDoorOptions["answers"]>;
   /** Thrown by every call while set: the node is not ready. */
   notReady: CremaError | null = null;
-  /** What all members of the cluster speak. */
-  clusterVersion = CLUSTER_VERSION_MAX;
   /** What it says to those who wait for their changes. */
   tellsChanges = true;
   /** Added to the wall clock. */
@@ -209,10 +206,6 @@ export class FakeDoor implements RequestApi, ChangeApi {
     this.#failures = choose;
   }
 
-  allows(needed: number): boolean {
-    return needed <= this.clusterVersion;
-  }
-
   shardOf(name: string): ShardId {
     if (this.notReady !== null) throw this.notReady;
     return this.shardMap.shardOf(name);
@@ -243,7 +236,7 @@ export class FakeDoor implements RequestApi, ChangeApi {
       steps.some(isScript) &&
       this.shardMap.count > 1 &&
       steps.every((step) => isSupported(step, this.#interpreters));
-    if (shards.includes(ANY_SHARD) || (mayLeave && this.allows(SINCE.crossShardExecution))) {
+    if (shards.includes(ANY_SHARD) || mayLeave) {
       const replies = this.#execute(steps, conditions);
       this.#answer(() => sink.reply(replies));
       return;
@@ -623,19 +616,6 @@ export class FakeAdmin implements AdminApi {
     if (this.failure !== null) throw this.failure;
     this.upgrades.push(await this.upgradePlan());
     return this.upgradePlan();
-  }
-
-  /** What a backup of any shard consists of, chunk by chunk; then it ends, or fails with `failure`. */
-  backup: readonly Uint8Array[] = [];
-  /** Called before each chunk of a backup. */
-  beforeChunk: (signal: AbortSignalLike) => Promise<void> | void = () => {};
-
-  async backupShard(_shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void> {
-    for (const chunk of this.backup) {
-      await this.beforeChunk(signal);
-      await sink.write(chunk);
-    }
-    if (this.failure !== null) throw this.failure;
   }
 
   async reshard(target: object, _options: object, by: string): Promise<object> {

@@ -173,14 +173,3 @@ test("users publish and listen where their rules allow it", async () => {
   await fixture.ask("ACL", "SETUSER", "ann", "resetchannels", "&other");
   expect(await client.untilClosed()).toBe("");
 });
-
-test("a cluster with older members has no messages", async () => {
-  fixture.door.clusterVersion = 1;
-  expect(await client.ask("SUBSCRIBE", "a")).toEqual(refused("needs a cluster whose members all run 0.2.0"));
-});
-
-test("a node that has not joined yet does not speak of older members", async () => {
-  fixture.door.clusterVersion = 1;
-  fixture.admin.notReady = "not joined yet";
-  expect(await client.ask("SUBSCRIBE", "a")).toEqual(refused("CLUSTERDOWN not joined yet"));
-});

@@ -122,13 +122,6 @@ describe("ioredis", () => {
     expect(await redis.get("k")).toBe("other");
   });
 
-  test("is told that its transaction was refused, none of it is applied, and it works on", async () => {
-    fixture.door.clusterVersion = 1;
-    await expect(redis.multi().set("k", "v").incr("n").exec()).rejects.toThrow(/^EXECABORT/);
-    expect(await redis.mget("k", "n")).toEqual([null, null]);
-    expect(await redis.set("k", "w")).toBe("OK");
-  });
-
   test("that asks for a database that there is not touches none", async () => {
     await redis.set("k", "v");
     const other = new Redis({ port: fixture.server.address.port, db: 16 });
@@ -201,13 +194,6 @@ describe.each([2, 3] as const)("node-redis with RESP%d", (RESP) => {
     await client.set("k", "w");
     await expect(client.multi().set("k", "x").exec()).rejects.toThrow(WatchError);
     expect(await client.get("k")).toBe("w");
-  });
-
-  test("is told that its transaction was refused, none of it is applied, and it works on", async () => {
-    fixture.door.clusterVersion = 1;
-    await expect(client.multi().set("k", "v").incr("n").exec()).rejects.toThrow(/MULTI/);
-    expect(await client.mGet(["k", "n"])).toEqual([null, null]);
-    expect(await client.set("k", "w")).toBe("OK");
   });
 
   test("that asks for a database that there is not does not connect", async () => {

@@ -1,7 +1,6 @@
 /** Scripts of Redis clients: the recorded answers of Redis, and what is different where there are several shards. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from "vitest";
-import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { sha1 } from "../../../src/foundation/base/sha1.ts";
@@ -71,11 +70,7 @@ describe("over several shards", () => {
     return ["a", other ?? ""];
   }
 
-  it("keys on different shards are refused with the remedy until the cluster is upgraded", async () => {
-    fixture.door.clusterVersion = 2;
-    const refused = await fixture.ask("EVAL", "return 1", "2", ...strangers());
-    fixture.door.clusterVersion = 3;
-    expect(refused).toMatchObject({ text: expect.stringMatching(/^CROSSSLOT .*hash tag/) });
+  it("may declare keys on different shards", async () => {
     expect(await fixture.ask("EVAL", "return 1", "2", ...strangers())).toBe(1);
   });
 
@@ -328,7 +323,7 @@ describe("a user", () => {
   });
 });
 
-test("a script that is too large is refused, and so are scripts while older members would not know them", async () => {
+test("a script that is too large is refused", async () => {
   const fixture = await openRespDoor({ shards: 1 });
   const large = `return 1 --${"x".repeat(SCRIPT_BYTES_MAX)}`;
   for (const request of [
@@ -337,9 +332,5 @@ test("a script that is too large is refused, and so are scripts while older memb
   ]) {
     expect(await fixture.ask(...request)).toMatchObject({ text: expect.stringMatching(/is too large/) });
   }
-  fixture.door.clusterVersion = SINCE.scripts - 1;
-  expect(await fixture.ask("EVAL", "return 1", "0")).toMatchObject({
-    text: expect.stringMatching(/whose members all run/),
-  });
   await fixture.close();
 });

@@ -1,8 +1,8 @@
 /** Strings that change in place: their limits, prices and errors. The fuzzer's target `strings` compares their contents with a model. */
 // @tier main-compute
 import { describe, expect, test } from "vitest";
-import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { STORED_SINCE } from "../../../src/foundation/base/stored-versions.ts";
 import { unlimitedRules } from "../../../src/storage/shard/current-entry.ts";
 import { TOO_LONG_TO_READ } from "../../../src/storage/shard/metering/entry-meter.ts";
 import { PagedString } from "../../../src/storage/store/collections/paged-string.ts";
@@ -10,7 +10,7 @@ import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { call, MeteredShard, MIB, outcome, script, setBit, transaction } from "./metering/metered-shard.ts";
 import { loaded, slicesOf } from "./snapshot/varied-shard.ts";
 
-const OLD_RULES = unlimitedRules(SINCE.longStrings - 1);
+const OLD_RULES = unlimitedRules(STORED_SINCE.longStrings - 1);
 const append = (key: string, value = "x") => ({ type: "append", key, value }) as const;
 const setRange = (key: string, offset: number, value = "x") =>
   ({ type: "set-range", key, offset, value }) as const;

@@ -1,4 +1,5 @@
 // @tier main-compute
+
 import { expect, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";
@@ -10,6 +11,7 @@ import { UNVERSIONED_RULES, unlimitedRules } from "../../../src/storage/shard/cu
 import { isLimitReply } from "../../../src/storage/shard/metering/limit-replies.ts";
 import { NEEDS_OTHER_SHARDS } from "../../../src/storage/shard/reply.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
+import { recordEffects } from "../../support/replicated-effects.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { watchMachine } from "../../support/watch-machine.ts";
 
@@ -38,15 +40,13 @@ function filledShard(limits = NEWEST_RULES) {
   };
   apply({ type: "open-session", node: nodeId("00000000000000aa"), boot: bootNonce("00000000000000bb") });
   apply(script(FILL));
-  const [changes, notes, effects] = [[], [], []];
+  const [changes, notes] = [[], []];
   watchMachine(
     machine,
     (change) => changes.push(change),
     (key) => notes.push(key),
   );
-  const setting = { isOnlyShard: false, tellsLibraries: false, wallMsOf: (ms) => ms };
-  machine.followEffects(setting, { take: (taken) => effects.push(...taken), lost: () => {} });
-  return { machine, apply, changes, notes, effects };
+  return { machine, apply, changes, notes, takeEffects: recordEffects(machine) };
 }
 
 function script(source: string, shardCount = 2) {
@@ -156,11 +156,11 @@ test.each([
 });
 
 function replyWithoutTrace(command, rules = NEWEST_RULES) {
-  const { machine, apply, changes, notes, effects } = filledShard(rules);
+  const { machine, apply, changes, notes, takeEffects } = filledShard(rules);
   const [before, { revision }] = [contentsOf(machine), machine];
   const reply = apply(command);
   expect(contentsOf(machine)).toEqual(before);
-  expect([notes, effects]).toEqual([[], []]);
+  expect([notes, takeEffects()]).toEqual([[], []]);
   expect(changes).toEqual(machine.changesSince(revision));
   expect(changes).toHaveLength(machine.revision - revision);
   expect(changes.filter(({ event, value }) => event !== UNTOLD || value !== null)).toEqual([]);

@@ -1,4 +1,5 @@
 /** What a shard does for load guards, tag marks and tag records. */
+
 import { expect, test } from "vitest";
 import { guardKeyOf, TAG_MARK_MS, tagScoreOf } from "../../../src/foundation/base/computed-keys.ts";
 import { logIndex } from "../../../src/foundation/base/ids.ts";
@@ -7,6 +8,7 @@ import { TagWalk } from "../../../src/storage/shard/tag-walk.ts";
 import { SortedSet } from "../../../src/storage/store/collections/sorted-set.ts";
 import { ENGINE_COSTS } from "../../../src/storage/store/memory-cost.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
+import { recordEffects } from "../../support/replicated-effects.ts";
 import { drained, restored, ShardDriver, setCommand } from "../shard/shard-driver.ts";
 
 const LIMITS = { ...NEWEST_RULES, bytesMax: 2 ** 40, keysMax: 2 ** 40 };
@@ -34,12 +36,10 @@ test.each([
     const shard = new ShardDriver();
     shard.set(GUARD, "missing");
     const copy = copyOf(shard);
-    const told: unknown[] = [];
-    const setting = { isOnlyShard: true, tellsLibraries: false, wallMsOf: (ms) => ms };
-    copy.followEffects(setting, { take: (effects) => told.push(...effects), lost: (why) => told.push(why) });
+    const takeEffects = recordEffects(copy);
     applyMetered(copy, shard, command);
     expect(copy.query({ type: "get", key: GUARD }, null)).toBeNull();
-    expect(told).toContainEqual({ database: 0, args: ["DEL", GUARD] });
+    expect(takeEffects()).toContainEqual({ database: 0, args: ["DEL", GUARD] });
     shard.run(command);
     expect(shard.get(GUARD)).toBe("missing");
   },

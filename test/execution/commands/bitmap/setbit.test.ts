@@ -23,15 +23,4 @@ test("offsets and bits that cannot be are refused in Redis' words", async () => 
   for (const words of ["SETBIT k -1 1", "SETBIT k x 1", "SETBIT k 4294967296 1", "GETBIT k 4294967296"])
     expect(await use.ask(words), words).toEqual(offset);
   expect(await use.ask("SETBIT k 1 2")).toEqual(refusal("ERR bit is not an integer or out of range"));
-  use.door.clusterVersion = 4;
-  expect(await use.ask("SETBIT k 134217728 1")).toEqual(offset);
-});
-
-test("SETBIT waits until every member can read it", async () => {
-  use.door.clusterVersion = 1;
-  expect(await use.ask("SETBIT k 1 1")).toEqual(
-    refusal("ERR this command needs a cluster whose members all run 0.2.0, see crema upgrade"),
-  );
-  use.door.clusterVersion = 2;
-  expect(await use.ask("SETBIT k 1 1")).toBe(0);
 });

@@ -1,12 +1,10 @@
 // @tier main-timing
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { ExpiredFirst } from "../../../../src/storage/shard/cache-machine.ts";
 import { Hash } from "../../../../src/storage/store/collections/hash.ts";
 import { KeyEventNames } from "../../../../src/streams/changes/keyspace-events.ts";
-import { ErrorReply } from "../../../servers/redis/resp-client.ts";
-import { openRespDoor } from "../../../servers/redis/resp-fixture.ts";
 import { drained, outside, restored } from "../../../storage/shard/shard-driver.ts";
 import { watchMachine } from "../../../support/watch-machine.ts";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
@@ -301,13 +299,6 @@ test.each([1, 2, 3])(
   },
 );
 
-test("field expiry is refused before cluster version 3", async () => {
-  const server = await openRespDoor();
-  onTestFinished(() => server.close());
-  server.door.clusterVersion = 2;
-  await server.ask("HSET", "h", "a", "1");
-  const needsUpgrade = new ErrorReply(expect.stringContaining("0.3.0"));
-  expect(await server.ask("HEXPIRE", "h", "9", "FIELDS", "1", "a")).toEqual(needsUpgrade);
-  expect(await server.ask("HSETEX", "h", "FIELDS", "1", "a", "2")).toEqual(needsUpgrade);
+test("field expiry is refused in an entry without clock marks", () => {
   expect(new CallDriver().told("HSETEX h EX 9 FIELDS 1 a 1")).toMatch(/^TRYAGAIN/);
 });

@@ -1,10 +1,10 @@
 // @tier main-timing
-import { expect, onTestFinished, test } from "vitest";
+
+import { expect, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";
 import { FAULTS } from "../../../../src/storage/shard/reply.ts";
 import { KeyEventNames } from "../../../../src/streams/changes/keyspace-events.ts";
-import { ErrorReply } from "../../../servers/redis/resp-client.ts";
-import { openRespDoor } from "../../../servers/redis/resp-fixture.ts";
+import { recordEffects } from "../../../support/replicated-effects.ts";
 import { ScriptReplica } from "../../../support/script-replica.ts";
 import { watchMachine } from "../../../support/watch-machine.ts";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
@@ -35,32 +35,11 @@ test("HGETDEL publishes hdel and del, and reaches Redis replicas as HDEL", () =>
   shard.call("HSET h a 1 b 2");
   const names = new KeyEventNames(SHARD_COMMANDS);
   const published: string[] = [];
-  const replicated: string[] = [];
   watchMachine(shard.machine, (change) => void published.push(...names.eventsOf(change)));
-  shard.machine.followEffects(
-    { isOnlyShard: true, tellsLibraries: false, wallMsOf: (ms) => ms },
-    {
-      take: (effects) => void replicated.push(...effects.map(({ args }) => args.join(" "))),
-      lost: expect.unreachable,
-    },
-  );
+  const takeEffects = recordEffects(shard.machine);
   for (const field of ["a", "missing", "b"]) shard.call(`HGETDEL h FIELDS 1 ${field}`);
   expect(published).toEqual(["hdel", "hdel", "del"]);
-  expect(replicated).toEqual(["HDEL h a", "HDEL h b"]);
-});
-
-test("HGETDEL is refused before cluster version 3, also in MULTI", async () => {
-  const server = await openRespDoor();
-  onTestFinished(() => server.close());
-  const take = () => server.ask("HGETDEL", "h", "FIELDS", "1", "a");
-  await server.ask("HSET", "h", "a", "1");
-  server.door.clusterVersion = 2;
-  expect(await take()).toEqual(new ErrorReply(expect.stringContaining("0.3.0")));
-  await server.ask("MULTI");
-  expect(await take()).toBeInstanceOf(ErrorReply);
-  expect(await server.ask("EXEC")).toEqual(new ErrorReply(expect.stringContaining("EXECABORT")));
-  server.door.clusterVersion = 3;
-  expect(await take()).toEqual(["1"]);
+  expect(takeEffects().map(({ args }) => args.join(" "))).toEqual(["HDEL h a", "HDEL h b"]);
 });
 
 test("a script in a log entry of cluster version 2 does not know HGETDEL, like release 0.2.0", () => {

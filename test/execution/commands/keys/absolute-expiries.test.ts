@@ -29,22 +29,6 @@ describe("a moment that was told", () => {
     expect(moments.momentOf("k", remainingAt(500_200), 500_200, 500_230)).toBe(quick);
   });
 
-  test("is the one that a client has chosen, although its shard heard of it later", () => {
-    const moments = new AbsoluteExpiries();
-    moments.choose("k", 600_000, 7.2);
-    // Its shard lets it end 7 ms later.
-    expect(moments.momentOf("k", 100_007, 500_000, 500_001)).toBe(600_000);
-    expect(moments.momentOf("k", 50_007, 550_000, 550_003)).toBe(600_000);
-  });
-
-  test("is no longer the chosen one when the key ends at another time", () => {
-    const moments = new AbsoluteExpiries();
-    moments.choose("k", 600_000, 7.2);
-    expect(moments.momentOf("k", 100_020, 500_000, 500_000)).toBe(600_019);
-    moments.choose("k", 600_000, 7.2);
-    expect(moments.momentOf("k", 99_000, 500_000, 500_000)).toBe(599_001);
-  });
-
   test("is another one after the expiry has changed, and for another key", () => {
     const moments = new AbsoluteExpiries();
     const before = moments.momentOf("k", 10_000, 500_000, 500_000);

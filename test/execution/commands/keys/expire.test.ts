@@ -35,17 +35,6 @@ describe("EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT", () => {
     expect(use.door.asked[0]?.what).toMatchObject({ condition });
   });
 
-  test("XX with LT waits until every member can read it", async () => {
-    use.door.clusterVersion = 1;
-    expect(await use.ask("EXPIRE k 10 XX LT")).toEqual(
-      refusal(
-        "ERR XX and LT options at the same time need a cluster whose members all run 0.2.0, see crema upgrade",
-      ),
-    );
-    use.door.clusterVersion = 2;
-    expect(await use.ask("EXPIRE k 10 XX LT")).toBe(0);
-  });
-
   test("conditions that exclude each other are refused", async () => {
     expect(await use.ask("EXPIRE k 10 NX GT")).toEqual(
       refusal("ERR NX and XX, GT or LT options at the same time are not compatible"),

@@ -39,21 +39,7 @@ test("a string moves to another shard with its expiry", async () => {
   expect(await use.ask(`RENAME ${a} ${b}`)).toEqual(refusal("ERR no such key"));
 });
 
-test("before the upgrade, a key that changes while it is moved is read again", async () => {
-  use.door.clusterVersion = 2;
-  const [a = "", b = ""] = use.spread("k", 2);
-  await use.ask(`SET ${a} old`);
-  const other = await use.connect();
-  let writes = 0;
-  use.door.failWith((what) => {
-    if (what.type === "versions" && writes++ === 0) void other.ask("SET", a, "new");
-    return null;
-  });
-  expect(await use.ask(`RENAME ${a} ${b}`)).toEqual(OK);
-  expect(await use.ask(`GET ${b}`)).toBe("new");
-});
-
-test("a collection moves to another shard once the cluster is upgraded", async () => {
+test("a collection moves to another shard", async () => {
   const [a = "", b = ""] = use.spread("k", 2);
   await use.ask(`HSET ${b} f 1`);
   await use.ask(`EXPIRE ${b} 100`);
@@ -63,10 +49,4 @@ test("a collection moves to another shard once the cluster is upgraded", async (
     100,
     0,
   ]);
-  use.door.clusterVersion = 2;
-  expect(await use.ask(`RENAME ${a} ${b}`)).toEqual(
-    refusal(
-      "CROSSSLOT Keys in request don't hash to the same slot: use a {hash tag} to keep them on one shard",
-    ),
-  );
 });

@@ -14,13 +14,11 @@ test.each(["FLUSHALL", "FLUSHDB", "FLUSHALL ASYNC", "FLUSHDB sync"])(
   },
 );
 
-test.each([
-  [1, "clear"],
-  [2, "clear-all"],
-])("FLUSHALL asks for what all members of a cluster at version %i can read", async (version, type) => {
-  use.door.clusterVersion = version;
+test("FLUSHALL sends one command to every shard", async () => {
   expect(await use.ask("FLUSHALL")).toEqual(OK);
-  expect(use.door.asked.map(({ what }) => what.type)).toEqual(new Array(use.door.shardMap.count).fill(type));
+  expect(use.door.asked.map(({ what }) => what.type)).toEqual(
+    new Array(use.door.shardMap.count).fill("clear-all"),
+  );
 });
 
 test("FLUSHALL that one shard did not take says so", async () => {

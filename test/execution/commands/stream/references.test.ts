@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { UNVERSIONED_RULES } from "../../../../src/storage/shard/current-entry.ts";
+import { recordEffects } from "../../../support/replicated-effects.ts";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
 
 /** Entries 1 to 6. Group `a` has read four, and group `b` three; both have acknowledged entry 2. */
@@ -39,17 +40,12 @@ test.each([
 ])("%s answers %s, and reaches Redis replicas as commands of 7.0", (line, reply, state) => {
   const [shard, replica] = [withGroups(), withGroups()];
   replica.rules = UNVERSIONED_RULES;
-  shard.machine.followEffects(
-    { isOnlyShard: true, tellsLibraries: false, wallMsOf: (ms) => ms },
-    {
-      take(effects) {
-        for (const { args } of effects) expect(args[0]).toMatch(/^X(ADD|TRIM|DEL|ACK)$/);
-        for (const { args } of effects) replica.callWith(args);
-      },
-      lost: expect.unreachable,
-    },
-  );
+  const takeEffects = recordEffects(shard.machine);
   expect(shard.told(line)).toBe(reply);
+  for (const { args } of takeEffects()) {
+    expect(args[0]).toMatch(/^X(ADD|TRIM|DEL|ACK)$/);
+    replica.callWith(args);
+  }
   expect([stateOf(shard), stateOf(replica)]).toEqual([state, state]);
 });
 

@@ -1,31 +1,26 @@
 // @tier main-timing
 import { expect, test } from "vitest";
-import { CROSS_SLOT } from "../../../../src/execution/commands/replies/error-text.ts";
 import { refusal, useDoor } from "../../../servers/redis/commands/use-door.ts";
 
 const use = useDoor();
 
-test.each([2, 3])(
-  "XREAD answers for streams of several shards in the order of the keys (cluster version %i)",
-  async (version) => {
-    use.door.clusterVersion = version;
-    const keys = use.spread("s", 3);
-    for (const [at, key] of keys.entries()) await use.ask(`XADD ${key} ${at + 1} a ${key}`);
-    use.door.asked.length = 0;
-    const [first = "", second = "", third = ""] = keys;
-    const all = [third, first, "none", second, first];
-    expect(await use.ask(`XREAD COUNT 5 STREAMS ${all.join(" ")} 0 0 0 0 0`)).toEqual([
-      [third, [["3-0", ["a", third]]]],
-      [first, [["1-0", ["a", first]]]],
-      [second, [["2-0", ["a", second]]]],
-      [first, [["1-0", ["a", first]]]],
-    ]);
-    expect(use.door.asked.length).toBeLessThanOrEqual(4);
-    expect(await use.ask(`XREAD STREAMS ${keys.join(" ")} $ $ $`)).toBeNull();
-  },
-);
+test("XREAD answers for streams of several shards in the order of the keys", async () => {
+  const keys = use.spread("s", 3);
+  for (const [at, key] of keys.entries()) await use.ask(`XADD ${key} ${at + 1} a ${key}`);
+  use.door.asked.length = 0;
+  const [first = "", second = "", third = ""] = keys;
+  const all = [third, first, "none", second, first];
+  expect(await use.ask(`XREAD COUNT 5 STREAMS ${all.join(" ")} 0 0 0 0 0`)).toEqual([
+    [third, [["3-0", ["a", third]]]],
+    [first, [["1-0", ["a", first]]]],
+    [second, [["2-0", ["a", second]]]],
+    [first, [["1-0", ["a", first]]]],
+  ]);
+  expect(use.door.asked.length).toBeLessThanOrEqual(4);
+  expect(await use.ask(`XREAD STREAMS ${keys.join(" ")} $ $ $`)).toBeNull();
+});
 
-test("XREADGROUP reads no stream unless all have the group, and needs one shard before the upgrade", async () => {
+test("XREADGROUP reads no stream unless all have the group", async () => {
   const keys = use.spread("s", 2);
   for (const key of keys) await use.ask(`XADD ${key} 1 a b`);
   await use.ask(`XGROUP CREATE ${keys[0]} g 0`);
@@ -33,8 +28,6 @@ test("XREADGROUP reads no stream unless all have the group, and needs one shard 
   expect(await use.ask(read)).toEqual(refusal(expect.stringMatching(/^NOGROUP/)));
   await use.ask(`XGROUP CREATE ${keys[1]} g 0`);
   expect(await use.ask(read)).toEqual(keys.map((key) => [key, [["1-0", ["a", "b"]]]]));
-  use.door.clusterVersion = 2;
-  expect(await use.ask(`XREADGROUP GROUP g c STREAMS ${keys.join(" ")} > >`)).toEqual(refusal(CROSS_SLOT));
 });
 
 test("XADD makes ids by the clock of the node, and commands of transactions do", async () => {

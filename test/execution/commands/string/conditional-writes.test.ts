@@ -5,7 +5,6 @@ import { OK } from "../../../servers/redis/resp-client.ts";
 const use = useDoor();
 const DIGEST_OF_X = "eaf06c6480b2cd11";
 const WRONG_TYPE = refusal(expect.stringMatching(/^WRONGTYPE/));
-const NEEDS_UPGRADE = refusal(expect.stringContaining("crema upgrade"));
 
 describe("SET with a condition on the value", () => {
   test("writes only if it holds; an absent key is unequal to everything", async () => {
@@ -81,11 +80,7 @@ describe("MSETEX", () => {
   });
 });
 
-test("all are refused before cluster version 3, which reports Redis 7.0", async () => {
+test("the server reports the Redis version that has them", async () => {
   expect(await use.ask("INFO server")).toContain("redis_version:8.2.0");
-  use.door.clusterVersion = 2;
-  expect(await use.ask("INFO server")).toContain("redis_version:7.0.15");
-  expect(await use.ask("HELLO")).toContain("7.0.15");
-  for (const line of ["SET k v IFEQ v", "DELEX k", "DELIFEQ k v", "DIGEST k", "MSETEX 1 k v"])
-    expect(await use.ask(line)).toEqual(NEEDS_UPGRADE);
+  expect(await use.ask("HELLO")).toContain("8.2.0");
 });

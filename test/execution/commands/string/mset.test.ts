@@ -22,33 +22,16 @@ describe("MSET", () => {
     expect(await use.ask(`MGET ${a} ${b}`)).toEqual(["3", "2"]);
   });
 
-  test.each(["MSET", "MSETNX"])(
-    "%s that one full shard refuses is ambiguous, and plain if all refuse",
-    async (name) => {
-      const [a = "", b = ""] = use.spread("k", 2);
-      use.door.clusterVersion = 2;
-      const full = FAULTS["shard-full"];
-      const transact = vi.spyOn(use.door, "transact");
-      transact.mockImplementationOnce((_steps, _conditions, _ms, sink) => sink.reply([1, full]));
-      expect(await use.ask(`${name} ${a} 1 ${b} 2`)).toEqual(
-        refusal(expect.stringMatching(/^TIMEOUT OOM.*ambiguous/)),
-      );
-      transact.mockImplementationOnce((_steps, _conditions, _ms, sink) => sink.reply([full, full]));
-      expect(await use.ask(`${name} ${a} 1 ${b} 2`)).toEqual(refusal(expect.stringMatching(/^OOM/)));
-    },
-  );
-
-  test("that only some shards took, while a member runs an older release, is ambiguous, and says so", async () => {
+  test("that one full shard refuses is ambiguous, and plain if all refuse", async () => {
     const [a = "", b = ""] = use.spread("k", 2);
-    use.door.clusterVersion = 1;
-    use.door.failWith((what, shard) =>
-      what.type === "set-many" && shard === use.door.shardOf(b) ? clusterError("CREMA_NO_LEADER") : null,
-    );
+    const full = FAULTS["shard-full"];
+    const transact = vi.spyOn(use.door, "transact");
+    transact.mockImplementationOnce((_steps, _conditions, _ms, sink) => sink.reply([1, full]));
     expect(await use.ask(`MSET ${a} 1 ${b} 2`)).toEqual(
-      refusal(
-        "TIMEOUT crema_no_leader for a test; other shards of this request answered (ambiguous: the write may have been applied)",
-      ),
+      refusal(expect.stringMatching(/^TIMEOUT OOM.*ambiguous/)),
     );
+    transact.mockImplementationOnce((_steps, _conditions, _ms, sink) => sink.reply([full, full]));
+    expect(await use.ask(`MSET ${a} 1 ${b} 2`)).toEqual(refusal(expect.stringMatching(/^OOM/)));
   });
 
   test("that no shard took is plainly refused", async () => {
@@ -72,18 +55,11 @@ describe("MSETNX", () => {
     expect(await use.ask(`MGET ${a} ${b} ${c}`)).toEqual(["3", "2", null]);
   });
 
-  test("takes keys of several shards inside a transaction, unless a member runs an older release", async () => {
+  test("takes keys of several shards inside a transaction", async () => {
     const [a = "", b = ""] = use.spread("k", 2);
-    const refused = refusal(
-      "CROSSSLOT Keys in request don't hash to the same slot: use a {hash tag} to keep them on one shard",
-    );
     const client = await use.connect();
     await client.ask("MULTI");
     await client.ask("MSETNX", a, "1", b, "2");
     expect(await client.ask("EXEC")).toEqual([1]);
-    use.door.asked.length = 0;
-    use.door.clusterVersion = 1;
-    expect(await use.ask(`MSETNX ${a} 1 ${b} 2`)).toEqual(refused);
-    expect(use.door.asked).toEqual([]);
   });
 });

@@ -33,9 +33,6 @@ test("SETRANGE refuses to make a value too large", async () => {
   const text = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
   expect(await use.ask("SETRANGE k 536870912 x")).toEqual(refusal(text));
   expect(await use.ask("SETRANGE k 9223372036854775807 x")).toEqual(refusal(text));
-  use.door.clusterVersion = 4;
-  expect(await use.ask("SETRANGE k 16777216 x")).toEqual(refusal(text));
-  expect(await use.ask("SETRANGE k 16777215 x")).toBe(16_777_216);
 });
 
 test("APPEND answers the new length", async () => {

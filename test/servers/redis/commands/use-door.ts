@@ -2,7 +2,6 @@
  * One RESP door for the tests of one command: opened before them, emptied before each.
  */
 import { afterAll, beforeAll, beforeEach } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../../../src/foundation/base/cluster-version.ts";
 import type { FakeAdmin, FakeDoor } from "../fake-door.ts";
 import { ErrorReply, type RespTestClient, type Value } from "../resp-client.ts";
 import { openRespDoor, type RespDoorFixture, type RespFixtureOptions } from "../resp-fixture.ts";
@@ -27,7 +26,6 @@ export function useDoor(options: RespFixtureOptions = {}): UsedDoor {
   beforeEach(async () => {
     fixture.door.failWith(null);
     fixture.door.skewMs = 0;
-    fixture.door.clusterVersion = CLUSTER_VERSION_MAX;
     fixture.door.asked.length = 0;
     client?.destroy();
     client = await fixture.connect();

@@ -68,7 +68,7 @@ function turn(): void {
 const CLIENT = {
   transaction: null,
   tracking: null,
-  shardApi: { shardOf: (key: string) => key.charCodeAt(0), allows: () => true, shardMap: { count: 256 } },
+  shardApi: { shardOf: (key: string) => key.charCodeAt(0), shardMap: { count: 256 } },
   services: {
     admin: { members: () => ["a", "b"] },
     messages: { isFlushed: true },

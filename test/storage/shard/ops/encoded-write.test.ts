@@ -268,7 +268,7 @@ test("a key that a pending placement rule would move is refused, however a repli
       },
     });
     expect(machine.apply(logIndex(1), entryOf(1, sent)).slice(3)).toEqual([MISPLACED, MISPLACED, MISPLACED]);
-    // Replicas of 0.6.0 let an overwrite in place pass, and a mixed fleet must agree with them.
+    // Release 0.6.0 let an overwrite in place pass, and its entries keep that result.
     const again = sent.slice(3).map((each) => ({ ...each, sequence: each.sequence + 3 }));
     expect(machine.apply(logIndex(2), entryOf(2, again, true, { ...NEWEST_RULES, version: 6 }))).toEqual([
       hasImmutableEntries ? 2 : MISPLACED,

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { readCheckpoint } from "../../../../src/consensus/disk/checkpoint-file.ts";
 import { COPIED_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
-import { NO_HOST, ShardMachine } from "../../../../src/requests/replica/shard-machine.ts";
+import { ShardMachine } from "../../../../src/requests/replica/shard-machine.ts";
 import { decodeSnapshotChunk } from "../../../../src/storage/shard-codec/snapshot-codec.ts";
 import { BLOCK_VALUE_BYTES_MAX, KeyBlockWriter } from "../../../../src/storage/store/engine/key-block.ts";
 import { SegmentKeyspace } from "../../../../src/storage/store/engine/segment-keyspace.ts";
@@ -61,15 +61,10 @@ describe("a snapshot in blocks", () => {
     ]);
   });
 
-  test("is written only if the cluster version allows it", () => {
-    const typesWith = (host) => {
-      const machine = new ShardMachine({ host });
-      machine.cache = variedShard().machine;
-      return typesOf([machine.beginSnapshot().next(64 * 1024)]);
-    };
-    expect(typesWith(undefined)).not.toContain("block");
-    expect(typesWith({ ...NO_HOST, allowsKeyBlocks: () => false })).not.toContain("block");
-    expect(typesWith({ ...NO_HOST, allowsKeyBlocks: () => true })).toContain("block");
+  test("is written by the machine of a replica", () => {
+    const machine = new ShardMachine();
+    machine.cache = variedShard().machine;
+    expect(typesOf([machine.beginSnapshot().next(64 * 1024)])).toContain("block");
   });
 
   test("can hold any value of the value log", () => {

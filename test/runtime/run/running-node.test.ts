@@ -59,7 +59,7 @@ test.each(["terminate", "stop", "close"] as const)(
       running.servers.respAddress?.port,
       running.servers.httpAddress?.port,
     ];
-    vi.spyOn(running.node.feeds, "close").mockImplementation(() => {
+    vi.spyOn(running.node.automaticBackups, "close").mockImplementation(() => {
       throw new Error("cannot close");
     });
     const ending = running.shutdown[request]();

@@ -34,7 +34,7 @@ test("the codec passes the version on, and refuses one that it does not know", (
 
 test.each([2, 3, 4])("a script has the version %i of its entry", (version) => {
   const api = new ScriptShardApi(createScratch({}, 0, version), SCRIPT_ORDER);
-  expect([api.allows(version), api.allows(version + 1)]).toEqual([true, false]);
+  expect([api.entry.allows(version), api.entry.allows(version + 1)]).toEqual([true, false]);
 });
 
 // The results are those of Redis 8.8.

@@ -44,7 +44,7 @@ class CallTracer implements Tracer {
       kind: SpanKind.CLIENT,
       attributes: attributesOf(what, shard),
     });
-    return new AskedSpan(span, traceParent(span));
+    return new AskedSpan(span);
   }
 
   served(what: string, shard: ShardId, from: string): ServedSpan {
@@ -63,14 +63,14 @@ class CallTracer implements Tracer {
 }
 
 class AskedSpan implements RequestSpan {
-  readonly context: string | null;
+  readonly context: string;
   readonly #span: Span;
   #attempts = 0;
   #hops = 0;
 
-  constructor(span: Span, traceContext: string | null) {
+  constructor(span: Span) {
     this.#span = span;
-    this.context = traceContext;
+    this.context = traceParent(span);
   }
 
   sent(node: NodeId, isRemote: boolean): void {

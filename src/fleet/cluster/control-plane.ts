@@ -260,7 +260,7 @@ export class ControlPlane {
   }
 
   /** This node as the map should list it. */
-  get listedIdentity(): MemberIdentity {
+  get identity(): MemberIdentity {
     return this.#parts.identity();
   }
 
@@ -318,7 +318,7 @@ export class ControlPlane {
    * CREMA_REMOVED: the cluster went on without this node.
    */
   async comeBack(address: Address | null): Promise<void> {
-    const identity = this.listedIdentity;
+    const identity = this.identity;
     const formerBoots = this.#parts.formerBoots();
     if (address === null) await this.#admission.add(identity, formerBoots, this.#parts.version.speaks.max);
     else this.store.offer(await this.#admission.ask(address, identity, formerBoots));
@@ -413,7 +413,7 @@ export class ControlPlane {
 
   /** Says what changed about this node: its address, ports or weight. */
   async updateIdentity(timeoutMs: number): Promise<void> {
-    await this.system.propose({ type: "update-member", member: this.listedIdentity }, timeoutMs);
+    await this.system.propose({ type: "update-member", member: this.identity }, timeoutMs);
   }
 
   leadershipChanged(group: GroupId): void {

@@ -39,7 +39,7 @@ export class Relocation {
 
   get #isBehind(): boolean {
     const { map } = this.#parts.control;
-    const identity = this.#parts.control.listedIdentity;
+    const identity = this.#parts.control.identity;
     const { nodeId, boot, address, worker } = identity;
     const member = map === null ? null : findMember(map, nodeId);
     if (member?.boot !== boot) return false;

@@ -189,8 +189,8 @@ export type NodeEvent =
       /** Requests of this node's clients that failed because of the outage. */
       readonly requestsFailed: number;
     }
-  /** The node cannot serve requests. Nodes of release 0.1 omit `reason`. */
-  | { readonly type: "not-ready"; readonly reason?: string }
+  /** The node cannot serve requests. */
+  | { readonly type: "not-ready"; readonly reason: string }
   | { readonly type: "leaving" | "stopping" | "ready" };
 
 /** The severity of a log line. */

@@ -102,3 +102,8 @@ export class CremaError extends Error {
 export function isOutOfSpace(error: unknown): error is CremaError {
   return error instanceof CremaError && (error.code === "CREMA_CAPACITY" || error.code === "CREMA_DISK_FULL");
 }
+
+/** Returns the error for a request that the node cannot serve yet. */
+export function notReady(reason = "this node has not joined a cluster yet"): CremaError {
+  return new CremaError("CREMA_NOT_READY", reason, { retryable: true });
+}

@@ -1,8 +1,8 @@
 /**
  * Codecs for the structured values that calls between nodes carry. One codec gives a value its type, its form on the wire and its validation.
  *
- * Decoders ignore the fields that they do not know, so a release may append one. That field needs {@link optional}, {@link nullable} or
- * {@link withDefault}, because earlier releases omit it.
+ * Decoders ignore the fields that they do not know, so a release may append one. That field needs {@link optional} or {@link nullable},
+ * because the previous release omits it.
  */
 import { isBytes } from "../base/arguments.ts";
 import * as ids from "../base/ids.ts";
@@ -116,11 +116,6 @@ export function optional<Value>(codec: Codec<Value>, absent?: null): Codec<Value
     encode: (value) => (value === undefined ? absent : codec.encode(value)),
     decode: (data) => (data === undefined || data === absent ? undefined : codec.decode(data)),
   };
-}
-
-/** A field that is always sent, and decoded as `fallback` if an earlier release has omitted it. */
-export function withDefault<Value>(codec: Codec<Value>, fallback: NoInfer<Value>): Codec<Value> {
-  return { ...codec, decode: (data) => (data === undefined ? fallback : codec.decode(data)) };
 }
 
 export function list<Item>(item: Codec<Item>, lengthMax = Number.POSITIVE_INFINITY): Codec<readonly Item[]> {

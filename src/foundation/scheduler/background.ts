@@ -11,7 +11,6 @@
  * because they race its writes.
  * @see docs/decisions/0022-background-throttling.md
  */
-// @public
 import type { Clock } from "../ports/clock.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "./turn-watch.ts";
 

@@ -1,13 +1,12 @@
 /** Messages as a program publishes and hears them. */
 import { addAbortListener } from "../../foundation/base/abort-signal.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
+import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import type { Message } from "../../requests/pubsub/listeners.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
 import type { Topic } from "../../requests/pubsub/topic-table.ts";
-import { notReady } from "../../requests/routing/pending-request.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import { WatchPace } from "../../streams/changes/watch-pace.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";

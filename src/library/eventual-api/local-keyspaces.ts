@@ -1,6 +1,6 @@
 /** The eventual keyspaces as a member has them: answers everything with its own replica and those of the others. */
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
+import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import { EVENTUAL_BYTES_MAX, KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Stamp } from "../../keyspaces/crdt/stamp.ts";
@@ -15,7 +15,6 @@ import type { Eventual } from "../../keyspaces/eventual/eventual.ts";
 import { type KeyedRecord, recordBytes } from "../../keyspaces/eventual/replica.ts";
 import { type KeyspaceSettings, resolveSettings } from "../../keyspaces/eventual/settings.ts";
 import type { Findings } from "../../keyspaces/eventual/stamp-inquiries.ts";
-import { notReady } from "../../requests/routing/pending-request.ts";
 import { changeCounter, countOf } from "./counters.ts";
 import type { EntriesPage, KeyspaceApi, KeyspaceStatus, Wait } from "./keyspace-api.ts";
 import { KeyspaceWatch } from "./keyspace-watch.ts";

@@ -3,7 +3,7 @@
 import type { Member } from "../../fleet/member/member.ts";
 import { addAbortListener, removeAbortListener } from "../../foundation/base/abort-signal.ts";
 import { withCallerStack } from "../../foundation/base/caller-stack.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
+import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId } from "../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
 import { decodeValue, encodeValue } from "../../foundation/encoding/value-codec.ts";
@@ -11,7 +11,6 @@ import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
-import { notReady } from "../../requests/routing/pending-request.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import type { ServiceAnswer, ServiceRegistry, ServiceRequest } from "./service-registry.ts";
 import {

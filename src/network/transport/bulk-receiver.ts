@@ -207,8 +207,7 @@ export class BulkReceiver {
         cause: error,
       },
     );
-    const graceMs = this.#sink?.isImpatient === true ? 0 : options.bulkGraceMs;
-    this.#graceTimer = clock.setTimer(graceMs, () => this.abort(reason));
+    this.#graceTimer = clock.setTimer(options.bulkGraceMs, () => this.abort(reason));
   }
 
   #progress(): void {

@@ -2,6 +2,7 @@
  * All connections of one node: an outgoing link per peer, the incoming ones of others, and the doors through which
  * calls and bulk streams come. Requests go out on the outgoing link; answers travel back on the channel they came on.
  */
+// @public
 
 import { type Address, formatAddress, sameAddress } from "../../foundation/base/address.ts";
 import { assert } from "../../foundation/base/assert.ts";

@@ -2,6 +2,7 @@
  * Control-plane calls: ask a method of another node and await the answer. To a node id over its link; to an address
  * over a short connection of its own, because who lives there may be unknown. Every call ends, by its deadline at last.
  */
+// @public
 
 import { addAbortListener, removeAbortListener } from "../../foundation/base/abort-signal.ts";
 import type { Address } from "../../foundation/base/address.ts";

@@ -7,8 +7,8 @@ import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 
 /** One request of a program, from question to answer. */
 export interface RequestSpan {
-  /** What tells the node that is asked to which trace it belongs, as W3C's `traceparent`; null: the members may not know of such. */
-  readonly context: string | null;
+  /** What tells the node that is asked to which trace it belongs, as W3C's `traceparent`. */
+  readonly context: string;
   /** An attempt went to `node`; `isRemote`: over a link. */
   sent(node: NodeId, isRemote: boolean): void;
   ended(error: CremaError | null): void;

@@ -4,7 +4,6 @@
  * A quorum round is not enough: a transaction over several shards is acknowledged once it is decided, possibly before this shard has applied
  * its part. Such a part is prepared here by then, so the barrier also waits for the end of each part that the quorum round found prepared.
  */
-// @public
 
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import { CremaError } from "../../foundation/base/errors.ts";

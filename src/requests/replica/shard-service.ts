@@ -2,7 +2,6 @@
  * What a shard's replica on this node does for requests, wherever they came from: proposes commands, answers reads,
  * and sees to it that an expired key is gone by a committed entry before anybody is told that it is absent.
  */
-// @public
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";

@@ -261,10 +261,6 @@ export function barredError(reason: string | CremaError, request: PendingRequest
   return new CremaError("CREMA_NOT_READY", reason, { retryable: !ambiguous, ambiguous });
 }
 
-export function notReady(reason = "this node has not joined a cluster yet"): CremaError {
-  return new CremaError("CREMA_NOT_READY", reason, { retryable: true });
-}
-
 export function overloadError(limit: number): CremaError {
   return new CremaError("CREMA_BUSY", `too many pending requests on this node (limit ${limit})`, {
     retryable: true,

@@ -4,7 +4,7 @@
  */
 
 import type { ArgumentBytes, SpanWriter } from "../../foundation/base/argument-bytes.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
+import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import {
   ANY_SHARD,
   type GroupId,
@@ -43,7 +43,7 @@ import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";
 import { Lanes, SWEEP_MS } from "./lanes.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import { Downloads, mayReturnLongString } from "./long-strings/downloads.ts";
-import { barredError, type CommandNumber, closedError, notReady, overloadError } from "./pending-request.ts";
+import { barredError, type CommandNumber, closedError, overloadError } from "./pending-request.ts";
 import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
 import { LeasedReads } from "./replica-reads/leased-reads.ts";
 import type { RouterDeps } from "./router-deps.ts";

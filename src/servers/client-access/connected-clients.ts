@@ -1,3 +1,5 @@
+/** Tracks the `CremaClient` programs that are connected to this node, and adds their requests to the node's request meter. */
+// @public
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
 import { someRules } from "../../foundation/base/selectors.ts";

@@ -31,7 +31,7 @@ export class DamagedDump extends Error {}
 /** The input ends inside a value. A reader of a file repeats the read with more input. */
 export class TruncatedDump extends DamagedDump {}
 
-/** Redis and Valkey number their types differently from 22 on. `redis-7.2` is the only dialect before `STORED_SINCE.newerDumps`. */
+/** Redis and Valkey number their types differently from 22 on. `redis-7.2` is the only dialect of scripts in entries of cluster version 2. */
 export type RdbDialect = "redis-7.2" | "redis" | "valkey";
 
 export class RdbReader {

@@ -4,7 +4,7 @@ import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 
 const FIELDS = {
   shard: wire.shardId,
-  names: wire.withDefault(wire.strings, []),
+  names: wire.nullable(wire.strings),
   size: wire.optional(wire.natural),
 };
 const [ROW, RECORD] = [wire.row(FIELDS), wire.record(FIELDS)];
@@ -27,9 +27,9 @@ test.each([
 });
 
 test("the values of earlier and later releases are decoded", () => {
-  expect(ROW.decode([1])).toStrictEqual({ shard: 1, names: [] });
+  expect(ROW.decode([1])).toStrictEqual({ shard: 1, names: null });
   expect(ROW.decode([1, [], 2, "later"])).toStrictEqual({ shard: 1, names: [], size: 2 });
-  expect(RECORD.decode({ shard: 1, later: true })).toStrictEqual({ shard: 1, names: [] });
+  expect(RECORD.decode({ shard: 1, later: true })).toStrictEqual({ shard: 1, names: null });
   expect(wire.oneOf(["a", null], null).decode("later")).toBeNull();
 });
 

@@ -118,7 +118,7 @@ export function describeEvent(event: NodeEvent): string {
     case "ready":
       return "ready to serve";
     case "not-ready":
-      return event.reason === undefined ? "not ready to serve" : `not ready to serve: ${event.reason}`;
+      return `not ready to serve: ${event.reason}`;
     default:
       // A node of a later release may send what this one has no words for.
       return JSON.stringify(event satisfies never);

@@ -120,7 +120,7 @@ export class StartGate {
       this.#hasCaughtUp ||= isEstablished && pending.every((group) => quorumLoss(node, group) !== null);
       const down = counted.filter(({ nodeId }) => !running.has(nodeId) && !this.#isAlive(nodeId));
       this.#reason = this.#reasonFor(pending.length, pendingReports, down);
-    } else if (findMember(map, self)?.machineName === control.listedIdentity.machineName) {
+    } else if (findMember(map, self)?.machineName === control.identity.machineName) {
       this.#open();
     } else {
       this.#reason = "the cluster map does not name this node's machine yet";

@@ -24,7 +24,7 @@ export interface DiscardedWrites {
   readonly discardedAtMs: number;
   /** The shards whose logs reached further on that node, as inclusive ranges. */
   readonly shards: readonly (readonly [first: number, last: number])[];
-  /** The number of shards that `shards` refers to. Reports of release 0.5.0 lack it. */
+  /** The number of shards that `shards` refers to. A stored report may lack it. */
   readonly shardCount?: number;
   /** Whether the node has kept its data in `archive/`. A node in memory mode cannot. */
   readonly archived: boolean;

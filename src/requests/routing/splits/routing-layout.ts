@@ -4,11 +4,11 @@
  */
 
 import { layoutAt, type MapLayout, servingVersion } from "../../../fleet/cluster/split-commands.ts";
+import { notReady } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { shardCountIn } from "../../../foundation/sharding/layout-version.ts";
 import { type HashModulo, type ShardMap, ShardMapCache } from "../../../foundation/sharding/shard-map.ts";
 import { rootCountOf } from "../../../foundation/sharding/shard-tree.ts";
-import { notReady } from "../pending-request.ts";
 
 /** The fields of the cluster map that routing needs. */
 export interface KnownLayout extends MapLayout {

@@ -73,7 +73,6 @@ export class ChainWriter {
   readonly #asOfBefore = new Map<number, number | null>();
   /** Eventual records that have changed since the last batch. */
   #changed = new Map<string, KeyedRecord>();
-  /** Holds the values of large entries until their commits, in a cluster whose members may not know stored parts. */
   /** @see ChainProgress.parts */
   #parts: readonly PartsProgress[] = [];
   #stream: ChangeStream | null = null;

@@ -2,7 +2,6 @@
  * Reads a backup from pieces of any size. It trusts no part before its checksum and position are right. It
  * holds one part at a time, so a long file needs little memory.
  */
-// @public
 import { Buffer } from "node:buffer";
 import { unreachable } from "../../../foundation/base/assert.ts";
 import { SHARDS_MAX, type ShardId } from "../../../foundation/base/ids.ts";

@@ -19,15 +19,14 @@ const TWO_DAYS_MS = 2 * TOMBSTONES_KEPT_MS;
 let cluster: VirtualCluster;
 let members: VirtualMember[];
 
-/** `old` lists the members that speak only `oldVersion`. */
-async function start(count: number, old: readonly number[] = [], oldVersion = 5) {
+async function start(count: number) {
   cluster = new VirtualCluster(5);
   members = Array.from({ length: count }, (_, at) =>
     cluster.start(
       at + 1,
       [1, 2, 3].slice(0, count),
       { shards: 1, deadGraceMs: 600_000 },
-      { store: new VolatileLogStore(), ...(old.includes(at) ? { speaks: { min: 1, max: oldVersion } } : {}) },
+      { store: new VolatileLogStore() },
     ),
   );
   expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
@@ -63,15 +62,6 @@ async function finalValues() {
 }
 
 describe("a write after one from a clock that is ahead", () => {
-  test("wins in a fleet with members of release 0.5.0", async () => {
-    await start(5, [0, 1, 2, 3]);
-    member(0).clock.wallSkewMs = TWO_MINUTES_MS;
-    await create({ replicas: 3 });
-    await each((key) => space(0).put(key, "first", { consistency: "all" }));
-    await each((key) => space(4).put(key, "second"));
-    expect(await finalValues()).toEqual(["second"]);
-  });
-
   test("wins through a member that has just joined", async () => {
     await start(3);
     member(0).clock.wallSkewMs = TWO_MINUTES_MS;
@@ -145,8 +135,8 @@ describe("a write that waits for confirmations", () => {
   }
 
   /** Starts three members, of which the last has missed a value whose stamp is `aheadMs` in the future. */
-  async function startWithMissedValue(aheadMs: number, old: readonly number[] = []) {
-    await start(3, old, 6);
+  async function startWithMissedValue(aheadMs: number) {
+    await start(3);
     await create({});
     const stamp = { ms: Math.floor(cluster.clock.wallMs()) + aheadMs, count: 0, writer: writer(9) };
     for (const at of [0, 1])
@@ -168,18 +158,11 @@ describe("a write that waits for confirmations", () => {
     expect(Math.round((Math.max(...endedMs) - beganMs) / 20)).toBe(2);
   });
 
-  test.each([
-    { aheadMs: 50, old: [] },
-    { aheadMs: TWO_MINUTES_MS, old: [] },
-    { aheadMs: 50, old: [0, 1] },
-  ])(
-    "replaces a value that is $aheadMs ms ahead, with the members $old on 0.6.0",
-    async ({ aheadMs, old }) => {
-      await startWithMissedValue(aheadMs, old);
-      const written = space(2).put("key", "new", { consistency: "all" });
-      expect(await cluster.settle(written.then(values))).toEqual(["new", "new", "new"]);
-    },
-  );
+  test.each([50, TWO_MINUTES_MS])("replaces a value that is %i ms ahead", async (aheadMs) => {
+    await startWithMissedValue(aheadMs);
+    const written = space(2).put("key", "new", { consistency: "all" });
+    expect(await cluster.settle(written.then(values))).toEqual(["new", "new", "new"]);
+  });
 
   test("survives an earlier drop that its node has missed", async () => {
     await start(3);

@@ -13,18 +13,14 @@ import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluste
 import { writer } from "../crdt/stamps.ts";
 
 const ENTRIES = Array.from({ length: 40 }, (_, at) => [`key${at}`, "v"] as const);
-const RELEASE_0_2 = { min: 1, max: 2 };
 
 let cluster: VirtualCluster;
 let members: VirtualMember[];
 let disks: VirtualEventualDisk[];
 let writers = 0;
 
-/** `diskless` and `old` list machines without a data directory, and of release 0.2.0. */
-async function start(
-  count: number,
-  { diskless = [] as number[], old = [] as number[], deadGraceMs = 600_000 } = {},
-) {
+/** `diskless` lists the machines without a data directory. */
+async function start(count: number, { diskless = [] as number[], deadGraceMs = 600_000 } = {}) {
   cluster = new VirtualCluster(11);
   disks = Array.from({ length: count }, () => new VirtualEventualDisk(cluster.clock, cluster.random.fork()));
   const seeds = disks.map((_, at) => at + 1).slice(0, 3);
@@ -36,7 +32,6 @@ async function start(
       {
         store: new VolatileLogStore(),
         replica: diskless.includes(at) ? new Replica(writer(++writers)) : replicaOn(disk),
-        ...(old.includes(at) ? { speaks: RELEASE_0_2 } : {}),
       },
     ),
   );
@@ -122,16 +117,6 @@ describe("a hand-off", () => {
     for (const [key] of ENTRIES) await cluster.settle(space(1).delete(key));
     await cluster.run(2 * REPAIR_INTERVAL_MS);
     expect(stored(0)).toBe(ENTRIES.length - moved);
-  });
-
-  test("gives an owner of release 0.2.0 time for its disk", async () => {
-    await start(2, { old: [1] });
-    await create({ replicas: 1, storage: "disk" });
-    await cluster.settle(space(0).putMany(ENTRIES));
-    await cluster.run(8_000);
-    expect(held(0)).toBe(ENTRIES.length);
-    expect(await cluster.until(() => held(0) + held(1) === ENTRIES.length, 30_000)).toBe(true);
-    expect(await keysThrough(0)).toHaveLength(ENTRIES.length);
   });
 
   test("keeps keys older than any tombstone when their only owner returns after others took over", async () => {
@@ -306,28 +291,16 @@ describe("a client", () => {
       1,
     ]);
   });
-
-  test("works with members of release 0.2.0", async () => {
-    await start(2, { old: [0, 1] });
-    const client = await connected(cluster, 9);
-    const own = client.eventual("ks");
-    await cluster.settle(client.allKeyspaces.create("ks", { consistency: "all" }));
-    await cluster.settle(own.putMany(ENTRIES));
-    await cluster.settle(own.set("s").add("m"));
-    expect(await cluster.settle(own.set("s").delete("m"))).toBe(1);
-    expect(await cluster.settle(own.delete("key0"))).toBe(true);
-    expect(await cluster.settle(client.allKeyspaces.drop("ks"))).toBe(true);
-  });
 });
 
 test("values, counters and members of sets are deleted at the memory limit", async () => {
   await start(1);
-  const { eventual, version, clock, options } = member(0).node;
+  const { eventual, control, clock, options } = member(0).node;
   let hasMemory = true;
   const capacity = { hasMemoryFor: () => hasMemory };
   const keyspace = new EventualKeyspace(
     "ks",
-    new LocalKeyspaces(() => ({ eventual, version, clock, options, capacity })),
+    new LocalKeyspaces(() => ({ eventual, control, clock, options, capacity })),
   );
   await cluster.settle(
     Promise.all([keyspace.put("key", "v"), keyspace.counter("c").add(1), keyspace.set("s").add("m")]),
@@ -342,11 +315,11 @@ test("values, counters and members of sets are deleted at the memory limit", asy
 
 test("a batch that exceeds the memory limit halfway fails as ambiguous, and a single write does not", async () => {
   await start(1);
-  const { eventual, version, clock, options } = member(0).node;
+  const { eventual, control, clock, options } = member(0).node;
   const capacity = { hasMemoryFor: () => held(0) < 5 };
   const limited = new EventualKeyspace(
     "ks",
-    new LocalKeyspaces(() => ({ eventual, version, clock, options, capacity })),
+    new LocalKeyspaces(() => ({ eventual, control, clock, options, capacity })),
   );
   expect(await failure(limited.putMany(ENTRIES))).toMatchObject({ code: "CREMA_CAPACITY", ambiguous: true });
   expect(await failure(limited.put("more", "v"))).toMatchObject({ code: "CREMA_CAPACITY", ambiguous: false });

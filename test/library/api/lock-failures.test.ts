@@ -1,19 +1,18 @@
 /**
  * Locks while clusters and programs fail, fill up or close, in virtual time.
  */
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
-import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { groupOfShard, shardId } from "../../../src/foundation/base/ids.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { SharedCache } from "./shared-cache.ts";
 
-async function start(size, { version = 3, ...options } = {}) {
+async function start(size, options = {}) {
   const cluster = new VirtualCluster(43);
   for (let machine = 1; machine <= size; machine++) {
-    const memory = { store: new VolatileLogStore(), speaks: { min: 1, max: version } };
+    const memory = { store: new VolatileLogStore() };
     cluster.start(machine, machine === 1 ? [] : [1], { shards: 1, ...options }, memory);
   }
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(size), 30_000)).toBe(true);
@@ -27,67 +26,60 @@ async function start(size, { version = 3, ...options } = {}) {
   return { cluster, clients, one, other, settle, cutOff, leader };
 }
 
-describe.each([2, 3])("at cluster version %i", (version) => {
-  test("a holder that is cut off is signalled before its successor begins", async () => {
-    const { cluster, one, other, settle, cutOff } = await start(1, { version });
-    const lock = await settle(one.lock("x", { ttlMs: 1_000 }));
-    await cluster.run(500);
-    cutOff(8);
-    expect(await settle(other.lock("x").then(() => lock.signal.aborted))).toBe(true);
-    expect(await settle(lock.release())).toBe(false);
-  });
-
-  test("close releases locks, and ends waiters and terms", async () => {
-    const { cluster, clients, one, other, settle } = await start(1, { version });
-    await settle(other.lock("busy"));
-    const lock = await settle(one.lock("x"));
-    const election = one.elect("boss");
-    const waiting = one.lock("busy").catch((error) => error);
-    await cluster.run(500);
-    const { signal } = election.leadership;
-    await settle(clients[0].close());
-    expect([lock.isHeld, lock.signal.aborted, signal.aborted, election.leadership]).toEqual([
-      false,
-      true,
-      true,
-      null,
-    ]);
-    expect(await waiting).toMatchObject({ code: "CREMA_CLOSED", ambiguous: false });
-    await expect(one.lock("x")).rejects.toMatchObject({ code: "CREMA_CLOSED" });
-    expect(await settle(other.tryLock("x"))).not.toBeNull();
-    expect(await settle(other.tryLock("election:boss"))).not.toBeNull();
-  });
-
-  test("a waiter keeps its place through a long loss of its connection", async () => {
-    const { cluster, one, other, settle, cutOff } = await start(1, { version });
-    const held = await settle(other.lock("x"));
-    const order = [];
-    const use = (cache, who) => cache.lock("x").then((lock) => order.push(who) && lock.release());
-    const first = use(one, "first");
-    await cluster.run(100);
-    const second = use(other, "second");
-    await cluster.run(100);
-    cutOff(8);
-    await cluster.run(version === 2 ? 4_000 : 12_000);
-    cluster.network.heal();
-    await cluster.run(8_000);
-    await settle(Promise.all([held.release(), first, second]));
-    expect(order).toEqual(["first", "second"]);
-  });
-
-  test("eviction and idle removal leave a held lock alone", async () => {
-    const { cluster, one, other, settle } = await start(1, { version, maxEntries: 4, idleTtlMs: 1_000 });
-    const lock = await settle(one.lock("x"));
-    for (let key = 0; key < 40; key++) await settle(other.put(`key:${key}`, "v").catch(() => null));
-    await cluster.run(5_000);
-    expect(await settle(other.tryLock("x"))).toBeNull();
-    expect(await settle(lock.release())).toBe(true);
-  });
+test("a holder that is cut off is signalled before its successor begins", async () => {
+  const { cluster, one, other, settle, cutOff } = await start(1);
+  const lock = await settle(one.lock("x", { ttlMs: 1_000 }));
+  await cluster.run(500);
+  cutOff(8);
+  expect(await settle(other.lock("x").then(() => lock.signal.aborted))).toBe(true);
+  expect(await settle(lock.release())).toBe(false);
 });
 
-test("read locks need the upgrade", async () => {
-  const { one, settle } = await start(1, { version: 2 });
-  await expect(settle(one.readLock("x"))).rejects.toMatchObject({ code: "CREMA_NOT_READY" });
+test("close releases locks, and ends waiters and terms", async () => {
+  const { cluster, clients, one, other, settle } = await start(1);
+  await settle(other.lock("busy"));
+  const lock = await settle(one.lock("x"));
+  const election = one.elect("boss");
+  const waiting = one.lock("busy").catch((error) => error);
+  await cluster.run(500);
+  const { signal } = election.leadership;
+  await settle(clients[0].close());
+  expect([lock.isHeld, lock.signal.aborted, signal.aborted, election.leadership]).toEqual([
+    false,
+    true,
+    true,
+    null,
+  ]);
+  expect(await waiting).toMatchObject({ code: "CREMA_CLOSED", ambiguous: false });
+  await expect(one.lock("x")).rejects.toMatchObject({ code: "CREMA_CLOSED" });
+  expect(await settle(other.tryLock("x"))).not.toBeNull();
+  expect(await settle(other.tryLock("election:boss"))).not.toBeNull();
+});
+
+test("a waiter keeps its place through a long loss of its connection", async () => {
+  const { cluster, one, other, settle, cutOff } = await start(1);
+  const held = await settle(other.lock("x"));
+  const order = [];
+  const use = (cache, who) => cache.lock("x").then((lock) => order.push(who) && lock.release());
+  const first = use(one, "first");
+  await cluster.run(100);
+  const second = use(other, "second");
+  await cluster.run(100);
+  cutOff(8);
+  await cluster.run(12_000);
+  cluster.network.heal();
+  await cluster.run(8_000);
+  await settle(Promise.all([held.release(), first, second]));
+  expect(order).toEqual(["first", "second"]);
+});
+
+test("eviction and idle removal leave a held lock alone", async () => {
+  const { cluster, one, other, settle } = await start(1, { maxEntries: 4, idleTtlMs: 1_000 });
+  const lock = await settle(one.lock("x"));
+  for (let key = 0; key < 40; key++) await settle(other.put(`key:${key}`, "v").catch(() => null));
+  await cluster.run(5_000);
+  expect(await settle(other.tryLock("x"))).toBeNull();
+  expect(await settle(lock.release())).toBe(true);
 });
 
 test("locks work while writes are refused for lack of memory", async () => {
@@ -164,26 +156,23 @@ test("giving up all locks aborts signals at once, and a candidate stands again",
   expect(await cluster.until(() => election.leadership?.token > token, 2_000)).toBe(true);
 });
 
-test.for([3, SINCE.batchedCalls])(
-  "tokens rise across a forced recovery that loses grants, at cluster version %i",
-  async (version) => {
-    const { cluster, one, settle, leader } = await start(3, { version });
-    const tokenOf = (cache) => settle(cache.lock("x").then((lock) => lock.release().then(() => lock.token)));
-    await tokenOf(one);
-    await cluster.run(500);
-    const survivor = cluster.members.find((member) => member !== leader());
-    const victims = cluster.members.filter((member) => member !== survivor);
-    for (const { address } of victims) cluster.network.stallStreams(address, survivor.address);
-    let highest = 0;
-    for (let turn = 0; turn < 10; turn++) highest = await tokenOf(one);
-    for (const victim of victims) cluster.kill(victim, "power-lost");
-    const isDead = ({ node }) => survivor.node.gossip.member(node.nodeId)?.state === "dead";
-    expect(await cluster.until(() => victims.every(isDead), 30_000)).toBe(true);
-    const { recovery } = survivor.node.control;
-    await settle(recovery.run((await settle(recovery.plan())).lost));
-    expect(await tokenOf(new SharedCache(survivor.node))).toBeGreaterThan(highest);
-  },
-);
+test("tokens rise across a forced recovery that loses grants", async () => {
+  const { cluster, one, settle, leader } = await start(3);
+  const tokenOf = (cache) => settle(cache.lock("x").then((lock) => lock.release().then(() => lock.token)));
+  await tokenOf(one);
+  await cluster.run(500);
+  const survivor = cluster.members.find((member) => member !== leader());
+  const victims = cluster.members.filter((member) => member !== survivor);
+  for (const { address } of victims) cluster.network.stallStreams(address, survivor.address);
+  let highest = 0;
+  for (let turn = 0; turn < 10; turn++) highest = await tokenOf(one);
+  for (const victim of victims) cluster.kill(victim, "power-lost");
+  const isDead = ({ node }) => survivor.node.gossip.member(node.nodeId)?.state === "dead";
+  expect(await cluster.until(() => victims.every(isDead), 30_000)).toBe(true);
+  const { recovery } = survivor.node.control;
+  await settle(recovery.run((await settle(recovery.plan())).lost));
+  expect(await tokenOf(new SharedCache(survivor.node))).toBeGreaterThan(highest);
+});
 
 test("a contended lock changes hands within one round of replication", async () => {
   const { cluster, one, other, settle } = await start(3);

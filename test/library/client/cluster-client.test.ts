@@ -2,9 +2,8 @@
  * A client on a cluster of four in virtual time: what it is answered, what it survives, and what it may not do.
  */
 
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
-import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { encodeMap } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { bootNonce, groupOfShard, nodeId, type ShardId, shardId } from "../../../src/foundation/base/ids.ts";
 import type { ClusterClient } from "../../../src/library/client/cluster-client.ts";
 import type { Channel } from "../../../src/network/transport/channel.ts";
@@ -157,18 +156,23 @@ test("a client may not do what only members may", async () => {
   links.close();
 });
 
-test("a cluster with members of an older release refuses clients in words", async () => {
-  const cluster = new VirtualCluster(14);
-  const store = new VolatileLogStore();
-  cluster.start(1, [], OPTIONS, { store, speaks: { min: 1, max: 1 } });
-  await cluster.until(() => cluster.ready, 10_000);
-  const old = newClient(cluster, 40, [cluster.address(1)]);
-  await expect(cluster.settle(old.connect(5_000))).rejects.toMatchObject({
-    code: "CREMA_PROTOCOL",
-    message: expect.stringContaining("10.0.0.1:7946 may run a release before 0.2.0"),
+test("a client refuses a cluster below version 8, names the step, and opens no session", async () => {
+  const cluster = await clusterOf(14, 1);
+  const [{ node }] = cluster.members;
+  const { callAddress } = Rpc.prototype;
+  const value = encodeMap({ ...node.control.map, clusterVersion: 7 });
+  const spy = vi.spyOn(Rpc.prototype, "callAddress").mockImplementation(async function (...given) {
+    return { ...(await callAddress.apply(this, given)), value };
   });
-  expect(CLUSTER_VERSION_MAX).toBeGreaterThan(1);
-  await cluster.settle(old.close());
+  onTestFinished(() => spy.mockRestore());
+  const client = newClient(cluster, 40, [cluster.address(1)]);
+  await expect(cluster.settle(client.connect(5_000))).rejects.toMatchObject({
+    code: "CREMA_PROTOCOL",
+    message:
+      "the cluster is at version 7, but this client needs version 8: upgrade all nodes to release 0.8.0, then run 'crema upgrade'",
+  });
+  expect([client.map, client.router.sessions()]).toEqual([null, []]);
+  await cluster.settle(client.close());
 });
 
 test("who finds nobody is told where it looked", async () => {

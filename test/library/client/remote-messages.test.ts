@@ -1,5 +1,4 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import { SubscriptionReader, UNREAD_MESSAGES_MAX } from "../../../src/library/api/subscription.ts";
 import { Receipts } from "../../../src/requests/pubsub/logged/receipts.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
@@ -36,13 +35,6 @@ it("a client publishes in order, and its subscriptions outlive their member", as
   expect(await next(news)).toBeUndefined();
   await expect(messageApi.publish("news", "late")).rejects.toMatchObject({ code: "CREMA_CLOSED" });
   expect(await cluster.until(() => holder() === undefined, 10_000)).toBe(true);
-});
-
-it("a client sends no messages to members of cluster version 3", async () => {
-  const cluster = new VirtualCluster(6);
-  cluster.start(1, [], { shards: 1 }, { store: new VolatileLogStore(), speaks: { min: 1, max: 3 } });
-  const { messageApi } = await connected(cluster, 9);
-  await expect(messageApi.publish("news", "m")).rejects.toThrow("crema upgrade");
 });
 
 it("a burst of a client is published at the pace of the other members, and arrives whole and in order", async () => {

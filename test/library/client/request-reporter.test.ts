@@ -5,8 +5,7 @@ import { RequestReporter } from "../../../src/library/client/request-reporter.ts
 import { CLIENT_REPORT } from "../../../src/requests/traffic/client-report.ts";
 import { recordOutcome } from "../../../src/requests/traffic/request-meter.ts";
 
-/** `protocols`: of the connected members. */
-function open(protocols: Record<string, number>) {
+function open(connected: string[]) {
   const sent = [];
   const timers = new Set<() => void>();
   const stalled = new Set<string>();
@@ -19,10 +18,7 @@ function open(protocols: Record<string, number>) {
       },
     },
     members: () => ["a", "b"],
-    links: {
-      isUp: (member) => member in protocols,
-      channel: (member) => ({ terms: { protocol: protocols[member] } }),
-    },
+    links: { isUp: (member) => connected.includes(member) },
     calls: {
       async call(member, _method, report) {
         sent.push({ member, report });
@@ -43,7 +39,7 @@ function open(protocols: Record<string, number>) {
 }
 
 test("an idle client has no timer and sends nothing", async () => {
-  const { reporter, timers, write, writesSent } = open({ a: 6 });
+  const { reporter, timers, write, writesSent } = open(["a"]);
   write();
   await reporter.flush();
   await reporter.flush();
@@ -51,30 +47,19 @@ test("an idle client has no timer and sends nothing", async () => {
 });
 
 test("failures during an outage are reported when a member is back", async () => {
-  const protocols = {};
-  const { reporter, sent, write } = open(protocols);
+  const connected = [];
+  const { reporter, sent, write } = open(connected);
   write(5_000, new CremaError("CREMA_NO_LEADER", "no leader"));
   await reporter.flush();
-  Object.assign(protocols, { b: 6 });
+  connected.push("b");
   await reporter.flush();
   expect(sent).toMatchObject([
     { member: "b", report: { failures: 1, errors: [{ code: "CREMA_NO_LEADER" }] } },
   ]);
 });
 
-test("a member of an earlier release gets no report, and none is saved up for its upgrade", async () => {
-  const protocols = { a: 5 };
-  const { reporter, write, writesSent } = open(protocols);
-  write();
-  await reporter.flush();
-  Object.assign(protocols, { b: 6 });
-  write();
-  await reporter.flush();
-  expect(writesSent()).toEqual([["b", 1]]);
-});
-
 test("an unconfirmed report is not repeated, and the next goes to another member", async () => {
-  const { reporter, stalled, write, writesSent } = open({ a: 6, b: 6 });
+  const { reporter, stalled, write, writesSent } = open(["a", "b"]);
   stalled.add("a");
   for (let round = 0; round < 2; round++) {
     write();
@@ -87,7 +72,7 @@ test("an unconfirmed report is not repeated, and the next goes to another member
 });
 
 test("a report has the slowest requests, and a member refuses it once a field is damaged", async () => {
-  const { reporter, sent, write } = open({ a: 6 });
+  const { reporter, sent, write } = open(["a"]);
   for (let at = 0; at < 1_000; at++) write(at === 700 ? 1_600 : 1);
   await reporter.flush();
   const [{ report }] = sent;

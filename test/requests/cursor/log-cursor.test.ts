@@ -9,14 +9,14 @@ import { newClient } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 /** Three nodes in three zones, and a client that prefers the replicas of the last one. */
-async function open({ version = 7, seed = 7 } = {}) {
+async function open({ seed = 7 } = {}) {
   const cluster = new VirtualCluster(seed);
   const members = [1, 2, 3].map((machine) =>
     cluster.start(
       machine,
       [1, 2, 3],
       { shards: 4, zone: `z${machine}`, deadGraceMs: 300_000 },
-      { store: new VolatileLogStore(), speaks: { min: 1, max: version } },
+      { store: new VolatileLogStore() },
     ),
   );
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
@@ -37,28 +37,25 @@ async function open({ version = 7, seed = 7 } = {}) {
   return { cluster, members, source, writer, client, embedded, follow, cutOff };
 }
 
-test.each([7, 6])(
-  "consumers leave a cut-off node, or say that they may be outdated: version %i",
-  async (version) => {
-    const { cluster, writer, client, embedded, follow, cutOff } = await open({ version });
-    const [remote, local] = [await follow(client), await follow(embedded)];
-    const states = [];
-    const watch = embedded.watch("flag:", { onLiveChange: (isLive) => states.push(isLive) });
-    cutOff();
-    await cluster.settle(writer.put("flag:a", "off"));
-    await cluster.run(STALE_MS_MAX);
-    expect([local.map.isLive, local.errors, watch.isLive]).toEqual([false, ["CREMA_UNREACHABLE"], false]);
-    expect(remote.map.get("flag:a") === "off" || !remote.map.isLive).toBe(true);
-    expect(await cluster.until(() => remote.map.get("flag:a") === "off" && remote.map.isLive, 5_000)).toBe(
-      true,
-    );
+test("consumers leave a cut-off node, or say that they may be outdated", async () => {
+  const { cluster, writer, client, embedded, follow, cutOff } = await open();
+  const [remote, local] = [await follow(client), await follow(embedded)];
+  const states = [];
+  const watch = embedded.watch("flag:", { onLiveChange: (isLive) => states.push(isLive) });
+  cutOff();
+  await cluster.settle(writer.put("flag:a", "off"));
+  await cluster.run(STALE_MS_MAX);
+  expect([local.map.isLive, local.errors, watch.isLive]).toEqual([false, ["CREMA_UNREACHABLE"], false]);
+  expect(remote.map.get("flag:a") === "off" || !remote.map.isLive).toBe(true);
+  expect(await cluster.until(() => remote.map.get("flag:a") === "off" && remote.map.isLive, 5_000)).toBe(
+    true,
+  );
 
-    cluster.network.heal();
-    expect((await cluster.settle(watch.next())).value.value).toBe("off");
-    expect(await cluster.until(() => local.map.isLive && watch.isLive && states.at(-1), 20_000)).toBe(true);
-    expect(local.map.get("flag:a")).toBe("off");
-  },
-);
+  cluster.network.heal();
+  expect((await cluster.settle(watch.next())).value.value).toBe("off");
+  expect(await cluster.until(() => local.map.isLive && watch.isLive && states.at(-1), 20_000)).toBe(true);
+  expect(local.map.get("flag:a")).toBe("off");
+});
 
 test("consumers leave a paused node, whose own map is not live when it resumes", async () => {
   const { cluster, members, source, writer, client, embedded, follow } = await open();
@@ -115,18 +112,15 @@ test.each([2, 3])("no map is live while %i of 3 nodes are dead", async (dead) =>
     expect([map.isLive, map.get("flag:a"), errors]).toEqual([false, "on", ["CREMA_UNREACHABLE"]]);
 });
 
-test.each([7, 5])(
-  "the map of a quiet prefix stays live beside writes of other keys: version %i",
-  async (version) => {
-    const { cluster, writer, client, follow } = await open({ version });
-    const { map, errors } = await follow(client);
-    for (let at = 0; at < 30; at++) {
-      await cluster.settle(writer.put(`other:${at}`, "x"));
-      await cluster.run(300);
-    }
-    expect([map.isLive, errors]).toEqual([true, []]);
-  },
-);
+test("the map of a quiet prefix stays live beside writes of other keys", async () => {
+  const { cluster, writer, client, follow } = await open();
+  const { map, errors } = await follow(client);
+  for (let at = 0; at < 30; at++) {
+    await cluster.settle(writer.put(`other:${at}`, "x"));
+    await cluster.run(300);
+  }
+  expect([map.isLive, errors]).toEqual([true, []]);
+});
 
 test("an idle map stays live without waking a group, and through splits and merges", async () => {
   const { cluster, members, writer, client, follow } = await open();
@@ -212,13 +206,6 @@ test.each([
   fault(world);
   await world.cluster.run(STALE_MS_MAX + 100);
   expect(states.slice(0, expected.length)).toEqual(expected);
-});
-
-test("no subscription is live before cluster version 7, where nothing confirms it", async () => {
-  const { cluster, members, source } = await open({ version: 6 });
-  const all = [await subscribe(cluster, members[2].node), await subscribe(cluster, source)];
-  await cluster.run(2_000);
-  expect(all.map(({ states }) => states)).toEqual([[false], [false]]);
 });
 
 test.each(["client", "embedded"])(

@@ -124,21 +124,4 @@ describe("who listens", () => {
     expect(secondMs).toBeLessThan(100);
     expect(publish(1, "third", "a")).toBe(1);
   });
-
-  test("is told to nobody while the cluster has to do without what is new", async () => {
-    const { VolatileLogStore } = await import("../../../src/consensus/host/volatile-log-store.ts");
-    cluster = new VirtualCluster(7);
-    members = [1, 2].map((machine) =>
-      cluster.start(
-        machine,
-        [1, 2],
-        { shards: 2 },
-        { store: new VolatileLogStore(), speaks: { min: 1, max: 1 } },
-      ),
-    );
-    expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
-    await listen(0, NEWS);
-    await cluster.run(1_000);
-    expect(publish(1, "news", "a")).toBe(0);
-  });
 });

@@ -10,7 +10,6 @@ function withBudget(freeBytes) {
   const outcomes = new Map();
   const downloads = new Downloads({
     router: {
-      allows: () => true,
       shardOf: () => 0,
       read: (_shard, { key }, _consistency, _timeoutMs, sink) => asked.set(key, sink),
     },

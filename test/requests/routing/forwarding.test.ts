@@ -90,7 +90,7 @@ test("a long list comes in parts, in their order, and is whole when it is told",
   const channel = Object.assign(kept, {
     isOpen: true,
     bufferedBytes: 0,
-    terms: { protocol: 5 },
+    terms: {},
     admits: () => true,
   }) as unknown as Channel;
   const items = Array.from({ length: 20_000 }, (_, n) => (n % 2 === 0 ? String(n) : n));
@@ -121,7 +121,7 @@ test("a node that has refused a write does not let the rest of its round overtak
   const channel = Object.assign(kept, {
     isOpen: true,
     bufferedBytes: 0,
-    terms: { protocol: 5 },
+    terms: {},
   }) as unknown as Channel;
   let isLeader = false;
   const applied: number[] = [];

@@ -17,13 +17,13 @@ const SHARD = shardId(0);
 const GROUP = groupOfShard(SHARD);
 const raftOf = ({ node }) => node.groups.get(GROUP).raft;
 
-async function openFleet(size = 3, { zones = 0, speaks = undefined } = {}) {
+async function openFleet(size = 3, { zones = 0 } = {}) {
   const nodeOptions = { shards: 1, replicationFactor: Math.max(3, size), readLeases: true };
   const fleet = new Fleet({ seed: 1n, keyHash, nodeOptions, durable: true, zones });
   fleet.network.setConditions({ delayMs: 2, jitterMs: 0 });
   fleet.drawLeaseRate = () => 1;
   for (let at = 0; at < size; at++)
-    fleet.boot(fleet.addMachine(), at === 0 ? [] : [fleet.machines[0].address], { speaks });
+    fleet.boot(fleet.addMachine(), at === 0 ? [] : [fleet.machines[0].address]);
   expect(await becomesWhole(fleet)).toBeNull();
   await fleet.clock.runFor(5_000);
   const timed = async (work) => {
@@ -162,12 +162,6 @@ test("the cluster setting overrides the option while the nodes run", async () =>
     for (const raft of fleet.lives.map(raftOf))
       expect([raft.hasLease, raft.configuration.leases === true]).toEqual([value === "yes", value === "yes"]);
   }
-});
-
-test("a cluster of version 5 uses no leases", async () => {
-  const { fleet } = await openFleet(3, { speaks: { min: 1, max: 5 } });
-  for (const raft of fleet.lives.map(raftOf))
-    expect([raft.hasLease, raft.configuration.leases]).toEqual([false, undefined]);
 });
 
 test("a node that sees its clock drift gives up its lease, and still answers", async () => {

@@ -1,6 +1,6 @@
 /** How new a replica must be for local reads, told by what callers have heard. */
 import { describe, expect, test } from "vitest";
-import { NOT_TOLD, ReadFloor } from "../../../src/requests/routing/read-floor.ts";
+import { ReadFloor } from "../../../src/requests/routing/read-floor.ts";
 
 describe("the floor of local reads", () => {
   test("is the newest entry that acknowledged a write, in whatever order callers hear of them", () => {
@@ -25,35 +25,19 @@ describe("the floor of local reads", () => {
     expect(floor.admits(7)).toBe(false);
   });
 
-  test("admits nobody after a write of which nobody told the index, until a leader confirms how far it is", () => {
-    const floor = new ReadFloor();
-    floor.acknowledged(5);
-    floor.acknowledged(NOT_TOLD);
-    expect(floor.admits(1_000)).toBe(false);
-    floor.acknowledged(6);
-    expect(floor.admits(1_000)).toBe(false);
-    const { moment } = floor;
-    floor.confirmed(NOT_TOLD, moment);
-    expect(floor.admits(1_000)).toBe(false);
-    floor.confirmed(9, moment);
-    expect(floor.index).toBe(9);
-  });
-
   test("a confirmation says nothing of what was acknowledged after its question", () => {
     const floor = new ReadFloor();
     const { moment } = floor;
-    floor.acknowledged(NOT_TOLD);
-    floor.confirmed(9, moment);
-    expect(floor.index).toBe(Number.POSITIVE_INFINITY);
-    const later = floor.moment;
     floor.acknowledged(12);
-    floor.confirmed(10, later);
+    floor.confirmed(10, moment);
     expect(floor.index).toBe(12);
   });
 
   test("falls to what a leader confirms: after a recovery by force the log goes on from an earlier place", () => {
     const floor = new ReadFloor();
     floor.acknowledged(1_000);
+    floor.confirmed(0, floor.moment);
+    expect(floor.index).toBe(1_000);
     floor.confirmed(990, floor.moment);
     expect(floor.index).toBe(990);
   });

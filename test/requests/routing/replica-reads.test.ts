@@ -4,11 +4,11 @@ import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store
 import { groupOfShard, shardId } from "../../../src/foundation/base/ids.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
-async function openCluster(seed: number, { size = 3, options = {}, speaks = undefined } = {}) {
+async function openCluster(seed: number, { size = 3, options = {} } = {}) {
   const cluster = new VirtualCluster(seed);
   for (let number = 1; number <= size; number++) {
     const given = { shards: 1, replicationFactor: size, ...options };
-    cluster.start(number, number === 1 ? [] : [1], given, { store: new VolatileLogStore(), speaks });
+    cluster.start(number, number === 1 ? [] : [1], given, { store: new VolatileLogStore() });
   }
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(size), 60_000)).toBe(true);
   await cluster.run(5_000);
@@ -101,11 +101,8 @@ test("a key that is read at a follower is not idle", async () => {
   expect(await cluster.settle(read(leader, "idle"))).toBeUndefined();
 });
 
-test.each([
-  ["with five voters", { size: 5 }],
-  ["before cluster version 4", { speaks: { min: 1, max: 3 } }],
-])("reads go to the leader %s", async (_name, settings) => {
-  const { cluster, follower } = await openCluster(7, settings);
+test("reads go to the leader with five voters", async () => {
+  const { cluster, follower } = await openCluster(7, { size: 5 });
   expect(await cluster.settle(read(follower, "warm"))).toBe("1");
   expect(replicaReads(follower)).toBe(0);
 });

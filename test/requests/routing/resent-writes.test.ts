@@ -2,16 +2,15 @@
 // @tier main-compute
 import { expect, test } from "vitest";
 import { groupOfShard, shardId } from "../../../src/foundation/base/ids.ts";
-import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { timeoutMs: 30_000 };
 const SHARD = groupOfShard(shardId(0));
 
-async function openCluster(options = {}, ports = {}) {
+async function openCluster(options = {}) {
   const cluster = new VirtualCluster(66);
   for (const number of [1, 2, 3])
-    await cluster.startDurable(number, number === 1 ? [] : [1], { shards: 1, ...options }, ports);
+    await cluster.startDurable(number, number === 1 ? [] : [1], { shards: 1, ...options });
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
   await cluster.run(5_000);
   const leader = cluster.members.find(({ node }) => node.nodeId === cluster.leaderOf(SHARD));
@@ -69,19 +68,3 @@ test.each(["leader", "follower"])(
     expect(await fleet.cluster.settle(calls)).toEqual([true, null]);
   },
 );
-
-test("a node of cluster version 4 is not sent the flag of a resent write", async () => {
-  const fleet = await openCluster({}, { speaks: { min: 1, max: 4 } });
-  const { forwarding } = fleet.leader.node;
-  const onRequestFrame = forwarding.onRequestFrame.bind(forwarding);
-  const kinds = new Set();
-  forwarding.onRequestFrame = (channel, body) => {
-    const reader = new ByteReader(body);
-    reader.varint();
-    kinds.add(reader.u8() % 0x20);
-    onRequestFrame(channel, body);
-  };
-  const { sawWrite } = await sendTwice(fleet, LATER[0][1]);
-  expect(await sawWrite()).toBe(true);
-  expect([...kinds].sort()).toEqual([0, 1]);
-});

@@ -45,7 +45,6 @@ test("a command stays what it is while another one is asked within its proposal"
     boot: bootNonce("00000000000000bb"),
     shards,
     finish: () => {},
-    version: { allows: () => true },
     counters: { retries: 0, busy: 0, sessionsOpened: 0 },
   } as unknown as LaneDeps;
   const lanes = [0, 1].map((shard) => new ShardLane(shardId(shard), surroundings));
@@ -81,7 +80,6 @@ test("what is on its way is not sent again when the link has room for more, and 
       },
     },
     finish: (_request: PendingRequest, _reply: unknown, error: CremaError) => void told.push(error.code),
-    version: { allows: () => true },
     counters: { retries: 0, busy: 0, sessionsOpened: 0 },
   } as unknown as LaneDeps;
   const lane = new ShardLane(shardId(0), surroundings);
@@ -134,7 +132,7 @@ test("a session that is opened before anybody writes follows the leadership", ()
 function leadingLane(onProposal: (key: string, sink: AttemptSink) => void, largeWrites?: WriteWindow) {
   const proposed: string[] = [];
   const due: (() => void)[] = [];
-  const batcher = new Batcher({ nowMs: () => 0 }, { allows: () => true }, (work) => due.push(work));
+  const batcher = new Batcher({ nowMs: () => 0 }, (work) => due.push(work));
   const shards = {
     group: () => ({ isLeader: true }),
     propose(_shard: ShardId, command: Uint8Array, sink: AttemptSink) {
@@ -152,7 +150,6 @@ function leadingLane(onProposal: (key: string, sink: AttemptSink) => void, large
       boot: bootNonce("00000000000000bb"),
       shards,
       batching: batcher,
-      version: { allows: () => true },
       replicas: () => [],
       finish: (request, reply, error) => {
         request.finished = true;

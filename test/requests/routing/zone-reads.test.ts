@@ -7,11 +7,11 @@ import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const SHARD = shardId(0);
 
-async function openCluster(seed: number, speaks = undefined) {
+async function openCluster(seed: number) {
   const cluster = new VirtualCluster(seed);
   for (let number = 1; number <= 6; number++) {
     const options = { shards: 1, zone: "abc"[number % 3] };
-    cluster.start(number, number === 1 ? [] : [1], options, { store: new VolatileLogStore(), speaks });
+    cluster.start(number, number === 1 ? [] : [1], options, { store: new VolatileLogStore() });
   }
   const holders = () => cluster.members.filter(({ node }) => node.shards.canReadLocally(SHARD));
   const isSpread = () => holders().length === 3 && new Set(holders().map(zoneOf)).size === 3;
@@ -73,15 +73,6 @@ test("reads go to the leader while the replica is silent, and return when it res
   cluster.network.heal();
   await cluster.run(3_000);
   expect(await servedBy([leader, replica], () => read(50))).toEqual([0, 1]);
-});
-
-test("a replica of an older release is not asked", async () => {
-  const { cluster, leader, replica, reader } = await openCluster(5, { min: 1, max: 4 });
-  const client = newClient(cluster, 9, [leader.address], zoneOf(reader));
-  await cluster.settle(client.connect(5_000));
-  await cluster.run(100);
-  const read = async () => expect(await cluster.settle(client.cache.get("key"))).toBe("old");
-  expect(await servedBy([leader, replica], read)).toEqual([1, 0]);
 });
 
 test("a watch and an eventual keyspace need no other zone", async () => {

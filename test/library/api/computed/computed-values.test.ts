@@ -10,13 +10,13 @@ import { SharedCache } from "../shared-cache.ts";
 
 const HOUR = 3_600_000;
 
-async function open(options = {}, version = 3) {
+async function open(options = {}) {
   const cluster = new VirtualCluster(38);
-  const ports = { store: new VolatileLogStore(), speaks: { min: 1, max: version } };
+  const ports = { store: new VolatileLogStore() };
   const member = cluster.start(1, [], { shards: 4, ...options }, ports);
   await cluster.until(() => cluster.ready, 10_000);
   const node = new SharedCache(member.node);
-  const client = version === 1 ? node : new SharedCache(await connected(cluster, 8));
+  const client = new SharedCache(await connected(cluster, 8));
   const settle = <T>(work: Promise<T>) => cluster.settle(work, 120_000);
   /** Begins a call whose loader returns `value` once `finish` is called. */
   const slowly = async (ask, value: unknown, during = (_context) => {}) => {
@@ -43,10 +43,10 @@ test.each(["a", "{a}", "a{b}c", "a{", "}", "q:{}", ":a"])("the guard of %s names
   expect(guardedKeyOf(key)).toBeNull();
 });
 
-describe.each([2, 3])("at cluster version %i", (version) => {
+describe("a computed value", () => {
   let world: World;
   beforeAll(async () => {
-    world = await open({}, version);
+    world = await open();
   });
   const invalidations = {
     delete: (key) => world.node.delete(`rows:${key}`),
@@ -128,7 +128,7 @@ describe.each([2, 3])("at cluster version %i", (version) => {
   });
 
   test("a tag that the loader adds counts in the first millisecond of the load, which a shard's clock does not resolve", async () => {
-    const { cluster, node, settle } = await open({}, version);
+    const { cluster, node, settle } = await open();
     const pass = (delayMs: number) =>
       new Promise<void>((resolve) => cluster.clock.setTimer(delayMs, resolve));
     for (let tenths = 0; tenths < 10; tenths++) {
@@ -145,7 +145,7 @@ describe.each([2, 3])("at cluster version %i", (version) => {
   });
 
   test("tag records end with their values, however these end", async () => {
-    const { cluster, client, node, settle } = await open({}, version);
+    const { cluster, client, node, settle } = await open();
     await settle(client.getOrSet("expires", () => 1, { ttlMs: 300, tags: ["a"] }));
     await settle(client.getOrSet("deleted", () => 1, { tags: ["b"] }));
     await settle(client.getOrSet("invalidated", () => 1, { tags: ["c", "d"] }));
@@ -159,7 +159,7 @@ describe.each([2, 3])("at cluster version %i", (version) => {
     );
     await cluster.run(2_000);
     const left = await settle(keysOf(node, "tag"));
-    expect(left.sort()).toEqual(["e", "mine"]);
+    expect(left.sort()).toEqual(["crema:index:{4}", "e", "mine"]);
     expect(await settle(node.invalidateTag("e"))).toBe(1);
   });
 });
@@ -169,16 +169,6 @@ async function keysOf(cache: SharedCache, namespace: string): Promise<string[]> 
   for await (const key of cache.namespace(namespace).keys()) keys.push(key);
   return keys;
 }
-
-test("at cluster version 1 a value is stored, and a put wins over a load", async () => {
-  const { node, settle, slowly } = await open({}, 1);
-  await settle(node.getOrSet("one", () => "stored"));
-  expect(await settle(node.get("one"))).toBe("stored");
-  const slow = await slowly((load) => node.getOrSet("two", load), "old");
-  await settle(node.put("two", "new"));
-  await slow.finish();
-  expect([await settle(node.get("two")), await settle(node.entryCount())]).toEqual(["new", 2]);
-});
 
 test("a command that works on a guard and on its key leaves the shard consistent", async () => {
   const { member, node, settle } = await open();
@@ -251,14 +241,16 @@ describe("eviction", () => {
     const { accountedBytes, keys } = await settle(node.stats());
     expect(accountedBytes).toBeLessThanOrEqual(1024 * 1024);
     expect(keys).toBeGreaterThan(80);
-    expect(await settle(node.invalidateTag("all"))).toBe(keys - 1);
+    const records = await settle(keysOf(node, "tag"));
+    expect(records.filter((key) => !key.startsWith("crema:index:"))).toEqual(["all"]);
+    expect(await settle(node.invalidateTag("all"))).toBe(keys - records.length);
   });
 
   test("for idleness takes a tagged value and then its record, and spares the record of one in use", async () => {
     const { cluster, client, node, settle } = await open({ idleTtlMs: 1_000 });
     for (const key of ["used", "unused"]) await settle(client.getOrSet(key, () => 1, { tags: [key] }));
     for (let round = 0; round < 10; round++) await Promise.all([cluster.run(500), node.get("used")]);
-    expect(await settle(keysOf(node, "tag"))).toEqual(["used"]);
+    expect(await settle(keysOf(node, "tag"))).toEqual(["used", "crema:index:{2}"]);
     expect(await settle(node.invalidateTag("used"))).toBe(1);
   });
 

@@ -19,7 +19,7 @@ function following(started = [0, 1]) {
     replicas: () => ["a", "b"],
     send: (peer, read) => Boolean(reads.set(read.shard, { ...read, peer })),
     hurry() {},
-    progress: () => null,
+    progress: { add() {}, delete() {}, askSoon() {} },
     deliver: ({ text }) => events.push(text),
     missed: () => events.push("missed"),
   });

@@ -8,8 +8,8 @@ import { outcome, setBit } from "../../../storage/shard/metering/metered-shard.t
 import { ShardDriver } from "../../../storage/shard/shard-driver.ts";
 import { VirtualCluster } from "../../../support/virtual-cluster.ts";
 
-it.each([3, 4])("a replica whose node knows version %i counts by the version of each entry", (known) => {
-  const shard = new ShardDriver({ clusterVersion: () => known });
+it("a replica counts by the version of each entry", () => {
+  const shard = new ShardDriver();
   const write = (version, key, bytesMax) => {
     shard.rules = { ...unlimitedRules(version), bytesMax };
     return outcome(shard.run(setBit(key, 1)));
@@ -19,7 +19,7 @@ it.each([3, 4])("a replica whose node knows version %i counts by the version of 
     expect(write(version, String(at), bytes - 1)).toMatch(/^OOM/);
     expect(write(version, String(at), bytes)).toBe(0);
   }
-  // The log has shown the upgrade, so the node must not evict by the former sizes.
+  // Outside of entries, the sizes are those of the present version.
   expect(shard.machine.accountedBytes).toBe(3 * 58);
 });
 
@@ -31,14 +31,11 @@ it("a load guard counts with its index on the heap", () => {
   expect(shard.machine.accountedBytes).toBe(entryBytes(ENGINE_COSTS, key, 1, false));
 });
 
-it.each([
-  [3, 152],
-  [4, 58],
-])("a node of cluster version %i counts %i bytes for the smallest key", async (max, bytes) => {
+it("a node counts 58 bytes for the smallest key", async () => {
   const cluster = new VirtualCluster(1);
-  const ports = { store: new VolatileLogStore(), speaks: { min: 1, max } };
+  const ports = { store: new VolatileLogStore() };
   const { node } = cluster.start(1, [], { shards: 1, maxEntries: 10 }, ports);
   await cluster.until(() => cluster.ready, 5_000);
   await cluster.settle(node.cache.put("k", "v"));
-  expect(node.capacity.held.bytes).toBe(bytes);
+  expect(node.capacity.held.bytes).toBe(58);
 });

@@ -17,15 +17,6 @@ describe("messages about room", () => {
     expect(decodePart(MAKE_ROOM, "request", travelled(MAKE_ROOM.request.encode(request)))).toEqual(request);
   });
 
-  it("release nothing when they come from release 0.1", () => {
-    expect(decodePart(MAKE_ROOM, "request", { shrink: [], hold: [3] })).toEqual({
-      shrink: [],
-      pace: [],
-      hold: [3],
-      release: [],
-    });
-  });
-
   it("carry keys of any bytes", () => {
     const used = [[shardId(2), ["plain", "\u0000\u0080\u00ff"]]] as const;
     expect(decodePart(KEYS_USED, "request", travelled(used))).toEqual(used);
@@ -34,14 +25,14 @@ describe("messages about room", () => {
   it.each([
     null,
     7,
-    { shrink: [], hold: 3 },
-    { shrink: [[1, -1, 2]], hold: [] },
-    { shrink: [[1, Number.NaN, 2]], hold: [] },
-    { shrink: [[-1, 1, 2]], hold: [] },
-    { shrink: [[1]], hold: [] },
-    { shrink: [], hold: [4_096] },
+    { shrink: [], hold: 3, release: [] },
+    { shrink: [[1, -1, 2]], hold: [], release: [] },
+    { shrink: [[1, Number.NaN, 2]], hold: [], release: [] },
+    { shrink: [[-1, 1, 2]], hold: [], release: [] },
+    { shrink: [[1]], hold: [], release: [] },
+    { shrink: [], hold: [4_096], release: [] },
     { shrink: [], hold: [], release: "all" },
-    { shrink: Array.from({ length: 5_000 }, () => [1, 1, 1]), hold: [] },
+    { shrink: Array.from({ length: 5_000 }, () => [1, 1, 1]), hold: [], release: [] },
   ])("are refused when malformed: %j", (params) => {
     expect(() => decodePart(MAKE_ROOM, "request", params)).toThrow(
       expect.objectContaining({ code: "CREMA_PROTOCOL" }),

@@ -1,7 +1,6 @@
 /** Removals in a cluster whose follower is full, while the leader, which receives the requests, has room. */
 import { expect, test } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
-import { CLUSTER_VERSION_MAX, SINCE } from "../../../../src/foundation/base/cluster-version.ts";
 import { shardId } from "../../../../src/foundation/base/ids.ts";
 import { sha1 } from "../../../../src/foundation/base/sha1.ts";
 import { SharedCache } from "../../../library/api/shared-cache.ts";
@@ -12,11 +11,11 @@ const SHARD = shardId(0);
 const LOCKS = Array.from({ length: 6 }, (_, at) => `lock:${at}`);
 const END_JOB = "redis.call('del', KEYS[1]) redis.call('set', ARGV[1], ('x'):rep(1000000)) return 1";
 
-async function withFullFollower(version: number) {
+async function withFullFollower() {
   const cluster = new VirtualCluster(1);
   const options = { shards: 1, evictionPolicy: "none" };
   for (const number of [1, 2, 3]) {
-    const ports = { store: new VolatileLogStore(), speaks: { min: 1, max: version } };
+    const ports = { store: new VolatileLogStore() };
     cluster.start(number, number === 1 ? [] : [1], options, ports);
   }
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 120_000)).toBe(true);
@@ -54,13 +53,7 @@ async function withFullFollower(version: number) {
 }
 
 test("a tag is invalidated, and jobs end until their results have used the reserve", async () => {
-  const { invalidate, endedJobs } = await withFullFollower(CLUSTER_VERSION_MAX);
+  const { invalidate, endedJobs } = await withFullFollower();
   expect(await invalidate()).toBe(1);
   expect(await endedJobs()).toBe(4);
-});
-
-test("both are refused below the cluster version, whose replicas would disagree", async () => {
-  const { invalidate, endedJobs } = await withFullFollower(SINCE.removalsAtLimit - 1);
-  await expect(invalidate()).rejects.toMatchObject({ code: "CREMA_CAPACITY" });
-  expect(await endedJobs()).toBe(0);
 });

@@ -9,15 +9,10 @@ import { VirtualCluster } from "../../../support/virtual-cluster.ts";
 const HOUR_MS = 3_600_000;
 const names = (prefix, count) => Array.from({ length: count }, (_, at) => `${prefix}:${at}`);
 
-async function start(optionsByNode, extras = {}) {
+async function start(optionsByNode) {
   const cluster = new VirtualCluster(1);
   for (const [at, options] of optionsByNode.entries())
-    cluster.start(
-      at + 1,
-      at === 0 ? [] : [1],
-      { shards: 4, ...options },
-      { store: new VolatileLogStore(), ...extras },
-    );
+    cluster.start(at + 1, at === 0 ? [] : [1], { shards: 4, ...options }, { store: new VolatileLogStore() });
   await cluster.until(() => cluster.ready && cluster.settledWith(optionsByNode.length), 60_000);
   const { cache } = cluster.members[0].node;
   return {
@@ -75,13 +70,6 @@ it("refuses writes when the only expiring keys cannot be evicted", async () => {
   await cluster.settle(cluster.members[0].node.cache.put("lock:x", "1a-2b-3c-4d", { ttlMs: HOUR_MS }));
   await put(names("job", 10));
   expect(await put(["late"])).toEqual([]);
-});
-
-it("evicts nothing while a member may run an older release", async () => {
-  const { put } = await start([{ maxEntries: 10, evictionPolicy: "volatile-lru" }], {
-    speaks: { min: 1, max: 2 },
-  });
-  expect(await put(names("cached", 20), HOUR_MS)).toEqual(names("cached", 10));
 });
 
 it("volatile-ttl takes the soonest keys, and spares one that has become persistent since", () => {

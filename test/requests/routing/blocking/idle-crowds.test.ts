@@ -12,15 +12,10 @@ const ACROSS_SHARDS = "BLPOP a b c jobs 1";
 const POPS = [ON_ONE_SHARD, ACROSS_SHARDS];
 
 /** Starts workers that repeat `command` on the two nodes that do not lead the shard of `jobs`. */
-async function crowd(command: string, { version = 6, setUp = "PING" } = {}) {
+async function crowd(command: string, { setUp = "PING" } = {}) {
   const cluster = new VirtualCluster(5);
   const members = [1, 2, 3].map((machine) =>
-    cluster.start(
-      machine,
-      [1, 2, 3],
-      { shards: 4 },
-      { store: new VolatileLogStore(), speaks: { min: 1, max: version } },
-    ),
+    cluster.start(machine, [1, 2, 3], { shards: 4 }, { store: new VolatileLogStore() }),
   );
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
   await cluster.run(3_000);
@@ -86,13 +81,10 @@ const EVENTS = {
   "a merge": ({ leader }) => leader.node.resharding.run({ shards: 1 }, { wait: false }),
 };
 
-test.each([
-  ...POPS.flatMap((command) => Object.keys(EVENTS).map((event) => [command, event, 6])),
-  [ON_ONE_SHARD, "nothing else", 5],
-])(
-  "%s takes each job once that comes between two polls, with %s in version %i",
-  async (command, event, version) => {
-    const world = await crowd(command, { version });
+test.each(POPS.flatMap((command) => Object.keys(EVENTS).map((event) => [command, event])))(
+  "%s takes each job once that comes between two polls, with %s",
+  async (command, event) => {
+    const world = await crowd(command);
     const { cluster, ask, results, untilTick } = world;
     await untilTick();
     const happening = EVENTS[event](world);

@@ -7,6 +7,7 @@
 
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { backoffMs } from "../../foundation/base/backoff.ts";
+import { CLUSTER_VERSION_MIN } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
@@ -39,11 +40,13 @@ export class Returning {
     this.#parts = parts;
   }
 
-  /** The map knows of this life. */
+  /** The map knows of this life, at a supported version. Below that, only the answers bring newer maps, because links are refused. */
   get done(): boolean {
     const { map } = this.#parts.control;
     const { nodeId, boot } = this.#parts.identity();
-    return map !== null && findMember(map, nodeId)?.boot === boot;
+    return (
+      map !== null && map.clusterVersion >= CLUSTER_VERSION_MIN && findMember(map, nodeId)?.boot === boot
+    );
   }
 
   /** Begins, or goes on if it is at it already. */

@@ -27,9 +27,8 @@ export const SPOKEN_VERSIONS: VersionRange = Object.freeze({
   max: CLUSTER_VERSION_MAX,
 });
 
-/** Answers "may I use this now?": `gate.allows(SINCE.provenMembers)`. One comparison, for the hottest path. */
+/** Tells whether the rules of a cluster version apply, to a node or to a log entry. */
 export interface VersionGate {
-  /** A node's gate never turns from true to false. Before the node belongs to a cluster, it allows only version 1. */
   allows(needed: number): boolean;
 }
 

@@ -38,7 +38,7 @@ export function defineCall(name: string, spec: Partial<CallSpec>): CallSpec {
 export const defineQuery: typeof defineCall = (name, spec) =>
   defineCall(name, { isRepeatable: true, timeoutMs: 800, ...spec });
 
-/** Asks which node runs at an address. Every release answers. */
+/** Asks which node runs at an address. Nodes of unsupported releases may ask it too. */
 export const WHO = defineQuery("node.who", { since: CLUSTER_VERSION_FIRST, response: wire.nodeId });
 
 /** Whether `error` is the failure of a call, and sending that call again cannot duplicate its effect. */

@@ -11,7 +11,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
 import { PendingCalls } from "../../foundation/scheduler/pending-calls.ts";
-import { type CallSpec, decodePart } from "./call.ts";
+import { type CallSpec, decodePart, WHO } from "./call.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial, DialTarget } from "./dialler.ts";
 import { FRAME_CALL, FRAME_CALL_RESULT } from "./format/frame-types.ts";
@@ -138,19 +138,19 @@ export class Rpc {
     request: NoInfer<Request>,
     options: Partial<RpcOptions> & Pick<DialTarget, "isAnonymous"> = {},
   ): Promise<AddressedResult<Response>> {
-    const target = {
-      to: address,
-      purpose: "call",
-      expected: null,
-      isAnonymous: options.isAnonymous === true,
-    } as const;
-    return this.#start(null, spec, request, options, (call) => {
-      call.ownDial = this.#links.dial(target, (channel, error) => {
-        call.ownDial = null;
-        if (channel !== null) this.#adopt(call, channel);
-        this.#sendOver(call, channel, error);
-      });
-    });
+    return this.#start(null, spec, request, options, (call) =>
+      this.#dial(call, address, options, (channel) => this.#sendOver(call, channel, null)),
+    );
+  }
+
+  /** Tells who lives at `address` from the handshake alone, which every release answers. */
+  greet(
+    address: Address,
+    options: Partial<RpcOptions> & Pick<DialTarget, "isAnonymous">,
+  ): Promise<AddressedResult<NodeId>> {
+    return this.#start(null, WHO, null, options, (call) =>
+      this.#dial(call, address, options, (channel) => this.#answer(call, channel, channel.remote.node)),
+    );
   }
 
   /** Fails every open call with `CREMA_CLOSED`. Idempotent. */
@@ -240,6 +240,23 @@ export class Rpc {
     return call;
   }
 
+  #dial(
+    call: OpenCall,
+    to: Address,
+    { isAnonymous = false }: Pick<DialTarget, "isAnonymous">,
+    onChannel: (channel: Channel) => void,
+  ): void {
+    call.ownDial = this.#links.dial(
+      { to, purpose: "call", expected: null, isAnonymous },
+      (channel, error) => {
+        call.ownDial = null;
+        if (channel === null) return this.#sendOver(call, null, error);
+        this.#adopt(call, channel);
+        onChannel(channel);
+      },
+    );
+  }
+
   #adopt(call: OpenCall, channel: Channel): void {
     call.ownChannel = channel;
     channel.onFrame = (type, body) => {
@@ -286,13 +303,13 @@ export class Rpc {
     const result = readCallResult(new ByteReader(body));
     const call = this.#open.get(result.id);
     if (call === undefined || call.channel !== channel) return;
-    if (result.type === "error") {
-      this.#fail(call, result.error);
-      return;
-    }
+    if (result.type === "error") this.#fail(call, result.error);
+    else this.#answer(call, channel, result.value);
+  }
+
+  #answer(call: OpenCall, { remote, isSelf, terms }: Channel, value: unknown): void {
     this.#settle(call);
-    const { remote, isSelf, terms } = channel;
-    call.resolve({ value: result.value, remote, self: isSelf, speaks: terms.protocol });
+    call.resolve({ value, remote, self: isSelf, speaks: terms.protocol });
   }
 
   #lost(call: OpenCall, channel: Channel): void {

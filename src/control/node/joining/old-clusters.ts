@@ -14,7 +14,7 @@ import {
 } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId } from "../../../foundation/base/ids.ts";
-import { noResponse, WHO } from "../../../network/transport/call.ts";
+import { noResponse } from "../../../network/transport/call.ts";
 import { unsupportedRelease } from "../../../network/transport/handshake.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { askHistory } from "../recovery/history-calls.ts";
@@ -57,7 +57,7 @@ export async function obstacleToStart(
 }
 
 async function askCluster(calls: Rpc, address: Address): Promise<FoundCluster> {
-  const { remote, speaks } = await calls.callAddress(address, WHO, null, CALL);
+  const { remote, speaks } = await calls.greet(address, CALL);
   const { clusterId } = remote;
   const found = { clusterId, isSameRelease: speaks === CLUSTER_VERSION_MAX, obstacle: null };
   if (speaks < CLUSTER_VERSION_MIN)

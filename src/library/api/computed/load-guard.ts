@@ -9,7 +9,7 @@ import { type LoadRequests, type Located, stepAt, versionAt } from "./load-reque
 import { LoadTags } from "./tags.ts";
 
 /** If the loading program dies, another one takes over after this long. */
-const GUARD_MS = 4_000;
+export const GUARD_MS = 4_000;
 const RENEW_EVERY_MS = GUARD_MS / 4;
 
 /** The keys that belong to one computed value. */

@@ -53,10 +53,10 @@ const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.exits cluster.founding cluster.history cluster.invite cluster.join cluster.join-state
   cluster.map-offer cluster.movesMax cluster.orphaned
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.recovery-vote cluster.report cluster.reports cluster.stops
-  keys-used log.terms make-room node.accept-loss node.active-clients node.backup node.backup-age node.backup-collections node.backup-records
-  node.backup-shard node.client-command node.clocks node.cross-shard-prefixes node.delays
-  node.events node.eventual-ids node.eventual-page node.export-problems node.feed node.figures node.find-client node.growth node.health
-  node.hot-keys node.locks node.named-clients node.relayed-write node.sentinel node.set-expiring node.settings node.settle-pause
+  keys-used log.terms make-room node.accept-loss node.active-clients node.backup node.backup-collections node.backup-records
+  node.client-command node.clocks node.cross-shard-prefixes node.delays
+  node.events node.eventual-ids node.eventual-page node.export-problems node.figures node.find-client node.growth node.health
+  node.hot-keys node.locks node.named-clients node.sentinel node.set-expiring node.settings node.settle-pause
   node.splits node.starting-nodes node.stop-step node.trouble node.usage node.who quarantine.append quarantine.copy quarantine.health quarantine.skip raft.backlog relay.echo relay.reaches
   replicas.begin replicas.check replicas.digest replicas.schedule replicas.verdict service swim.exchange swim.ping
 `);

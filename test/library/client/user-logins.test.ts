@@ -260,7 +260,7 @@ test("a node without a server certificate says what logins need", async () => {
   await cluster.add({ serverCert: null, serverKey: null });
   await expect(cluster.connect("app")).rejects.toMatchObject({
     code: "CREMA_PROTOCOL",
-    message: expect.stringContaining("need release 0.3.0 and --server-cert"),
+    message: expect.stringContaining("logins need --server-cert on all nodes"),
   });
 });
 

@@ -2,7 +2,9 @@
  * The fields that `crema debug` copies from a node's responses. Archives get published, and a node may run any release, so a field that is
  * not listed here is left out. Never list one that can hold a key, a part of a key, a value or a secret.
  */
+import { stateProblems } from "../src/control/status/health/status-problems.ts";
 import type { ClusterStatus } from "../src/index.ts";
+import { type Problem, problem } from "../src/servers/admin/problems.ts";
 
 /** `true` copies a field whole. A nested list selects from an object, or from each element of an array. */
 interface AllowList {
@@ -44,6 +46,12 @@ export function archivedStatus(status: ClusterStatus): ClusterStatus {
   // An empty list would mean that the replica holds all keys.
   const prefixes = status.replica?.prefixes.map(() => "left out") ?? [];
   return { ...selected, replica: { ...selected.replica, prefixes } };
+}
+
+/** Derives the problems from the fields of an archived status, which has no `problemList`. */
+export function archivedProblems(status: ClusterStatus): readonly Problem[] {
+  const reported = (status.problems ?? []).map((text) => problem("other", text));
+  return status.replica === undefined ? [...reported, ...stateProblems(status)] : reported;
 }
 
 export function archivedProcess(facts: object): object {

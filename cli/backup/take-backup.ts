@@ -3,8 +3,8 @@
  * two passes. @see docs/decisions/0013-backups.md
  */
 
+import { CremaError } from "../../src/foundation/base/errors.ts";
 import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
-import { CremaError } from "../../src/index.ts";
 import { decodeItem, isBatchFrame } from "../../src/streams/backup/history/history-item.ts";
 import { findRestorePoint, type History } from "../../src/streams/backup/history/restore-point.ts";
 import { stateFile } from "../../src/streams/backup/history/state-file.ts";

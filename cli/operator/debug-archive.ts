@@ -6,6 +6,7 @@
 import { machineIdOf, machinesIn, workersWith } from "../../src/control/status/machine-status.ts";
 import { labelsOf } from "../../src/control/status/node-labels.ts";
 import type { ClusterStatus, MemberStatus } from "../../src/index.ts";
+import { archivedProblems } from "../debug-fields.ts";
 import { packageVersion } from "../package-version.ts";
 import { PLAIN } from "../terminal/colours.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
@@ -47,7 +48,9 @@ export async function* debugArchive(
   const labels = labelsOf(status);
   const examined: ExaminedNode[] = [];
 
-  yield entry(textFile("status.txt", statusLines(status, PLAIN)));
+  yield entry(
+    textFile("status.txt", statusLines({ ...status, problemList: archivedProblems(status) }, PLAIN)),
+  );
   yield entry(jsonFile("status.json", status));
   const examine = async (member: MemberStatus) => {
     const isAsked = workersWith(status.members, member.nodeId).includes(status.nodeId);

@@ -90,7 +90,7 @@ describe("a node that does not know who asks", () => {
     );
     for (const asking of [
       () => cluster.status(),
-      () => cluster.backupShard(0).next(),
+      () => cluster.backupCut().next(),
       () => cluster.events().next(),
     ])
       await expect(asking()).rejects.toThrow(message);

@@ -161,15 +161,15 @@ describe("crema debug", () => {
     expect(files["status.txt"]).toContain("1 of 1 members alive");
   });
 
-  it("says why something is missing of a node that is dead, old, closed, or another one", async () => {
+  it("says why something is missing of a node that is dead, failing, closed, or another one", async () => {
     const statusOf = (nodeId: typeof NODE_B) => json(exampleStatus({ nodeId }));
     const dead = await deadDoor();
-    const old = await door({ "/status": statusOf(NODE_B), "/metrics": METRICS });
+    const failing = await door({ "/status": statusOf(NODE_B), "/metrics": METRICS });
     const stranger = await door({ "/status": json({ secret: "stranger" }), "/metrics": METRICS });
     const successor = await door({ "/status": statusOf(NODE_A), "/metrics": METRICS });
     const others = [
       { name: "dead", httpPort: dead },
-      { name: "old", httpPort: old, release: "0.1.0" },
+      { name: "failing", httpPort: failing },
       { name: "closed", httpPort: 0 },
       { name: "stranger", httpPort: stranger },
       { name: "successor", httpPort: successor },
@@ -178,7 +178,7 @@ describe("crema debug", () => {
     expect(code).toBe(0);
     const missing = {
       dead: `127.0.0.1:${dead} cannot be reached (ECONNREFUSED)`,
-      old: "its release (0.1.0) does not report its log, events and options",
+      failing: `127.0.0.1:${failing}/debug returned HTTP 404`,
       closed: "its HTTP port is disabled or unknown",
       stranger: `127.0.0.1:${stranger} is not a Crema node`,
       successor: `127.0.0.1:${successor} now belongs to node ${NODE_A}`,
@@ -187,7 +187,7 @@ describe("crema debug", () => {
     expect(nodes).toEqual([
       expect.objectContaining({ name: "node-1", answered: true, missing: [] }),
       ...Object.entries(missing).map(([name, why]) =>
-        expect.objectContaining({ name, answered: name === "old", missing: [why] }),
+        expect.objectContaining({ name, answered: name === "failing", missing: [why] }),
       ),
     ]);
     const files = unpacked();
@@ -195,9 +195,9 @@ describe("crema debug", () => {
       expect(files[`${name}-bbbb/missing.txt`]).toBe(`${why}\n`);
     expect(
       Object.keys(files)
-        .filter((file) => file.startsWith("old-"))
+        .filter((file) => file.startsWith("failing-"))
         .sort(),
-    ).toEqual(["old-bbbb/metrics.txt", "old-bbbb/missing.txt", "old-bbbb/status.json"]);
+    ).toEqual(["failing-bbbb/metrics.txt", "failing-bbbb/missing.txt", "failing-bbbb/status.json"]);
     expect(Object.values(files).join()).not.toContain('secret": "stranger');
   });
 

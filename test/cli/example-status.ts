@@ -1,6 +1,7 @@
 /**
  * A made-up cluster status for tests of what people are shown.
  */
+import { stateProblems } from "../../src/control/status/health/status-problems.ts";
 import { clusterId, nodeId, shardId } from "../../src/foundation/base/ids.ts";
 import type { ClusterStatus, GroupStatus, MemberStatus, RebalanceStatus } from "../../src/index.ts";
 
@@ -40,7 +41,7 @@ export function exampleMember(index: number, changes: Partial<MemberStatus> = {}
 }
 
 export function exampleStatus(changes: Partial<ClusterStatus> = {}): ClusterStatus {
-  return {
+  const status = {
     nodeId: NODE_A,
     clusterId: clusterId("5f0c000000000000"),
     clusterVersion: 2,
@@ -57,6 +58,7 @@ export function exampleStatus(changes: Partial<ClusterStatus> = {}): ClusterStat
     ],
     ...changes,
   };
+  return { problemList: stateProblems(status), ...status };
 }
 
 export function exampleRebalance(changes: Partial<RebalanceStatus> = {}): RebalanceStatus {

@@ -1,6 +1,7 @@
 /**
  * What people are shown: the tables of `crema status` and of `crema local`, to the letter.
  */
+
 import { describe, expect, it } from "vitest";
 import { eventLevel } from "../../cli/event-level.ts";
 import {
@@ -15,6 +16,7 @@ import { shardLines, statusLines } from "../../cli/operator/status-view.ts";
 import { PLAIN } from "../../cli/terminal/colours.ts";
 import { clusterId, groupId, shardId } from "../../src/foundation/base/ids.ts";
 import { describeEvent, type MemberStatus, type NodeEvent } from "../../src/index.ts";
+import { problem } from "../../src/servers/admin/problems.ts";
 import {
   exampleGroup,
   exampleMember,
@@ -64,8 +66,8 @@ describe("crema status", () => {
         { shard: shardId(3), ...exampleGroup({ joint: true }) },
       ],
     });
-    const [, , , problem] = statusLines({ ...status, problems: ["open UDP port 7946"] }, PLAIN);
-    expect(problem).toBe("warning: open UDP port 7946");
+    const problemList = [problem("other", "open UDP port 7946"), ...status.problemList];
+    expect(statusLines({ ...status, problemList }, PLAIN)[3]).toBe("warning: open UDP port 7946");
     const lines = statusLines(status, PLAIN);
     expect(lines.join("\n")).toBe(
       [

@@ -1,6 +1,7 @@
 /**
  * A cluster of any size as a node tells it, with something of everything that can be wrong.
  */
+import { stateProblems } from "../../src/control/status/health/status-problems.ts";
 import { type NodeId, nodeId, shardId } from "../../src/foundation/base/ids.ts";
 import type {
   ClusterStatus,
@@ -35,6 +36,7 @@ export function drawnCluster(memberCount: number, shardCount: number): DrawnClus
       members,
       system,
       shards,
+      problemList: stateProblems({ nodeId: first, members, system, shards, shardCount }),
     },
     rebalance: {
       nodeId: first,

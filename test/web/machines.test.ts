@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { stateProblems } from "../../src/control/status/health/status-problems.ts";
 import { nodeId } from "../../src/foundation/base/ids.ts";
 import type { ClusterStatus } from "../../src/servers/admin/status.ts";
 import { recordText } from "../../web/machine-events.ts";
@@ -7,7 +8,7 @@ import { drawnCluster } from "./drawn-cluster.ts";
 
 /** Three machines with two workers each. `m0` is dead, and so is the first worker of `m1`. */
 const drawn = drawnCluster(6, 0).status;
-const status: ClusterStatus = {
+const state = {
   ...drawn,
   members: drawn.members.map(({ trouble: _, ...member }, at) => ({
     ...member,
@@ -16,6 +17,7 @@ const status: ClusterStatus = {
     worker: { machine: nodeId(String((at >> 1) + 1).repeat(16)), number: (at % 2) + 1 },
   })),
 };
+const status: ClusterStatus = { ...state, problemList: stateProblems(state) };
 
 test("a problem of all workers is one problem of their machine", () => {
   expect(fleetIn(status).machines).toHaveLength(3);

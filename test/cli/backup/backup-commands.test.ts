@@ -17,18 +17,14 @@ import { PLAIN } from "../../../cli/terminal/colours.ts";
 import { UsageError } from "../../../cli/usage-error.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { crc32c } from "../../../src/foundation/encoding/crc32c.ts";
-import {
-  decodeBackupFrame,
-  encodeBackupFailed,
-  encodeBackupHeader,
-} from "../../../src/streams/backup/format/backup-codec.ts";
+import { decodeBackupFrame, encodeBackupHeader } from "../../../src/streams/backup/format/backup-codec.ts";
+import { encodeItem } from "../../../src/streams/backup/history/history-item.ts";
 import {
   CLUSTER,
   entry,
   fileParts,
   OTHER_CLUSTER,
   type ShardBlocks,
-  sectionParts,
 } from "../../streams/backup/format/backup-support.ts";
 
 type Answer = (request: IncomingMessage, response: ServerResponse, body: Buffer) => void;
@@ -38,7 +34,7 @@ const SHARDS: readonly ShardBlocks[] = [
   [],
   [[entry("c")], [entry("d")]],
 ];
-const NOTHING = new Uint8Array(0);
+const RIGHTS = { readsSettings: true, writesSettings: true };
 const NOT_NOW = { code: "CREMA_NO_LEADER", message: "no leader", retryable: true, ambiguous: false };
 
 let server: Server;
@@ -74,12 +70,32 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
+/** The frames of a cut with the keys of {@link SHARDS}: a snapshot of each shard, and the end. */
+function cutParts(cluster = CLUSTER): Uint8Array[] {
+  const timeMs = Date.now();
+  const mark = { sequence: 1, check: 0, timeMs, ahead: null };
+  const batches = SHARDS.map((blocks, shard) => {
+    const records = blocks.flat().map(({ key, value, remainingMs }) => {
+      const expiresAtMs = remainingMs === null ? 0 : timeMs + remainingMs;
+      return { type: "set", shard, sequence: 1, version: 1, key, value, expiresAtMs };
+    });
+    const events = [
+      { type: "snapshot-begin", shard, reason: "start", timeMs },
+      { type: "snapshot", shard, records },
+      { type: "snapshot-end", shard },
+    ];
+    const shards = SHARDS.map((_, each) => (each <= shard ? mark : null));
+    const position = { cluster, isConsistent: !shards.includes(null), shards };
+    return encodeItem({ type: "batch", batch: { events, position, cut: 0, asOfMs: timeMs } });
+  });
+  return [...batches, encodeItem({ type: "end", name: "" })];
+}
+
 const usual: Answer = (request, response, body) => {
-  const [, shard] = /^\/backup\/shards\/(\d+)$/.exec(request.url ?? "") ?? [];
-  if (shard !== undefined)
-    response.end(Buffer.concat(sectionParts(Number(shard), SHARDS[Number(shard)] ?? [])));
+  if (request.url === "/backup/cut") response.end(Buffer.concat(cutParts()));
   else if (request.url === "/backup") {
-    response.end(JSON.stringify({ clusterId: CLUSTER, shardCount: SHARDS.length, keys: keysHeld, bytes: 9 }));
+    const contents = { clusterId: CLUSTER, shardCount: SHARDS.length, keys: keysHeld, bytes: 9, cut: RIGHTS };
+    response.end(JSON.stringify(contents));
   } else if (request.url === "/backup/capacity") {
     response.end(JSON.stringify({ evictions: {}, shortage: null }));
   } else if (request.url?.startsWith("/backup/counters")) {
@@ -126,12 +142,10 @@ describe("crema backup", () => {
   it("writes every shard into one file that can be verified", async () => {
     const { code, output } = await backup();
     expect(code).toBe(0);
-    expect(output).toMatch(
-      /^3 shards, 4 keys \(35 B\) in .+: wrote \d+ B to .+a\.crema\n.+not one consistent cut.+\n$/,
-    );
+    expect(output).toMatch(/^3 shards, 4 keys \(35 B\) in .+: wrote \d+ B to .+a\.crema\n$/);
     expect(await readdir(folder)).toEqual(["a.crema"]);
     const { output: verified } = await run(["backup", "verify", path]);
-    expect(verified).toMatch(/a\.crema is valid: 4 keys \(35 B\) in 3 blocks, \d+ B compressed\n/);
+    expect(verified).toMatch(/a\.crema is valid: 4 keys \(35 B\) in 1 block, \d+ B compressed\n/);
     expect(verified).toContain(`cluster ${CLUSTER}, 3 shards, created 20`);
   });
 
@@ -143,7 +157,7 @@ describe("crema backup", () => {
     const verified = await run(["backup", "verify", path, "--json"]);
     expect(JSON.parse(verified.output)).toMatchObject({
       ...expected,
-      blocks: 3,
+      blocks: 1,
       createdAt: expect.stringContaining("Z"),
     });
   });
@@ -158,45 +172,48 @@ describe("crema backup", () => {
     ["is refused for now", refusing(503, NOT_NOW)],
     [
       "is cut in the middle",
-      (_request, response) => {
-        const [begin, block] = sectionParts(2, SHARDS[2] ?? []);
-        response.write(Buffer.concat([begin ?? NOTHING, block ?? NOTHING]), () => response.destroy());
-      },
+      (_request, response) =>
+        void response.write(Buffer.concat(cutParts().slice(0, 2)), () => response.destroy()),
     ],
-    [
-      "ends too early",
-      (_request, response) => void response.end(Buffer.concat(sectionParts(2, SHARDS[2] ?? []).slice(0, 2))),
-    ],
+    ["ends too early", (_request, response) => void response.end(Buffer.concat(cutParts().slice(0, 2)))],
     [
       "tells of its failure",
       (_request, response) => {
-        const failure = encodeBackupFailed(
-          new CremaError("CREMA_UNREACHABLE", "the leader died", { retryable: true }),
-        );
-        response.end(Buffer.concat([...sectionParts(2, SHARDS[2] ?? []).slice(0, 2), failure]));
+        const error = new CremaError("CREMA_UNREACHABLE", "the leader died", { retryable: true });
+        response.end(Buffer.concat([...cutParts().slice(0, 2), encodeItem({ type: "failed", error })]));
       },
     ],
-    [
-      "arrives damaged",
-      (_request, response) => {
-        const bytes = Buffer.concat(sectionParts(2, SHARDS[2] ?? []));
-        bytes[40] = (bytes[40] ?? 0) ^ 1;
-        response.end(bytes);
-      },
-    ],
-  ])("reads a shard again that %s", async (_, answer) => {
-    odd.set("GET /backup/shards/2", [answer]);
+  ])("reads a cut again that %s", async (_, answer) => {
+    odd.set("GET /backup/cut", [answer]);
     const { code, output } = await backup();
     expect(code).toBe(0);
-    expect(output).toMatch(/^retrying shard 2: .+\n3 shards, 4 keys \(35 B\)/);
-    expect((await run(["backup", "verify", path])).code).toBe(0);
-    expect(await readFile(path)).toHaveLength(Buffer.concat(fileParts(SHARDS)).length);
+    expect(output).toMatch(/^starting again: .+\n3 shards, 4 keys \(35 B\)/);
+    expect((await run(["backup", "verify", path])).output).toContain("is valid: 4 keys (35 B)");
+  });
+
+  it("makes no file of a cut that arrives damaged", async () => {
+    odd.set("GET /backup/cut", [
+      (_request, response) => response.end(flipped(Buffer.concat(cutParts()), 40)),
+    ]);
+    await expect(backup()).rejects.toThrow("checksum does not match");
+    expect(await readdir(folder)).toEqual([]);
+  });
+
+  it("names the step to take if the cluster is too old for cuts, and so does a restore", async () => {
+    const withoutCuts: Answer = (_request, response) =>
+      response.end(JSON.stringify({ clusterId: CLUSTER, shardCount: 3, keys: 0, bytes: 0 }));
+    odd.set("GET /backup", [withoutCuts, withoutCuts]);
+    await expect(backup()).rejects.toThrow("use the crema of 0.8.0");
+    expect(await readdir(folder)).toEqual([]);
+    await giveFile();
+    await expect(restore()).rejects.toThrow("use the crema of 0.8.0");
+    expect(seen).toEqual(["GET /backup", "GET /backup"]);
   });
 
   it("makes no file of two clusters, when another one answers at the same address in the middle", async () => {
-    odd.set("GET /backup/shards/1", [
+    odd.set("GET /backup/cut", [
       (_request, response) => {
-        response.end(Buffer.concat(sectionParts(1, [], Date.now(), OTHER_CLUSTER)));
+        response.end(Buffer.concat(cutParts(OTHER_CLUSTER)));
       },
     ]);
     await expect(backup()).rejects.toThrow(
@@ -206,9 +223,7 @@ describe("crema backup", () => {
   });
 
   it("leaves nothing behind when it fails for good", async () => {
-    odd.set("GET /backup/shards/1", [
-      refusing(500, { ...NOT_NOW, code: "CREMA_INTERNAL", retryable: false }),
-    ]);
+    odd.set("GET /backup/cut", [refusing(500, { ...NOT_NOW, code: "CREMA_INTERNAL", retryable: false })]);
     await expect(backup()).rejects.toThrow("no leader [CREMA_INTERNAL]");
     expect(await readdir(folder)).toEqual([]);
   });
@@ -289,12 +304,10 @@ describe("crema restore", () => {
     expect(posts().filter((line) => line.includes("existing=overwrite"))).toHaveLength(3);
   });
 
-  it("raises versions before it sends keys, and warns if the cluster cannot", async () => {
+  it("raises versions before it sends keys", async () => {
     await giveFile();
-    expect((await restore()).output).not.toContain("fencing tokens");
+    await restore();
     expect(seen.find((line) => line.startsWith("POST"))).toMatch(/^POST \/backup\/counters\?.*revision=\d+/);
-    odd.set("POST /backup/counters", [refusing(404, { code: "NOT_FOUND", message: "no such path" })]);
-    expect((await restore()).output).toContain("fencing tokens may be lower");
   });
 
   it("tells what was there already and what has expired", async () => {

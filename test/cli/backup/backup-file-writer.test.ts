@@ -35,19 +35,6 @@ test("others cannot read it through a file that was put in its way", async () =>
   expect((await stat(path)).mode & 0o077).toBe(0);
 });
 
-test("what was written can be taken back", async () => {
-  const file = await BackupFileWriter.open(path, false);
-  await file.write(Buffer.from("kept, "));
-  await file.settle();
-  await file.write(Buffer.from("this is far too long"));
-  await file.rewind();
-  expect(file.length).toBe("kept, ".length);
-  await file.write(Buffer.from("again"));
-  await file.commit();
-  await file.close();
-  expect(await readFile(path, "utf8")).toBe("kept, again");
-});
-
 test("without a commit nothing is left behind, nor is what was there touched", async () => {
   await writeFile(path, "older");
   const file = await BackupFileWriter.open(path, true);

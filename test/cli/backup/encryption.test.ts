@@ -11,6 +11,7 @@ import { CommandFailed } from "../../../cli/command-failed.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { KeyRing } from "../../../src/network/net/secret/key-ring.ts";
 import { BackupFault } from "../../../src/streams/backup/format/backup-reader.ts";
+import { ChunkSealer } from "../../../src/streams/buckets/backup-cipher.ts";
 
 const CHUNK = 64 * 1024;
 const HEADER = 64;
@@ -19,8 +20,6 @@ const OVERHEAD = 33;
 /** Keeps what is written, and everything that was ever written. */
 class MemorySink implements BackupSink {
   bytes = Buffer.alloc(0);
-  settledLength = 0;
-  readonly everWritten: Buffer[] = [];
   isCommitted = false;
 
   get length(): number {
@@ -28,16 +27,7 @@ class MemorySink implements BackupSink {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    this.everWritten.push(Buffer.from(bytes));
     this.bytes = Buffer.concat([this.bytes, bytes]);
-  }
-
-  async rewind(): Promise<void> {
-    this.bytes = this.bytes.subarray(0, this.settledLength);
-  }
-
-  async settle(): Promise<void> {
-    this.settledLength = this.length;
   }
 
   async commit(): Promise<void> {
@@ -58,17 +48,20 @@ const EARLIER = [
   "LhoD7+A=",
 ].join("");
 
-/** `sections` are settled one by one. */
 async function encrypted(sections: readonly Uint8Array[], keys = KEYS): Promise<Buffer> {
   const memory = new MemorySink();
   const sink = new EncryptingSink(memory, keys);
-  for (const section of sections) {
-    await sink.write(section);
-    await sink.settle();
-  }
+  for (const section of sections) await sink.write(section);
   await sink.commit();
   expect(memory.isCommitted).toBe(true);
   return memory.bytes;
+}
+
+/** A file of two short chunks, which a reader must accept like full ones. */
+function inTwoChunks(content: Uint8Array): Buffer {
+  const sealer = new ChunkSealer(KEY);
+  const first = sealer.seal(content.subarray(0, 100), 0, false);
+  return Buffer.concat([sealer.header, first, sealer.seal(content.subarray(100), 1, true)]);
 }
 
 /** What comes out of `file`, in pieces of `pieceBytes`, and what stopped it. */
@@ -133,7 +126,7 @@ describe("an encrypted backup", () => {
 
   it("is not restored after any bit of it was changed", async () => {
     const content = randomBytes(150);
-    const file = await encrypted([content.subarray(0, 100), content.subarray(100)]);
+    const file = inTwoChunks(content);
     for (let bit = 0; bit < file.length * 8; bit++) {
       const changed = Buffer.from(file);
       changed[bit >> 3] = (changed[bit >> 3] ?? 0) ^ (1 << (bit & 7));
@@ -150,7 +143,7 @@ describe("an encrypted backup", () => {
 
   it("is not whole after any cut, nor with anything behind it", async () => {
     const content = randomBytes(150);
-    const file = await encrypted([content.subarray(0, 100), content.subarray(100)]);
+    const file = inTwoChunks(content);
     for (let length = 0; length < file.length; length++)
       expectDamage(file.subarray(0, length), content, `the first ${length} bytes`);
     expectDamage(Buffer.concat([file, Buffer.alloc(1)]), content, "a byte more");
@@ -158,7 +151,7 @@ describe("an encrypted backup", () => {
   });
 
   it("misses no chunk, and takes none from elsewhere", async () => {
-    const content = randomBytes(4 * CHUNK);
+    const content = randomBytes(4 * CHUNK + 1);
     const file = await encrypted([content]);
     const others = chunksOf(await encrypted([content]));
     const chunks = chunksOf(file);
@@ -175,24 +168,9 @@ describe("an encrypted backup", () => {
     }
   });
 
-  it("holds nothing of a section that was begun again, and never uses a nonce twice", async () => {
-    const memory = new MemorySink();
-    const sink = new EncryptingSink(memory, KEYS);
-    const [head, lost, kept] = [randomBytes(100), randomBytes(2 * CHUNK), randomBytes(3 * CHUNK)];
-    await sink.write(lost);
-    await sink.rewind();
-    await sink.write(head);
-    await sink.settle();
-    await sink.write(lost);
-    await sink.rewind();
-    await sink.write(kept);
-    await sink.commit();
-    const { content, error } = decrypted(memory.bytes);
-    expect(error).toBeNull();
-    expect(content.equals(Buffer.concat([head, kept]))).toBe(true);
-    const nonces = memory.everWritten
-      .filter(({ length }) => length !== HEADER)
-      .map((chunk) => chunk.toString("hex", 5, 17));
+  it("never uses a nonce twice", async () => {
+    const chunks = chunksOf(await encrypted([randomBytes(6 * CHUNK)]));
+    const nonces = chunks.map((chunk) => chunk.toString("hex", 5, 17));
     expect(nonces.length).toBeGreaterThan(5);
     expect(new Set(nonces).size).toBe(nonces.length);
   });

@@ -108,9 +108,10 @@ it("cancels a change whose node has died, and refuses other changes until then",
   expect(other.placement.list()).toEqual(["z:"]);
 });
 
-it("refuses rules while a member may run an older release", async () => {
+it("refuses rules before the node has joined a cluster", async () => {
   const cluster = new VirtualCluster(1);
-  const { node } = await cluster.startDurable(1, [], {}, { speaks: { min: 1, max: 2 } });
-  await cluster.until(() => node.notReadyReason() === null, 30_000);
-  await expect(node.placement.change("add", "q:", "by a test")).rejects.toThrow("crema upgrade");
+  const { node } = cluster.start(1, [1, 2, 3]);
+  await expect(cluster.settle(node.placement.change("add", "q:", "by a test"))).rejects.toMatchObject({
+    code: "CREMA_NOT_READY",
+  });
 });

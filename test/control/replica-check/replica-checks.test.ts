@@ -234,19 +234,18 @@ test("the backups begin anew after a replica has differed", async () => {
   await fleet.until(() => fullBackups() > before);
 });
 
-test("a cluster of an older version refuses the check, and runs it after its upgrade", async () => {
+test("a cluster runs the check after its upgrade", async () => {
   const cluster = new VirtualCluster(7);
   const boot = (machine, max) =>
-    cluster.startDurable(machine, [1, 2, 3], { shards: 1 }, { speaks: { min: 1, max } });
-  const members = [await boot(1, 7), await boot(2, 7), await boot(3, 7)];
+    cluster.startDurable(machine, [1, 2, 3], { shards: 1 }, { speaks: { min: 8, max } });
+  const members = [await boot(1, 8), await boot(2, 8), await boot(3, 8)];
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 30_000)).toBe(true);
   for (const [at, member] of members.entries()) {
     cluster.kill(member);
-    await boot(at + 1, 8);
+    await boot(at + 1, 9);
     await cluster.run(5_000);
   }
   const { node } = cluster.living[0];
-  await expect(node.replicaChecks.request(null)).rejects.toThrow("run 'crema upgrade'");
   expect(node.digests.counters.digests).toBe(0);
   await cluster.settle(node.control.upgrade.run(5_000));
   await cluster.run(10_000);

@@ -180,31 +180,25 @@ test.each([
   expect(logged(cluster, "a leader is saturated")).toHaveLength(shards - 1);
 });
 
-test.each([
-  ["at cluster version 4", { min: 1, max: 4 }],
-  ["without its founder's flag", undefined],
-])(
-  "%s, a cluster splits once every member has the flag, and only up to the lowest limit",
-  async (_, speaks) => {
-    const cluster = new VirtualCluster(2);
-    const founder = await cluster.startDurable(1, [], { shards: 2 }, { speaks });
-    const { node } = await cluster.startDurable(2, [1], { ...AUTO, shardsMin: 8 });
-    await cluster.startDurable(3, [1], AUTO);
-    await cluster.startDurable(4, [1], { ...AUTO, shardsMax: 4 });
-    await cluster.run(15_000);
-    expect(node.control.map.shardCount).toBe(2);
-    expect((await cluster.settle(node.view.status())).differences).toContainEqual(
-      expect.objectContaining({ name: "--shards auto" }),
-    );
-    await cluster.settle(founder.node.leave(async () => {}));
-    cluster.kill(founder);
-    await cluster.run(15_000);
-    expect(node.control.map.shardCount).toBe(4);
-    expect(logged(cluster, "not splitting into 8 shards automatically: --shards-max is 4")).toHaveLength(1);
-    const { obstacles } = await cluster.settle(node.resharding.plan({ shards: "auto" }));
-    expect(obstacles).toEqual(speaks === undefined ? [] : [expect.stringContaining("crema upgrade")]);
-  },
-);
+test("without its founder's flag, a cluster splits once every member has the flag, and only up to the lowest limit", async () => {
+  const cluster = new VirtualCluster(2);
+  const founder = await cluster.startDurable(1, [], { shards: 2 });
+  const { node } = await cluster.startDurable(2, [1], { ...AUTO, shardsMin: 8 });
+  await cluster.startDurable(3, [1], AUTO);
+  await cluster.startDurable(4, [1], { ...AUTO, shardsMax: 4 });
+  await cluster.run(15_000);
+  expect(node.control.map.shardCount).toBe(2);
+  expect((await cluster.settle(node.view.status())).differences).toContainEqual(
+    expect.objectContaining({ name: "--shards auto" }),
+  );
+  await cluster.settle(founder.node.leave(async () => {}));
+  cluster.kill(founder);
+  await cluster.run(15_000);
+  expect(node.control.map.shardCount).toBe(4);
+  expect(logged(cluster, "not splitting into 8 shards automatically: --shards-max is 4")).toHaveLength(1);
+  const { obstacles } = await cluster.settle(node.resharding.plan({ shards: "auto" }));
+  expect(obstacles).toEqual([]);
+});
 
 test("paused rebalancing and a paused split hold automatic splits back", async () => {
   const { cluster, node, shards } = await restarted(3, Array(3).fill({ ...AUTO, shardsMin: 2 }));
@@ -225,17 +219,4 @@ test("paused rebalancing and a paused split hold automatic splits back", async (
   expect(node.control.map).toMatchObject({ shardCount: 2, split: { target: 4, isPaused: true } });
   await cluster.settle(node.resharding.setSplitPaused(false));
   expect(await cluster.until(() => shards() === 8, 20_000)).toBe(true);
-});
-
-test("nothing splits before the upgrade is finished", async () => {
-  const cluster = new VirtualCluster(4);
-  const old = await cluster.startDurable(1, [], { shards: 1 }, { speaks: { min: 1, max: 2 } });
-  await cluster.run(5_000);
-  cluster.kill(old);
-  const { node } = await cluster.startDurable(1, [], { ...AUTO, shardsMin: 2 });
-  await cluster.run(10_000);
-  expect(node.control.map).toMatchObject({ shardCount: 1, clusterVersion: 2 });
-  expect(logged(cluster, "run 'crema upgrade' first")).toHaveLength(1);
-  await cluster.settle(node.control.upgrade.run(5_000));
-  expect(await cluster.until(() => node.control.map.shardCount === 2, 10_000)).toBe(true);
 });

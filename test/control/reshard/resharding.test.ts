@@ -7,7 +7,6 @@ import {
   encodeMapCommand,
 } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { applyMapCommand } from "../../../src/fleet/cluster/map-machine.ts";
-import { FETCH_MAP } from "../../../src/fleet/cluster/map-spread.ts";
 import { mapOf } from "../../fleet/cluster/example-map.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
@@ -17,12 +16,12 @@ const KEYS = Array.from({ length: 40 }, (_, at) => `key-${at}`);
 const VALUE = "v".repeat(1_000);
 
 /** Five nodes with factor 3 and some keys. */
-async function fleet(seed, { options = {}, durable = false, speaks = undefined } = {}) {
+async function fleet(seed, { options = {}, durable = false } = {}) {
   const cluster = new VirtualCluster(seed);
   for (const machine of MACHINES) {
     const [seeds, given] = [machine === 1 ? [] : [1], { ...OPTIONS, ...options }];
     if (durable) await cluster.startDurable(machine, seeds, given);
-    else cluster.start(machine, seeds, given, { store: new VolatileLogStore(), speaks });
+    else cluster.start(machine, seeds, given, { store: new VolatileLogStore() });
     expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
   }
   await cluster.run(5_000);
@@ -89,13 +88,7 @@ test("a pause holds back a change in either direction, but not the repair of a s
   cluster.kill(cluster.members[4]);
   expect(await cluster.until(() => node.control.map.members.length === 4, 60_000)).toBe(true);
   expect(cluster.settledWith(3)).toBe(true);
-
-  // Clients of 0.2.0 refuse a map with an unknown flag.
-  const client = cluster.create(9, [], OPTIONS).node;
-  const { value } = await cluster.settle(
-    client.calls.callAddress(node.address, FETCH_MAP, 0, { timeoutMs: 1_000 }),
-  );
-  expect([node.control.map.raisedFrom, decodeMap(value).raisedFrom]).toEqual([3, undefined]);
+  expect(node.control.map.raisedFrom).toBe(3);
 
   await cluster.settle(node.rebalancing.setPaused(false));
   await reshard(4);
@@ -171,9 +164,4 @@ test("a change is refused while a shard has no leader", async () => {
   cluster.kill(cluster.members.findLast(holds));
   await cluster.run(20_000);
   await expect(reshard(3)).rejects.toMatchObject(refusal(/shard \d has no leader/));
-});
-
-test("a change is refused before the cluster is upgraded", async () => {
-  const { reshard } = await fleet(7, { speaks: { min: 1, max: 2 } });
-  await expect(reshard(5)).rejects.toMatchObject(refusal(/version 2: run 'crema upgrade' first/));
 });

@@ -34,19 +34,6 @@ describe("the status of a cluster", () => {
     expect(await troublesSeenBy(cluster)).toEqual([undefined, undefined, undefined]);
   });
 
-  test("tells of a program of 0.1.0 only that it leads nothing", async () => {
-    const cluster = new VirtualCluster(82);
-    await cluster.startDurable(1, [], OPTIONS, { speaks: { min: 1, max: 1 } });
-    await cluster.until(() => cluster.ready, 3_000);
-    await cluster.startDurable(2, [1], OPTIONS);
-    expect(await cluster.until(() => cluster.ready && cluster.members.length === 2, 30_000)).toBe(true);
-    const [old, young] = cluster.members as [VirtualMember, VirtualMember];
-    old.node.standing.stallChanged(true);
-    await cluster.run(2_000);
-    const { members } = await cluster.settle(young.node.view.status());
-    expect(members.map(({ trouble }) => trouble?.kind).sort()).toEqual(["hands-over", undefined]);
-  });
-
   test("tells why a node is no member yet", async () => {
     const cluster = new VirtualCluster(83);
     const waiting = cluster.start(1, [1, 2, 3], OPTIONS);

@@ -103,7 +103,7 @@ describe("another user", () => {
       ["/kv/shared:1", "PUT", "~shared:1"],
       ["/kv/other", "GET", "~other"],
       ["/status", "GET", "+crema|status"],
-      ["/backup/shards/0", "GET", "+crema|backup"],
+      ["/backup/cut", "GET", "+crema|backup"],
     ] as const;
     for (const [path, method, rule] of refused) {
       const { status, body } = await ask(path, app, { method });
@@ -121,7 +121,7 @@ describe("another user", () => {
   it("can restore without the right to back up", async () => {
     setUser("app", "on", ">secret", "+crema|restore");
     expect((await ask("/backup", app)).status).toBe(200);
-    expect((await ask("/backup/shards/0", app)).status).toBe(403);
+    expect((await ask("/backup/cut", app)).status).toBe(403);
   });
 
   it("is named in the log of their orders", async () => {

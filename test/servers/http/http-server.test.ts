@@ -69,7 +69,6 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "GET /backup",
       "GET /backup/cut",
       "POST /backup/now",
-      "GET /backup/shards/<shard>",
       "POST /backup/entries",
       "POST /backup/counters",
       "GET /backup/capacity",

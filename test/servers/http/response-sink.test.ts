@@ -32,7 +32,7 @@ async function exchange(): Promise<{ response: ServerResponse; reader: Promise<I
 
 test("what the connection does not take waits until the reader reads, and all of it arrives", async () => {
   const { response, reader } = await exchange();
-  const sink = new ResponseSink(response, () => undefined);
+  const sink = new ResponseSink(response);
   let chunks = 0;
   let waiting: void | Promise<void>;
   do {
@@ -53,13 +53,12 @@ test("what the connection does not take waits until the reader reads, and all of
 
 test("a reader that takes nothing for too long is cut off, and what waits for it fails", async () => {
   const { response } = await exchange();
-  let gone = 0;
-  const sink = new ResponseSink(response, () => void gone++, 50);
+  const sink = new ResponseSink(response, 50);
   const fill = async (): Promise<void> => {
     for (;;) await sink.write(CHUNK);
   };
   await expect(fill()).rejects.toMatchObject({ code: "CREMA_ABORTED" });
-  expect(gone).toBe(1);
+  expect(response.destroyed).toBe(true);
   expect(() => sink.write(CHUNK)).toThrow(expect.objectContaining({ code: "CREMA_ABORTED" }));
   sink.end(new Uint8Array(1));
 });

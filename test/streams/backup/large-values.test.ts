@@ -20,7 +20,7 @@ import { VirtualCluster } from "../../support/virtual-cluster.ts";
 const [MEMBERS, MEMBER_BYTES] = [40, 100_000];
 
 /** A backed-up cluster with a large list. Renaming it makes a large entry. */
-async function start(ports = {}) {
+async function start() {
   const cluster = new VirtualCluster(7);
   const bucket = new VirtualBucket(cluster.clock, cluster.random.fork());
   const options = { shards: 1, backupTo: "bucket", changeBacklogBytes: 2 ** 20 };
@@ -29,7 +29,6 @@ async function start(ports = {}) {
     cluster.start(machine, machine === 1 ? [] : [1], options, {
       store: new VolatileLogStore(),
       backupStores,
-      ...ports,
     });
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
   const write = (op) =>
@@ -84,14 +83,6 @@ it("a large value reaches a slow bucket once and in small objects, although the 
   for (const bytes of segments()) if (!before.has(bytes)) expect(bytes.length).toBeLessThan(2 ** 20);
 }, 120_000);
 
-it("a cluster of version 6 stores a large value in the format of release 0.6.0", async () => {
-  const { cluster, append, rename, partBytes, restored } = await start({ speaks: { min: 1, max: 6 } });
-  await append();
-  await rename();
-  await cluster.run(5_000);
-  expect([await restored(), partBytes()]).toEqual([{ moved: MEMBERS, later: 1 }, 0]);
-}, 60_000);
-
 it("the event loop turns while an object is encrypted and decrypted", async () => {
   const [key, bytes] = [randomBytes(32), randomBytes(2 ** 20 + 1)];
   let turns = 0;
@@ -129,7 +120,7 @@ it("a restore joins the pieces of a long string", async () => {
   }));
   const ops = [];
   const write = (_shard, op, sink) => ops.push(op) && sink.reply(1);
-  await writeKeys({ allows: () => true, shardOf: () => 0, nowMs: () => 0, write }, entries, 0);
+  await writeKeys({ shardOf: () => 0, nowMs: () => 0, write }, entries, 0);
   expect(ops.map(({ from }) => from)).toEqual([0, 8 * piece]);
   expect(ops.map(({ value }) => value.toString()).join("")).toBe(
     entries.map(({ value }) => value.toString()).join(""),

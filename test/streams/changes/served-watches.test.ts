@@ -27,17 +27,15 @@ let watches: ServedWatches;
 let channel: Channel;
 /** Runs the timer that was set last. */
 let reportProgress: () => void;
-let leader: string | null;
 
 beforeEach(() => {
   isFull = false;
   isDestroyed = false;
-  leader = "a";
   sent = [];
   const writer = new ByteWriter();
   const link: Partial<Channel> = {
     isOpen: true,
-    terms: { protocol: 6 },
+    terms: {},
     beginFrame: () => (isFull ? null : writer),
     endFrame: () => {
       const reader = new ByteReader(writer.take());
@@ -51,7 +49,7 @@ beforeEach(() => {
   const shards = {
     machine: () => ({ cache: { revision: 0, splitter: { state: NO_SPLITS }, merger: { state: NO_MERGES } } }),
     canReadLocally: () => true,
-    group: () => ({ raft: { self: "a", leader, configuration: { voters: ["a"] } } }),
+    group: () => ({ raft: { self: "a", leader: "a", configuration: { voters: ["a"] } } }),
   };
   watches = new ServedWatches(shards as unknown as ShardService, {
     setTimer: (_delayMs, callback) => {
@@ -163,21 +161,4 @@ test("a prefix beyond the limit of a link is refused, until another is removed",
   watches.cancel(channel, 1);
   addPrefix(3, half);
   expect(sent.map(([operation]) => operation)).toEqual([OP_PREFIX_ADDED, OP_ENDED, OP_PREFIX_ADDED]);
-});
-
-test("a watcher of release 0.6.0 is turned away while the replica has had no leader for seconds", () => {
-  subscribe(1, "a");
-  const check = reportProgress;
-  leader = null;
-  for (let second = 0; second < 3; second++) check();
-  subscribe(2, "a");
-  leader = "b";
-  check();
-  subscribe(3, "a");
-  expect(sent).toEqual([
-    [OP_STARTED, 1],
-    [OP_ENDED, 1],
-    [OP_ENDED, 2],
-    [OP_STARTED, 3],
-  ]);
 });

@@ -21,7 +21,6 @@ test("programs hear of database 0 alone, and sinks of all", async () => {
       canReadLocally: () => true,
       group: () => ({ raft: { self: "a", configuration: { voters: ["a"] } } }),
     },
-    version: { allows: () => true },
     progress: { add() {}, delete() {} },
     clusterId: () => null,
     replicas: () => [],

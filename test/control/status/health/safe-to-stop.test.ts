@@ -75,14 +75,6 @@ describe("stopping a node", () => {
     ]);
   });
 
-  it("is not safe for the one that decides while the other runs a release that does not take over", () => {
-    const two = clusterOf(2);
-    const [decides, standsBy] = two.map.systemVoters as readonly [NodeId, NodeId];
-    const ask = (name: NodeId) => unsafeToStop(two.map, two.reports, living(2), name, new Set([standsBy]));
-    expect(ask(decides)).toMatch(/0 of 1 voters left/);
-    expect(ask(standsBy)).toBeNull();
-  });
-
   it("concerns nobody when the node is no member", () => {
     const cluster = clusterOf(3);
     expect(unsafeToStop(cluster.map, cluster.reports, living(3), node(9))).toBeNull();

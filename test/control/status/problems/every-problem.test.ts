@@ -272,7 +272,6 @@ test("machines with the same problem share an entry, which ends soon after its c
   await fleet.clock.runFor(1_000);
   const full = await status();
   expect(full.problemList).toMatchObject([{ kind: "writes-refused", nodes: { length: 3 } }]);
-  // Programs of earlier releases read this field.
   expect(full.problems).toEqual([full.problemList[0].text]);
   for (let key = 0; key < 20; key++) await fleet.result(asked.cache.delete(`key:${key}`));
   await fleet.clock.runFor(21_000);

@@ -2,15 +2,12 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { replyArray } from "../../../../src/execution/commands/replies/reply-forms.ts";
-import { SINCE } from "../../../../src/foundation/base/cluster-version.ts";
-import type { CremaError } from "../../../../src/foundation/base/errors.ts";
 import { shardId } from "../../../../src/foundation/base/ids.ts";
 import { promisedReply } from "../../../../src/requests/contracts/promised-reply.ts";
 import { RESTORE_BLOCKS_MAX } from "../../../../src/servers/http/routes/backup-routes.ts";
 import { ErrorReply, FAULTS } from "../../../../src/storage/shard/reply.ts";
 import { type BackupEntry, encodeBackupBlock } from "../../../../src/streams/backup/format/backup-codec.ts";
 import { packLibraries } from "../../../../src/streams/backup/format/backup-libraries.ts";
-import { BackupReader } from "../../../../src/streams/backup/format/backup-reader.ts";
 import {
   blockOf,
   CLUSTER,
@@ -57,63 +54,49 @@ test("what there is to back up is counted over all shards", async () => {
   });
 });
 
-test("a shard is streamed as the node gives it", async () => {
-  const parts = sectionParts(2, [[entry("a", "v".repeat(100_000))], [entry("b")]]);
-  fixture.admin.backup = parts;
-  const response = await fixture.fetch("/backup/shards/2");
+test("a cut is streamed as the node gives it", async () => {
+  const [first, last] = [Buffer.alloc(100_000, 1), Buffer.of(2)];
+  fixture.admin.backups = {
+    async sendCut(_kinds, sink) {
+      await sink.write(first);
+      return last;
+    },
+  };
+  const response = await fixture.fetch("/backup/cut");
   expect(response.status).toBe(200);
   expect(response.headers.get("content-type")).toBe("application/octet-stream");
-  expect(Buffer.from(await response.arrayBuffer())).toEqual(Buffer.concat(parts));
+  expect(Buffer.from(await response.arrayBuffer())).toEqual(Buffer.concat([first, last]));
 });
 
 test("a backup that fails before its first byte answers the failure", async () => {
-  fixture.admin.failure = clusterError("CREMA_NO_LEADER", { retryable: true });
-  expect(await fixture.json("/backup/shards/0")).toEqual({
+  fixture.admin.backups = {
+    sendCut: () => Promise.reject(clusterError("CREMA_NO_LEADER", { retryable: true })),
+  };
+  expect(await fixture.json("/backup/cut")).toEqual({
     status: 503,
     body: expect.objectContaining({ code: "CREMA_NO_LEADER", retryable: true }),
   });
 });
 
-test("a backup that fails in the middle ends with the failure, and the log tells of it", async () => {
-  fixture.admin.backup = sectionParts(1, [[entry("a")]]).slice(0, 2);
-  fixture.admin.failure = clusterError("CREMA_UNREACHABLE", { retryable: true });
-  const response = await fixture.fetch("/backup/shards/1");
-  expect(response.status).toBe(200);
-  const bytes = new Uint8Array(await response.arrayBuffer());
-  const reader = new BackupReader({ of: { shard: 1 }, deep: true });
-  expect(() => [...reader.push(bytes)]).toThrow(
-    expect.objectContaining({ code: "CREMA_UNREACHABLE", retryable: true }),
-  );
-  expect(fixture.warnings).toEqual(["the backup of shard 1 was interrupted"]);
-});
-
-test.each(["4", "-1", "x", "1.5", "4096", ""])("there is no shard '%s'", async (shard) => {
-  const { status } = await fixture.json(`/backup/shards/${shard}`);
-  expect(status).toBe(400);
-});
-
 test("a reader that goes away ends the backup", async () => {
-  const parts = sectionParts(0, [[entry("a", "v".repeat(1_000))]]);
-  fixture.admin.backup = [...parts, ...parts];
-  let chunk = 0;
-  const aborted = new Promise<void>((resolve) => {
-    fixture.admin.beforeChunk = (signal) => {
-      if (++chunk < 3) return;
-      return new Promise<void>((go) => {
-        signal.addEventListener("abort", () => {
-          resolve();
-          go();
-        });
+  let failure: unknown;
+  const sendForever = async (sink) => {
+    for (;;) await sink.write(new Uint8Array(100_000));
+  };
+  fixture.admin.backups = {
+    async sendCut(_kinds, sink) {
+      await sendForever(sink).catch((error) => {
+        failure = error;
       });
-    };
-  });
-  const outgoing = request(`http://127.0.0.1:${fixture.server.address.port}/backup/shards/0`).end();
+      return new Uint8Array(0);
+    },
+  };
+  const outgoing = request(`http://127.0.0.1:${fixture.server.address.port}/backup/cut`).end();
   const [response] = await once(outgoing, "response");
   await once(response, "data");
   response.on("error", () => undefined);
   outgoing.destroy();
-  await aborted;
-  expect(chunk).toBe(3);
+  await expect.poll(() => failure).toMatchObject({ code: "CREMA_ABORTED" });
 });
 
 test("entries are put back with their values and what is left of their times to live", async () => {
@@ -178,8 +161,6 @@ test("libraries of functions are put back on all shards; those that are there st
   expect(await put([library("b", 4)], "?existing=overwrite")).toEqual(answered(1));
   expect(await known()).toContain(library("b", 4));
   expect(await put(["no library"])).toMatchObject({ status: 500 });
-  fixture.door.clusterVersion = SINCE.functions - 1;
-  expect(await put([library("d", 1)])).toMatchObject({ status: 400 });
 });
 
 test("a restore that began in another cluster is refused", async () => {
@@ -270,10 +251,8 @@ test("one block too many is told to come back later", async () => {
 });
 
 test("an error that is no error of the cluster is not told to the reader", async () => {
-  fixture.admin.backup = sectionParts(0, []).slice(0, 1);
-  fixture.admin.failure = new TypeError("secret") as unknown as CremaError;
-  const response = await fixture.fetch(`/backup/shards/${shardId(0)}`);
-  const text = Buffer.from(await response.arrayBuffer()).toString("latin1");
+  fixture.admin.backups = { sendCut: () => Promise.reject(new TypeError("secret")) };
+  const text = await (await fixture.fetch("/backup/cut")).text();
   expect(text).toContain("CREMA_INTERNAL");
   expect(text).not.toContain("secret");
 });

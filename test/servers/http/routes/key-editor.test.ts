@@ -111,7 +111,7 @@ test("databases are separate, and a user changes and measures only what the rule
 });
 
 test("memory by prefix is exact for few keys, and an unbiased sample of bounded size for many", async () => {
-  const { set, memory, door, json } = await open();
+  const { set, memory, door } = await open();
   for (let number = 0; number < 20_000; number++) await set(`old:${number % 2}:${number}`, "x".repeat(100));
   const accounted = door.machines.reduce((sum, { accountedBytes }) => sum + accountedBytes, 0);
   expect(await memory()).toMatchObject({ keys: 20_000, bytes: accounted, isSample: false });
@@ -122,12 +122,6 @@ test("memory by prefix is exact for few keys, and an unbiased sample of bounded 
   const { isSample, sampledKeys, keys, prefixes } = await memory();
   expect([isSample, keys, sampledKeys < SAMPLED_KEYS_MAX / 2]).toEqual([true, 80_000, true]);
   expect(Math.abs((prefixes.find(({ prefix }) => prefix === "old:")?.keys ?? 0) - 20_000)).toBeLessThan(500);
-
-  door.clusterVersion = 2;
-  expect(await json("/memory")).toMatchObject({
-    status: 409,
-    body: { message: expect.stringContaining("crema upgrade") },
-  });
 });
 
 test("bad parameters are refused, never an internal error", async () => {

@@ -1,6 +1,5 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CremaError } from "../../../../src/foundation/base/errors.ts";
 import { shardId } from "../../../../src/foundation/base/ids.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
 import { WireError } from "../../../../src/foundation/encoding/wire-error.ts";
@@ -12,7 +11,6 @@ import {
   decodeBackupEntries,
   decodeBackupFrame,
   encodeBackupBlock,
-  encodeBackupFailed,
 } from "../../../../src/streams/backup/format/backup-codec.ts";
 import { binaryString } from "../../../foundation/encoding/arbitrary-bytes.ts";
 import { generatedBytes } from "../../../support/generated-bytes.ts";
@@ -88,14 +86,5 @@ describe("a part of a backup", () => {
   it("of an absurd length is refused before anybody waits for it", () => {
     expect(() => backupFrameBytes(Uint8Array.of(2, 0xff, 0xff, 0xff, 0xff), 0)).toThrow(WireError);
     expect(backupFrameBytes(Uint8Array.of(2, 0xff, 0xff), 0)).toBeNull();
-  });
-
-  it("carries the failure of a stream with its code", () => {
-    const error = new CremaError("CREMA_UNREACHABLE", "the leader died", { retryable: true });
-    const frame = decodeBackupFrame(encodeBackupFailed(error));
-    expect(frame).toMatchObject({
-      type: "failed",
-      error: { code: error.code, message: error.message, retryable: true },
-    });
   });
 });

@@ -1,10 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { CremaError } from "../../../../src/foundation/base/errors.ts";
 import { crc32c } from "../../../../src/foundation/encoding/crc32c.ts";
-import {
-  encodeBackupFailed,
-  encodeBackupHeader,
-} from "../../../../src/streams/backup/format/backup-codec.ts";
+import { encodeBackupHeader } from "../../../../src/streams/backup/format/backup-codec.ts";
 import {
   BackupFault,
   type BackupPart,
@@ -27,7 +23,7 @@ function read(
   pieceBytes = bytes.length || 1,
   deep = true,
 ): { parts: BackupPart[]; reader: BackupReader } {
-  const reader = new BackupReader({ of: "file", deep });
+  const reader = new BackupReader({ deep });
   const parts: BackupPart[] = [];
   for (let at = 0; at < bytes.length; at += pieceBytes)
     parts.push(...reader.push(bytes.subarray(at, at + pieceBytes)));
@@ -112,10 +108,6 @@ describe("reading a backup", () => {
       (parts: Uint8Array[]) =>
         parts.splice(1, 1, sectionParts(0, [], CREATED_AT_MS, OTHER_CLUSTER)[0] as Uint8Array),
     ],
-    [
-      "contains a stream error",
-      (parts: Uint8Array[]) => parts.splice(2, 0, encodeBackupFailed(new CremaError("CREMA_TIMEOUT", "t"))),
-    ],
   ])("refuses a file that %s, though every part is in order", (_, damage) => {
     const parts = [...PARTS];
     damage(parts);
@@ -144,24 +136,5 @@ describe("reading a backup", () => {
     for (const stranger of ["REDIS0011", "C", "CREMABAG", "{}", "\0"])
       expect(faultOf(Buffer.from(stranger)).kind).toBe(stranger === "C" ? "damaged" : "not-a-backup");
     expect(faultOf(new Uint8Array(0)).kind).toBe("damaged");
-  });
-
-  it("of one shard throws what the stream failed with", () => {
-    const [begin, block] = sectionParts(3, [[entry("a")]]);
-    const reader = new BackupReader({ of: { shard: 3 }, deep: false });
-    const failure = encodeBackupFailed(
-      new CremaError("CREMA_UNREACHABLE", "the leader died", { retryable: true }),
-    );
-    const readAll = () => [...reader.push(Buffer.concat([begin ?? failure, block ?? failure, failure]))];
-    expect(readAll).toThrow(expect.objectContaining({ code: "CREMA_UNREACHABLE", retryable: true }));
-  });
-
-  it("of one shard takes that shard and no other", () => {
-    const reader = new BackupReader({ of: { shard: 3 }, deep: false });
-    expect(() => [...reader.push(Buffer.concat(sectionParts(2, [])))]).toThrow(BackupFault);
-    const right = new BackupReader({ of: { shard: 3 }, deep: false });
-    expect([...right.push(Buffer.concat(sectionParts(3, [[entry("a", "bc")]])))]).toHaveLength(3);
-    right.finish();
-    expect(right.totals).toEqual({ shards: 1, blocks: 1, entries: 1, bytes: 3 });
   });
 });

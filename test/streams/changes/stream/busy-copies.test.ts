@@ -137,7 +137,7 @@ test.for([1, 4])(
     await cluster.run(4_000);
     const received = [];
     void (async () => {
-      for await (const bytes of feed.effects()[0]) received.push(bytes);
+      for await (const bytes of feed.effects()) received.push(bytes);
     })();
     await cluster.run(2_000);
     await stop();

@@ -1,6 +1,5 @@
 // @tier full-compute
 import { expect, test } from "vitest";
-import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
 import { shardId } from "../../../../src/foundation/base/ids.ts";
 import { formatPosition, parsePosition, reaches } from "../../../../src/streams/changes/stream/position.ts";
 import { connected } from "../../../support/virtual-client.ts";
@@ -298,23 +297,9 @@ test("writers go on when the consumer that slowed them has died", async () => {
   await put();
 });
 
-test("before cluster version 3 the stream is refused, and Redis replicas are fed by the leaders", async () => {
-  const cluster = new VirtualCluster(16);
-  const { node } = cluster.start(
-    1,
-    [],
-    { shards: 2 },
-    { store: new VolatileLogStore(), speaks: { min: 1, max: 2 } },
-  );
-  await cluster.until(() => cluster.ready, 30_000);
-  expect(() => node.changes.open()).toThrow(/run 'crema upgrade'/);
-  const feed = node.feeds.open({ content: "both", onFailed: () => {} });
-  await cluster.settle(
-    (async () => {
-      for await (const _ of feed.file());
-    })(),
-  );
-  await fill(cluster, 1, 1);
-  const { value } = await cluster.settle(feed.effects()[0][Symbol.asyncIterator]().next());
-  expect([Buffer.from(value).includes("fill0"), node.changeServer.memory.bytes]).toEqual([true, 0]);
+test("before its node has joined a cluster, the stream is refused, and so is the feed of a Redis replica", () => {
+  const { node } = new VirtualCluster(16).start(1, [1, 2, 3]);
+  const notReady = expect.objectContaining({ code: "CREMA_NOT_READY" });
+  expect(() => node.changes.open()).toThrow(notReady);
+  expect(() => node.feeds.open({ content: "both", onFailed: () => {} })).toThrow(notReady);
 });

@@ -183,7 +183,7 @@ test("a Redis replica is sent a flush of one shard as deletions once the only sh
   await cluster.settle(drain(feed.file()));
   await split(cluster, 2);
   await cluster.settle(promisedReply((sink) => node.router.write(1, { type: "clear-all" }, 5_000, sink)));
-  const { value } = await cluster.settle(feed.effects()[0][Symbol.asyncIterator]().next());
+  const { value } = await cluster.settle(feed.effects()[Symbol.asyncIterator]().next());
   feed.close();
   const keys = Array.from({ length: 20 }, (_, number) => `fill${number}`);
   expect(
@@ -191,16 +191,4 @@ test("a Redis replica is sent a flush of one shard as deletions once the only sh
       .toString()
       .match(/fill\d+|FLUSH/g),
   ).toEqual(keys.filter((key) => node.router.shardOf(key) === 1));
-});
-
-test("a feed from the leaders, which would miss the children, ends at a split", async () => {
-  const cluster = await startCluster(28, { shards: 1 });
-  const failures: string[] = [];
-  const onFailed = ({ message }: Error) => void failures.push(message);
-  const feed = cluster.members[0].node.feeds.openAtLeaders({ content: "both", onFailed });
-  await cluster.settle(drain(feed.file()));
-  const effects = drain(feed.effects()[0]);
-  await split(cluster, 2);
-  await cluster.settle(effects);
-  expect(failures).toEqual([expect.stringContaining("shard 0 has split")]);
 });

@@ -29,7 +29,7 @@ export type HistoryItem =
   | SettingsItem
   /** No key has had a higher version so far, deleted keys included. */
   | { readonly type: "revision"; readonly revision: number }
-  /** Ends an object or a response. `name` is the object's, so that objects cannot be swapped. Earlier releases ignore the `note`. */
+  /** Ends an object or a response. `name` is the object's, so that objects cannot be swapped. */
   | { readonly type: "end"; readonly name: string; readonly note?: string }
   /** Ends a response that failed. */
   | { readonly type: "failed"; readonly error: CremaError };

@@ -24,30 +24,13 @@ import { OLD_RELEASES, oldRelease, releasesSince } from "./old-release.ts";
 
 const KEYS = 600;
 
-it("the backup command of 0.2.0 gets every key of a cluster that splits meanwhile", async (context) => {
-  const old = oldRelease(context, "0.2.0");
-  const [node] = await new TestCluster().start(1, { shards: "2" });
-  const stored: Stored = new Map();
-  for (let at = 0; at < KEYS; at++) stored.set(`key:${at}`, { value: Buffer.alloc(at, at), ttlMs: null });
-  await storeAll(redisAt(node), stored);
-  const folder = await testFolder();
-  const backUp = async (name: string): Promise<void> => {
-    const path = join(folder, name);
-    expect(await cremaOf(old, node, "backup", "--out", path)).toMatchObject({ code: 0, errors: "" });
-    expect(firstDifference(stored, await entriesOf(path))).toBeNull();
-  };
-  const [split] = await Promise.all([cremaOf(ROOT, node, "reshard", "--shards", "8"), backUp("during")]);
-  expect(split).toMatchObject({ code: 0 });
-  await backUp("after");
-});
-
 it.for(releasesSince("0.3.0"))(
-  "a backup location passes from %s to this release and back",
+  "a backup location passes from %s to this release, and on to the last one",
   async (name, context) => {
     const old = oldRelease(context, name);
     const folder = await testFolder();
     const flags = { shards: "2", "backup-to": folder, "restore-from": folder };
-    for (const [lives, release] of [old, ROOT, old].entries()) {
+    for (const [lives, release] of [old, ROOT, oldRelease(context)].entries()) {
       const node = new TestCluster().launch(flags, [], [], release);
       await node.untilReady();
       expect(await redisAt(node).incr("lives")).toBe(lives + 1);
@@ -59,13 +42,13 @@ it.for(releasesSince("0.3.0"))(
 );
 
 it.for(releasesSince("0.3.0"))(
-  "nodes of %s and of this release continue each other's backup, and each moment is restored",
+  "this release and the last one continue the backup of %s, and each moment is restored",
   async (name, context) => {
     const old = oldRelease(context, name);
     const [folder, disk] = [await testFolder(), await testFolder()];
     const flags = { shards: "2", "backup-to": folder, "backup-interval": "100ms", "data-dir": disk };
     const moments: number[] = [];
-    for (const release of [old, ROOT, old]) {
+    for (const release of [old, ROOT, oldRelease(context)]) {
       const node = new TestCluster().launch(flags, [], [], release);
       await node.untilReady();
       const redis = redisAt(node);
@@ -81,7 +64,7 @@ it.for(releasesSince("0.3.0"))(
       await expect.poll(() => isStored(atMs), { timeout: 30_000 }).toBe(true);
       expect(await node.terminate()).toMatchObject({ code: 0 });
     }
-    const target = new TestCluster().launch({ "restore-from": folder }, [], [], old);
+    const target = new TestCluster().launch({ "restore-from": folder });
     await target.untilReady();
     expect(await redisAt(target).get("lives")).toBe("3");
     const { modulo } = await loadKeyHash();
@@ -96,12 +79,12 @@ it.for(releasesSince("0.3.0"))(
 );
 
 it.for(OLD_RELEASES)(
-  "a backup of %s fills a cluster of this release and back, by the commands of either",
+  "a backup of %s fills a cluster of this release, and passes on to the last one by the commands of either",
   async (release, context) => {
-    const old = oldRelease(context, release);
+    const [old, last] = [oldRelease(context, release), oldRelease(context)];
     const cluster = new TestCluster();
     const launch = (folder: string) => cluster.launch({ shards: "3", "log-level": "info" }, [], [], folder);
-    const [first, second, third] = [launch(old), launch(ROOT), launch(old)];
+    const [first, second, third] = [launch(old), launch(ROOT), launch(last)];
     await Promise.all([first, second, third].map((node) => node.untilReady()));
     const stored: Stored = new Map();
     for (let at = 0; at < KEYS; at++) {
@@ -112,30 +95,29 @@ it.for(OLD_RELEASES)(
     const folder = await testFolder();
     for (const [from, to, program, other] of [
       [first, second, old, ROOT],
-      [second, third, ROOT, old],
+      [second, third, ROOT, last],
+      [second, third, last, ROOT],
     ] as const) {
-      const path = join(folder, `${from.label}.crema`);
+      const path = join(folder, `${from.label}-${program === ROOT}.crema`);
       expect(await cremaOf(program, from, "backup", "--out", path)).toMatchObject({ code: 0, errors: "" });
       expect(firstDifference(stored, await entriesOf(path))).toBeNull();
+      await redisAt(to).flushall();
       expect(await cremaOf(other, to, "restore", "--in", path)).toMatchObject({ code: 0, errors: "" });
       const found = await readAll(redisAt(to), stored.keys());
       expect(firstDifference(stored, found)).toBeNull();
       for (const [key, { ttlMs }] of stored) expect(found.get(key)?.ttlMs === null, key).toBe(ttlMs === null);
     }
 
+    // Release 0.1.0 cannot encrypt.
+    if (release === "0.1.0") return;
     const [path, key] = [join(folder, "encrypted.crema"), join(folder, "backup.key")];
     writeFileSync(key, "00".repeat(32), { mode: 0o600 });
-    expect(await cremaOf(ROOT, first, "backup", "--out", path, "--key-file", key)).toMatchObject({ code: 0 });
-    if (release !== "0.1.0") {
-      const restored = await cremaOf(old, third, "restore", "--in", path, "--key-file", key, "--merge");
-      expect(restored).toMatchObject({ code: 0, errors: "" });
-      return;
-    }
-    expect(await cremaOf(old, third, "restore", "--in", path)).toMatchObject({
-      code: 1,
-      errors: expect.stringContaining(
-        "encrypted.crema was written by a newer version of crema: it has format 2",
-      ),
+    expect(await cremaOf(old, first, "backup", "--out", path, "--key-file", key)).toMatchObject({ code: 0 });
+    await redisAt(second).flushall();
+    expect(await cremaOf(ROOT, second, "restore", "--in", path, "--key-file", key)).toMatchObject({
+      code: 0,
+      errors: "",
     });
+    expect(firstDifference(stored, await readAll(redisAt(second), stored.keys()))).toBeNull();
   },
 );

@@ -1,6 +1,4 @@
-/**
- * What earlier releases offered is still offered: to programs, people, clients and configuration files.
- */
+/** What the last release offers is still offered: to programs, people, clients and configuration files. */
 import * as crema from "crema-node";
 import * as client from "crema-node/client";
 import * as local from "crema-node/local";
@@ -9,67 +7,55 @@ import { FLAGS } from "../../cli/daemon/flags.ts";
 import { COMMANDS } from "../../cli/operator/command-line.ts";
 import { CREMA_ERROR_CODES } from "../../src/foundation/base/errors.ts";
 import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
-import { openHttpDoor } from "../servers/http/http-fixture.ts";
+import { TestCluster } from "../integration/harness.ts";
+import { importFrom, LAST_RELEASE, oldRelease } from "./old-release.ts";
 import { runProgram } from "./program-of-0.1.0.ts";
-import * as first from "./release-0.1.0.ts";
-import * as second from "./release-0.2.0.ts";
-import * as third from "./release-0.3.0.ts";
-import * as fourth from "./release-0.4.0.ts";
-import * as fifth from "./release-0.5.0.ts";
-import * as sixth from "./release-0.6.0.ts";
-import * as seventh from "./release-0.7.0.ts";
 
-const RELEASES = [
-  { release: "0.1.0", ...first },
-  { release: "0.2.0", ...second },
-  { release: "0.3.0", ...third },
-  { release: "0.4.0", ...fourth },
-  { release: "0.5.0", ...fifth },
-  { release: "0.6.0", ...sixth },
-  { release: "0.7.0", ...seventh },
-];
+/** The routes that the changelog lists as removed. */
+const REMOVED_ROUTES = ["GET /backup/shards/<shard>"];
 
-it.for(RELEASES)(
-  "$release: its exports, options with their defaults, settings, Redis commands and error codes are there",
-  (old) => {
-    expect(Object.keys(crema)).toEqual(expect.arrayContaining([...old.EXPORTS]));
-    expect(crema.DEFAULT_NODE_OPTIONS).toMatchObject(old.OPTIONS);
-    expect(Object.keys(FLAGS)).toEqual(expect.arrayContaining([...old.SETTINGS]));
-    expect(COMMAND_SPECS.map(({ name }) => name)).toEqual(expect.arrayContaining([...old.REDIS_COMMANDS]));
-    expect(CREMA_ERROR_CODES).toEqual(expect.arrayContaining(old.ERROR_CODES));
-  },
-);
+const including = (names) => expect.arrayContaining([...names]);
+const namesOf = (list) => list.map(({ name }) => name);
 
-it.for(RELEASES)("$release: its commands are there, with all their flags", (old) => {
-  for (const [name, flags] of Object.entries(old.COMMANDS)) {
-    const command = COMMANDS.find((each) => each.name === name);
-    expect(
-      command?.flags.map((flag) => flag.name),
-      name,
-    ).toEqual(expect.arrayContaining([...flags]));
+it(`the exports of ${LAST_RELEASE} are there, with the methods of their classes`, async (context) => {
+  const entries = { "src/index": crema, "src/client-index": client, "src/library/local/index": local };
+  for (const [file, current] of Object.entries(entries)) {
+    const old = await importFrom(oldRelease(context), file);
+    expect(Object.keys(current)).toEqual(including(Object.keys(old)));
+    for (const [name, { prototype }] of Object.entries(old))
+      for (let kind = prototype; kind != null; kind = Object.getPrototypeOf(kind))
+        expect(
+          Object.getOwnPropertyNames(kind).filter((method) => !(method in current[name].prototype)),
+        ).toEqual([]);
   }
 });
 
-it.for(RELEASES)("$release: its HTTP routes are there", async (old) => {
-  const { server, json } = await openHttpDoor();
-  const { body } = await json("/no/such/route");
-  await server.close();
-  expect(body).toMatchObject({ routes: expect.arrayContaining(old.HTTP_ROUTES) });
+it("its defaults, settings, Redis commands, error codes and commands are there", async (context) => {
+  const old = async (file, name) => (await importFrom(oldRelease(context), file))[name];
+  expect(crema.DEFAULT_NODE_OPTIONS).toMatchObject(await old("src/index", "DEFAULT_NODE_OPTIONS"));
+  expect(Object.keys(FLAGS)).toEqual(including(Object.keys(await old("cli/daemon/flags", "FLAGS"))));
+  expect(namesOf(COMMAND_SPECS)).toEqual(
+    including(namesOf(await old("src/servers/redis/command-specs", "COMMAND_SPECS"))),
+  );
+  expect(CREMA_ERROR_CODES).toEqual(including(await old("src/foundation/base/errors", "CREMA_ERROR_CODES")));
+  for (const { name, flags } of await old("cli/operator/command-line", "COMMANDS"))
+    expect(namesOf(COMMANDS.find((each) => each.name === name).flags), name).toEqual(
+      including(namesOf(flags)),
+    );
 });
 
-it.for(RELEASES.slice(1))("$release: the methods of nodes and clients are there", (old) => {
-  expect(Object.keys(client)).toEqual(expect.arrayContaining([...old.CLIENT_EXPORTS]));
-  expect(old.NODE_METHODS.filter((name) => !(name in crema.CremaNode.prototype))).toEqual([]);
-  expect(old.CLIENT_METHODS.filter((name) => !(name in client.CremaClient.prototype))).toEqual([]);
+it("its HTTP routes are there", async (context) => {
+  const cluster = new TestCluster();
+  const [old, current] = await Promise.all(
+    [oldRelease(context), undefined].map(async (folder) => {
+      const { http } = await cluster.launch({}, [], [], folder).untilReady();
+      return (await (await fetch(`http://${http}/no/such/route`)).json()).routes;
+    }),
+  );
+  expect(old.filter((route) => !current.includes(route))).toEqual(REMOVED_ROUTES);
 });
 
-it.for(RELEASES.slice(2))("$release: the methods of read replicas and embedded stores are there", (old) => {
-  expect(Object.keys(local)).toEqual(expect.arrayContaining([...old.LOCAL_EXPORTS]));
-  expect(old.LOCAL_METHODS.filter((name) => !(name in local.LocalStore.prototype))).toEqual([]);
-  expect(old.REPLICA_METHODS.filter((name) => !(name in crema.CremaReplica.prototype))).toEqual([]);
-});
-
-it("0.1.0: every call accepts the options of the others, but no misspelt one", async () => {
+it("every call accepts the options of the others, but no misspelt one", async () => {
   const node = await crema.CremaNode.open({ port: 0, shards: 2 });
   onTestFinished(() => node.close());
   await node.waitUntilReady();
@@ -94,8 +80,35 @@ it("0.1.0: every call accepts the options of the others, but no misspelt one", a
   await expect(node.put("key", "1", { ifVersions: {} })).rejects.toThrow("unknown option 'ifVersions'");
 });
 
+const BYTES = new Uint8Array([1, 2, 3]);
+
+/** What the program in `program-of-0.1.0.ts` saw, run on that release. */
+const PROGRAM_SAW = {
+  put: true,
+  change: ["put", "user:1", "Alice"],
+  found: "Alice",
+  cas: [true, null],
+  local: ["Bob", BYTES, "Bob", BYTES],
+  consistent: ["Bob", BYTES],
+  sums: [1, 3],
+  refused: ["CREMA_WRONG_TYPE", false, false],
+  expire: [true, true, true, false],
+  keys: [3, 2, 3, 3],
+  self: ["program", "alive", "a", true],
+  ids: true,
+  doors: ["127.0.0.1", "127.0.0.1"],
+  status: [2, 3, true, 0, true],
+  leaders: true,
+  ready: null,
+  stop: "it is the only node: without it nothing is served",
+  rebalance: [false, 0],
+  plan: [[], null, []],
+  metrics: true,
+  parsed: [{ host: "::1", port: 7_946 }, { type: "interval", intervalMs: 50 }, null],
+};
+
 it("a program written for 0.1.0 compiles, runs, and sees what it saw", async () => {
   const { told, ...saw } = await runProgram();
   expect(told).toEqual(expect.arrayContaining(["ready to serve", "leaving the cluster", "leaving"]));
-  expect(saw).toEqual(first.PROGRAM_SAW);
+  expect(saw).toEqual(PROGRAM_SAW);
 });

@@ -1,21 +1,23 @@
 /**
- * One data directory, opened by both releases in turn: nothing is missing, expired, or counted twice, however it was synced and
- * however its node ended.
+ * The data directories of every release open: nothing is missing, expired, or counted twice, however they were synced and however
+ * their nodes ended.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { CremaClient } from "../../src/client-index.ts";
 import { readCheckpoint } from "../../src/consensus/disk/checkpoint-file.ts";
-import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../src/foundation/base/cluster-version.ts";
 import { decodeSnapshotChunk } from "../../src/storage/shard-codec/snapshot-codec.ts";
-import { crema } from "../integration/durability/backup-process.ts";
-import { TestCluster } from "../integration/harness.ts";
+import { crema, redisAt, testFolder } from "../integration/durability/backup-process.ts";
+import { DurableFleet } from "../integration/durability/durable-fleet.ts";
+import { freePorts, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { amount } from "../support/amount.ts";
-import { OLD_RELEASES, oldRelease, VERSION_OF } from "./old-release.ts";
+import { importFrom, OLD_RELEASES, oldRelease, oldReleaseWithPlainLinks } from "./old-release.ts";
 
 /** Enough for several checkpoints of each shard, with the smallest log that a node may keep. */
 const KEYS = 400;
@@ -88,9 +90,9 @@ function recordTypesIn(folder: string): string[] {
 }
 
 it.for(OLD_RELEASES)(
-  "a directory of %s goes to this release and back whole, until its cluster is upgraded",
+  "a directory of %s opens whole, and also with the last release until its cluster is upgraded",
   async (release, context) => {
-    const old = oldRelease(context, release);
+    const [old, last] = [oldRelease(context, release), oldRelease(context)];
     const root = mkdtempSync(join(tmpdir(), "crema-upgrade-"));
     const cluster = new TestCluster();
     onTestFinished(() => rmSync(root, { recursive: true, force: true }));
@@ -102,9 +104,9 @@ it.for(OLD_RELEASES)(
         await (await tenant.live(old)).kill();
         expect(readdirSync(join(folder, "checkpoints")).length).toBeGreaterThan(0);
         await (await tenant.live(undefined)).kill();
-        await (await tenant.live(old)).terminate();
+        await (await tenant.live(last)).terminate();
         const node = await tenant.live(undefined);
-        expect(formatOf(folder)).toBe(VERSION_OF[release]);
+        expect(formatOf(folder)).toBe(CLUSTER_VERSION_MIN);
         expect(await crema(node, "upgrade")).toMatchObject({ code: 0, errors: "" });
         await waitUntil(
           "the directory says so",
@@ -112,11 +114,9 @@ it.for(OLD_RELEASES)(
           () => formatOf(folder) === CLUSTER_VERSION_MAX || null,
         );
         await node.terminate();
-        // The first of these writes checkpoints with key blocks, and the second starts from them.
-        await (await tenant.live(undefined)).kill();
         await (await tenant.live(undefined)).terminate();
         expect(recordTypesIn(join(folder, "checkpoints"))).toContain("block");
-        const refused = tenant.launch(old);
+        const refused = tenant.launch(last);
         expect(await refused.exited).toMatchObject({ code: 1 });
         expect(refused.lines.join("\n")).toMatch(
           new RegExp(
@@ -127,3 +127,83 @@ it.for(OLD_RELEASES)(
     );
   },
 );
+
+const WRITERS = 12;
+const keysOf = (writer: number): string[] => Array.from({ length: 6 }, (_, at) => `${writer}:${at}`);
+
+/** Kills `fleet` during writes across shards, which leaves uncommitted entries and prepared transactions. Returns each writer's last acknowledged round. */
+async function killUnderLoad(fleet: DurableFleet): Promise<number[]> {
+  const rounds = Array.from({ length: WRITERS }, () => 0);
+  const writers = rounds.map(async (_, writer) => {
+    const client = await RespClient.open(fleet.respPorts[writer % fleet.size]);
+    const write = (round: number) =>
+      client.send("MSET", ...keysOf(writer).flatMap((key) => [key, String(round)])).catch(() => null);
+    while (rounds[writer] < 100_000 && (await write(rounds[writer] + 1)) === "OK") rounds[writer]++;
+  });
+  await waitUntil("every writer is served", 60_000, () => rounds.every((round) => round >= 10) || null);
+  await Promise.all([fleet.kill([0, 1, 2]), ...writers]);
+  fleet.folder = undefined;
+  return rounds;
+}
+
+it.for(OLD_RELEASES)(
+  "a fleet of %s that was killed under load opens whole without one of its disks",
+  async (release, context) => {
+    const fleet = await DurableFleet.start(3, FLAGS, oldReleaseWithPlainLinks(context, release));
+    const rounds = await killUnderLoad(fleet);
+    rmSync(fleet.dataDir(0), { recursive: true });
+    await fleet.startStopped();
+    const redis = redisAt(fleet.node(0));
+    for (const [writer, round] of rounds.entries()) {
+      // A key is locked until its transaction is resolved.
+      const values = await waitUntil("the keys are readable", 60_000, () => redis.mget(keysOf(writer)));
+      for (const value of values) expect([round, round + 1]).toContain(Number(value));
+      // In 0.1.0, an MSET is atomic only within a shard.
+      if (release !== "0.1.0") expect(new Set(values).size).toBe(1);
+    }
+    expect((await fleet.node(0).status()).clusterVersion).toBe(CLUSTER_VERSION_MIN);
+    expect(await crema(fleet.node(1), "check-replicas")).toMatchObject({ code: 0, errors: "" });
+  },
+);
+
+it("the last disk of an old fleet says why it waits, and serves after a forced recovery", async (context) => {
+  const fleet = await DurableFleet.start(3, FLAGS, oldRelease(context, "0.4.0"));
+  const redis = redisAt(fleet.node(0));
+  await redis.set("kept", "yes");
+  await expect.poll(() => fleet.node(0).httpText("/kv/kept?consistency=local")).toBe("yes");
+  await fleet.kill([0, 1, 2]);
+  fleet.folder = undefined;
+  const [port] = await freePorts(1);
+  const node = fleet.launch(0, { "http-port": String(port), machine: "first" });
+  const reason = async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).text();
+  await expect.poll(reason).toContain("'crema recover'");
+  const address = { ready: { http: `127.0.0.1:${port}` } };
+  await expect.poll(() => crema(address, "recover", "--force")).toMatchObject({ code: 0 });
+  await node.untilReady();
+  await expect.poll(() => redisAt(node).get("kept")).toBe("yes");
+  expect((await node.status()).clusterVersion).toBe(CLUSTER_VERSION_MIN);
+});
+
+it("a lock and the tags that a program of 0.2.0 has stored keep their meaning", async (context) => {
+  const old = oldReleaseWithPlainLinks(context, "0.2.0");
+  const cluster = new TestCluster();
+  const flags = { "data-dir": await testFolder() };
+  const first = cluster.launch(flags, [], [], old);
+  const writer = await (await importFrom(old, "src/client-index")).CremaClient.connect({
+    nodes: [(await first.untilReady()).cluster],
+    requestTimeoutMs: 1_000,
+  });
+  const { token } = await writer.lock("held", { ttlMs: HOUR_MS });
+  await writer.getOrSet("tagged", () => "old", { tags: ["news"] });
+  await first.kill();
+  await writer.close();
+
+  const client = await CremaClient.connect({ nodes: [(await cluster.launch(flags).untilReady()).cluster] });
+  onTestFinished(() => client.close());
+  expect(await client.tryLock("held")).toBeNull();
+  await client.delete("lock:held");
+  expect((await client.lock("held")).token).toBeGreaterThan(token);
+  expect(await client.getOrSet("tagged", () => "new")).toBe("old");
+  await client.invalidateTag("news");
+  expect(await client.getOrSet("tagged", () => "new")).toBe("new");
+});

@@ -12,7 +12,7 @@ import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { amount } from "../support/amount.ts";
-import { NEW_RELEASE, OLD_RELEASES, oldReleaseWithPlainLinks } from "./old-release.ts";
+import { LAST_RELEASE, NEW_RELEASE, oldRelease } from "./old-release.ts";
 import { ReadBackLoad } from "./read-back-load.ts";
 
 /** Small and quiet: there are many starts, and two cores for all. */
@@ -93,56 +93,50 @@ async function roll(
   }
 }
 
-it.for(OLD_RELEASES)(
-  "three durable machines go from %s to the new release, back, and there for good, under load",
-  async (release, context) => {
-    const old = oldReleaseWithPlainLinks(context, release);
-    const fleet = await DurableFleet.start(3, { ...FLAGS, "dead-grace": "60s" }, old);
-    const clients = new Clients(fleet.respPorts);
-    const members = [0, 1, 2];
-    const ids = (): readonly string[] => members.map((member) => fleet.node(member).ready.nodeId);
-    const before = ids();
-    await roll(fleet, clients, undefined);
-    // All of them go back in the long run only: each start takes seconds.
-    const back = amount(1, fleet.size);
-    await roll(fleet, clients, old, back);
-    await roll(fleet, clients, undefined, back);
-    expect(ids()).toEqual(before);
-    expect(await releasesAt(fleet.node(0))).toEqual([NEW_RELEASE, NEW_RELEASE, NEW_RELEASE]);
-    expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
-    expect(await crema(fleet.node(1), "check-replicas")).toMatchObject({ code: 0, errors: "" });
-    await clients.goOn();
+it(`three durable machines go from ${LAST_RELEASE} to the new release, back, and there for good, under load`, async (context) => {
+  const old = oldRelease(context);
+  const fleet = await DurableFleet.start(3, { ...FLAGS, "dead-grace": "60s" }, old);
+  const clients = new Clients(fleet.respPorts);
+  const members = [0, 1, 2];
+  const ids = (): readonly string[] => members.map((member) => fleet.node(member).ready.nodeId);
+  const before = ids();
+  await roll(fleet, clients, undefined);
+  // All of them go back in the long run only: each start takes seconds.
+  const back = amount(1, fleet.size);
+  await roll(fleet, clients, old, back);
+  await roll(fleet, clients, undefined, back);
+  expect(ids()).toEqual(before);
+  expect(await releasesAt(fleet.node(0))).toEqual([NEW_RELEASE, NEW_RELEASE, NEW_RELEASE]);
+  expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
+  expect(await crema(fleet.node(1), "check-replicas")).toMatchObject({ code: 0, errors: "" });
+  await clients.goOn();
 
-    expect(await fleet.stop(2)).toMatchObject({ code: 0 });
-    fleet.folder = old;
-    const refused = fleet.launch(2);
-    expect(await refused.exited).toMatchObject({ code: 1 });
-    expect(refused.lines.join("\n")).toContain("CREMA_STORE_FORMAT");
-    fleet.folder = undefined;
-    await fleet.launch(2).untilReady();
-    await fleet.cluster.untilSettled();
-    expect((await fleet.node(2).status()).clusterVersion).toBe(CLUSTER_VERSION_MAX);
-    await clients.end(members.map((member) => fleet.node(member)));
-  },
-);
+  expect(await fleet.stop(2)).toMatchObject({ code: 0 });
+  fleet.folder = old;
+  const refused = fleet.launch(2);
+  expect(await refused.exited).toMatchObject({ code: 1 });
+  expect(refused.lines.join("\n")).toContain("CREMA_STORE_FORMAT");
+  fleet.folder = undefined;
+  await fleet.launch(2).untilReady();
+  await fleet.cluster.untilSettled();
+  expect((await fleet.node(2).status()).clusterVersion).toBe(CLUSTER_VERSION_MAX);
+  await clients.end(members.map((member) => fleet.node(member)));
+});
 
-it.for(OLD_RELEASES)(
-  "three machines of %s without disks are replaced one by one under load, and an old one is refused from then on",
-  async (release, context) => {
-    const old = oldReleaseWithPlainLinks(context, release);
-    const fleet = await DurableFleet.start(3, { ...FLAGS, "data-dir": "" }, old);
-    const clients = new Clients(fleet.respPorts);
-    expect(await fleet.stop(0)).toMatchObject({ code: 0 });
-    fleet.folder = undefined;
-    await fleet.startStopped();
-    expect(await releasesAt(fleet.node(0))).toEqual([release, release, NEW_RELEASE]);
-    const early = await crema(fleet.node(0), "upgrade");
-    expect(early.code).toBe(1);
-    expect(early.errors).toContain(`must run release ${NEW_RELEASE} or newer first`);
-    await roll(fleet, clients, undefined);
-    expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
-    await clients.goOn();
-    await expectRefusal(fleet.cluster, fleet.node(0), old);
-    await clients.end([0, 1, 2].map((member) => fleet.node(member)));
-  },
-);
+it(`three machines of ${LAST_RELEASE} without disks are replaced one by one under load, and an old one is refused from then on`, async (context) => {
+  const old = oldRelease(context);
+  const fleet = await DurableFleet.start(3, { ...FLAGS, "data-dir": "" }, old);
+  const clients = new Clients(fleet.respPorts);
+  expect(await fleet.stop(0)).toMatchObject({ code: 0 });
+  fleet.folder = undefined;
+  await fleet.startStopped();
+  expect(await releasesAt(fleet.node(0))).toEqual([LAST_RELEASE, LAST_RELEASE, NEW_RELEASE]);
+  const early = await crema(fleet.node(0), "upgrade");
+  expect(early.code).toBe(1);
+  expect(early.errors).toContain(`must run release ${NEW_RELEASE} or newer first`);
+  await roll(fleet, clients, undefined);
+  expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
+  await clients.goOn();
+  await expectRefusal(fleet.cluster, fleet.node(0), old);
+  await clients.end([0, 1, 2].map((member) => fleet.node(member)));
+});

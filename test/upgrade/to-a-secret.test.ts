@@ -1,5 +1,5 @@
 /**
- * A fleet of the old release, which encrypts nothing, gets a secret and then another one, while clients write and read. Nobody notices, and the
+ * A fleet of the last release without a secret gets a secret and then another one, while clients write and read. Nobody notices, and the
  * keys that are gone open nothing.
  */
 import { expect, it } from "vitest";

@@ -3,9 +3,9 @@
  */
 import { dirname } from "node:path";
 import { describe, expect, it } from "vitest";
-import { legacyViolations, moduleOf, needlesslyPublic, unusedSelectors, violations } from "./import-table.ts";
+import { moduleOf, needlesslyPublic, violations } from "./import-table.ts";
 import { importedModules, readSource, sourceFiles } from "./imports.ts";
-import { AREAS, LEGACY_SELECTORS, MODULES, pathOf, wordsOf } from "./modules.ts";
+import { AREAS, MODULES, pathOf, wordsOf } from "./modules.ts";
 
 describe("import table", () => {
   it("is kept by every file of src, cli, web and examples", () => {
@@ -133,54 +133,5 @@ describe("import table", () => {
       (name) => folders.filter((each) => each === name).length > 42,
     );
     expect(crowded).toEqual([]);
-  });
-});
-
-describe("legacy code", () => {
-  const planted = { "src/library/api/legacy/old.ts": "src/library/api/locks/lock.ts" };
-
-  it("is imported only by its selector", () => {
-    const files = ["src", "cli", "web", "examples"].flatMap(sourceFiles);
-    expect(files.flatMap((file) => legacyViolations(file, readSource(file), LEGACY_SELECTORS))).toEqual([]);
-  });
-
-  it("is imported by every selector in the list", () => {
-    expect(unusedSelectors(LEGACY_SELECTORS, readSource)).toEqual([]);
-  });
-
-  it.each([
-    ["src/library/api/cache.ts", `import { a } from "./legacy/old.ts";`],
-    ["src/library/api/cache.ts", `import type { A } from "./legacy/old.ts";`],
-    ["src/control/node/cluster-node.ts", `export * from "../../library/api/legacy/old.ts";`],
-    ["src/control/node/legacy/other.ts", `import { a } from "../../../library/api/legacy/old.ts";`],
-  ])("cannot be imported by a second file: %s with %s", (file, source) => {
-    expect(legacyViolations(file, source, planted)).toEqual([
-      `${file}: only 'src/library/api/locks/lock.ts' may import 'src/library/api/legacy/old.ts'`,
-    ]);
-  });
-
-  it("cannot be imported without an entry in the list", () => {
-    expect(
-      legacyViolations("src/library/api/locks/lock.ts", `import "../legacy/other.ts";`, planted),
-    ).toEqual([
-      "src/library/api/locks/lock.ts: 'src/library/api/legacy/other.ts' has no selector in the list",
-    ]);
-  });
-
-  it.each([
-    ["src/library/api/locks/lock.ts", `import { a } from "../legacy/old.ts";`],
-    [
-      "src/library/api/legacy/other.ts",
-      `import { a } from "./old.ts"; import { b } from "../locks/lock.ts";`,
-    ],
-  ])("can be imported by its selector and within its folder: %s", (file, source) => {
-    expect(legacyViolations(file, source, planted)).toEqual([]);
-  });
-
-  it("has no entry that its selector does not use", () => {
-    expect(unusedSelectors(planted, () => `import "./ticket.ts";`)).toEqual([
-      "src/library/api/legacy/old.ts",
-    ]);
-    expect(unusedSelectors(planted, () => `import "../legacy/old.ts";`)).toEqual([]);
   });
 });

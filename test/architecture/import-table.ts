@@ -13,31 +13,6 @@ export function violations(file: string, source: string): readonly string[] {
   });
 }
 
-/** The imports of legacy files in `source`, the text of `file`, that `selectors` does not allow. */
-export function legacyViolations(
-  file: string,
-  source: string,
-  selectors: Readonly<Record<string, string>>,
-): readonly string[] {
-  return importedFiles(file, source).flatMap((target) => {
-    const folder = /^.*\/legacy\//.exec(target)?.[0];
-    if (folder === undefined || file.startsWith(folder) || selectors[target] === file) return [];
-    return selectors[target] === undefined
-      ? [`${file}: '${target}' has no selector in the list`]
-      : [`${file}: only '${selectors[target]}' may import '${target}'`];
-  });
-}
-
-/** The legacy files in `selectors` that their selector does not import. `read` returns the text of a file. */
-export function unusedSelectors(
-  selectors: Readonly<Record<string, string>>,
-  read: (file: string) => string,
-): readonly string[] {
-  return Object.keys(selectors).filter(
-    (target) => !importedFiles(selectors[target], read(selectors[target])).includes(target),
-  );
-}
-
 /** The public ones among `files` that no file imports by that right. */
 export function needlesslyPublic(files: readonly string[]): readonly string[] {
   const needed = new Set(

@@ -227,50 +227,6 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   base: pure(""),
 });
 
-/**
- * Code that exists only for older releases is in its module's `legacy/` folder. Each key is a legacy file that is used outside that
- * folder, and its value is the one file that may import it: the place that selects between the old and the current implementation.
- */
-export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze({
-  "src/library/api/legacy/guard-removal.ts": "src/library/api/cache-api.ts",
-  "src/library/api/legacy/key-lock.ts": "src/library/api/locks/lock.ts",
-  "src/library/api/legacy/load-lease.ts": "src/library/api/computed/load-flight.ts",
-  "src/library/api/legacy/mark-comparing-tags.ts": "src/library/api/computed/load-guard.ts",
-  "src/library/api/legacy/sequential-writes.ts": "src/library/api/computed/load-requests.ts",
-  "src/streams/changes/legacy/leader-feeds.ts": "src/streams/changes/redis-feed/feeds.ts",
-  "src/streams/changes/legacy/leaderless-replicas.ts": "src/streams/changes/served-watches.ts",
-  "src/streams/changes/legacy/older-watchers.ts": "src/streams/changes/served-watches.ts",
-  "src/requests/routing/legacy/older-responses.ts": "src/requests/routing/forwarding.ts",
-  "src/servers/http/legacy/restorable-contents.ts": "src/servers/http/routes/backup-routes.ts",
-  "src/requests/cursor/legacy/read-heads.ts": "src/requests/cursor/progress-checks.ts",
-  "src/fleet/cluster/legacy/older-client-map.ts": "src/fleet/cluster/client-map.ts",
-  "src/keyspaces/eventual/legacy/lacking-records.ts": "src/keyspaces/eventual/answering.ts",
-  "src/keyspaces/eventual/legacy/optimistic-writes.ts": "src/keyspaces/eventual/answering.ts",
-  "src/keyspaces/eventual/legacy/settling-records.ts": "src/keyspaces/eventual/hand-off.ts",
-  "src/keyspaces/eventual/legacy/unconfirmed-offers.ts": "src/keyspaces/eventual/delivery.ts",
-  "src/keyspaces/eventual/legacy/undated-tombstones.ts": "src/keyspaces/eventual/replica.ts",
-  "src/servers/client-access/legacy/old-client-channel.ts": "src/servers/client-access/serve-clients.ts",
-  "src/servers/client-access/legacy/old-client-requests.ts": "src/control/node/assembly/client-layer.ts",
-  "src/servers/client-access/legacy/served-request-meter.ts":
-    "src/servers/client-access/connected-clients.ts",
-  "src/library/eventual-api/legacy/stalled-keyspace-writes.ts": "src/library/eventual-api/keyspace-calls.ts",
-  "src/library/eventual-api/legacy/unprepared-keyspace-writes.ts":
-    "src/library/eventual-api/remote-keyspaces.ts",
-  "src/execution/lua/legacy/unmetered-allowance.ts": "src/execution/lua/runtime/interpreter.ts",
-  "src/execution/scripts/legacy/older-script-run.ts": "src/execution/scripts/lua-scripts.ts",
-  "src/execution/commands/legacy/short-strings.ts": "src/execution/commands/shared/string-limit.ts",
-  "src/storage/shard/legacy/older-operations.ts": "src/storage/shard/supported-operations.ts",
-  "src/keyspaces/eventual/legacy/older-survey.ts": "src/keyspaces/eventual/answering.ts",
-  "src/control/status/legacy/old-findings.ts": "src/control/status/health/health-reports.ts",
-  "src/storage/shard/legacy/effect-recorder.ts": "src/storage/shard/cache-machine.ts",
-  "src/storage/shard/legacy/stored-encoding.ts": "src/storage/shard/queries/object.ts",
-  "src/storage/shard/legacy/script-members.ts": "src/storage/shard/execution/effort.ts",
-  "src/storage/shard/legacy/estimated-dry-run.ts": "src/storage/shard/transactions/dry-run.ts",
-  "src/storage/shard/legacy/partial-rollback.ts": "src/storage/shard/transactions/transaction.ts",
-  "src/storage/shard/legacy/unfenced-overwrite.ts": "src/storage/shard/sessions/session-commands.ts",
-  "src/storage/shard/legacy/budgets.ts": "src/storage/shard/metering/entry-meter.ts",
-});
-
 export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {
   return Object.keys(MODULES).filter((name) => purities.includes(MODULES[name].purity));
 }

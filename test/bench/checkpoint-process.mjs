@@ -1,34 +1,25 @@
 /**
- * Writes or loads the checkpoint files of some shards with the modules of a built package, and prints the processor time that took as JSON.
+ * Writes or loads the checkpoint files of some shards with the modules of the built package, and prints the processor time that took as JSON.
  *
- *     node checkpoint-process.mjs write PACKAGE PREFIX SHARDS KEYS VALUE_BYTES blocks|entries
- *     node checkpoint-process.mjs load PACKAGE PREFIX SHARDS
+ *     node checkpoint-process.mjs write PREFIX SHARDS KEYS VALUE_BYTES
+ *     node checkpoint-process.mjs load PREFIX SHARDS
  */
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
+import {
+  CheckpointEncoder,
+  checkpointDamage,
+  readCheckpoint,
+} from "../../dist/src/consensus/disk/checkpoint-file.js";
+import { restoreCheckpoint } from "../../dist/src/consensus/host/group-beginning.js";
+import { ShardMachine } from "../../dist/src/requests/replica/shard-machine.js";
 
 const SLICE_BYTES = 64 * 1024;
 const PER_ENTRY = 500;
 
-const [action, folder, prefix, shards, keys, valueBytes, form] = process.argv.slice(2);
-/** Older releases have the modules in other folders. */
-const built = (...paths) =>
-  import(pathToFileURL(paths.map((path) => join(folder, "dist", "src", path)).find(existsSync)).href);
-const { NO_HOST, ShardMachine } = await built(
-  "storage/replica/shard-machine.js",
-  "replica/shard-machine.js",
-  "node/shard-machine.js",
-);
-const { CheckpointEncoder, checkpointDamage, readCheckpoint } = await built(
-  "storage/disk/checkpoint-file.js",
-  "disk/checkpoint-file.js",
-);
-const { restoreCheckpoint } = await built("consensus/host/group-beginning.js", "host/group-beginning.js");
+const [action, prefix, shards, keys, valueBytes] = process.argv.slice(2);
 
-const machines = Array.from({ length: Number(shards) }, createMachine);
+const machines = Array.from({ length: Number(shards) }, () => new ShardMachine());
 if (action === "write") for (const machine of machines) fill(machine);
 const before = process.cpuUsage();
 for (const [shard, machine] of machines.entries())
@@ -36,13 +27,6 @@ for (const [shard, machine] of machines.entries())
 const { user, system } = process.cpuUsage(before);
 const digest = machines.map(({ cache }) => cache.digest()).join();
 console.log(JSON.stringify({ cpuMs: (user + system) / 1_000, digest }));
-
-/** Releases before 0.5.0 have callback fields instead of a host. */
-function createMachine() {
-  const host = { allowsKeyBlocks: () => form === "blocks" };
-  if (NO_HOST === undefined) return Object.assign(new ShardMachine(), host);
-  return new ShardMachine({ host: { ...NO_HOST, ...host } });
-}
 
 function fill(machine) {
   const command = { type: "open-session", node: "00000000000000aa", boot: "00000000000000bb" };

@@ -18,7 +18,7 @@ import { Stage } from "./stage.ts";
 import { table } from "./table.ts";
 
 const USAGE = `npm run bench -- release [options]
-  --against WHAT  a release such as 0.5.0, or the folder of a built checkout; default the last release
+  --against WHAT  a release such as 0.8.0, or the folder of a built checkout; default the last release
   --only PATTERN  rows whose name matches this regular expression, whatever the case
   --pairs N       pairs of measurements for each row; default 5
   --seconds S     length of one measurement; default 1, and five times as long with a disk
@@ -29,8 +29,6 @@ const USAGE = `npm run bench -- release [options]
 const RAMP_UP_SECONDS = 0.2;
 /** Checkpoints and compactions come every few seconds. The median of shorter measurements would include them by chance. */
 const DURABLE_LENGTH_FACTOR = 5;
-/** Rows without a floor against one release. Release 0.7.0 saved a round trip in a way that could undo deletes. */
-const EXEMPT_AGAINST: Readonly<Record<string, string>> = { "eventual put(), quorum": "0.7.0" };
 const RELEASES = Object.keys(JSON.parse(readFileSync("test/upgrade/releases.json", "utf8")));
 
 const given = understood(readArguments, USAGE);
@@ -52,10 +50,10 @@ for (const [name, side] of given.rows) {
   console.error(name);
   try {
     const { oursUs, otherUs, ratio, isSlower } = await compare(side);
-    const verdict = EXEMPT_AGAINST[name] === given.against ? "exempt" : isSlower ? "SLOWER" : "ok";
+    const verdict = isSlower ? "SLOWER" : "ok";
     lines.push([name, ...[oursUs, otherUs, ratio].map((each) => each.toFixed(2)), verdict]);
     if (verdict === "SLOWER") process.exitCode = 1;
-    if (verdict !== "exempt") ratios.push(ratio);
+    ratios.push(ratio);
   } catch (error) {
     console.error(error);
     lines.push([name, "", "", "", "FAILED"]);

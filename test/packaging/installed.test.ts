@@ -174,7 +174,7 @@ test("a bundle in CommonJS, without `import.meta`, knows its release and needs n
      CremaNode.open({ port: 0, httpPort: 0, shards: 1 }).then(async (node) => {
        await node.put("key", "compressible ".repeat(1000));
        const ask = (path) => fetch("http://127.0.0.1:" + node.httpAddress.port + path);
-       const backup = await ask("/backup/shards/0");
+       const backup = await ask("/backup/cut");
        const { members } = await node.status();
        console.log(members[0].release, (await backup.arrayBuffer()).byteLength < 1000, (await ask("/dashboard/dashboard.js")).status);
        await node.close();

@@ -96,7 +96,6 @@ function senderParts(machine, send, snapshotFinished = () => {}) {
     },
     bulk: { send },
     calls: { handle: () => {} },
-    takesBacklog: () => false,
     addressOf: () => ({ host: "127.0.0.1", port: 1 }),
   };
 }

@@ -51,25 +51,6 @@ test.each([
   expect(nodes[0].crossShard.counters).toMatchObject({ jobs: 1, conflicts: 0 });
 });
 
-test("in cluster version 3 a value that is too large to copy is refused, and the jobs beside it are not", async () => {
-  const {
-    cluster,
-    keys: [from, to, other],
-    send,
-    call,
-    script,
-  } = await fleet(3, {}, 1, { speaks: { min: 1, max: 3 } });
-  for (let part = 0; part < 2; part++) await call("rpush", from, ...members(9, 1_000_000));
-  const count = () => script("redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", [to, other]);
-  const jobs = [
-    count(),
-    send({ type: "rename", from, to, onlyIfAbsent: false }).catch(({ code }) => code),
-    count(),
-  ];
-  expect(await cluster.settle(Promise.all(jobs))).toEqual([1, "CREMA_VALUE_TOO_LARGE", 2]);
-  expect(await call("llen", from)).toBe(18);
-});
-
 test("scripts of all nodes on the same keys commit in batches, although plain writes never pause", async () => {
   const {
     cluster,

@@ -7,10 +7,8 @@ import type { ClusterNode } from "../../../src/control/node/cluster-node.ts";
 import type { AbortSignalLike } from "../../../src/foundation/base/abort-signal.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { groupOfShard, type ShardId } from "../../../src/foundation/base/ids.ts";
-import { FRAME_RESPONSES } from "../../../src/network/transport/format/frame-types.ts";
 import { OUTSTANDING_MAX } from "../../../src/requests/routing/router.ts";
 import type { Query } from "../../../src/storage/shard/query.ts";
-import { encodeReply } from "../../../src/storage/shard/reply-codec.ts";
 import { binaryFromText } from "../../../src/storage/shard-codec/binary-text.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
@@ -189,31 +187,6 @@ describe("what callers of a node were told", () => {
     deaf.mockRestore();
     await cluster.run(2_000);
     expect(follower.cache.peek("unheard")).toBe("new");
-  });
-
-  test("is asked of a leader of release 0.1.0, which does not tell how far it is, until another one leads", async () => {
-    await stored("released", "old");
-    const { leader, follower } = rolesFor("released");
-    // Before cluster version 3 requests are sent singly.
-    const singly = vi.spyOn(follower.version, "allows").mockImplementation((needed) => needed < 3);
-    const respond = vi
-      .spyOn(leader.forwarding, "respond")
-      .mockImplementation((channel, { number, value }) => {
-        const writer = channel.beginFrame(FRAME_RESPONSES);
-        writer?.varint(number);
-        writer?.u8(0);
-        if (writer) encodeReply(writer, value);
-        channel.endFrame();
-      });
-    await cluster.settle(follower.cache.put("released", "new"));
-    await cluster.run(500);
-    expect(follower.cache.peek("released")).toBeUndefined();
-    expect(await cluster.settle(follower.cache.get("released"))).toBe("new");
-    expect(follower.cache.peek("released")).toBeUndefined();
-    respond.mockRestore();
-    singly.mockRestore();
-    expect(await cluster.settle(follower.cache.get("released"))).toBe("new");
-    expect(follower.cache.peek("released")).toBe("new");
   });
 });
 

@@ -1,9 +1,6 @@
 /** Strings that change in place, on whole nodes in virtual time. */
 import { expect, test, vi } from "vitest";
-import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { CremaCache } from "../../../src/library/api/crema-cache.ts";
-import { PagedString } from "../../../src/storage/store/collections/paged-string.ts";
-import { writeKeys } from "../../../src/streams/backup/restore/restore-writer.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";
 import { fleet as splitFleet } from "../reshard/split-fleet.ts";
 import { fleet } from "./cross-shard-fleet.ts";
@@ -80,11 +77,4 @@ test("a watch gets the value after each change of a script, and none beyond 16 M
     ["update", undefined],
   ]);
   expect((await cluster.settle(cache.get("log"))).length).toBe(16 * MIB + 1);
-});
-
-test("a cluster of an older version is not sent the parts of a long string from a backup", async () => {
-  const target = { allows: (needed: number) => needed < SINCE.longStrings, write: vi.fn() };
-  const entries = [{ key: "bits", value: PagedString.from("part"), remainingMs: null }];
-  await expect(writeKeys(target, entries, 0)).rejects.toThrow(/16 MiB need a cluster/);
-  expect(target.write).not.toHaveBeenCalled();
 });

@@ -22,7 +22,7 @@ class Fleet {
   static async start(size, setup = {}) {
     const fleet = new Fleet();
     const { cluster } = fleet;
-    fleet.setup = { durable: true, host: SHORT_LOG, speaks: () => 3, ...setup };
+    fleet.setup = { durable: true, host: SHORT_LOG, ...setup };
     fleet.machines = Array.from({ length: size }, (_, at) => at + 1);
     for (const machine of fleet.machines) await fleet.boot(machine);
     expect(await cluster.until(() => cluster.ready && cluster.settledWith(size), 30_000)).toBe(true);
@@ -33,8 +33,8 @@ class Fleet {
   }
 
   async boot(machine) {
-    const { durable, host, speaks } = this.setup;
-    const extras = { host, speaks: { min: 1, max: speaks(machine) } };
+    const { durable, host } = this.setup;
+    const extras = { host };
     const member = durable
       ? await this.cluster.startDurable(machine, this.machines, OPTIONS, extras)
       : this.cluster.start(machine, this.machines, OPTIONS, { store: new VolatileLogStore(), ...extras });
@@ -127,13 +127,7 @@ describe.each([
     expect(plan.commands.map(({ isSkipped }) => isSkipped)).toEqual([false, true, false]);
     expect(plan.removedKeys).toEqual(left === null ? [FAILING_KEY] : []);
     for (const node of fleet.nodes) {
-      const sink = { write: () => {} };
-      const { signal } = new AbortController();
-      for (const ask of [
-        () => node.cache.get(FAILING_KEY),
-        () => node.cache.put("a", "b"),
-        () => node.backups.send(SHARD, sink, signal),
-      ])
+      for (const ask of [() => node.cache.get(FAILING_KEY), () => node.cache.put("a", "b")])
         await expect(fleet.cluster.settle(ask(), 200)).rejects.toMatchObject({
           code: "CREMA_QUARANTINED",
           ambiguous: false,
@@ -267,9 +261,12 @@ test.each([true, false])(
     const fleet = await Fleet.start(1, { durable });
     const id = { shard: SHARD, session: 1, sequence: 1 };
     const steps = [COUNT, FAILING].map((command) => ({ command, query: null }));
+    // The dry run of the part succeeds.
+    fleet.failures.set(1, 0);
     await fleet.cluster.settle(
       fleet.send({ type: "prepare", id, waits: true, predicts: false, steps, conditions: [] }),
     );
+    fleet.failures.clear();
     void fleet.send({ type: "end", id, commits: true });
     await fleet.skip(await fleet.untilStuck());
     expect(await fleet.untilEqual()).toBe(durable ? "before" : null);
@@ -281,7 +278,10 @@ test.each([true, false])(
 test("a command that fails after waiting for a transaction is skipped, and the transaction commits", async () => {
   const fleet = await Fleet.start(1);
   const id = { shard: SHARD, session: 1, sequence: 1 };
-  const steps = [{ command: COUNT, query: null }];
+  const steps = [
+    { command: COUNT, query: null },
+    { command: { type: "expire", key: FAILING_KEY, ttlMs: 600_000, condition: "always" }, query: null },
+  ];
   await fleet.cluster.settle(
     fleet.send({ type: "prepare", id, waits: true, predicts: false, steps, conditions: [] }),
   );
@@ -293,35 +293,4 @@ test("a command that fails after waiting for a transaction is skipped, and the t
   await fleet.skip(plan);
   expect(await fleet.untilEqual()).toBe("before");
   expect(await counted(fleet)).toBe("2");
-});
-
-describe("at cluster version 2", () => {
-  test("a replica recovers from members of the older release", async () => {
-    const fleet = await Fleet.start(3, { speaks: (machine) => (machine === 1 ? 3 : 2) });
-    fleet.failures.set(2, 0).set(3, 0);
-    expect((await fleet.cluster.settle(fleet.send(COUNT, FAILING)))[0]).toBe(1);
-    expect(await fleet.untilEqual()).toBe("half-written");
-  });
-
-  test("a skip needs the upgrade, which works during the quarantine", async () => {
-    let speaks = 2;
-    const fleet = await Fleet.start(3, { speaks: () => speaks });
-    void fleet.send(FAILING);
-    await fleet.cluster.run(4_000);
-    const { node } = fleet.cluster.living.find((member) => member !== fleet.leader);
-    await expect(fleet.cluster.settle(node.cache.put("a", "b"), 200)).rejects.toMatchObject({
-      code: "CREMA_BUSY",
-    });
-    speaks = 3;
-    for (const member of fleet.cluster.living) fleet.cluster.kill(member);
-    for (const machine of fleet.machines) await fleet.boot(machine);
-    await fleet.cluster.until(() => fleet.cluster.ready, 30_000);
-    const plan = await fleet.untilStuck();
-    await expect(fleet.skip(plan)).rejects.toThrow("crema upgrade");
-    await fleet.cluster.run(5_000);
-    await fleet.ask(({ control }) => control.upgrade.run(5_000));
-    await fleet.cluster.run(500);
-    await fleet.skip(plan);
-    expect(await fleet.untilEqual()).toBe("before");
-  });
 });

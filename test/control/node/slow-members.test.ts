@@ -114,18 +114,6 @@ test.each([false, true])(
   },
 );
 
-test("a fleet with a member of release 0.4.0 marks no member, and keeps its leaders", async () => {
-  const fleet = new SimulatedFleet({ shards: 3, avoidLeadership: true });
-  const [old] = await fleet.add(1, null, { speaks: { min: 1, max: 4 } });
-  const [slow] = await fleet.add(2, [old]);
-  fleet.network.slowDown(slow.address, 150);
-  await fleet.clock.runFor(20_000);
-  expect(
-    old.life.node.control.map.members.filter((member) => member.slowness ?? member.avoidsLeadership),
-  ).toEqual([]);
-  expect(led(slow)).toBeGreaterThan(0);
-});
-
 test("with round trips of 120 ms, reads are answered and a full shard refuses writes clearly", async () => {
   const { fleet, machines } = await balancedFleet(3, { shards: 1, maxEntries: 2, evictionPolicy: "none" });
   for (const key of ["a", "b"]) await fleet.result(machines[0].life.node.cache.put(key, key));

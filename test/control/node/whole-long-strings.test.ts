@@ -1,6 +1,5 @@
 /** Strings of more than 16 MiB in single requests, on whole nodes in virtual time. */
 import { expect, test, vi } from "vitest";
-import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";
 import { fleet as splitFleet } from "../reshard/split-fleet.ts";
 import { fleet } from "./cross-shard-fleet.ts";
@@ -172,10 +171,4 @@ test("a write is refused without a change if it exceeds the memory, the longest 
   await expect(cache.put("k", new Uint8Array(512 * MIB + 1))).rejects.toThrow(
     "at most 536870912 bytes, got 536870913",
   );
-  vi.spyOn(router, "allows").mockImplementation((needed) => needed < SINCE.wholeLongStrings);
-  expect(await outcome("k", LONG)).toBe("CREMA_VALUE_TOO_LARGE false");
-  expect(await (await connect(cluster, node))(["SET", "k", LONG], `EXISTS k ${keys.join(" ")}`)).toEqual([
-    "ERR a value of 16900000 bytes is too large: at most 16777216 are allowed",
-    1,
-  ]);
 });

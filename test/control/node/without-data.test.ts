@@ -10,18 +10,15 @@ import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const replicasOn = ({ node }) => [...node.groups.groups()].length;
 
-test("a member that restarts with weight 0 keeps its replicas until the upgrade, and until another member can take them", async () => {
+test("a member that restarts with weight 0 keeps its replicas until another member can take them", async () => {
   const cluster = new VirtualCluster(3);
-  const before = await cluster.startDurable(1, [], { shards: 1 }, { speaks: { min: 1, max: 4 } });
+  const before = await cluster.startDurable(1, [], { shards: 1 });
   await cluster.until(() => cluster.ready, 10_000);
   await cluster.settle(before.node.cache.put("key", "kept"));
   cluster.kill(before);
   const member = await cluster.startDurable(1, [], { weight: 0 });
   const { node } = member;
   await cluster.run(3_000);
-  expect(failingTexts(node.ownProblems.list())).toEqual([expect.stringContaining("'crema upgrade'")]);
-
-  await cluster.settle(node.control.upgrade.run(5_000));
   expect(await cluster.until(() => findMember(node.control.map, node.nodeId).weight === 0, 3_000)).toBe(true);
   expect(failingTexts(node.ownProblems.list())).toEqual([
     expect.stringContaining("keeps its replicas until a member"),

@@ -6,11 +6,17 @@ import { FleetSnapshot } from "../../../src/fleet/cluster/fleet-snapshot.ts";
 import { idOf, mapOf } from "./example-map.ts";
 
 const MAP = mapOf(4);
-const SHARD = { bytes: 10, entries: 1, heapBytes: 0 };
+const SHARD = { bytes: 10, entries: 1, heapBytes: 0, evictions: 0, revision: 0 };
 
 /** Each member holds three of four shards. */
 function usageWith(bytes: number, members = MAP.members) {
   const limit = { bytes, entries: Infinity, heapBytes: Infinity };
+  const machine = {
+    limit,
+    reserved: { bytes: 0, entries: 0, heapBytes: 0 },
+    fatalBytes: Infinity,
+    evicts: true,
+  };
   const heldBy = (node) =>
     new Map(MAP.shards.flatMap(({ wanted }, shard) => (wanted.includes(node) ? [[shard, SHARD]] : [])));
   return fleetUsage(
@@ -18,7 +24,7 @@ function usageWith(bytes: number, members = MAP.members) {
     new Map(
       members.map(({ nodeId }) => [
         nodeId,
-        MEMBER_USAGE.decode(MEMBER_USAGE.encode({ limit, shards: heldBy(nodeId) })),
+        MEMBER_USAGE.decode(MEMBER_USAGE.encode({ limit, machine, shards: heldBy(nodeId) })),
       ]),
     ),
   );

@@ -1,6 +1,5 @@
 /** The measurement of wall clocks between members. */
 import { expect, test } from "vitest";
-import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import { ClockSkew } from "../../../src/fleet/cluster/clock-skew.ts";
 import { randomNodeId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
@@ -83,17 +82,4 @@ test("only the member with the wrong clock reports it, also without data, and a 
   withoutData.clock.wallSkewMs = -30_000;
   await cluster.run(15_000);
   expect(skews()).toEqual([0, 0, 0, -30]);
-});
-
-test("a member of release 0.5.0 gets pongs that it can read", async () => {
-  const cluster = new VirtualCluster(3);
-  const memory = (max: number) => ({ store: new VolatileLogStore(), speaks: { min: 1, max } });
-  const members = [5, 6, 6].map((max, at) => cluster.start(at + 1, [1, 2, 3], { shards: 1 }, memory(max)));
-  expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
-  const [old, current] = members as [VirtualMember, VirtualMember];
-  const readings = new Set<number | null>();
-  old.node.links.onRoundTrip = (_peer, _roundTripMs, wallMs) => readings.add(wallMs);
-  old.node.links.ask(current.node.nodeId);
-  await cluster.run(100);
-  expect([...readings]).toEqual([null]);
 });

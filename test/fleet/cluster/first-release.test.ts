@@ -1,23 +1,15 @@
-/**
- * What release 0.1.0 reads is written as it wrote it. The bytes here were made by that release: its members decode them from the
- * system log, snapshots and calls while a fleet is upgraded.
- */
+/** The map, its commands and the founding promises that release 0.1.0 has stored are read. The bytes here were made by that release. */
 
-import { describe, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import {
   decodeMap,
   decodeMapCommand,
   encodeMap,
   encodeMapCommand,
 } from "../../../src/fleet/cluster/cluster-codec.ts";
-import {
-  decodeAcceptorState,
-  encodeAcceptorState,
-  FOUNDING_MESSAGE,
-} from "../../../src/fleet/cluster/founding/codec.ts";
+import { decodeAcceptorState } from "../../../src/fleet/cluster/founding/codec.ts";
 import type { FoundingValue } from "../../../src/fleet/cluster/founding/founding.ts";
 import type { MapCommand } from "../../../src/fleet/cluster/map-command.ts";
-import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
 import { CLUSTER, identityOf, idOf, mapOf } from "./example-map.ts";
 
@@ -75,10 +67,6 @@ const FOUNDING: FoundingValue = {
   replicationFactor: 3,
   clusterVersion: 1,
 };
-const VOTERS =
-  '[["0000000000000001","b000000000000001","10.0.0.1",7946,"node-1","",1,6380,7980],' +
-  '["0000000000000002","b000000000000002","10.0.0.2",7946,"node-2","",1,6380,7980]]';
-
 const ACCEPTOR =
   "94019201b030303030303030303030303030303031929201b03030303030303030303030303030303195b06331633163" +
   "3163316331633163316331b0303030303030303030303030303030319299b030303030303030303030303030303031b0" +
@@ -89,40 +77,22 @@ const ACCEPTOR =
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const bytes = (text: string): Uint8Array => Buffer.from(text, "hex");
 
-describe("in a cluster at version 1", () => {
-  it("the map has the bytes of the first release", () => {
-    const map = mapOf(3, 4, 3, 1);
-    expect(hex(encodeMap(map))).toBe(MAP);
-    expect(decodeMap(bytes(MAP))).toEqual(map);
-  });
-
-  it.each(COMMANDS)("%s is a command of the first release", (text, command) => {
-    expect(hex(encodeMapCommand(command))).toBe(text);
-    expect(decodeMapCommand(bytes(text))).toEqual(command);
-  });
-
-  it("a founding has the fields of the first release, told and remembered", () => {
-    const sender = { nodeId: idOf(1), boot: identityOf(1).boot, seeds: ["10.0.0.1:7946"] };
-    expect(JSON.stringify(FOUNDING_MESSAGE.encode({ type: "decided", from: sender, value: FOUNDING }))).toBe(
-      '[1,"decided",["0000000000000001","b000000000000001",["10.0.0.1:7946"]],' +
-        `["c1c1c1c1c1c1c1c1","0000000000000001",${VOTERS},4,3]]`,
-    );
-    const ballot = { round: 1, nodeId: idOf(1) };
-    const state = { promised: ballot, accepted: { ballot, value: FOUNDING }, decided: null };
-    expect(hex(encodeAcceptorState(state))).toBe(ACCEPTOR);
-    expect(decodeAcceptorState(bytes(ACCEPTOR))).toEqual(state);
-  });
+it("a map of the first release is read, and stored again alike", () => {
+  const map = mapOf(3, 4, 3, 1);
+  expect(decodeMap(bytes(MAP))).toEqual(map);
+  expect(hex(encodeMap(map))).toBe(MAP);
 });
 
-describe("what the first release does not know", () => {
-  it("begins with a byte that it refuses", () => {
-    const [[, join]] = COMMANDS;
-    if (join.type !== "add-member") throw new Error("the first command adds a member");
-    const later: readonly Uint8Array[] = [
-      encodeMap(mapOf(3)),
-      encodeMapCommand({ type: "raise-cluster-version", clusterVersion: 2, mapVersion: 7 }),
-      encodeMapCommand({ ...join, speaks: SINCE.provenMembers }),
-    ];
-    expect(later.map((encoded) => encoded[0])).toEqual([mapOf(3).clusterVersion, 2, 2]);
+it.each(COMMANDS)("%s is a command of the first release", (text, command) => {
+  expect(decodeMapCommand(bytes(text))).toEqual(command);
+  expect(hex(encodeMapCommand(command))).toBe(text);
+});
+
+it("a founding promise of the first release is read", () => {
+  const ballot = { round: 1, nodeId: idOf(1) };
+  expect(decodeAcceptorState(bytes(ACCEPTOR))).toEqual({
+    promised: ballot,
+    accepted: { ballot, value: FOUNDING },
+    decided: null,
   });
 });

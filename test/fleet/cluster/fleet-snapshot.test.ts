@@ -18,7 +18,7 @@ function placed(count, ...rows) {
 /** The fleet after its members have reported shards of these `sizes`. The first member reports the `trends`. */
 function snapshotOf(map, sizes, { silent = [], trends = undefined } = {}) {
   const reports = map.members.map(({ nodeId }, at) => {
-    const all = sizes.map((bytes, shard) => [shard, { ...NO_USAGE, bytes }]);
+    const all = sizes.map((bytes, shard) => [shard, { ...NO_USAGE, bytes, evictions: 0, revision: 0 }]);
     const shards = new Map(all.filter(([shard]) => map.shards[shard].wanted.includes(nodeId)));
     const report = { limit: LIMIT, machine: MACHINE, shards, trends: at === 0 ? trends : undefined };
     return [nodeId, MEMBER_USAGE.decode(MEMBER_USAGE.encode(report))];
@@ -79,16 +79,4 @@ test("a cluster is a cache only if most of its data is on full members", () => {
   const map = placed(3, [1], [2], [3]);
   expect(snapshotOf(map, [99, 70, 70]).isCache).toBe(false);
   expect(snapshotOf(map, [99, 99, 70]).isCache).toBe(true);
-});
-
-test.each([
-  [Infinity, true],
-  [500, false],
-])("a member of release 0.6.0 with a fatal size of %d evicts: %s", (fatalBytes, evicts) => {
-  const report = MEMBER_USAGE.encode({
-    limit: LIMIT,
-    shards: new Map(),
-    machine: { ...MACHINE, fatalBytes },
-  });
-  expect(MEMBER_USAGE.decode(report.slice(0, 5)).machine.evicts).toBe(evicts);
 });

@@ -15,7 +15,7 @@ import {
   type FoundingValue,
 } from "../../../src/fleet/cluster/founding/founding.ts";
 import type { Address } from "../../../src/foundation/base/address.ts";
-import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../../src/foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
 import { bootNonce, type ClusterId, isHex64, nodeId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { EventQueue } from "../../../src/sim/event-queue.ts";
@@ -286,12 +286,12 @@ export class FoundingWorld {
     });
   }
 
-  /** Values of newer cluster versions have a field more, and whoever does not speak them cannot read them. */
+  /** A program cannot read a value whose sixth field, its cluster version, is above what it speaks. */
   #told(process: Process, text: string): void {
-    if (process.speaks > CLUSTER_VERSION_MIN) return;
     JSON.parse(text, (_key, part: unknown) => {
       const isValue = Array.isArray(part) && part.length > 5 && Array.isArray(part[2]) && isHex64(part[1]);
-      if (isValue) throw new Error(`slot ${process.slot} was told what it cannot read: ${text}`);
+      if (isValue && part[5] > process.speaks)
+        throw new Error(`slot ${process.slot} was told what it cannot read: ${text}`);
       return part;
     });
   }

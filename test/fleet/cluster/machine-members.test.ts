@@ -1,15 +1,13 @@
 /** Nodes that have addresses of their own, and name their machines. */
 import { expect, test } from "vitest";
-import { mapForClient } from "../../../src/fleet/cluster/client-map.ts";
 import { decodeMap, encodeMap } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { findMember } from "../../../src/fleet/cluster/cluster-map.ts";
 import { SimulatedFleet } from "../../support/simulated-fleet.ts";
 
-async function podsOn(names: readonly string[], options = {}) {
+async function podsOn(names: readonly string[]) {
   const fleet = new SimulatedFleet({ shards: 8, durable: true });
   const pods = names.map(() => fleet.addMachine());
-  for (const [at, pod] of pods.entries())
-    fleet.start(pod, pods.slice(0, 3), { machine: names[at], ...(at === 0 ? options : {}) });
+  for (const [at, pod] of pods.entries()) fleet.start(pod, pods.slice(0, 3), { machine: names[at] });
   await fleet.healthy();
   const map = () => pods[1].life.node.control.map;
   const isSpread = () =>
@@ -36,19 +34,8 @@ test("the status promises the loss of a machine only if none has a majority", as
   expect(await (await podsOn([..."abb"])).machineLoss()).toBe("no-majority");
 });
 
-test("the map carries the longest name, and omits it for an older client", async () => {
+test("the map carries the longest name", async () => {
   const name = "機".repeat(253);
   const { map } = await podsOn([name, name]);
-  const namesFor = (speaks) =>
-    decodeMap(encodeMap(mapForClient(map(), speaks))).members.map(({ machineName }) => machineName);
-  expect([namesFor(7), namesFor(6)]).toEqual([
-    [name, name],
-    [undefined, undefined],
-  ]);
-});
-
-test("below cluster version 7 the map names no machine, and the node warns of that", async () => {
-  const { fleet, map } = await podsOn(["", "b", "b", "c"], { speaks: { min: 1, max: 6 } });
-  expect(map().members.filter((member) => "machineName" in member)).toEqual([]);
-  expect(fleet.log.join("\n")).toContain("--machine takes effect after 'crema upgrade'");
+  expect(decodeMap(encodeMap(map())).members.map(({ machineName }) => machineName)).toEqual([name, name]);
 });

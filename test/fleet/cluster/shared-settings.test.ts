@@ -67,9 +67,9 @@ test("settings survive encoding, and damaged bytes are refused", () => {
   );
 });
 
-async function clusterOf(seed, size, speaks?) {
+async function clusterOf(seed, size) {
   const cluster = new VirtualCluster(seed);
-  await cluster.startDurable(1, [], {}, speaks && { speaks });
+  await cluster.startDurable(1);
   expect(await cluster.until(() => cluster.ready, 3_000)).toBe(true);
   for (let machine = 2; machine <= size; machine++) await cluster.startDurable(machine, [1]);
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(size), 30_000)).toBe(true);
@@ -101,9 +101,4 @@ test("a change survives the death of the leader, names the member that is cut of
   expect(await cluster.until(() => leader.node.control.map.shared?.user.has("a") === true, 60_000)).toBe(
     true,
   );
-});
-
-test("a cluster with members of an earlier release refuses settings", async () => {
-  const cluster = await clusterOf(3, 3, { min: 1, max: 2 });
-  await expect(set(cluster, cluster.members[1], "a")).rejects.toThrow(/crema upgrade/);
 });

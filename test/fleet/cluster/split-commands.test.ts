@@ -1,7 +1,6 @@
 /** Splits and workers in the cluster map: its commands, its encoding, and the copy for clients of earlier releases. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { mapForClient } from "../../../src/fleet/cluster/client-map.ts";
 import {
   decodeMap,
   decodeMapCommand,
@@ -67,12 +66,4 @@ test("damaged ones cause a WireError and nothing else", () => {
     }
   });
   fc.assert(property, { numRuns: 2_000 });
-});
-
-test("a client of 0.2.0 gets no field that it would refuse", () => {
-  for (const map of MAPS) {
-    const copy = mapForClient(map, 2);
-    expect(Object.keys(copy).sort()).toEqual(Object.keys(plain).sort());
-    expect(copy.members).toEqual(plain.members);
-  }
 });

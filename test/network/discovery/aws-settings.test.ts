@@ -102,16 +102,6 @@ describe.for([
   });
 });
 
-it("a server that refuses the profile's region gets the default one, as from release 0.4.0", async () => {
-  const mock = await startMock();
-  issue("KEY");
-  write("config", "[default]\nregion = eu-north-1");
-  for (const accepted of ["/eu-north-1/", "/us-east-1/"]) {
-    Object.assign(mock, { accepted, status: 400 });
-    expect(await bucket(mock.url)()).toEqual([]);
-  }
-});
-
 /** Replaces the network, and records the last request. */
 async function requestOf(endpoint: string): Promise<string> {
   let sent = "";
@@ -124,8 +114,7 @@ async function requestOf(endpoint: string): Promise<string> {
       super({ ...config, requestHandler: { handle } });
     }
   }
-  const location = { bucket: "bucket", prefix: "", endpoint };
-  const { client } = await openS3Clients({ ...sdk, S3Client }, location, 1_000, signal);
+  const { client } = await openS3Clients({ ...sdk, S3Client }, endpoint, 1_000);
   await client.send(new sdk.DeleteObjectCommand({ Bucket: "bucket", Key: "key" }));
   return sent;
 }

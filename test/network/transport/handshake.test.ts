@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { CLUSTER_VERSION_MAX, ClusterVersion } from "../../../src/foundation/base/cluster-version.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { WHO } from "../../../src/network/transport/call.ts";
 import { beginFrame, endFrame } from "../../../src/network/transport/format/frame.ts";
 import { FRAME_HELLO } from "../../../src/network/transport/format/frame-types.ts";
 import {
@@ -29,13 +30,13 @@ const REMOTE: Identity = {
 };
 
 const VERSION = new ClusterVersion();
-/** What the first release speaks. */
-const OLD = { min: 1, max: 1 };
+/** What the last release speaks. */
+const OLD = { min: 8, max: 8 };
 
 function hello(change: Partial<Hello> = {}, identity: Partial<Identity> = {}): Hello {
   return {
     protocolMin: 1,
-    protocolMax: 1,
+    protocolMax: OLD.max,
     purpose: "link",
     proof: NO_PROOF,
     expected: null,
@@ -85,7 +86,8 @@ describe("what the accepting end makes of a hello", () => {
   });
 
   test.each([
-    [1, 1, 1],
+    [1, 7, null],
+    [1, 8, 8],
     [1, 9, CLUSTER_VERSION_MAX],
     [CLUSTER_VERSION_MAX + 1, CLUSTER_VERSION_MAX + 5, null],
     [0, 0, null],
@@ -96,7 +98,7 @@ describe("what the accepting end makes of a hello", () => {
     else expect(verdict).toEqual({ type: "welcome", protocol: spoken });
   });
 
-  /** A cluster at the newest version, and a program of the first release. */
+  /** A cluster at the newest version, and a program of the last release. */
   const raised = new ClusterVersion();
   raised.learn(CLUSTER_VERSION_MAX);
   test.each([
@@ -117,10 +119,24 @@ describe("what the accepting end makes of a hello", () => {
       expect(verdict.objection).toEqual({
         code: "CREMA_PROTOCOL",
         message:
-          "this cluster is at version 8, and all its members need release 0.8.0 or newer: " +
-          "10.0.0.2:7946 supports up to version 1 (release 0.1.0)",
+          "this cluster is at version 9, and all its members need release 0.9.0 or newer: " +
+          "10.0.0.2:7946 supports up to version 8 (release 0.8.0)",
       });
   });
+
+  test.each([
+    ["link", 9, "welcome"],
+    ["link", 8, "refuse"],
+    ["client", 9, "refuse"],
+    ["call", 8, "welcome"],
+  ] as const)(
+    "while the map is below the supported versions: %s at version %i: %s",
+    (purpose, protocolMax, outcome) => {
+      const outdated = new ClusterVersion();
+      outdated.learn(7);
+      expect(judgeHello(hello({ purpose, protocolMax }), LOCAL, outdated).type).toBe(outcome);
+    },
+  );
 
   test("my id with another boot nonce is a conflict, my id with my nonce is myself", () => {
     expect(judgeHello(hello({}, { node: LOCAL.node }), LOCAL, VERSION)).toMatchObject({
@@ -139,7 +155,7 @@ describe("what the accepting end makes of a hello", () => {
 });
 
 describe("what the dialling end makes of a welcome", () => {
-  const welcome = (identity: Partial<Identity> = {}, protocol = 1) => ({
+  const welcome = (identity: Partial<Identity> = {}, protocol = OLD.max) => ({
     protocol,
     proof: NO_PROOF,
     release: "",
@@ -180,7 +196,7 @@ describe("a raised cluster version", () => {
       const call = from.calls.call(to.id, raw("ping"), null, { timeoutMs: 5_000 });
       await world.settled(call).catch((error: Error) => reasons.push(error.message));
     }
-    for (const reason of [...reasons, ...refused]) expect(reason).toContain("need release 0.8.0 or newer");
+    for (const reason of [...reasons, ...refused]) expect(reason).toContain("need release 0.9.0 or newer");
     expect(reasons).toHaveLength(2);
     expect(refused.length).toBeGreaterThan(0);
     expect([a.links.isUp(b.id), b.links.isUp(a.id)]).toEqual([false, false]);
@@ -193,9 +209,21 @@ describe("a raised cluster version", () => {
     b.calls.handle(raw("news"), (params) => heard.push(params));
     const ask = (needs: number) =>
       a.calls.callAddress(b.address, raw("news"), needs, { timeoutMs: 1_000, needs });
-    await expect(world.settled(ask(2))).rejects.toMatchObject({ code: "CREMA_PROTOCOL" });
-    expect(await world.settled(ask(1))).toMatchObject({ speaks: 1 });
-    expect(heard).toEqual([1]);
+    await expect(world.settled(ask(9))).rejects.toMatchObject({ code: "CREMA_PROTOCOL" });
+    expect(await world.settled(ask(8))).toMatchObject({ speaks: 8 });
+    expect(heard).toEqual([8]);
+  });
+
+  test("a program below the supported versions is served only the calls that every release makes", async () => {
+    const world = new LinkWorld();
+    const [a, old] = [world.node(1), world.node(2, { version: new ClusterVersion({ min: 1, max: 7 }) })];
+    const heard: unknown[] = [];
+    a.calls.handle(raw("news"), () => heard.push("news"));
+    a.calls.handle(WHO, () => a.id);
+    const call = old.calls.call(a.address, { ...raw("news"), since: 1 }, null);
+    await expect(world.settled(call)).rejects.toThrow("upgrade all clients and then all nodes to 0.8.0");
+    expect(await world.settled(old.calls.call(a.address, WHO, null))).toBe(a.id);
+    expect(heard).toEqual([]);
   });
 });
 

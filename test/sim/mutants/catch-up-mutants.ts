@@ -21,7 +21,7 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/consensus/host/snapshot-transfer.ts",
-        find: "        backlog?.pump();\n",
+        find: "        backlog.pump();\n",
         replace: "",
       },
     ],
@@ -34,7 +34,7 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/consensus/host/snapshot-transfer.ts",
-        find: "    await backlog?.replay();\n",
+        find: "    await backlog.replay();\n",
         replace: "",
       },
     ],

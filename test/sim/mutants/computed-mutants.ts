@@ -62,8 +62,8 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
   }),
   mutant("full-node-refuses-invalidation", "A tag cannot be invalidated while its mark does not fit.", {
     file: "src/library/api/computed/tags.ts",
-    find: "!isFull || !router.allows(SINCE.removalsAtLimit)",
-    replace: "isFull",
+    find: "if (!isFull) throw error;",
+    replace: "if (isFull) throw error;",
   }),
   mutant("sweep-ignores-guards", "The tag sweep removes a key that is being loaded from its records.", {
     file: "src/requests/replica/tag-sweep.ts",

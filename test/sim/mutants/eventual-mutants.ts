@@ -35,7 +35,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/keyspaces/eventual/receiving.ts",
-        find: "taken === REFUSED || (await this.whenStored(offer.id)) ? taken : FAILING",
+        find: "taken === REFUSED || (await this.#whenStored(offer.id)) ? taken : FAILING",
         replace: "taken",
       },
     ],

@@ -49,8 +49,8 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
   {
     name: "drain-is-asked-once",
     what:
-      "A leaving node asks once to be drained. Maps led by 0.1.0 give it up for dead when it is silent, take it back when it is " +
-      "heard again, and count on it: it never gets away.",
+      "A leaving node asks once to be drained. A leader that gives it up for dead while it is silent takes it back when it is " +
+      "heard again, and counts on it: it never gets away.",
     edits: [
       {
         file: "src/control/node/lifecycle/drain.ts",
@@ -59,7 +59,7 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
           "      while (!(await until(() => this.#isFree() || isCountedOn(node), MAP_POLL_MS)))",
         replace: "      while (!(await until(() => this.#isFree(), MAP_POLL_MS)))",
       },
-      // How 0.1.0 judges, which does no harm by itself.
+      // This verdict does no harm by itself.
       {
         file: "src/fleet/cluster/member-verdicts.ts",
         find: '  return state === "draining";\n',

@@ -122,31 +122,4 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "locks",
     caughtBy: ["lock-exclusion", "lock-tokens"],
   },
-  {
-    name: "lock-ignores-lease-keys",
-    what: "The table grants a lock that a client of release 0.2.0 holds.",
-    edits: [
-      {
-        file: "src/storage/shard/locks/key-leases.ts",
-        find: "keyspace.expiryOf(entry) > nowMs",
-        replace: "keyspace.expiryOf(entry) < nowMs",
-      },
-    ],
-    world: "locks",
-    caughtBy: ["lock-exclusion", "lock-tokens"],
-  },
-  {
-    name: "lock-lease-key-evicted",
-    what: "The lease key of a 0.2.0 client is evicted like user data.",
-    edits: [
-      {
-        file: "src/storage/shard/eviction/victims.ts",
-        find: 'if (isKeyLease(key, entry)) return "pinned";',
-        replace: 'if (isKeyLease(key, entry)) return "evictable";',
-      },
-    ],
-    world: "locks",
-    options: { clients: 12, chaosMs: 10_000, faults: ["locks"] },
-    caughtBy: ["evictions", "lock-exclusion", "lock-tokens"],
-  },
 ] satisfies readonly Mutant[]);

@@ -248,9 +248,9 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A feed records the effects of a shard from a later moment than that of its snapshot: a replica of Redis misses what came between.",
     edits: [
       {
-        file: "src/streams/changes/legacy/served-feed.ts",
-        find: "    this.#backlog.add(effects);\n",
-        replace: "    if (this.#keys === null) this.#backlog.add(effects);\n",
+        file: "src/streams/changes/redis-feed/stream-feed.ts",
+        find: 'if (event.type === "commit") this.#queue(event.records);\n    else if',
+        replace: 'if (event.type === "commit") return;\n    else if',
       },
     ],
     world: "feeds",

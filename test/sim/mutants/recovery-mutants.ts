@@ -11,8 +11,8 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: AUTO_RECOVERY,
-        find: "map === null || !system.isLeader ||",
-        replace: "map === null ||",
+        find: "if (map === null || !system.isLeader) {",
+        replace: "if (map === null) {",
       },
       {
         file: AUTO_RECOVERY,

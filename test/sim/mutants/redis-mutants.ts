@@ -200,8 +200,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
       },
       {
         file: "src/streams/changes/served-watches.ts",
-        find: "if (missed.length > 0 && (",
-        replace: "if (false && (",
+        find: "if (missed.length > 0) this.#sendStart(subscription, state);",
+        replace: "",
       },
     ],
     world: "watched-deployment",
@@ -235,8 +235,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "live-maps",
     {
       file: "src/requests/cursor/log-cursor.ts",
-      find: "if (heads !== null) this.#setTargets(",
-      replace: "if (heads !== null && heads.all.length > 0) this.#setTargets(",
+      find: "this.#setTargets(reader, heads, askedAtMs);",
+      replace: "if (heads.all.length > 0) this.#setTargets(reader, heads, askedAtMs);",
     },
     "live-maps",
   ),

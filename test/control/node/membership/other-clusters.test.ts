@@ -3,6 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { NodeOptions } from "../../../../src/foundation/config/options.ts";
+import { backupApi } from "../../../../src/runtime/run/backup-api.ts";
 import { VirtualCluster, type VirtualMember } from "../../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 4, deadGraceMs: 2_000 };
@@ -55,7 +56,7 @@ describe("a founder that was cut off when it was started again", () => {
   test("stops answering as soon as its old cluster reaches it, keeps its writes for a backup, and says once what to do", async () => {
     const cluster = await clusterOf(1, 3);
     const { again, others } = await foundAgainCutOff(cluster);
-    const { cache, watches, backups } = again.node;
+    const { cache, watches } = again.node;
     await cluster.settle(cache.put("late", "write"));
     const watch = watches.watch("");
     cluster.network.heal();
@@ -83,8 +84,7 @@ describe("a founder that was cut off when it was started again", () => {
 
     const chunks: Uint8Array[] = [];
     const sink = { write: (chunk: Uint8Array): void => void chunks.push(chunk.slice()) };
-    const shard = again.node.router.shardOf("late");
-    await cluster.settle(backups.send(shard, sink, new AbortController().signal));
+    await cluster.settle(backupApi(() => again.node, null).sendCut(["keys"], sink));
     expect(Buffer.concat(chunks).includes("late")).toBe(true);
 
     cluster.kill(again);

@@ -1,6 +1,8 @@
 /** The rules of a founding from providers, message by message. The simulator's scenarios play whole fleets. */
+
 import { expect, it } from "vitest";
 import { Founding } from "../../../../src/fleet/cluster/founding/founding.ts";
+import { CLUSTER_VERSION_MAX } from "../../../../src/foundation/base/cluster-version.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
 
 const address = (number) => ({ host: `10.0.0.${number}`, port: 7946 });
@@ -17,7 +19,7 @@ function founders(lists, { expected = () => 2, fault = () => null, isComplete = 
       foundingDelayMs: 1_000,
       shardCount: 1,
       replicationFactor: 3,
-      speaks: 3,
+      speaks: CLUSTER_VERSION_MAX,
     };
     const node = new Founding({
       self,
@@ -43,10 +45,10 @@ function founders(lists, { expected = () => 2, fault = () => null, isComplete = 
         else
           node.onAnswer(
             action.id,
-            nodes.get(to).handle(action.message, null, nowMs, 3),
+            nodes.get(to).handle(action.message, null, nowMs, CLUSTER_VERSION_MAX),
             to === number,
             nowMs,
-            3,
+            CLUSTER_VERSION_MAX,
           );
       }
     }

@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { mapForClient } from "../../../../src/fleet/cluster/client-map.ts";
 import {
   decodeMap,
   decodeMapCommand,
@@ -128,7 +127,7 @@ test("reads leave their zone rather than wait for a slow member", () => {
   expect(zoneFirst(map, "a", nodes)).toEqual([2, 3, 1].map(idOf));
 });
 
-test("every combination of flags survives the codec, needs cluster version 5, and is hidden from older clients", () => {
+test("every combination of flags survives the codec, in a command of version 5", () => {
   const all = Array.from({ length: 255 }, (_, at) => fromLeadershipFlags(at + 1)).filter(
     (each) => each !== null,
   );
@@ -136,9 +135,6 @@ test("every combination of flags survives the codec, needs cluster version 5, an
   for (const flags of all) {
     const map = mapWith(flags, { ...flags, state: "draining" }, {});
     expect(decodeMap(encodeMap(map))).toEqual(map);
-    expect(encodeMap(mapForClient(map, 4))).toEqual(
-      encodeMap(mapForClient(mapWith({}, { state: "draining" }, {}), 4)),
-    );
     const command = { type: "update-member", member: identityOf(1, flags) };
     expect(decodeMapCommand(encodeMapCommand(command))).toEqual(command);
     expect(versionOf(command)).toBe(5);

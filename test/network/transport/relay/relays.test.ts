@@ -7,13 +7,12 @@ import { TUNNEL_WINDOW_BYTES } from "../../../../src/network/transport/relay/tun
 import { LinkWorld } from "../link-world.ts";
 
 /** Four nodes. `a` reaches `c` and `d`, but not `b`. */
-async function brokenLink(isUpgraded = true) {
+async function brokenLink() {
   const world = new LinkWorld();
   const start = (at: number) => {
     const node = world.node(at);
-    const version = { allows: () => isUpgraded };
     return Object.assign(node, {
-      relays: new Relays({ ...node, version, stateOf: () => "alive", log: () => {} }),
+      relays: new Relays({ ...node, stateOf: () => "alive", log: () => {} }),
     });
   };
   const [a, b, c, d] = [start(1), start(2), start(3), start(4)];
@@ -63,9 +62,4 @@ test("a relay that fails is replaced, and a repaired path is used again", async 
   await world.until(() => !second.isOpen && a.links.isUp(b.id), 5_000);
   expect(a.relays.problems()).toEqual([]);
   expect(a.links.blockedSinceMs(b.id)).toBeNull();
-});
-
-test("nothing is relayed before the cluster is upgraded", async () => {
-  const { world, a, b } = await brokenLink(false);
-  expect(await world.clock.runUntil(() => a.links.channel(b.id) !== null, 20_000)).toBe(false);
 });

@@ -7,7 +7,7 @@ import { defineQuery } from "../../network/transport/call.ts";
 import type { MemberLoad } from "./load-meter.ts";
 
 /** The options of `--shards auto` that one member has. */
-export interface MemberLimits extends ShardLimits {
+interface MemberLimits extends ShardLimits {
   /** Whether the member has `--shards auto`. Without that flag, only those of its limits count that differ from the defaults. */
   readonly hasFlag: boolean;
 }

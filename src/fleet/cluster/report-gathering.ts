@@ -11,7 +11,7 @@ import type { Rpc } from "../../network/transport/rpc.ts";
 import { GROUP_REPORT, type GroupReport, reportOf } from "./group-report.ts";
 
 /** Returns the reports of all replicas on a node. */
-export const REPORTS = defineQuery("cluster.reports", { response: wire.list(GROUP_REPORT) });
+const REPORTS = defineQuery("cluster.reports", { response: wire.list(GROUP_REPORT) });
 
 export interface GatheredReports {
   /** The best of each group. */

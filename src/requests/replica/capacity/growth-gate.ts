@@ -41,7 +41,7 @@ const PIECE_BYTES_MIN = 512 * 1024;
 /** The long strings that are staged on one node at a time. More would share the same bandwidth, and all finish late. */
 const UPLOADS_MAX = 3;
 
-export type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
+type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 
 export class GrowthGate {
   limits: CapacityLimits;

@@ -88,7 +88,7 @@ export interface BackupHeader {
 }
 
 /** The start of a shard's section: which state it holds. */
-export interface BackupBegin {
+interface BackupBegin {
   readonly type: "begin";
   /**
    * The leader's cluster. A node that was restarted may have founded another cluster at the same address

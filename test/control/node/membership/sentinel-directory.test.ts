@@ -11,7 +11,7 @@ async function sentinels(seed: number, names: readonly string[]) {
     node.serversOpened(6380, 0);
     node.start();
     const refresh = () => {
-      views.set(node, node.sentinels.refresh(26379, node.notReadyReason() === null));
+      views.set(node, node.sentinels.refresh(26379, node.notReadyReason() === null, node.nodeId));
       clock.setTimer(100, refresh);
     };
     refresh();

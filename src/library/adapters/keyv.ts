@@ -9,6 +9,7 @@
 // @public
 import { EventEmitter } from "node:events";
 import { errorCode } from "../../foundation/base/system-error.ts";
+import { readMany } from "./read-many.ts";
 
 /** Options of {@link KeyvCrema}. */
 export interface KeyvCremaOptions {
@@ -23,8 +24,7 @@ export interface KeyvBackend {
 
 /** The keys below one prefix. Any result may be a promise. */
 export interface KeyvEntries {
-  get(key: string): unknown;
-  getMany(keys: readonly string[]): unknown[] | Promise<unknown[]>;
+  consistentGet(key: string): unknown;
   put(key: string, value: unknown, options: { readonly ttlMs?: number }): unknown;
   delete(key: string): boolean | Promise<boolean>;
   keys(): Iterable<string> | AsyncIterable<string>;
@@ -62,15 +62,14 @@ export class KeyvCrema extends EventEmitter {
     this.setMaxListeners(0).on("newListener", () => this.#trackNamespace());
   }
 
-  /** Returns the value, or undefined if the key does not exist. */
+  /** Returns the value, or undefined if the key does not exist. The read is linearizable. */
   async get<Value>(key: string): Promise<Value | undefined> {
-    return ((await this.#entries.get(this.#placeOf(key))) ?? undefined) as Value | undefined;
+    return ((await this.#entries.consistentGet(this.#placeOf(key))) ?? undefined) as Value | undefined;
   }
 
   /** Returns the values in the order of `keys`. */
   async getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
-    const values = await this.#entries.getMany(keys.map((key) => this.#placeOf(key)));
-    return values.map((value) => (value ?? undefined) as Value | undefined);
+    return readMany(keys, (key) => this.get<Value>(key));
   }
 
   /** Stores a value. `ttl` is in milliseconds; if it is missing or 0, the default of the node or client applies. A refused value deletes the key. */
@@ -125,7 +124,7 @@ export class KeyvCrema extends EventEmitter {
     const beginning = namespace ? `${namespace}:` : "";
     const addsNamespace = namespace && namespace === this.namespace && !this.#getsPrefixedKeys;
     for await (const rest of this.#part(namespace).keys()) {
-      const value = ((await this.#entries.get(beginning + rest)) ?? undefined) as Value | undefined;
+      const value = ((await this.#entries.consistentGet(beginning + rest)) ?? undefined) as Value | undefined;
       if (value === undefined) continue;
       yield [addsNamespace && rest.startsWith(":") ? rest.slice(1) : beginning + rest, value];
     }

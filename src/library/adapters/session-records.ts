@@ -6,6 +6,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import type { CremaCache } from "../api/crema-cache.ts";
 import type { Namespace } from "../api/namespace.ts";
+import { readMany } from "./read-many.ts";
 
 /** Options of the session stores. */
 export interface SessionStoreOptions {
@@ -99,7 +100,8 @@ export class SessionRecords<Session extends StoredSession> {
   async all(): Promise<Session[]> {
     const ids: string[] = [];
     for await (const id of this.#sessions.keys()) ids.push(id);
-    return (await this.#sessions.getMany(ids)).filter((session) => session !== null);
+    const sessions = await readMany(ids, (id) => this.#sessions.consistentGet(id));
+    return sessions.filter((session) => session !== null);
   }
 
   async clear(): Promise<void> {

@@ -17,8 +17,7 @@ function entriesOf(store: EmbeddedStore, prefix: string): KeyvEntries {
     for (const key of store.keys()) if (key.startsWith(prefix)) yield key.slice(prefix.length);
   }
   return {
-    get: (key) => values.get(prefix + key),
-    getMany: (many) => values.getMany(many.map((key) => prefix + key)),
+    consistentGet: (key) => values.get(prefix + key),
     put: (key, value, options) => values.set(prefix + key, value, options),
     delete: (key) => store.delete(prefix + key),
     keys,

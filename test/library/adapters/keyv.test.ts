@@ -2,6 +2,7 @@
  * The store for Keyv, by the calls that Keyv makes: it puts its namespace before each key itself, and tells the store which it is.
  */
 import { beforeAll, expect, test } from "vitest";
+import { groupOfShard, shardId } from "../../../src/foundation/base/ids.ts";
 import { KeyvCrema } from "../../../src/library/adapters/keyv.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 import { SharedCache } from "../api/shared-cache.ts";
@@ -52,4 +53,26 @@ test("clears and lists one namespace, and never what is not its own", async () =
   await settle(store.clear());
   expect(await settle(listed(store))).toEqual([]);
   for (const key of ["ownX:one:a", "one:a", "own*one"]) expect(await settle(cache.get(key))).toBe("others");
+});
+
+test("a node that has missed a deletion does not serve the value", async () => {
+  const fleet = new VirtualCluster(32);
+  const members = [1, 2, 3].map((machine) => fleet.start(machine, [1, 2, 3], { shards: 1 }));
+  expect(await fleet.until(() => fleet.ready && fleet.settledWith(3), 30_000)).toBe(true);
+  const leader = members.find(({ node }) => node.nodeId === fleet.leaderOf(groupOfShard(shardId(0))));
+  const follower = members.find((member) => member !== leader);
+  const [writer, reader] = [leader, follower].map(({ node }) => new KeyvCrema(new SharedCache(node)));
+  await fleet.settle(writer.set("session", "valid"));
+  await fleet.run(500);
+  fleet.network.stallStreams(leader.address, follower.address);
+  await fleet.settle(writer.delete("session"));
+  const reads = Promise.all([
+    reader.get("session"),
+    reader.getMany(["session"]),
+    reader.has("session"),
+    listed(reader),
+  ]);
+  await fleet.run(100);
+  fleet.network.heal();
+  expect(await fleet.settle(reads)).toEqual([undefined, [undefined], false, []]);
 });

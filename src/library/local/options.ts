@@ -13,7 +13,7 @@ export interface StoreOptions {
   readonly maxBytes?: number;
   /** Limit on the number of keys. Default: none. */
   readonly maxEntries?: number;
-  /** The eviction policy at a limit. With `none`, writes fail with `CREMA_CAPACITY`. Default: `lru`. */
+  /** The eviction policy at a limit. With `none`, writes fail with `CREMA_CAPACITY`. Default: `lru`, or `none` for a store with a directory. */
   readonly eviction?: "lru" | "lfu" | "none";
   /** The time to live of keys that are set or created without `ttlMs`, in milliseconds. Default: 0, which means none. */
   readonly defaultTtlMs?: number;
@@ -159,7 +159,7 @@ export function resolvePersistentOptions(options: PersistentStoreOptions): [Loca
     checkedInteger("snapshotLogBytes", snapshotLogBytes, 1, Number.MAX_SAFE_INTEGER);
   // The memory of a kernel cannot exceed the limit, as loading may need to.
   return [
-    { ...others, webAssembly: false },
+    { ...others, eviction: others.eviction ?? "none", webAssembly: false },
     { directory, fsync: policy, snapshotLogBytes },
   ];
 }

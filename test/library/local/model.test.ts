@@ -57,7 +57,14 @@ const KINDS = {
   ],
   "a private store that evicts by bytes with lfu": () => [new LocalStore({ maxBytes: MIB, eviction: "lfu" })],
   "a persistent store that is reopened, with a callback": async (directory, onEviction) => [
-    await LocalStore.open({ directory, fsync: "never", snapshotLogBytes: 30_000, maxEntries: 5, onEviction }),
+    await LocalStore.open({
+      directory,
+      fsync: "never",
+      snapshotLogBytes: 30_000,
+      maxEntries: 5,
+      eviction: "lru",
+      onEviction,
+    }),
   ],
 };
 
@@ -140,7 +147,7 @@ test("the callback gets a key that expired before a snapshot, although only open
   vi.setSystemTime(Date.now() + 10);
   store.snapshot();
   store.close();
-  (await LocalStore.open({ ...options, maxEntries: 1 })).close();
+  (await LocalStore.open({ ...options, maxEntries: 1, eviction: "lru" })).close();
   assert.deepEqual(seen, ["brief expired"]);
 });
 

@@ -207,11 +207,11 @@ test("with a smaller limit, a store evicts for good, or without eviction opens w
   const store = await open();
   store.setMany(Array.from({ length: 300 }, (_, at) => [`key:${at}`, Buffer.alloc(10_000)]));
   store.close();
-  const whole = await open({ maxBytes: MIB, eviction: "none" });
+  const whole = await open({ maxBytes: MIB });
   expect(() => whole.set("more", Buffer.alloc(60_000))).toThrow(code("CAPACITY"));
   expect([whole.delete("key:0"), whole.size]).toEqual([true, 299]);
   whole.close();
-  const small = await open({ maxBytes: MIB, maxEntries: 200 });
+  const small = await open({ maxBytes: MIB, maxEntries: 200, eviction: "lru" });
   const { entries, memoryBytes } = small.stats();
   expect(memoryBytes).toBeLessThanOrEqual(MIB);
   checkInvariants(small);
@@ -330,7 +330,7 @@ test("a snapshot that fails costs a warning and no write", async () => {
 });
 
 test("a cache keeps its directory within three times its limit", async () => {
-  const store = await open({ maxBytes: 4 * MIB });
+  const store = await open({ maxBytes: 4 * MIB, eviction: "lru" });
   const size = () =>
     readdirSync(directory).reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
   let peak = 0;
@@ -429,7 +429,7 @@ test("every key can be deleted on a full disk, across a restart, and the emptied
 test.each([true, false])(
   "keys that a failed write set or evicted stay deleted (space returns: %s)",
   async (hasSpace) => {
-    const store = await open({ maxEntries: 2 });
+    const store = await open({ maxEntries: 2, eviction: "lru" });
     for (const key of "ab") store.set(key, "value");
     fillDisk(directory);
     expect(() => store.set("c", Buffer.alloc(100_000))).toThrow(code("DISK_FULL", { ambiguous: true }));

@@ -6,7 +6,6 @@ import { createReadStream, renameSync } from "node:fs";
 import { open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { GroupId } from "../../foundation/base/ids.ts";
-import { isIncidentalFile } from "../../foundation/base/incidental-files.ts";
 import type { CheckpointWriter, KeptCheckpoint } from "../log-store/log-store.ts";
 import type { CheckpointFile } from "../log-store/store-record.ts";
 import {
@@ -19,6 +18,8 @@ import { makePrivateFolder } from "./private-folder.ts";
 
 const UNFINISHED = ".tmp";
 const SUFFIX = ".ckpt";
+/** A checkpoint, its copy, or an unfinished one of either. */
+const OWN_NAME = /^group-\d+-(\d+)\.ckpt(?:\.copy)?(?:\.tmp)?$/;
 /** For this long after a file was written, reading it would test only the system's cache. */
 const CACHED_MS = 60_000;
 const COPIED_AT_ONCE_BYTES = 1024 * 1024;
@@ -58,14 +59,15 @@ export class CheckpointFiles {
     this.#onFailure = onFailure;
   }
 
-  /** Removes every file but those `named`, and takes new names behind all there are. Returns the files that remain. */
+  /** Removes every checkpoint but those `named`, and takes new names behind all there are. Returns the files that remain. */
   async sweep(named: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     await makePrivateFolder(this.#folder);
     const files = await readdir(this.#folder);
     for (const file of files) {
-      const number = Number(/-(\d+)\.ckpt/.exec(file)?.[1] ?? 0);
-      if (number >= this.#next) this.#next = number + 1;
-      if (!named.has(file) && !isIncidentalFile(file)) await rm(join(this.#folder, file), { force: true });
+      const number = OWN_NAME.exec(file)?.[1];
+      if (number === undefined) continue;
+      this.#next = Math.max(this.#next, Number(number) + 1);
+      if (!named.has(file)) await rm(join(this.#folder, file), { force: true });
     }
     return new Set(files.filter((file) => named.has(file)));
   }

@@ -49,6 +49,8 @@ const DESCRIPTION = "crema.json";
 /** What may lie in a folder that is not described yet: what a crash of the first start left. */
 const MAY_BE_THERE: readonly string[] = ["lock", `${DESCRIPTION}.tmp`];
 const ARCHIVES_KEPT = 3;
+/** The time of archiving and a hyphen. Other entries of the folder are an operator's. */
+const ARCHIVE_NAME = /^\d{4}-\d\d-\d\dT\d{6}-/;
 
 export class DataDirectory implements StoreFormat {
   readonly path: string;
@@ -156,7 +158,7 @@ export class DataDirectory implements StoreFormat {
         await rename(join(this.path, name), join(target, name)).catch(ignoreMissing);
       await describe(target, this.#version, "member");
       await syncFolder(this.path);
-      const names = (await readdir(archives)).filter((name) => !isIncidentalFile(name));
+      const names = (await readdir(archives)).filter((name) => ARCHIVE_NAME.test(name));
       for (const old of names.sort().slice(0, -ARCHIVES_KEPT))
         await rm(join(archives, old), { recursive: true, force: true });
       // What is left is empty, and may come to belong to an older cluster.

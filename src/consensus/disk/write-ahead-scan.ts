@@ -11,7 +11,6 @@
  */
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { isIncidentalFile } from "../../foundation/base/incidental-files.ts";
 import { crc32c } from "../../foundation/encoding/crc32c.ts";
 
 const BLOCK_BYTES = 32 * 1024;
@@ -23,9 +22,7 @@ const MASK_DELTA = 0xa282_ead8;
 
 /** What is damaged, with file and byte, for people; null when nothing is, or nothing but what a crash may tear. */
 export async function writeAheadDamage(directory: string): Promise<string | null> {
-  const files = (await readdir(directory))
-    .filter((file) => file.endsWith(".log") && !isIncidentalFile(file))
-    .sort();
+  const files = (await readdir(directory)).filter((file) => /^\d+\.log$/.test(file)).sort();
   for (const file of files) {
     const damage = damageIn(await readFile(join(directory, file)));
     if (damage !== null)

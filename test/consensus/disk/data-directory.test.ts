@@ -132,4 +132,12 @@ describe("a data directory", () => {
     expect(kept.sort()).toEqual(["node-3", "node-4", "node-5"]);
     await directory.close();
   });
+
+  it("leaves alone what an operator has put into the archive", async () => {
+    const directory = await DataDirectory.open(root);
+    mkdirSync(join(root, "archive", "0-before-the-move"), { recursive: true });
+    for (let time = 1; time <= 4; time++) await directory.archive(`node-${time}`);
+    expect(readdirSync(join(root, "archive"))).toContain("0-before-the-move");
+    await directory.close();
+  });
 });

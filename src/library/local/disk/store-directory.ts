@@ -86,7 +86,8 @@ export class StoreDirectory {
     hasDescriptionFile(path);
     const directory = new StoreDirectory(path, await lockDirectory(path));
     try {
-      for (const name of readdirSync(path)) if (name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(path, name));
+      for (const entry of readdirSync(path, { withFileTypes: true }))
+        if (entry.isFile() && entry.name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(path, entry.name));
       if (!hasDescriptionFile(path)) writeDescriptionFile(path);
       if (existsSync(join(path, CLEARED))) directory.#finishClearing().close();
     } catch (error) {

@@ -62,6 +62,12 @@ export class FoundingRestore {
     const { log, control, events, clock } = this.#node;
     const state = await findChosenState(this.#store, this.#node.options, () => this.#attempt.pause());
     if (state === null) {
+      const { restoreFrom, backupTo } = this.#node.options;
+      // Only the first start of a cluster that backs up to this location can expect it to be empty.
+      if (!isSameLocation(restoreFrom, backupTo))
+        throw new Error(
+          "the location holds no backup: correct --restore-from, or remove it and the node's data to start empty",
+        );
       await this.#attempt.change(({ restore }) => {
         if (restore.get(PENDING) !== "0") throw new Error("the backup has disappeared during the restore");
         return [...COMPLETED, { kind: "restore", name: PENDING, value: null }];

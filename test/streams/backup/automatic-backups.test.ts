@@ -151,6 +151,17 @@ it("a location that cannot be read keeps a new cluster from serving", async () =
   await expect(start({ backupTo: "gs://bucket" })).rejects.toThrow("s3://bucket/prefix or a directory");
 });
 
+it("a location without a backup keeps a new cluster from serving, unless the cluster writes to it", async () => {
+  const lines: string[] = [];
+  const stop = new AbortController();
+  const options = { restoreFrom: await testFolder(), backupTo: await testFolder(), signal: stop.signal };
+  const starting = start(options, lines);
+  await logged(lines, /^error: the restore failed .*holds no backup: correct --restore-from/);
+  stop.abort();
+  await expect(starting).rejects.toMatchObject({ code: "CREMA_ABORTED" });
+  expect(await readdir(options.backupTo)).toEqual([]);
+});
+
 it("a cold start is reported only if the location holds no backup", async () => {
   const folder = await testFolder();
   const [port] = await freePorts(1);

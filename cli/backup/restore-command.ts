@@ -163,9 +163,11 @@ export const restoreCommand: OperatorCommand = {
       screen.print(
         `this is the state of cluster ${archived.clusterId} as of ${new Date(archived.asOfMs).toISOString()}`,
       );
-    const { createdUsers = [], replacedUsers = [] } = run.shared ?? {};
+    const { createdUsers = [], replacedUsers = [], deletedUsers = [] } = run.shared ?? {};
     if (createdUsers.length > 0)
       screen.print(`created users, which may have been deleted since the backup: ${createdUsers.join(", ")}`);
+    if (deletedUsers.length > 0)
+      screen.print(`left out users that this cluster has deleted: ${deletedUsers.join(", ")}`);
     if (replacedUsers.length > 0)
       screen.print(`reset users to the passwords and rules of the backup: ${replacedUsers.join(", ")}`);
     if (run.shared?.keptUser != null)

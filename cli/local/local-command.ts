@@ -33,7 +33,7 @@ export const localCommand: OperatorCommand = {
     },
     {
       name: "cluster-enabled",
-      meaning: "appear as a Redis Cluster: yes, no or auto [default: auto]",
+      meaning: "appear as a Redis Cluster: yes or no [default: no]",
       placeholder: "choice",
     },
   ],
@@ -45,8 +45,8 @@ export const localCommand: OperatorCommand = {
       throw new UsageError(`--nodes: '${text}' is not an integer 1 .. ${NODES_MAX}`);
     }
     const clusterEnabled = given.flags["cluster-enabled"];
-    if (clusterEnabled !== undefined && !["yes", "no", "auto"].includes(clusterEnabled))
-      throw new UsageError(`--cluster-enabled: '${clusterEnabled}' is not yes, no or auto`);
+    if (clusterEnabled !== undefined && !["yes", "no"].includes(clusterEnabled))
+      throw new UsageError(`--cluster-enabled: '${clusterEnabled}' is not yes or no`);
     const { preset } = given.flags;
     if (preset !== undefined && !isPresetName(preset))
       throw new UsageError(`--preset: '${preset}' is not cache or store`);

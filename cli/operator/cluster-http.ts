@@ -76,6 +76,8 @@ export interface PutBackAnswer {
     readonly users: number;
     readonly createdUsers: readonly string[];
     readonly replacedUsers: readonly string[];
+    /** Nodes of 0.8.0 omit this. */
+    readonly deletedUsers?: readonly string[];
     readonly settings: number;
     readonly keptUser: string | null;
   };

@@ -41,7 +41,7 @@ export const userSetCommand: OperatorCommand = {
 export const userDeleteCommand: OperatorCommand = {
   name: "user delete",
   usage: "<name>",
-  meaning: "delete a cluster user and close its connections",
+  meaning: "delete a user on all nodes and close its connections",
   flags: [JSON_FLAG],
   examples: [],
   async run(given, context) {

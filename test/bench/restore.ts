@@ -168,6 +168,7 @@ async function startFleet(everyMs: number): Promise<CremaProcess> {
       ...(at === 0 ? {} : { seed: `127.0.0.1:${ports[0]}` }),
       shards: "10",
       "max-memory": String(Math.round(megabytes * MIB * LIMIT_SHARE)),
+      eviction: "lru",
       ...BACKUP_FLAGS,
     };
     if (at > 0) await delay(everyMs);

@@ -130,7 +130,7 @@ export class Stage {
           ...this.#shape,
           dataDirectory: null,
           profileDirectory,
-          flags: { ...this.#shape.flags, "max-memory": CACHE_MEMORY },
+          flags: { ...this.#shape.flags, "max-memory": CACHE_MEMORY, eviction: "lru" },
         });
       case "crema-followed":
         return startCrema({ ...this.#shape, dataDirectory: null, profileDirectory }).then((cluster) =>

@@ -32,8 +32,7 @@ describe.each([
 
   beforeAll(async () => {
     if (isOneServer) sentinelPorts = await freePorts(3);
-    const flagsOf = (at: number) =>
-      isOneServer ? { "sentinel-port": `${sentinelPorts[at]}`, "cluster-enabled": "no" } : {};
+    const flagsOf = (at: number) => (isOneServer ? { "sentinel-port": `${sentinelPorts[at]}` } : {});
     const founder = new NodeProcess("node 1", flagsOf(0));
     nodes.push(founder);
     const seed = (await founder.untilReady()).cluster;

@@ -52,5 +52,5 @@ export const LIBRARIES: readonly Library[] = Object.freeze([
   { name: "mqemitter-redis", program: "mqemitter-redis.mjs", needs: NOTHING },
   { name: "graphql-redis-subscriptions", program: "graphql-redis-subscriptions.mjs", needs: NOTHING },
   { name: "centrifuge", program: "go/centrifuge.go", needs: "Sentinel, or the setting for `rueidis`" },
-  { name: "rueidis", program: "go/rueidis.go", needs: "the cluster setting `cluster-enabled no`" },
+  { name: "rueidis", program: "go/rueidis.go", needs: NOTHING },
 ]);

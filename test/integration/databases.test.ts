@@ -94,7 +94,7 @@ it("what waits, listens, watches and swaps keeps to its database, whichever node
 });
 
 it("the longest key of database 0 is expired, evicted and restored after SWAPDB has moved it", async () => {
-  const [node] = await new TestCluster().start(1, { shards: "1", "max-entries": "100" });
+  const [node] = await new TestCluster().start(1, { shards: "1", "max-entries": "100", eviction: "lru" });
   const [zero, one] = [await clientOf(node, 0), await clientOf(node, 1)];
   const [expiring, lasting] = ["e", "l"].map((letter) => letter.repeat(65_535));
   await zero.multi().set(lasting, "v").set(expiring, "v", "PX", 300).exec();

@@ -10,7 +10,7 @@ const AT_ONCE = 100;
 /** More than twice what the heap has. */
 const KEYS_MAX = 30_000;
 
-it.each([{}, { "max-memory": "2gb" }])(
+it.each([{}, { "max-memory": "2gb", eviction: "lru" }])(
   "a node with %o whose heap is full of lists refuses growth, and serves the rest",
   async (settings) => {
     const cluster = new TestCluster();
@@ -64,7 +64,7 @@ it.each([
 it("scripts that grow all shards at the same time do not fill the heap", async () => {
   const cluster = new TestCluster();
   const node = cluster.launch(
-    { shards: "16", "max-memory": "64mb" },
+    { shards: "16", "max-memory": "64mb", eviction: "lru" },
     [],
     ["env", "NODE_OPTIONS=--max-old-space-size=256"],
   );

@@ -17,6 +17,7 @@ async function scan(redis): Promise<string[]> {
 it("splits the scan of cluster clients, and lists the named clients of other nodes to users who may see them", async () => {
   const first = await openNode();
   const second = await openNode({ seeds: [first.clusterAddress] });
+  await first.config.set({ "cluster-enabled": "yes" });
   const [one, other, plain] = [await redisOf(first), await redisOf(second), await redisOf(second)];
   const keys = Array.from({ length: 60 }, (_, at) => `key:${at}`).sort();
   await one("MSET", ...keys.flatMap((key) => [key, "1"]));

@@ -106,6 +106,8 @@ export class VirtualCluster {
       seeds: seeds.map((seed) => formatAddress(this.address(seed))),
       insecure: true,
       name: `m${machine}`,
+      // A node with a limit is a cache, unless the test names another policy.
+      evictionPolicy: options.maxMemoryBytes || options.maxEntries ? "lru" : "none",
       ...options,
     });
     const node = createClusterNode(

@@ -14,6 +14,9 @@ const SETTINGS = defineQuery("node.settings", {
   response: wire.row({ values: PAIRS, localUsers: wire.nullable(PAIRS) }),
 });
 
+/** Stands for the digest of a local user that a cluster user hides. */
+export const HIDDEN_USER = "";
+
 type Pairs = readonly (readonly [name: string, value: string])[];
 
 /** The settings that are in effect on one member. */
@@ -76,7 +79,9 @@ export function differencesIn(reports: ReadonlyMap<NodeId, OwnSettings>): readon
     byName.set(name, byValue.set(value, nodes));
   };
   const userNames = new Set(
-    [...reports.values()].flatMap(({ localUsers }) => localUsers ?? []).map(([name]) => name),
+    [...reports.values()]
+      .flatMap(({ localUsers }) => localUsers ?? [])
+      .flatMap(([name, digest]) => (digest === HIDDEN_USER ? [] : name)),
   );
   const variants = new Map([...userNames].map((name) => [name, new Map<string, string>()]));
   for (const [node, { values, localUsers }] of reports) {

@@ -9,6 +9,13 @@ import { applyRules, type RuleRefusal, type Users } from "./users.ts";
 /** Rules by user name, as in `ACL LIST`. */
 export type StoredUsers = ReadonlyMap<string, string>;
 
+/**
+ * The stored rules of a deleted user. They hide the local users of that name, and keep a restore from creating the user again. The rules
+ * of other users are never this short, and release 0.8.0 reads these as a disabled user.
+ */
+export const DELETED = "off";
+/** Older deletions are forgotten, unless they hide a local user. */
+const DELETIONS_KEPT = 100;
 const NAME_BYTES_MAX = 256;
 
 /** A user with a rule that this release does not know is disabled, since ignoring the rule could widen its rights. */
@@ -41,10 +48,39 @@ export function changedRules(
     const shown = isQuotable(refusal.rule) ? `'${refusal.rule}'` : `number ${refusal.index + 1}`;
     throw new RangeError(`Error in ACL SETUSER modifier ${shown}: ${refusal.error}`);
   }
+  const isLockedOut = user.isOn && !user.isOpen && user.passwordHashes.length === 0;
+  if (
+    name === DEFAULT_USER &&
+    known === undefined &&
+    isLockedOut &&
+    !rules.some((rule) => /^reset(pass)?$/i.test(rule))
+  )
+    throw new RangeError(
+      "the cluster's default user does not take over the passwords of this node: add the rule >password, or nopass",
+    );
   return String(user).slice(`user ${name} `.length);
 }
 
-/** Whether a user could sign in and change users once the cluster has the `changed` rules. null deletes a cluster user. */
+/**
+ * Returns the changes that delete those of `names` that are in `stored` or `local`, and that forget the oldest deletions. `local` holds the
+ * names of the members' local users. The default user returns to its local definitions.
+ */
+export function deletionOf(
+  stored: StoredUsers,
+  local: ReadonlySet<string>,
+  names: readonly string[],
+): { readonly deleted: readonly string[]; readonly changes: ReadonlyMap<string, string | null> } {
+  const exists = (name: string): boolean =>
+    stored.has(name) ? stored.get(name) !== DELETED : name !== DEFAULT_USER && local.has(name);
+  const deleted = [...new Set(names)].filter(exists);
+  const earlier = [...stored.keys()].filter((name) => stored.get(name) === DELETED && !local.has(name));
+  const forgotten = earlier.slice(0, Math.max(0, earlier.length + deleted.length - DELETIONS_KEPT));
+  const changes = new Map<string, string | null>(forgotten.map((name) => [name, null]));
+  for (const name of deleted) changes.set(name, name === DEFAULT_USER ? null : DELETED);
+  return { deleted, changes };
+}
+
+/** Whether a user could sign in and change users once the cluster has the `changed` rules. null removes the cluster's entry. */
 export function hasAdministrator(users: Users, changed: ReadonlyMap<string, string | null>): boolean {
   const isAdministrator = (user: User): boolean =>
     user.isOn &&

@@ -44,9 +44,8 @@ export class Users {
   readonly #byName = new Map<string, User>();
   /** The definitions that those derive from. */
   #local = new Map<string, User>();
-  #cluster: ReadonlyMap<string, User> = new Map();
-  /** Local users that a client has changed while no cluster defined the default user. */
-  readonly #changedEarly = new Set<string>();
+  /** null: the cluster has deleted that user. */
+  #cluster: ReadonlyMap<string, User | null> = new Map();
   readonly #listeners = new Set<UsersListener>();
 
   /** `commands`: what can be allowed and forbidden, beside the rights of crema itself. */
@@ -83,10 +82,11 @@ export class Users {
   }
 
   /** The object that {@link setClusterUsers} was given. Passing it again marks the user as unchanged. */
-  clusterDefinition(name: string): User | undefined {
+  clusterDefinition(name: string): User | null | undefined {
     return this.#cluster.get(name);
   }
 
+  /** Whether the cluster defines `name`, or has deleted it. */
   isClusterUser(name: string): boolean {
     return this.#cluster.has(name);
   }
@@ -129,7 +129,6 @@ export class Users {
     const refusal = applyRules(draft, rules);
     if (refusal !== null) return refusal;
     this.#local.set(name, draft);
-    if (name !== DEFAULT_USER && !this.#cluster.has(DEFAULT_USER)) this.#changedEarly.add(name);
     this.#update([name], () => false);
     return null;
   }
@@ -148,30 +147,23 @@ export class Users {
   }
 
   /**
-   * Replaces the cluster's users. A connection that was authenticated by one source does not continue under a different definition from
-   * the other, with one exception: when a member's cluster takes over the default user, its clients stay, as after a password change.
+   * Replaces the cluster's users. When the cluster takes over a local user, its clients stay if they could sign in again. Those of the default
+   * user stay, as after a password change. No client continues under a local definition.
    * Anonymous clients stay only after an `own-change`: any other member may have admitted them after the change, while it was behind.
    */
-  setClusterUsers(users: readonly User[], origin: UsersOrigin): void {
+  setClusterUsers(users: ReadonlyMap<string, User | null>, origin: UsersOrigin): void {
     const isNewCluster = origin === "new-cluster";
     const wasOpen = this.defaultUser.isOpen;
     const before = this.#cluster;
-    this.#cluster = new Map(users.map((user) => [user.name, user]));
+    this.#cluster = users;
     const names = [...before.keys(), ...this.#cluster.keys()].filter(
       (name) => before.get(name) !== this.#cluster.get(name),
     );
-    if (this.#cluster.has(DEFAULT_USER)) {
-      // These changes were authorised by a default user that the cluster overrides.
-      for (const name of isNewCluster ? this.#changedEarly : []) {
-        this.#local.delete(name);
-        names.push(name);
-      }
-      this.#changedEarly.clear();
-    }
     this.#update(names, (name) => {
       const closesDefault = name === DEFAULT_USER && wasOpen && this.#cluster.get(name)?.isOpen === false;
       if (isNewCluster || (closesDefault && origin !== "own-change")) return true;
-      return this.#cluster.has(name) !== before.has(name) && (name !== DEFAULT_USER || before.has(name));
+      if (before.has(name)) return !this.#cluster.has(name);
+      return name !== DEFAULT_USER && !admitsAllOf(this.#cluster.get(name), this.#local.get(name));
     });
   }
 
@@ -188,7 +180,7 @@ export class Users {
   #update(names: readonly string[], signsOut: (name: string) => boolean): readonly User[] {
     const signedOut: User[] = [];
     for (const name of new Set(names)) {
-      const definition = this.#cluster.get(name) ?? this.#local.get(name);
+      const definition = (this.#cluster.has(name) ? this.#cluster : this.#local).get(name) ?? undefined;
       const user = this.#byName.get(name);
       if (user !== undefined && definition?.equals(user) === true) continue;
       const isKept = user !== undefined && definition !== undefined && !signsOut(name);
@@ -214,6 +206,12 @@ export function applyRules(user: User, rules: readonly string[]): RuleRefusal | 
     index = last + 1;
   }
   return null;
+}
+
+/** Whether every password of `former` passes for `user`. */
+function admitsAllOf(user: User | null | undefined, former: User | undefined): boolean {
+  if (user == null || former === undefined) return false;
+  return user.isOpen || (!former.isOpen && former.passwordHashes.every((hash) => user.accepts(hash)));
 }
 
 function byName(users: ReadonlyMap<string, User>): readonly User[] {

@@ -433,15 +433,15 @@ export const NODE_OPTIONS = Object.freeze({
   /**
    * What happens at the memory or key limit. `lru` evicts the least recently used keys, `lfu` the least frequently used.
    * `none` evicts nothing, and refuses writes that add data with CREMA_CAPACITY. The `volatile-` policies evict only keys with a
-   * time-to-live, and refuse such writes when none is left.
+   * time-to-live, and refuse such writes when none is left. The policy belongs to the cluster, which takes it from a founder.
    */
   evictionPolicy: choice(
-    ["lru", "lfu", "none", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"],
+    ["none", "lru", "lfu", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"],
     {
       flag: "eviction",
       group: "holding",
       placeholder: "policy",
-      meaning: "lru, lfu, volatile-{lru,lfu,random,ttl}; none = refuse writes",
+      meaning: "for a new cluster: lru, lfu, volatile-{lru,lfu,random,ttl}",
     },
   ),
   /** Keys that are not read or written for this long are evicted, in milliseconds; 0 = never. */
@@ -484,13 +484,14 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "linearizable reads without a round trip; relies on clock rates",
   }),
   /**
-   * How the Redis port presents itself. `no`: as one server, which refuses `CLUSTER`. `yes`: as a node of a Redis Cluster. `auto`: as one
-   * server that also answers `CLUSTER`. The cluster setting `cluster-enabled` overrides it.
+   * How the Redis port presents itself. `no`: as one server, which refuses `CLUSTER`. `yes`: as a node of a Redis Cluster, which is
+   * the default if the cluster's key hash is `crc16`. The cluster setting `cluster-enabled` overrides it.
    */
-  clusterEnabled: choice(["auto", "yes", "no"], {
+  clusterEnabled: choice(["no", "yes"], {
     flag: "cluster-enabled",
     group: "process",
     meaning: "appear as a Redis Cluster; no = as one Redis server",
+    defaultText: "no; yes with crc16",
   }),
   /** Event loop turns longer than this are counted and logged with the work they ran, in milliseconds; 0 = never. */
   longTurnMs: duration(50, [1, HOUR_MS], {

@@ -12,9 +12,9 @@ export interface SettingsChange {
 
 /** The result of deleting cluster users. */
 export interface UserDeletion extends SettingsChange {
-  /** The requested names that existed as cluster users. */
+  /** The requested names that existed in the cluster or in a member's ACL file. While a member is unreachable, any name may. */
   readonly deleted: readonly string[];
-  /** Members that define one of the names themselves, as in an ACL file. There the user can still sign in. */
+  /** The members whose own `default` user applies, if that name was requested. Any other user is deleted on all members. */
   readonly stillLocalOn: readonly NodeId[];
 }
 
@@ -44,9 +44,9 @@ export interface ConfigValue {
  * @see SettingsWriter.change for the other errors
  */
 export interface SettingsApi {
-  /** Whether `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster instead of one node. */
-  readonly sharesCommands: boolean;
-  /** Whether `CONFIG SET` of the parameter `name` changes the cluster. Some always do, and behind Sentinel most do, whatever {@link sharesCommands} says. */
+  /** Whether `ACL SETUSER` and `ACL DELUSER` change the cluster. A read replica has only its own users. */
+  readonly sharesUsers: boolean;
+  /** Whether `CONFIG SET` of the parameter `name` changes the cluster. All do except the limits of one machine. */
   sharesParameter(name: string): boolean;
   users(): readonly ClusterUser[];
   setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange>;

@@ -38,17 +38,34 @@ export class AclFileStore implements UserStore {
   #take(content: Buffer): readonly User[] {
     const { users, errors } = parseAclFile(content, this.#users.rights);
     if (errors.length > 0) throw new Error(`${this.#path}: ${errors.join("; ")}`);
+    this.#refuseHiddenChanges(users);
     this.definesDefault = users.some(({ name }) => name === DEFAULT_USER);
     return this.#users.replaceAll(this.definesDefault ? users : [this.#implicitDefault(), ...users]);
   }
 
-  /** In one step, so that no half of a file is ever read. Remarks are lost, as in Redis. */
-  async save(): Promise<void> {
+  /** Throws if the file has changed a user that the cluster defines or has deleted, because that would have no effect. */
+  #refuseHiddenChanges(loaded: readonly User[]): void {
     const { local } = this.#users;
+    for (const { name } of [...local, ...loaded]) {
+      const [before, after] = [local, loaded].map((users) => users.find((user) => user.name === name));
+      const ofCluster = this.#users.clusterDefinition(name);
+      const isSame = (other: User | null | undefined): boolean =>
+        after === undefined ? other == null || name === DEFAULT_USER : other?.equals(after) === true;
+      if (ofCluster !== undefined && !isSame(before) && !isSame(ofCluster))
+        throw new Error(
+          `${this.#path}: user ${name} belongs to the cluster: change it with ACL SETUSER or ACL DELUSER`,
+        );
+    }
+  }
+
+  /** Writes the users in effect, including the cluster's. In one step, so that no half of a file is ever read. Remarks are lost, as in Redis. */
+  async save(): Promise<void> {
+    const saved = this.#users.all.map((user) => user.copy());
+    this.#users.replaceAll(saved);
     // Saving the password that comes from the secret would keep it valid after the secret has changed.
     const implicit = this.#implicitDefault();
-    const omitsDefault = !this.definesDefault && local.some((user) => user.equals(implicit));
-    const text = formatAclFile(local.filter(({ name }) => !omitsDefault || name !== DEFAULT_USER));
+    const omitsDefault = !this.definesDefault && saved.some((user) => user.equals(implicit));
+    const text = formatAclFile(saved.filter(({ name }) => !omitsDefault || name !== DEFAULT_USER));
     const mode = await stat(this.#path).then(
       (known) => known.mode & 0o777,
       () => PRIVATE,

@@ -1,6 +1,7 @@
 /**
  * Applies the cluster's configuration values to this node, and validates new ones. The parameters are those of `CONFIG SET`. A value of
- * the cluster overrides a flag of the node, a flag overrides the preset, and the preset overrides the default.
+ * the cluster overrides a flag of the node, a flag overrides the preset, and the preset overrides the default. The eviction policy comes
+ * from the cluster alone, because a node that evicts deletes the keys on all replicas.
  */
 
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
@@ -12,22 +13,17 @@ import {
   SCRIPT_STEPS_RANGE,
 } from "../../fleet/cluster/settings/script-steps.ts";
 import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
 import { isPresetName, type PresetName } from "../../foundation/config/presets.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
 import { currentName } from "../../servers/redis/encoding-settings.ts";
 import type { ServerSettings } from "../../servers/redis/server-settings.ts";
 import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
-import { type NodePreset, presetValues } from "./node-preset.ts";
+import { defaultClusterEnabled, type NodePreset, POLICY, policyOfPreset } from "./node-preset.ts";
 
-/** A parameter that only the cluster has. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
-export const SHARED_COMMANDS = "cluster-wide-commands";
-
-/**
- * The parameters that one node cannot honour, so that `CONFIG SET` changes them in the cluster. The leader of each shard evicts by its own
- * policy, and a client in cluster mode connects to all nodes. Every other parameter concerns only the replicas or the connections of one node.
- */
-export const ALWAYS_SHARED: readonly string[] = ["maxmemory-policy", "cluster-enabled"];
+const CACHE_WITHOUT_EVICTION =
+  "--preset cache evicts nothing, because the cluster has no preset. 'crema config set preset cache' changes that";
 
 interface ClusterParameter {
   readonly defaultValue: string;
@@ -44,7 +40,6 @@ const SWITCH: ClusterParameter = {
 
 /** Parameters that can be changed only in the cluster. */
 const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
-  [SHARED_COMMANDS, SWITCH],
   [READ_LEASES, SWITCH],
   [BACKUPS_EXPECTED, SWITCH],
   [
@@ -72,14 +67,14 @@ export class ClusterConfig {
   readonly #nodePreset: NodePreset;
   /** The preset in force: the cluster's, or else the node's own. */
   #preset: Preset | null = null;
+  #ofPreset: ReadonlyMap<string, string> = new Map();
   /** The values that were last applied: those of the cluster, over those of the preset. */
   #applied: ReadonlyMap<string, string> = new Map();
   /** The node's own value of each parameter that the cluster or a preset has overridden. */
   readonly #own = new Map<string, string>();
-  /** The values of {@link ALWAYS_SHARED} at the start. A transaction changes these on its node before the cluster has them. */
-  readonly #initial: ReadonlyMap<string, string | undefined>;
   readonly #flags: ReadonlyMap<string, GivenFlag>;
   #loggedOverrides: readonly string[] = [];
+  #hasCluster = false;
 
   constructor(
     settings: ServerSettings,
@@ -89,20 +84,10 @@ export class ClusterConfig {
   ) {
     this.#nodePreset = preset;
     this.#flags = flags;
-    this.#initial = new Map(ALWAYS_SHARED.map((name) => [name, settings.get(name)]));
     // The delay lets all parameters of one change take effect first.
     if (flags.size > 0) settings.onChange = () => queueMicrotask(() => this.#logOverrides());
     this.#settings = settings;
     this.#log = log;
-  }
-
-  get sharesCommands(): boolean {
-    return this.#values.get(SHARED_COMMANDS) === "yes";
-  }
-
-  /** Whether Redis clients are told that there is no cluster. */
-  get hidesCluster(): boolean {
-    return this.#settings.clusterEnabled === "no";
   }
 
   /** The name of the preset in force. */
@@ -131,14 +116,21 @@ export class ClusterConfig {
   /** Names the flag or preset that a value comes from. Returns undefined for a default, and for a value of `CONFIG SET`. */
   #originOf(name: string, value: string): string | undefined {
     const flag = this.#flags.get(name);
-    if (flag !== undefined) return flag.value === value ? flag.text : undefined;
-    if (this.#preset === null || this.#applied.get(name) !== value) return undefined;
+    if (flag !== undefined && name !== POLICY) return flag.value === value ? flag.text : undefined;
+    const isOfPreset = name === POLICY ? this.#values.has(PRESET) : this.#ofPreset.has(name);
+    if (this.#preset === null || !isOfPreset || this.#applied.get(name) !== value) return undefined;
     return `preset ${this.#preset.name}${this.#preset.changes.has(name) ? ", as its founder changed it" : ""}`;
   }
 
   /** Returns one sentence for each flag of this node that is not in force. */
   overrides(): readonly string[] {
-    return overrideTexts(this.list(), this.#flags);
+    if (!this.#hasCluster) return [];
+    const ownPolicy = policyOfPreset(this.#nodePreset.own);
+    const isUnasked = ![PRESET, POLICY].some((name) => this.#values.has(name)) && !this.#flags.has(POLICY);
+    return [
+      ...overrideTexts(this.list(), this.#flags),
+      ...(isUnasked && ownPolicy !== policyOfPreset(null) ? [CACHE_WITHOUT_EVICTION] : []),
+    ];
   }
 
   #logOverrides(): void {
@@ -147,29 +139,39 @@ export class ClusterConfig {
     this.#loggedOverrides = overrides;
   }
 
-  /** Applies what has changed. A value that was set on this node alone therefore lasts until the cluster changes that parameter. */
-  apply(ofCluster: ReadonlyMap<string, string>): void {
+  /**
+   * Applies what has changed. A value that was set on this node alone therefore lasts until the cluster changes that parameter.
+   * `config` is null while the node has no cluster.
+   */
+  apply(config: ReadonlyMap<string, string> | null, keyHash: NodeOptions["keyHash"]): void {
     const before = this.#applied;
+    const ofCluster = config ?? new Map<string, string>();
     const clusterPreset = presetIn(ofCluster);
-    this.#preset = clusterPreset ?? this.#nodePreset.own;
+    const preset = clusterPreset ?? this.#nodePreset.own;
+    this.#hasCluster = config !== null;
+    this.#preset = preset;
     this.#values = clusterPreset === null ? ofCluster : new Map([...ofCluster, [PRESET, clusterPreset.name]]);
-    const ofPreset = this.#preset === null ? [] : presetValues(this.#preset, this.#nodePreset.memoryBytes);
-    // A flag is applied again, because a node without a limit has not put its eviction policy in force.
+    this.#ofPreset = new Map(
+      preset === null ? [] : [["maxmemory", String(this.#nodePreset.memoryBytes)], ...preset.changes],
+    );
+    const defaults = new Map([["cluster-enabled", defaultClusterEnabled(keyHash)], ...this.#ofPreset]);
     const values = new Map([
-      ...[...ofPreset].map(([name, value]) => [name, this.#flags.get(name)?.value ?? value] as const),
+      ...[...defaults].map(([name, value]) => [name, this.#flags.get(name)?.value ?? value] as const),
+      [POLICY, policyOfPreset(clusterPreset)],
       ...this.#values,
     ]);
     this.#applied = values;
     for (const name of new Set([...before.keys(), ...values.keys()])) {
-      if (CLUSTER_PARAMETERS.has(name) || before.get(name) === values.get(name)) continue;
-      const own = this.#initial.get(name) ?? this.#own.get(name) ?? this.#settings.get(name) ?? "";
+      // A stored setting may belong to no parameter of this release.
+      if (this.#settings.get(name) === undefined || before.get(name) === values.get(name)) continue;
+      const own = this.#own.get(name) ?? this.#settings.get(name) ?? "";
       if (values.has(name)) this.#own.set(name, own);
       else this.#own.delete(name);
       const refusal = this.#settings.apply(new Map([[name, values.get(name) ?? own]]));
       if (refusal !== null)
         this.#log("warn", `cluster setting ${name} does not apply on this node: ${refusal}`);
     }
-    if ([READ_LEASES, PRESET].some((name) => before.get(name) !== values.get(name))) this.#logOverrides();
+    if (this.#flags.size > 0) this.#logOverrides();
   }
 
   /** Returns the name and value as they are stored. Throws `RangeError` if either is invalid. */

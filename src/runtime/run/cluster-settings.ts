@@ -5,14 +5,20 @@
 // @public
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
-import type { OwnSettings } from "../../control/status/setting-differences.ts";
-import { changedRules, hasAdministrator, readUser } from "../../execution/access/cluster-users.ts";
+import { HIDDEN_USER, type OwnSettings } from "../../control/status/setting-differences.ts";
+import {
+  changedRules,
+  DELETED,
+  deletionOf,
+  hasAdministrator,
+  readUser,
+} from "../../execution/access/cluster-users.ts";
 import { hashPassword } from "../../execution/access/passwords.ts";
-import { DEFAULT_USER } from "../../execution/access/user.ts";
+import { DEFAULT_USER, type User } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
-import { findMember } from "../../fleet/cluster/cluster-map.ts";
+import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
-import { PRESET, presetText } from "../../fleet/cluster/settings/preset.ts";
+import { PRESET, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import {
   awaitsRestoredSettings,
   isRestoring,
@@ -41,10 +47,10 @@ import { DEFAULT_RESP_LIMITS } from "../../servers/redis/resp-options.ts";
 import { ServerSettings, type SettingOwners, unusedOwners } from "../../servers/redis/server-settings.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { RestoredSettings, SettingsRestoreOptions } from "../../streams/backup/backup-api.ts";
-import { ALWAYS_SHARED, ClusterConfig } from "./cluster-config.ts";
+import { ClusterConfig } from "./cluster-config.ts";
 import type { GivenFlag } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
-import type { NodePreset } from "./node-preset.ts";
+import { founderSetting, type NodePreset, POLICY } from "./node-preset.ts";
 import type { OrderLog } from "./order-log.ts";
 
 /** The parameters that have an effect without a Redis port. */
@@ -57,7 +63,7 @@ const NODE_PARAMETERS: readonly string[] = [
   "slowlog-max-len",
 ];
 
-/** These parameters depend on the size of a machine, so they stay a node's own although Redis clients see one server. */
+/** These parameters depend on the size of a machine, so `CONFIG SET` changes them on its node only. */
 const MACHINE_LIMITS: readonly string[] = ["max-entries", "maxclients", "maxmemory"];
 
 /** The maximum wait for the cluster's settings. Joining takes milliseconds, but a node without a cluster must answer its operator. */
@@ -79,12 +85,15 @@ export interface ClusterSettingsDeps {
 }
 
 export class ClusterSettings implements SettingsApi {
+  readonly sharesUsers = true;
   /** Resolves when the node has the cluster's settings, or has waited {@link HOLD_MS} for a cluster or its backup. */
   readonly known: Promise<void>;
-  /** Resolves when a founder's first attempt to store its preset in the cluster has ended. */
+  /** Resolves when a founder's first attempt to store its preset or eviction policy in the cluster has ended. */
   presetStored: Promise<void> = Promise.resolve();
   /** The cluster in which this process has stored its preset, or found one. */
   #presetClusterId: ClusterId | null = null;
+  /** The founder's setting until the cluster has it. It applies on this node meanwhile. */
+  #unstored: readonly [name: string, value: string] | null = null;
   /** The cluster in which this process has recorded its `--backup-to`. */
   #backupsClusterId: ClusterId | null = null;
   #becomeKnown = (): void => {};
@@ -128,7 +137,7 @@ export class ClusterSettings implements SettingsApi {
    * that closes.
    */
   start(): () => void {
-    this.#config.apply((this.#applied ?? NO_SHARED_SETTINGS).config);
+    if (this.#applied === null) this.#config.apply(null, this.#deps.current().options.keyHash);
     const timer = this.#deps.current().clock.setTimer(HOLD_MS, this.#becomeKnown);
     return () => {
       timer.cancel();
@@ -146,43 +155,52 @@ export class ClusterSettings implements SettingsApi {
     this.#clusterId = map.clusterId;
     this.#applied = shared;
     this.#becomeKnown();
-    this.#config.apply(shared.config);
-    this.#storePreset();
+    this.#storeFounderSetting(map, shared);
+    if (this.#unstored !== null && shared.config.has(this.#unstored[0])) this.#unstored = null;
+    const config = this.#unstored === null ? shared.config : new Map([this.#unstored, ...shared.config]);
+    this.#config.apply(config, map.keyHash ?? "xxhash64");
     this.#expectBackups();
     if (this.#users === null || (before !== null && sameEntries(before.user, shared.user))) return;
     const users = this.#users;
     const isOwn = shared.user.get(DEFAULT_USER) === this.#proposedDefault;
     this.#proposedDefault = null;
+    const definitions = [...shared.user].map(([name, rules]) => {
+      const unchanged = before?.user.get(name) === rules ? users.clusterDefinition(name) : undefined;
+      return [name, unchanged === undefined ? this.#readUser(users, name, rules) : unchanged] as const;
+    });
     users.setClusterUsers(
-      [...shared.user].map(([name, rules]) => {
-        const unchanged = before?.user.get(name) === rules ? users.clusterDefinition(name) : undefined;
-        if (unchanged !== undefined) return unchanged;
-        const { user, refusal } = readUser(name, rules, users.rights);
-        if (refusal !== null)
-          this.#deps.log(
-            "error",
-            textFromBinary(
-              `cluster user ${name} is disabled on this node: rule '${refusal.rule}': ${refusal.error}`,
-            ),
-          );
-        return user;
-      }),
+      new Map(definitions),
       before === null ? "new-cluster" : isOwn ? "own-change" : "other-change",
     );
   }
 
+  /** Returns null for a deleted user. */
+  #readUser(users: Users, name: string, rules: string): User | null {
+    const log = (level: "warn" | "error", text: string): void => this.#deps.log(level, textFromBinary(text));
+    if (rules === DELETED) {
+      if (users.local.some((user) => user.name === name))
+        log("warn", `user ${name} of this node's ACL file is refused, because the cluster has deleted it`);
+      return null;
+    }
+    const { user, refusal } = readUser(name, rules, users.rights);
+    if (refusal !== null)
+      log("error", `cluster user ${name} is disabled on this node: rule '${refusal.rule}': ${refusal.error}`);
+    return user;
+  }
+
   /**
-   * Makes a founder's preset the cluster's, unless the cluster or its backup has one. A node that has only joined never does so, because
-   * its flag must not turn the data of a running cluster into a cache.
+   * Makes a founder's preset or eviction policy the cluster's. A node that has only joined never does so, because its flag must not turn
+   * the data of a running cluster into a cache.
    */
-  #storePreset(): void {
-    const { control, nodeId } = this.#deps.current();
-    const { map } = control;
-    const own = this.#deps.preset?.own ?? null;
-    if (own === null || map === null || map.clusterId === this.#presetClusterId) return;
-    if (findMember(map, nodeId)?.joinedAtVersion !== 1) return;
+  #storeFounderSetting(map: ClusterMap, { config }: SharedSettings): void {
+    if (map.clusterId === this.#presetClusterId) return;
+    const { preset, flags, current } = this.#deps;
+    const isFounder = findMember(map, current().nodeId)?.joinedAtVersion === 1;
     this.#presetClusterId = map.clusterId;
-    this.presetStored = this.#storeUnlessSet(PRESET, presetText(own));
+    this.#unstored = isFounder
+      ? founderSetting(preset?.own ?? null, flags?.get(POLICY)?.value, config)
+      : null;
+    if (this.#unstored !== null) this.presetStored = this.#storeUnlessSet(...this.#unstored);
   }
 
   /** Records in the cluster that one of its nodes has `--backup-to`. */
@@ -242,26 +260,21 @@ export class ClusterSettings implements SettingsApi {
         .filter(({ name, origin }) => name !== "maxmemory" || origin?.startsWith(PRESET) !== true)
         .map(({ name, value }) => [name, value]),
       localUsers:
-        users?.local
-          .filter(({ name }) => !users.isClusterUser(name))
-          .map((user) => [user.name, hashPassword(String(user))]) ?? null,
+        users?.local.map((user) => [
+          user.name,
+          users.isClusterUser(user.name) ? HIDDEN_USER : hashPassword(String(user)),
+        ]) ?? null,
     };
   }
 
-  get sharesCommands(): boolean {
-    return this.#config.sharesCommands;
-  }
-
   sharesParameter(name: string): boolean {
-    const { options, control } = this.#deps.current();
-    // A node without a cluster must refuse the change, because it could not keep its promise after joining.
-    if (ALWAYS_SHARED.includes(name)) return true;
-    const isOneServer = control.map !== null && (options.sentinelPort !== null || this.#config.hidesCluster);
-    return this.sharesCommands || (isOneServer && !MACHINE_LIMITS.includes(name));
+    return !MACHINE_LIMITS.includes(name);
   }
 
   users(): readonly ClusterUser[] {
-    const users = [...(this.#applied?.user ?? [])].map(([name, rules]) => ({ name, rules }));
+    const users = [...(this.#applied?.user ?? [])].flatMap(([name, rules]) =>
+      rules === DELETED ? [] : { name, rules },
+    );
     return users.sort((left, right) => (left.name < right.name ? -1 : 1));
   }
 
@@ -284,19 +297,26 @@ export class ClusterSettings implements SettingsApi {
   }
 
   async deleteUsers(names: readonly string[], by: string): Promise<UserDeletion> {
+    const { settings, control } = this.#deps.current();
+    const reports = await settings.gather();
+    // A member that does not respond may have any of these users.
+    const isComplete = control.map?.members.every(({ nodeId }) => reports.has(nodeId)) === true;
+    const local = new Set([
+      ...[...reports.values()].flatMap(({ localUsers }) => localUsers?.map(([name]) => name) ?? []),
+      ...(isComplete ? [] : [...names, ...(this.#applied?.user.keys() ?? [])]),
+    ]);
     let deleted: readonly string[] = [];
     const unconfirmed = await this.#changeUsers(
       by,
       `delete cluster users ${JSON.stringify(names.map(textFromBinary))}`,
       (_, { user }) => {
-        deleted = [...new Set(names)].filter((name) => user.has(name));
-        return deleted.map((name) => ({ kind: "user", name, value: null }));
+        const deletion = deletionOf(user, local, names);
+        deleted = deletion.deleted;
+        return [...deletion.changes].map(([name, value]) => ({ kind: "user", name, value }));
       },
     );
-    const stillLocalOn = [...(await this.#deps.current().settings.gather())]
-      .filter(([, { localUsers }]) => localUsers?.some(([name]) => names.includes(name)) === true)
-      .map(([node]) => node);
-    return { unconfirmed, deleted, stillLocalOn };
+    const withUsers = [...reports].flatMap(([node, { localUsers }]) => (localUsers === null ? [] : node));
+    return { unconfirmed, deleted, stillLocalOn: names.includes(DEFAULT_USER) ? withUsers : [] };
   }
 
   async setConfig(values: ReadonlyMap<string, string | null>, by: string): Promise<SettingsChange> {
@@ -310,7 +330,7 @@ export class ClusterSettings implements SettingsApi {
     return { unconfirmed };
   }
 
-  /** Adds the users and configuration values of a backup in one change. The cluster's preset stays, so a store never becomes a cache. */
+  /** Adds the users and configuration values of a backup in one change. A deleted user stays deleted, and a store never becomes a cache. */
   async restore(
     entries: readonly SettingChange[],
     { overwrites, keptUser }: SettingsRestoreOptions,
@@ -323,7 +343,9 @@ export class ClusterSettings implements SettingsApi {
       existing = settings.user;
       different = entries.filter(({ kind, name, value }) => {
         const present = settings[kind].get(name);
+        if (kind === "user" && present !== undefined && [present, value].includes(DELETED)) return false;
         if (kind === "config" && name === PRESET && present !== undefined) return false;
+        if (kind === "config" && name === POLICY && presetIn(settings.config)?.name === "store") return false;
         return (
           (kind === "user" || kind === "config") && present !== value && (overwrites || present === undefined)
         );
@@ -333,12 +355,15 @@ export class ClusterSettings implements SettingsApi {
         map !== null && this.#deps.restoresShardMode === true ? restoredShardMode(map, different) : [];
       return [...different.filter((entry) => !isKept(entry)), ...mode];
     });
-    const names = different.filter((each) => each.kind === "user" && !isKept(each)).map(({ name }) => name);
+    const isUser = ({ kind, value }: SettingChange): boolean => kind === "user" && value !== DELETED;
+    const names = different.filter((each) => isUser(each) && !isKept(each)).map(({ name }) => name);
+    const deleted = entries.filter((each) => isUser(each) && existing.get(each.name) === DELETED);
     const kept = different.find(isKept);
     return {
       users: names.length,
       createdUsers: names.filter((name) => !existing.has(name)).map(textFromBinary),
       replacedUsers: names.filter((name) => existing.has(name)).map(textFromBinary),
+      deletedUsers: deleted.map(({ name }) => textFromBinary(name)),
       settings: different.filter(({ kind }) => kind === "config").length,
       keptUser: kept === undefined ? null : textFromBinary(kept.name),
     };

@@ -10,6 +10,7 @@ import { NODE_OPTIONS } from "../../foundation/config/option-table.ts";
 import type { GivenNodeOptions } from "../../foundation/config/options.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
 import { POLICY_NAMES } from "../../servers/redis/server-settings.ts";
+import { POLICY } from "./node-preset.ts";
 
 /** An option that a node was started with, and that a parameter of `CONFIG SET` can replace. */
 export interface GivenFlag {
@@ -37,7 +38,7 @@ export function givenFlags(given: GivenNodeOptions): ReadonlyMap<string, GivenFl
   if (given.preset !== "none") add(PRESET, "preset");
   add("maxmemory", "maxMemoryBytes");
   add("max-entries", "maxEntries");
-  add("maxmemory-policy", "evictionPolicy", (policy) => POLICY_NAMES[policy]);
+  add(POLICY, "evictionPolicy", (policy) => POLICY_NAMES[policy]);
   add("notify-keyspace-events", "keyspaceEvents", (classes) => keyspaceFlags(classes) ?? "");
   add("slowlog-log-slower-than", "slowRequestMs", (ms) => String(ms === 0 ? -1 : ms * 1_000));
   add("slowlog-max-len", "slowRequestsKept");
@@ -51,14 +52,9 @@ export function markOverrides(
   values: readonly ConfigValue[],
   flags: ReadonlyMap<string, GivenFlag>,
 ): readonly ConfigValue[] {
-  const isLimited = values.some(({ name, value }) => isLimit(name) && value !== "0");
   return values.map((each) => {
     const flag = flags.get(each.name);
-    // A node without a limit never evicts, and reports this policy whatever its flag says. That is not an override.
-    const isIdlePolicy = !isLimited && each.value === POLICY_NAMES.none && each.clusterValue === null;
-    return flag === undefined || flag.value === each.value || isIdlePolicy
-      ? each
-      : { ...each, overriddenFlag: flag.text };
+    return flag === undefined || flag.value === each.value ? each : { ...each, overriddenFlag: flag.text };
   });
 }
 
@@ -69,9 +65,10 @@ export function overrideTexts(
 ): readonly string[] {
   return values.flatMap(({ name, value, clusterValue, overriddenFlag }) => {
     if (overriddenFlag === undefined) return [];
-    const source = value === clusterValue ? "the cluster setting" : "the node's parameter";
-    const risk = riskOf(name, flags.get(name)?.value ?? "", value);
-    return `${overriddenFlag} is not in force: ${source} ${name} is ${value || "empty"}${risk}`;
+    const own = flags.get(name)?.value ?? "";
+    const source = value === clusterValue || name === POLICY ? "the cluster setting" : "the node's parameter";
+    const remedy = name === POLICY ? `. 'crema config set ${name} ${own}' changes it` : "";
+    return `${overriddenFlag} is not in force: ${source} ${name} is ${value || "empty"}${riskOf(name, own, value)}${remedy}`;
   });
 }
 

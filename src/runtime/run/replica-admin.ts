@@ -117,7 +117,7 @@ export function replicaInterfaces(
     backups: refusing({}),
     restores: refusing({}),
     activity: refusing({}),
-    settings: refusing<AdminApi["settings"]>({ sharesCommands: false, sharesParameter: () => false }),
+    settings: refusing<AdminApi["settings"]>({ sharesUsers: false, sharesParameter: () => false }),
     clients: {
       list: async () => [],
       kill: async () => 0,

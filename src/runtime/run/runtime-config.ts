@@ -2,7 +2,6 @@
 // @public
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
-import { asVolatile } from "../../foundation/base/eviction-policy.ts";
 import type { RuntimeConfig } from "../../servers/admin/admin-api.ts";
 
 type Limits = Pick<RuntimeConfig, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">;
@@ -18,13 +17,8 @@ export class NodeRuntimeConfig implements RuntimeConfig {
   constructor(node: ClusterNode, derivedBytes: number | null = null) {
     this.#derivedBytes = derivedBytes;
     this.#node = node;
-    const { isLimited, policy } = node.capacity.limits;
-    // Who gave no limit has not asked for eviction, and does not by giving one later.
-    this.#limits = {
-      maxMemoryBytes: node.options.maxMemoryBytes,
-      maxEntries: node.options.maxEntries,
-      evictionPolicy: isLimited ? policy : (asVolatile(policy) ?? "none"),
-    };
+    const { maxMemoryBytes, maxEntries, evictionPolicy } = node.options;
+    this.#limits = { maxMemoryBytes, maxEntries, evictionPolicy };
   }
 
   get maxMemoryBytes(): number {
@@ -48,7 +42,7 @@ export class NodeRuntimeConfig implements RuntimeConfig {
   }
 
   set evictionPolicy(evictionPolicy: Limits["evictionPolicy"]) {
-    this.#change({ evictionPolicy });
+    if (evictionPolicy !== this.#limits.evictionPolicy) this.#change({ evictionPolicy });
   }
 
   get isFull(): boolean {

@@ -32,8 +32,8 @@ export interface MemberClientsApi {
    * has no ids.
    */
   list(user: string, filter: ClientFilter): Promise<readonly (readonly [NodeId, readonly string[]])[]>;
-  /** Runs the `CLIENT KILL` command `args` on the member that has the client `id`. Resolves with the number of closed connections. */
-  kill(user: string, id: number, args: readonly string[]): Promise<number>;
+  /** Runs the `CLIENT KILL` command `args` on the member that has the client `id`, or on all other members. Resolves with the number of closed connections. */
+  kill(user: string, id: number | null, args: readonly string[]): Promise<number>;
   /** Unblocks a client with `error`, or as if it had timed out if `error` is null. Resolves with whether the client was blocked. */
   unblock(user: string, id: number, error: string | null): Promise<boolean>;
   /** Pauses the connections of all members, including this one. Resolves when their running writes have ended. */

@@ -4,8 +4,6 @@ import type { ClientFilter } from "./member-clients-api.ts";
 /** A change that a Redis command makes to its own process, and that must hold on the whole machine. */
 export type ProcessChange =
   | { readonly type: "config"; readonly values: readonly (readonly [name: string, value: string])[] }
-  | { readonly type: "set-user"; readonly name: string; readonly rules: readonly string[] }
-  | { readonly type: "remove-users"; readonly names: readonly string[] }
   | { readonly type: "load-users" | "reset-stats" | "save" | "forget-scripts" };
 
 /** The settings of a process after all {@link ProcessChange}s. */
@@ -27,7 +25,6 @@ export interface WorkerCalls {
   /** Returns the worker's settings, or null if it has not yet copied them from another worker. */
   settings: [params: null, settings: ProcessSettings | null];
   "list-clients": [filter: ClientFilter, lines: readonly string[]];
-  "kill-clients": [args: readonly string[], killed: number];
 }
 
 export type WorkerAnswers<Result> = readonly (readonly [worker: number, result: Result])[];

@@ -21,14 +21,14 @@ export interface NodeFacts {
   readonly durable: boolean;
   /** When a write counts as durable, if any does. Default `always`. */
   readonly fsync?: FsyncPolicy["type"];
-  /** The initial value of `cluster-enabled`. Default `auto`. */
+  /** The initial value of `cluster-enabled`. Default `no`. */
   readonly clusterEnabled?: ClusterEnabled;
 }
 
 /** As Redis calls it: it knows no other interval. */
 const APPEND_FSYNC = { always: "always", interval: "everysec", never: "no" } as const;
 
-const CLUSTER_ENABLED = ["auto", "yes", "no"] as const;
+const CLUSTER_ENABLED = ["yes", "no"] as const;
 type ClusterEnabled = (typeof CLUSTER_ENABLED)[number];
 
 /** As Redis calls them. */
@@ -145,7 +145,7 @@ export class ServerSettings {
     { slowLog, latency, keyspaceEvents, trackingTable, tuning, defaultUser }: SettingOwners = unusedOwners(),
   ) {
     this.maxClients = maxClients;
-    this.clusterEnabled = facts.clusterEnabled ?? "auto";
+    this.clusterEnabled = facts.clusterEnabled ?? "no";
     this.#clientsPossible = clientsPossible;
     this.#changeable = new Map<string, Changeable>([
       ...this.encodings.changeable(),
@@ -198,7 +198,7 @@ export class ServerSettings {
           set: (word) => {
             this.clusterEnabled = CLUSTER_ENABLED.find((choice) => choice === word) ?? this.clusterEnabled;
           },
-          refusal: "argument must be 'yes', 'no' or 'auto'",
+          refusal: "argument must be 'yes' or 'no'",
         },
       ],
       [
@@ -283,15 +283,10 @@ export class ServerSettings {
     for (const pattern of patterns) {
       const matches = namePattern(pattern);
       for (const name of [...this.#fixed.keys(), ...this.#changeable.keys(), ...this.#texts.keys()]) {
-        if (matches(name)) found.set(isNamePattern(pattern) ? name : pattern, this.#shownToRedis(name));
+        if (matches(name)) found.set(isNamePattern(pattern) ? name : pattern, this.get(name) ?? "");
       }
     }
     return [...found];
-  }
-
-  /** Redis programs know only `yes` and `no` for `cluster-enabled`, and the value must agree with INFO. */
-  #shownToRedis(name: string): string {
-    return name === "cluster-enabled" && this.clusterEnabled === "auto" ? "no" : (this.get(name) ?? "");
   }
 
   /** Why {@link apply} would refuse `wanted`, in Redis' words; null if it would not. */

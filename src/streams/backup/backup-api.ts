@@ -28,6 +28,8 @@ export interface RestoredSettings {
   /** The names of the users that the restore created, as text. */
   readonly createdUsers: readonly string[];
   readonly replacedUsers: readonly string[];
+  /** The users of the backup that were left out, because the cluster has deleted them. */
+  readonly deletedUsers: readonly string[];
   readonly settings: number;
   /** The `keptUser`, if the backup has other rules for it. */
   readonly keptUser: string | null;

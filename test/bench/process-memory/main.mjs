@@ -27,10 +27,12 @@ const fill = (node) => node.run("filled", count, (at) => ["SET", keyOf(at), valu
 const grow = (node, command, argsOf) =>
   node.run("filled", count / 100, (at) => [command, "large", ...hundred(at, argsOf)], 4);
 
+const unlessGiven = (flag, value) => (nodeFlags.includes(flag) ? [] : [flag, value]);
+
 const SCENARIOS = {
   keys: async () => fill(await start()),
   evict: async () =>
-    fill(await start(...(nodeFlags.includes("--max-memory") ? [] : ["--max-memory", "256mb"]))),
+    fill(await start(...unlessGiven("--max-memory", "256mb"), ...unlessGiven("--eviction", "lru"))),
   async flush() {
     const node = await start();
     await fill(node);

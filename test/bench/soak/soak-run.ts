@@ -40,7 +40,12 @@ export interface SoakResult {
 export async function runSoak(options: SoakOptions): Promise<SoakResult> {
   const { shards, dataBytes, valueBytes, rounds, checkout = "." } = options;
   const directory = new TemporaryDirectory();
-  const flags = { shards: String(shards), "data-dir": directory.path, "max-memory": String(dataBytes) };
+  const flags = {
+    shards: String(shards),
+    "data-dir": directory.path,
+    "max-memory": String(dataBytes),
+    eviction: "lru",
+  };
   const node = new CremaProcess("the node", flags, { checkout });
   const keys = Math.floor(dataBytes / (valueBytes + KEY_BYTES));
   const samples: SoakSample[] = [];

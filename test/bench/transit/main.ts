@@ -71,6 +71,7 @@ const server = authority?.sign("server", "IP:127.0.0.1");
 const serverCa = authority && readFileSync(authority.cert, "utf8");
 const flags = {
   "max-memory": `${MAX_MEMORY_MIB}mb`,
+  eviction: "lru",
   ...(server && { "server-cert": server.cert, "server-key": server.key }),
 };
 const cluster = await startCrema({ ...given, flags, serverCa, dataDirectory: null, profileDirectory: null });

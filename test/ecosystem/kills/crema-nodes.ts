@@ -6,10 +6,10 @@ import type { KilledNodes } from "./killed-nodes.ts";
 
 const NODES = 3;
 const SETTLED_WITHIN_MS = 300_000;
-const FLAGS = { "dead-grace": "2s" };
 
-export async function startCrema(): Promise<KilledNodes> {
-  const founder = new CremaProcess("node 1", FLAGS);
+export async function startCrema(isCluster: boolean): Promise<KilledNodes> {
+  const flags = { "dead-grace": "2s", "cluster-enabled": isCluster ? "yes" : "no" };
+  const founder = new CremaProcess("node 1", flags);
   const nodes = [founder];
   const close = async () => {
     await Promise.all(nodes.map(({ server }) => server.kill()));
@@ -23,7 +23,7 @@ export async function startCrema(): Promise<KilledNodes> {
     await waitUntil("the first node is ready", SETTLED_WITHIN_MS, () => (founder.ready ? null : ""));
     const seed = founder.ready.cluster;
     for (let number = 2; number <= NODES; number++)
-      nodes.push(new CremaProcess(`node ${number}`, { ...FLAGS, seed }));
+      nodes.push(new CremaProcess(`node ${number}`, { ...flags, seed }));
     await Promise.all(nodes.map(untilSettled));
   } catch (error) {
     await close();
@@ -36,7 +36,7 @@ export async function startCrema(): Promise<KilledNodes> {
       const seed = (nodes[(at + 1) % NODES] as CremaProcess).ready.cluster;
       await victim.server.kill();
       const next = new CremaProcess(victim.server.label, {
-        ...FLAGS,
+        ...flags,
         seed,
         "resp-port": String(victim.respPort),
       });

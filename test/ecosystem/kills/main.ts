@@ -70,7 +70,7 @@ async function run(): Promise<number> {
   process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
   const nodes = given.redis
     ? await startCutRedis(pathOf(findPrograms().redis), directory)
-    : await startCrema();
+    : await startCrema(given.queues.some(({ needsCluster }) => needsCluster === true));
   const programs = given.queues.map(
     ({ name, program }) =>
       new QueueProgram(

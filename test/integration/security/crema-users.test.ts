@@ -4,7 +4,8 @@
 import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { cremaWith, testFolder } from "../durability/backup-process.ts";
+import { crema, cremaWith, redisAt, testFolder } from "../durability/backup-process.ts";
+import { TestCluster } from "../harness.ts";
 import { NodeProcess } from "../node-process.ts";
 
 const USERS = `
@@ -52,3 +53,21 @@ test("users of the crema program do what their rules say, and nobody else does a
     "authentication failed: wrong password for user app in HTTP request from 127.0.0.1:",
   );
 });
+
+test.each(["skip", "overwrite"])(
+  "a restore with --existing %s leaves a deleted user deleted",
+  async (existing) => {
+    const [node, other] = [new TestCluster().launch(), new TestCluster().launch()];
+    await Promise.all([node.untilReady(), other.untilReady()]);
+    const file = join(await testFolder(), "users.crema");
+    for (const name of ["left", "stays"]) await crema(node, "user", "set", name, "on", ">pw");
+    await crema(node, "backup", "--out", file);
+    expect(await crema(node, "user", "delete", "left")).toMatchObject({ code: 0 });
+    for (const target of [node, other]) {
+      const { code, output } = await crema(target, "restore", file, "--merge", "--existing", existing);
+      expect([code, output.includes("has deleted: left")]).toEqual([0, target === node]);
+    }
+    expect(await redisAt(node).acl("USERS")).toEqual(["default", "stays"]);
+    expect(await redisAt(other).acl("USERS")).toEqual(["default", "left", "stays"]);
+  },
+);

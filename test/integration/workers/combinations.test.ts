@@ -17,7 +17,7 @@ const TWO = { ...QUIET, workers: "2" };
 
 it("limits hold for the machine, and a nearly full directory loses no key to a new worker", async () => {
   const cluster = new TestCluster();
-  const flags = { shards: "8", "max-entries": "1000", "data-dir": await testFolder() };
+  const flags = { shards: "8", "max-entries": "1000", eviction: "lru", "data-dir": await testFolder() };
   const alone = cluster.launch({ ...QUIET, ...flags });
   await alone.untilReady();
   await fill(await connect(alone), 800);

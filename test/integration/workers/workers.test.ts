@@ -52,6 +52,7 @@ it("the workers of a lone machine act as one server, and the death of one costs 
   expect(await two.ask("ACL", "DELUSER", "gone")).toBe(1);
   expect(await one.ask("ACL", "USERS")).toEqual(["app", "default"]);
   expect(await two.ask("INFO", "commandstats")).toContain("cmdstat_set:calls=200,");
+  await two.ask("CONFIG", "SET", "cluster-enabled", "yes");
   expect(await two.ask("CLUSTER", "SLOTS")).toEqual([
     [0, 16_383, ["127.0.0.1", machine.respPort, await one.ask("CLUSTER", "MYID"), []]],
   ]);

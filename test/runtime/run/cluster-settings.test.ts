@@ -112,25 +112,73 @@ describe("cluster users", () => {
     expect(await client.send("CONFIG", "GET", "maxmemory")).toEqual(["maxmemory", String(64 * 2 ** 20)]);
   });
 
-  it("hide local users, which return afterwards and are all that ACL SAVE writes", async () => {
-    const path = await aclFile("user default on nopass ~* +@all\nuser app on >local ~* +@all\n");
-    const node = await open({ aclFile: path });
-    const asLocal = await connect(node, "app", "local");
-    await node.users.set("app", ["reset", ...APP]);
-    await node.users.set("other", APP);
-    await closed(asLocal);
-    const admin = await connect(node);
-    expect(await errorOf(admin.send("ACL", "SETUSER", "app", "~*"))).toMatch(/belongs to the cluster/);
-    expect(await errorOf(admin.send("ACL", "DELUSER", "app"))).toMatch(/belongs to the cluster/);
-    expect(await admin.send("ACL", "SAVE")).toBe("OK");
-    expect(readFileSync(path, "utf8")).not.toMatch(/other|app:/);
-    const asCluster = await connect(node, "app", "pw");
-    expect(await admin.send("ACL", "LOAD")).toBe("OK");
-    expect(await asCluster.send("PING")).toBe("PONG");
+  const FILE = "user default on nopass ~* +@all\nuser app on >local ~* +@all\n";
 
-    expect((await node.users.delete("app")).stillLocalOn).toEqual([node.nodeId]);
-    await closed(asCluster);
-    await connect(node, "app", "local");
+  it("hide local users, whose clients stay only while their password is valid", async () => {
+    const first = await open({ aclFile: await aclFile(FILE) });
+    const second = await joinTo(first, { aclFile: await aclFile(FILE.replace(">local", ">other")) });
+    const [stays, leaves] = [await connect(first, "app", "local"), await connect(second, "app", "other")];
+    expect(await (await connect(first)).send("ACL", "SETUSER", "app", "-get")).toBe("OK");
+    await closed(leaves);
+    expect(await errorOf(stays.send("GET", "k"))).toMatch(/^NOPERM/);
+    expect((await first.status()).differences).toBeUndefined();
+  });
+
+  it("are saved by ACL SAVE, and an edit of the file that could have no effect is refused", async () => {
+    const path = await aclFile(FILE);
+    const admin = await connect(await open({ aclFile: path }));
+    await admin.send("ACL", "SETUSER", "other", ...APP);
+    await admin.send("ACL", "DELUSER", "app");
+    expect([await admin.send("ACL", "SAVE"), await admin.send("ACL", "LOAD")]).toEqual(["OK", "OK"]);
+    const saved = readFileSync(path, "utf8");
+    expect(saved.match(/^user \w+/gm)).toEqual(["user default", "user other"]);
+    for (const text of [saved.replace(/^user other.*/m, ""), `${saved}user app on >again\n`]) {
+      writeFileSync(path, text);
+      expect(await errorOf(admin.send("ACL", "LOAD"))).toMatch(/belongs to the cluster/);
+    }
+  });
+
+  it("stay deleted although ACL files define them", async () => {
+    const options = { aclFile: await aclFile(FILE) };
+    const first = await open();
+    const second = await joinTo(first, options);
+    const [admin, app] = [await connect(first), await connect(second, "app", "local")];
+    expect([await admin.send("ACL", "DELUSER", "app"), await admin.send("ACL", "DELUSER", "app")]).toEqual([
+      1, 0,
+    ]);
+    await closed(app);
+    for (const node of [second, await joinTo(first, options)]) {
+      const client = await connect(node);
+      expect(await errorOf(client.send("AUTH", "app", "local"))).toMatch(/^WRONGPASS/);
+      expect([await client.send("ACL", "USERS"), node.users.list()]).toEqual([["default"], []]);
+    }
+    await admin.send("ACL", "SETUSER", "app", ...APP);
+    expect(await errorOf((await connect(second)).send("AUTH", "app", "local"))).toMatch(/^WRONGPASS/);
+    await connect(second, "app", "pw");
+  });
+
+  it("lose their connections on all members by CLIENT KILL", async () => {
+    const first = await open();
+    const nodes = [first, await joinTo(first), await joinTo(first)];
+    await joinTo(first, { respPort: null });
+    await first.users.set("app", APP);
+    const clients = await Promise.all(nodes.map((node) => connect(node, "app", "pw")));
+    const [admin, other] = [await connect(first), await connect(nodes[1])];
+    expect(await admin.send("CLIENT", "KILL", "USER", "app")).toBe(3);
+    await Promise.all(clients.map(closed));
+    const [, address] = /\baddr=(\S+)/.exec(await other.send("CLIENT", "INFO"));
+    expect(await admin.send("CLIENT", "KILL", address)).toBe("OK");
+    await closed(other);
+    expect(await errorOf(admin.send("CLIENT", "KILL", address))).toBe("ERR No such client");
+  });
+
+  it("do not lock out the clients of the default user by a rule about something else", async () => {
+    const admin = await connect(await open());
+    await admin.send("ACL", "SETUSER", "root", ...ADMIN);
+    expect(await errorOf(admin.send("ACL", "SETUSER", "default", "-flushall"))).toMatch(
+      />password, or nopass/,
+    );
+    expect(await admin.send("ACL", "SETUSER", "default", "nopass", "-flushall")).toBe("OK");
   });
 
   it("are not parsed or compared again when another one changes", async () => {
@@ -192,7 +240,7 @@ describe("a node that joins a cluster with users", () => {
     const cluster = await closedCluster();
     const { opened, port, respPort, httpPort } = await waitingNode();
     const early = await connect(respPort);
-    expect(await early.send("ACL", "SETUSER", "backdoor", ...ADMIN)).toBe("OK");
+    expect(await errorOf(early.send("ACL", "SETUSER", "backdoor", ...ADMIN))).toMatch(/^CLUSTERDOWN/);
     const slowPut = request({
       port: httpPort,
       host: "127.0.0.1",
@@ -229,7 +277,7 @@ describe("a node that joins a cluster with users", () => {
     );
     await waitUntil("the cluster is founded", 30_000, () => events.includes("founded"));
     const early = await connect(respPort);
-    expect(await early.send("ACL", "SETUSER", "backdoor", ...ADMIN)).toBe("OK");
+    expect(await errorOf(early.send("ACL", "SETUSER", "backdoor", ...ADMIN))).toMatch(/^CLUSTERDOWN/);
     for (const [path, body] of [
       ["/users/set", { name: "default", rules: ["on", "nopass"] }],
       ["/config", { "max-entries": 1 }],
@@ -311,18 +359,12 @@ describe("cluster configuration", () => {
     expect([await run("a"), await run("abcdef")]).toEqual(["1", "2"]);
   });
 
-  it("takes ACL SETUSER and CONFIG SET only after the cluster has opted in", async () => {
+  it("takes ACL SETUSER, ACL DELUSER and CONFIG SET, except for the limits of one machine", async () => {
     const first = await open();
     const second = await joinTo(first);
     const client = await connect(first);
     expect(await client.send("ACL", "SETUSER", "app", ...APP)).toBe("OK");
-    expect(await client.send("CONFIG", "SET", "slowlog-max-len", "3")).toBe("OK");
-    expect((await second.status()).differences?.map(({ name }) => name)).toEqual([
-      "slowlog-max-len",
-      "user app",
-    ]);
-
-    await second.config.set({ "cluster-wide-commands": "yes" });
+    expect(await client.send("CONFIG", "SET", "maxclients", "300")).toBe("OK");
     expect(await client.send("ACL", "SETUSER", "app", "~more:*")).toBe("OK");
     expect(await client.send("CONFIG", "SET", "slowlog-max-len", "4", "databases", "16")).toBe("OK");
     expect(await errorOf(client.send("CONFIG", "SET", "maxmemory", "much"))).toMatch(
@@ -335,7 +377,7 @@ describe("cluster configuration", () => {
     expect(await configOf(second, "slowlog-max-len")).toBe("4");
 
     expect(await client.send("ACL", "DELUSER", "app", "nobody")).toBe(1);
-    expect((await second.status()).differences).toBeUndefined();
+    expect((await second.status()).differences.map(({ name }) => name)).toEqual(["maxclients"]);
     expect(await client.send("ACL", "USERS")).toEqual(["default"]);
   });
 
@@ -357,7 +399,7 @@ describe("a confirmed setting", () => {
   it.each([false, true])(
     "noeviction holds on every leader, until it is unset (in MULTI: %s)",
     async (inMulti) => {
-      const first = await open({ maxEntries: 20 });
+      const first = await open({ preset: "cache", maxEntries: 20 });
       const second = await joinTo(first, { maxEntries: 20 });
       const client = await connect(second);
       if (inMulti) await client.send("MULTI");
@@ -370,7 +412,7 @@ describe("a confirmed setting", () => {
       expect(await client.send("EXISTS", ...stored)).toBe(stored.length);
       expect(await configOf(first, "maxclients")).not.toBe("77");
       await first.config.set({ "maxmemory-policy": null });
-      expect(await configOf(second, "maxmemory-policy")).toBe("allkeys-lru");
+      expect(await configOf(second, "maxmemory-policy")).toBe("allkeys-lfu");
     },
   );
 
@@ -409,20 +451,25 @@ describe("a confirmed setting", () => {
 
     await first.config.set({ maxmemory: null, "maxmemory-policy": null });
     await (await connect(first)).send("CONFIG", "SET", "notify-keyspace-events", "");
-    expect(await overrides()).toEqual([expect.stringMatching(/--keyspace-events AKE .* node's parameter/)]);
+    expect(await overrides()).toEqual([
+      expect.stringMatching(/--eviction lfu .* noeviction. 'crema config set maxmemory-policy allkeys-lfu'/),
+      expect.stringMatching(/--keyspace-events AKE .* cluster setting/),
+    ]);
   });
 
   it("cluster-enabled gives every port one identity", async () => {
-    const lines = [];
-    const first = await open({}, { onLog: (_, line) => lines.push(line) });
+    const first = await open({ keyHash: "crc16", shards: 2 });
     const operator = await connect(await joinTo(first, { clusterEnabled: "no" }));
     const disabled = "ERR This instance has cluster support disabled";
     expect(await errorOf(operator.send("CLUSTER", "INFO"))).toBe(disabled);
     const client = await connect(first);
     await client.send("MSET", ...Array.from({ length: 40 }, (_, at) => [`key:${at}`, "x"]).flat());
-    await waitUntil("both nodes have slots", 10_000, async () =>
-      expect(await client.send("CLUSTER", "SLOTS")).toHaveLength(2),
-    );
+    await waitUntil("both nodes have slots", 30_000, async () => {
+      const ports = (await client.send("CLUSTER", "SLOTS")).map(([, , [, port]]) => port);
+      expect(new Set(ports).size).toBe(2);
+    });
+    const joiner = await connect(await joinTo(first, { weight: 0 }));
+    expect(await joiner.send("INFO", "cluster")).toContain("cluster_enabled:1");
     const identity = async () => {
       const hello = await client.send("HELLO");
       let [cursor, found] = ["0", 0];
@@ -436,18 +483,15 @@ describe("a confirmed setting", () => {
         await configOf(first, "cluster-enabled"),
         await errorOf(client.send("CLUSTER", "SLOTS")),
         found === 40,
-        lines.filter((line) => line.startsWith("SCAN returns only")).length,
       ];
     };
     await operator.send("CONFIG", "SET", "cluster-enabled", "YES");
-    expect(await identity()).toEqual(["cluster,1", "cluster", "yes", undefined, false, 0]);
+    expect(await identity()).toEqual(["cluster,1", "cluster", "yes", undefined, false]);
     await first.config.set({ "cluster-enabled": "no", "scan-scope": "node" });
-    expect(await identity()).toEqual(["standalone,0", "standalone", "no", disabled, true, 0]);
+    expect(await identity()).toEqual(["standalone,0", "standalone", "no", disabled, true]);
     await first.config.set({ "cluster-enabled": null, "scan-scope": null });
-    expect(await identity()).toEqual(["standalone,0", "standalone", "no", undefined, false, 1]);
-    expect(await errorOf(operator.send("CONFIG", "SET", "cluster-enabled", "maybe"))).toMatch(
-      /must be 'yes'/,
-    );
+    expect(await identity()).toEqual(["cluster,1", "cluster", "yes", undefined, false]);
+    expect(await errorOf(operator.send("CONFIG", "SET", "cluster-enabled", "auto"))).toMatch(/must be 'yes'/);
   });
 });
 

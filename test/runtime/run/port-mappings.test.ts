@@ -66,6 +66,7 @@ it("every member tells clients the advertised ports", async () => {
   ]);
   expect(portsIn(await sentinel.ask("SENTINEL", "sentinels", "mymaster"))).toEqual(["202"]);
   expect(await sentinel.ask("INFO")).toContain(`address=127.0.0.1:${primary}`);
+  await client.ask("CONFIG", "SET", "cluster-enabled", "yes");
   expect((await client.ask("CLUSTER", "SLOTS")).map(([, , [, port]]) => port).sort()).toEqual([101, 102]);
   expect((await client.ask("CLUSTER", "NODES")).match(/:\d+@/g).sort()).toEqual([":101@", ":102@"]);
   expect(

@@ -47,7 +47,7 @@ describe("a preset", () => {
       preset: "cache (cluster)",
       maxmemory: `${limit(false)} (preset cache)`,
       "maxmemory-policy": "allkeys-lfu (preset cache)",
-      "cluster-enabled": "no (preset cache)",
+      "cluster-enabled": "no (default)",
       "read-leases": "yes (preset cache, as its founder changed it)",
     });
     expect((await parameters(second)).maxmemory).toBe(`${limit(true)} (preset cache)`);
@@ -72,18 +72,25 @@ describe("a preset", () => {
     expect(values.maxclients).not.toMatch(/^77 /);
   });
 
-  it("yields to a flag, which yields to a cluster setting", async () => {
+  it("yields to a flag other than --eviction, and both yield to a cluster setting", async () => {
     const founder = await open({ preset: "cache", shards: 2 });
-    const other = await joinTo(founder, { evictionPolicy: "lru" });
+    const other = await joinTo(founder, { evictionPolicy: "lru", maxMemoryBytes: 64 * MIB });
     expect((await founder.status()).shardCount).toBe(2);
-    expect((await parameters(other))["maxmemory-policy"]).toBe("allkeys-lru (--eviction lru)");
-    await founder.config.set({ "maxmemory-policy": "noeviction" });
-    expect((await parameters(other))["maxmemory-policy"]).toBe("noeviction (cluster)");
-    await founder.config.set({ "maxmemory-policy": null });
-    expect((await parameters(founder))["maxmemory-policy"]).toBe("allkeys-lfu (preset cache)");
-    expect((await parameters(other))["maxmemory-policy"]).toBe("allkeys-lru (--eviction lru)");
+    const before = {
+      maxmemory: `${64 * MIB} (--max-memory ${64 * MIB})`,
+      "maxmemory-policy": "allkeys-lfu (preset cache)",
+    };
+    expect(await parameters(other)).toMatchObject(before);
+    await founder.config.set({ maxmemory: "8mb", "maxmemory-policy": "noeviction" });
+    expect(await parameters(other)).toMatchObject({
+      maxmemory: `${8 * MIB} (cluster)`,
+      "maxmemory-policy": "noeviction (cluster)",
+    });
+    await founder.config.set({ maxmemory: null, "maxmemory-policy": null });
+    expect(await parameters(other)).toMatchObject(before);
+    const plain = await joinTo(founder);
     await founder.config.set({ preset: null });
-    expect(await parameters(other)).toMatchObject({ maxmemory: "0 (default)", preset: "none (default)" });
+    expect(await parameters(plain)).toMatchObject({ maxmemory: "0 (default)", preset: "none (default)" });
     await expect(founder.config.set({ preset: "fast" })).rejects.toThrow("'cache' or 'store'");
   });
 

@@ -16,7 +16,14 @@ let node: CremaNode;
 let redis: RespClient;
 
 beforeAll(async () => {
-  node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, shards: 2, maxMemoryBytes: 64 * MIB });
+  node = await CremaNode.open({
+    port: 0,
+    respPort: 0,
+    httpPort: 0,
+    shards: 2,
+    maxMemoryBytes: 64 * MIB,
+    evictionPolicy: "lru",
+  });
   await node.waitUntilReady();
   redis = await RespClient.open(node.respAddress.port);
 });

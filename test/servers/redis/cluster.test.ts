@@ -10,7 +10,7 @@ import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 let fixture: RespDoorFixture;
 
 beforeEach(async () => {
-  fixture = await openRespDoor();
+  fixture = await openRespDoor({ facts: { durable: false, clusterEnabled: "yes" } });
   fixture.admin.known = [member(1), member(3), member(2), member(4, "dead"), { ...member(5), respPort: 0 }];
 });
 

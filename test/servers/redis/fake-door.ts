@@ -411,7 +411,7 @@ export class FakeTuning implements RuntimeConfig {
 export class FakeAdmin implements AdminApi {
   readonly nodeId: NodeId = SELF;
   clusterId: ClusterId | null = null;
-  readonly settings = { sharesCommands: false, sharesParameter: () => false };
+  readonly settings = { sharesUsers: false, sharesParameter: () => false };
   notReady: string | null = null;
   wrong: readonly Finding[] = [];
   unsafeToStop: string | null = null;

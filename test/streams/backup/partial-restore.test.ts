@@ -39,7 +39,7 @@ it("a backup that does not fit is restored only with consent, and the loss is re
   await source.run("backup", "--out", file);
   await node.close();
 
-  const small = { restoreFrom: folder, maxEntries: 100 };
+  const small = { restoreFrom: folder, maxEntries: 100, evictionPolicy: "lru" };
   const timed = await start({ ...small, restorePartialAfterMs: 1_000, evictionPolicy: "none" });
   const waiting = await start(small);
   await waitUntil("readiness names the shortage", 10_000, async () =>
@@ -53,7 +53,7 @@ it("a backup that does not fit is restored only with consent, and the loss is re
     await logged(new RegExp(`: ${kept} keys, but ${200 - kept} of 200 keys did not fit`));
   }
 
-  const serving = await start({ maxEntries: 100 });
+  const serving = await start({ maxEntries: 100, evictionPolicy: "lru" });
   await serving.opened;
   expect(await serving.run("restore", file)).toMatchObject({
     code: 1,

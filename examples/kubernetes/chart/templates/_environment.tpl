@@ -53,7 +53,7 @@ server-name: {{ include "crema.serverName" . | quote }}
 {{- if or (hasKey $settings $flag) (has $flag (list "port" "resp-port" "http-port" "advertise" "name" "machine" "zone" "data-dir")) }}
 {{- fail (printf "settings.%s is set by the chart; see values.yaml" $flag) }}
 {{- end }}
-{{- /* crema-node would take an empty variable for its default, which for the eviction policy deletes keys. */}}
+{{- /* crema-node would take an empty variable for its default, and so hide a missing value. */}}
 {{- if or (kindIs "invalid" $value) (eq (toString $value | trim) "") }}
 {{- fail (printf "settings.%s is empty; give it a value, or remove the line" $flag) }}
 {{- end }}

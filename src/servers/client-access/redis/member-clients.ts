@@ -1,6 +1,6 @@
 /**
  * Runs `CLIENT` subcommands on the Redis connections of other members, which include the other workers of this machine. A client
- * id does not say where its connection is, so each command first asks all members.
+ * id does not say where its connection is, so a command with an id first asks all members.
  *
  * @see docs/decisions/0067-sentinel.md
  */
@@ -72,9 +72,18 @@ export class MemberClients implements MemberClientsApi {
     return responses.map(([node, lines]) => [node, lines.map((line) => `${line} crema-node=${node}`)]);
   }
 
-  async kill(user: string, id: number, args: readonly string[]): Promise<number> {
-    const owner = await this.#ownerOf(id);
-    return owner === null ? 0 : Number(await this.#call(owner, user, id, ["kill", args]));
+  async kill(user: string, id: number | null, args: readonly string[]): Promise<number> {
+    const { control, gossip, nodeId: self } = this.#node;
+    const isRunning = (node: NodeId): boolean =>
+      ["alive", "suspect"].includes(gossip.member(node)?.state ?? "");
+    const members =
+      id === null
+        ? (control.map?.members ?? [])
+            .map(({ nodeId }) => nodeId)
+            .filter((node) => node !== self && isRunning(node))
+        : [(await this.#ownerOf(id)) ?? []].flat();
+    const counts = await Promise.all(members.map((node) => this.#call(node, user, id ?? 0, ["kill", args])));
+    return counts.reduce((sum: number, count) => sum + Number(count), 0);
   }
 
   async unblock(user: string, id: number, error: string | null): Promise<boolean> {

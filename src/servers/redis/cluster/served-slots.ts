@@ -5,7 +5,6 @@ import { slotOf } from "../../../foundation/base/slots.ts";
 import type { RequestApi } from "../../../requests/contracts/request-api.ts";
 import type { AdminApi } from "../../admin/admin-api.ts";
 import type { MemberStatus } from "../../admin/status.ts";
-import type { Logger } from "../logger.ts";
 import type { ServerSettings } from "../server-settings.ts";
 import { rangesOfShards, type SlotRange, spreadSlots } from "./slots.ts";
 
@@ -13,15 +12,7 @@ interface Services {
   readonly admin: AdminApi;
   readonly shardApi: RequestApi;
   readonly settings: ServerSettings;
-  readonly logger: Logger;
 }
-
-const NARROWED_SCAN =
-  "SCAN returns only the keys of this node's slots to a client in cluster mode. If your programs expect one Redis server, they miss keys: " +
-  "run 'crema config set cluster-enabled no'. If they expect a Redis Cluster, set it to yes";
-
-/** The servers that have logged {@link NARROWED_SCAN}. */
-const warnedServers = new WeakSet<Services>();
 
 interface ScanningClient {
   readonly services: Services;
@@ -90,16 +81,11 @@ export function scanFilter(client: ScanningClient, isFirstPage: boolean): ((key:
   const { scanScope, clusterEnabled } = services.settings;
   if (clusterEnabled === "no") return null;
   if (scanScope === "cluster" || (scanScope === "auto" && !client.knowsSlots)) return null;
-  const all = rangesOf(services);
-  const own = all.filter(({ owner }) => owner.self);
+  const own = rangesOf(services).filter(({ owner }) => owner.self);
   if (isFirstPage) client.scannedSlots = own;
   const ranges = [...own, ...client.scannedSlots];
   // This node serves no slots, for example because it is a read replica.
   if (ranges.length === 0) return null;
-  if (clusterEnabled === "auto" && own.length < all.length && !warnedServers.has(services)) {
-    warnedServers.add(services);
-    services.logger.warn({}, NARROWED_SCAN);
-  }
   return (key) => {
     const slot = slotOf(keyOf(key));
     return ranges.some(({ first, last }) => first <= slot && slot <= last);

@@ -21,16 +21,15 @@ export function setUser(request: Request): void {
   const [, , name = "", ...rules] = request.args;
   const { admin, users } = request.client.services;
   if (!isUserName(name)) request.refuse("ERR Usernames can't contain spaces or null characters");
-  else if (admin.settings.sharesCommands)
+  else if (admin.settings.sharesUsers)
     changeCluster(
       request,
       (cluster, by) => changingUsers(request, () => cluster.setUser(name, rules, by)),
       () => request.ok(),
     );
-  else if (users.isClusterUser(name)) request.refuse(belongsToCluster(name, "set"));
   else {
     const refusal = changingUsersNow(request, () => users.set(name, rules));
-    if (refusal === null) shareChange(request, { type: "set-user", name, rules }, () => request.ok());
+    if (refusal === null) request.ok();
     else if (refusal.error === RULE_ERRORS.unmatched)
       request.refuse(`ERR ${refusal.error} starting at '${refusal.rule}'.`);
     else request.refuse(`ERR Error in ACL SETUSER modifier '${refusal.rule}': ${refusal.error}`);
@@ -40,23 +39,15 @@ export function setUser(request: Request): void {
 export function removeUsers(request: Request): void {
   const { admin, users } = request.client.services;
   const names = request.args.slice(2);
-  const removeLocal = (): readonly string[] => names.filter((name) => users.remove(name) !== null);
-  const reply = (count: number): void =>
-    shareChange(request, { type: "remove-users", names }, () => request.answer(integerForm, count));
-  const ofCluster = names.find((name) => users.isClusterUser(name));
+  const reply = (deleted: readonly string[]): void => request.answer(integerForm, deleted.length);
   if (names.includes(DEFAULT_USER)) request.refuse("ERR The 'default' user cannot be removed");
-  else if (admin.settings.sharesCommands)
+  else if (admin.settings.sharesUsers)
     changeCluster(
       request,
-      (cluster, by) =>
-        changingUsers(request, async () => [
-          ...(await cluster.deleteUsers(names, by)).deleted,
-          ...removeLocal(),
-        ]),
-      (removed) => reply(new Set(removed).size),
+      (cluster, by) => changingUsers(request, () => cluster.deleteUsers(names, by)),
+      ({ deleted }) => reply(deleted),
     );
-  else if (ofCluster !== undefined) request.refuse(belongsToCluster(ofCluster, "delete"));
-  else reply(changingUsersNow(request, removeLocal).length);
+  else reply(changingUsersNow(request, () => names.filter((name) => users.remove(name) !== null)));
 }
 
 export function answerUser(request: Request): void {
@@ -125,10 +116,6 @@ function changingUsers<Result>({ client }: Request, change: () => Promise<Result
   return change().finally(() => {
     client.isChangingUsers = false;
   });
-}
-
-function belongsToCluster(name: string, verb: string): string {
-  return `ERR User '${name}' belongs to the cluster: use 'crema user ${verb}', or set cluster-wide-commands`;
 }
 
 function messageOf(error: unknown): string {

@@ -30,7 +30,7 @@ export const ACL = defineCommand<Request>({
   syntax: "",
   summary: "A container for Access List Control commands.",
   differences:
-    "Changes apply to the node that receives the command, unless they are [cluster-wide](../guides/cluster-settings.md): see [users and passwords](../guides/security.md#users-and-passwords). CAT also lists Crema's own permissions.",
+    "SETUSER and DELUSER change [the cluster](../guides/cluster-settings.md#redis-commands). LOAD, SAVE and LOG concern one node. See [users and passwords](../guides/security.md#users-and-passwords). CAT also lists Crema's own permissions.",
   subcommands: () => SUBCOMMANDS,
   // Whatever is no rule may be a password.
   redact: (args) =>

@@ -13,31 +13,25 @@ export const KILL: Subcommand<Request> = {
   arity: -3,
   usage:
     "KILL (<ip:port>|[ID <client-id>] [TYPE <type>] [USER <name>] [ADDR <ip:port>] [LADDR <ip:port>] [SKIPME (YES|NO)])",
-  summary: "Close the connections that match all filters: those of this node or, with ID, of any member.",
+  summary: "Close the connections that match all filters, on all members.",
   isAdmin: true,
   run(request) {
     const { args, client } = request;
-    const { workers, admin, clients } = client.services;
     const filter = readFilter(client.services, args, client);
     if (typeof filter === "string") return request.refuse(filter);
-    const { id } = filter;
-    const isElsewhere = id !== null && !clients.has(id);
     const killed = closeAll(client.services, filter, client);
     const reply = (count: number): void => {
       if (args.length > 3) request.answer(integerForm, count);
       else if (count === 0) request.refuse("ERR No such client");
       else request.ok();
     };
-    if (isElsewhere) answerWhenDone(request, admin.clients.kill(client.user.name, id, args), reply);
-    else if (workers === null || id !== null) reply(killed);
-    else
-      void workers
-        .ask("kill-clients", args)
-        .then((others) => reply(others.reduce((sum, [, count]) => sum + count, killed)));
+    if (filter.namesOne && killed > 0) return reply(killed);
+    const elsewhere = client.services.admin.clients.kill(client.user.name, filter.id, args);
+    answerWhenDone(request, elsewhere, (count) => reply(killed + count));
   },
 };
 
-/** Runs the command `args` of another worker or member. That process has checked it, but may know a user that this one does not. */
+/** Runs the command `args` of another member. That node has checked it, but may know a user that this one does not. */
 export function killMatching(services: ClientServices, args: readonly string[]): number {
   const filter = readFilter(services, args, null);
   return typeof filter === "string" ? 0 : closeAll(services, filter, null);
@@ -54,7 +48,13 @@ function closeAll({ clients }: ClientServices, { conditions }: Filter, caller: C
 }
 
 type Condition = (client: Client) => boolean;
-type Filter = { readonly id: number | null; readonly conditions: readonly Condition[] };
+
+interface Filter {
+  readonly id: number | null;
+  /** Whether an id or an address selects one connection. */
+  readonly namesOne: boolean;
+  readonly conditions: readonly Condition[];
+}
 
 /** Returns an error text for invalid options. */
 function readFilter(
@@ -63,8 +63,9 @@ function readFilter(
   client: Client | null,
 ): Filter | string {
   if (args.length === 3)
-    return { id: null, conditions: [(other) => other.connection.remoteAddress === args[2]] };
+    return { id: null, namesOne: true, conditions: [(other) => other.connection.remoteAddress === args[2]] };
   let wantedId: number | null = null;
+  let hasAddress = false;
   const conditions: Condition[] = [];
   let skipsMe = true;
   for (let at = 2; at < args.length; at += 2) {
@@ -89,6 +90,7 @@ function readFilter(
         conditions.push(({ user }) => user.name === value);
         break;
       case "addr":
+        hasAddress = true;
         conditions.push(({ connection }) => connection.remoteAddress === value);
         break;
       case "laddr":
@@ -103,5 +105,5 @@ function readFilter(
     }
   }
   if (skipsMe) conditions.push((other) => other !== client);
-  return { id: wantedId, conditions };
+  return { id: wantedId, namesOne: hasAddress || wantedId !== null, conditions };
 }

@@ -4,7 +4,6 @@ import { assert, unreachable } from "../../../foundation/base/assert.ts";
 import type { OtherWorkers, ProcessChange } from "../../admin/other-workers.ts";
 import type { ClientServices } from "../client.ts";
 import { clientLines } from "../commands/client.ts";
-import { killMatching } from "../commands/client-kill.ts";
 import { INFO_SECTIONS, infoText } from "../info-text.ts";
 
 export class WorkerCallHandlers {
@@ -31,10 +30,9 @@ export class WorkerCallHandlers {
       infoText(services, new Set(INFO_SECTIONS.filter((section) => names.includes(section))), null),
     );
     workers.handle("list-clients", (filter) => clientLines(services, filter));
-    workers.handle("kill-clients", (args) => killMatching(services, args));
   }
 
-  /** Copies what `CONFIG SET` and `ACL` have changed on the workers that were running before this one. */
+  /** Copies what `CONFIG SET` and `ACL LOAD` have changed on the workers that were running before this one. */
   async copySettings(): Promise<void> {
     const { settings, users, logger } = this.#services;
     const changes = this.#changes;
@@ -54,7 +52,7 @@ export class WorkerCallHandlers {
   }
 
   async #apply(change: ProcessChange): Promise<string | null> {
-    const { settings, users, userStore, tuning, stats, times, admin, scripts } = this.#services;
+    const { settings, userStore, tuning, stats, times, admin, scripts } = this.#services;
     this.#changes++;
     switch (change.type) {
       case "config": {
@@ -62,11 +60,6 @@ export class WorkerCallHandlers {
         await tuning.limitKnown;
         return refusal;
       }
-      case "set-user":
-        return users.set(change.name, change.rules)?.error ?? null;
-      case "remove-users":
-        for (const name of change.names) users.remove(name);
-        return null;
       case "load-users":
         return (userStore?.load() ?? Promise.resolve()).then(() => null, String);
       case "reset-stats":

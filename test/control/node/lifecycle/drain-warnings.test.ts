@@ -10,7 +10,7 @@ test.each([
   [
     "finds no memory",
     4,
-    { maxMemoryBytes: 2 ** 20 },
+    { maxMemoryBytes: 2 ** 20, evictionPolicy: "lru" },
     [/6 of 8 shards .* 2 of 3 copies; check the free memory/],
   ],
   ["runs out of time", 4, SLOW, [/about to time out: \d of 8 shards will lack a copy/]],

@@ -6,7 +6,7 @@ async function loaded(count, options = {}, durable = false) {
   const found = await fleet(1, {
     machines: 4,
     durable,
-    options: { shards: 8, maxMemoryBytes: 2 ** 20, ...options },
+    options: { shards: 8, maxMemoryBytes: 2 ** 20, evictionPolicy: "lru", ...options },
   });
   const { cluster, node } = found;
   for (let at = 0; at < count; at++) await cluster.settle(node.cache.put(`bulk-${at}`, "x".repeat(5_000)));

@@ -9,7 +9,7 @@ import { CapacityLimits } from "../../../../src/requests/replica/capacity/capaci
 const MIB = 1024 * 1024;
 
 function limits(given: Partial<NodeOptions>): CapacityLimits {
-  return new CapacityLimits({ ...DEFAULT_NODE_OPTIONS, ...given });
+  return new CapacityLimits({ ...DEFAULT_NODE_OPTIONS, evictionPolicy: "lru", ...given });
 }
 
 describe("the limits of a node", () => {

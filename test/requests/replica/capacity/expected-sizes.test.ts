@@ -20,7 +20,12 @@ test.each([
 
 test("a full cache that loses a machine evicts before the further replicas are installed", async () => {
   const maxMemoryBytes = 2 ** 20;
-  const fleet = new SimulatedFleet({ shards: 4, maxMemoryBytes, snapshotBytesPerSecondMax: 100_000 });
+  const fleet = new SimulatedFleet({
+    shards: 4,
+    maxMemoryBytes,
+    evictionPolicy: "lru",
+    snapshotBytesPerSecondMax: 100_000,
+  });
   const machines = await fleet.add(4);
   await fleet.clock.runFor(15_000);
   const nodes = machines.slice(1).map(({ life }) => life.node);

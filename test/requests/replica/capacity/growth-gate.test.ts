@@ -22,7 +22,7 @@ class World {
   readonly machine = new ShardMachine();
 
   constructor(options: Partial<NodeOptions>, memoryBytes: number | null = null) {
-    const limits = new CapacityLimits({ ...DEFAULT_NODE_OPTIONS, ...options });
+    const limits = new CapacityLimits({ ...DEFAULT_NODE_OPTIONS, evictionPolicy: "lru", ...options });
     const bounds = memoryBytes === null ? null : { heapBytes: memoryBytes, allBytes: memoryBytes };
     this.gate = new GrowthGate(limits, this.held, new MemoryHeadroom(bounds, this.held), () => this.nowMs);
     const open = outside({ type: "open-session", node: NODE, boot: BOOT });

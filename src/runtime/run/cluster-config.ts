@@ -5,7 +5,7 @@
  */
 
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
-import { PRESET, type Preset, presetIn } from "../../fleet/cluster/settings/preset.ts";
+import { POLICY, PRESET, type Preset, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import {
   parseScriptSteps,
@@ -20,7 +20,7 @@ import { currentName } from "../../servers/redis/encoding-settings.ts";
 import type { ServerSettings } from "../../servers/redis/server-settings.ts";
 import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
-import { defaultClusterEnabled, type NodePreset, POLICY, policyOfPreset } from "./node-preset.ts";
+import { defaultClusterEnabled, type NodePreset, policyOfPreset } from "./node-preset.ts";
 
 const CACHE_WITHOUT_EVICTION =
   "--preset cache evicts nothing, because the cluster has no preset. 'crema config set preset cache' changes that";

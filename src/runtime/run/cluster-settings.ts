@@ -18,7 +18,7 @@ import { DEFAULT_USER, type User } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
 import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
-import { PRESET, presetIn } from "../../fleet/cluster/settings/preset.ts";
+import { POLICY, PRESET, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import {
   awaitsRestoredSettings,
   isRestoring,
@@ -50,7 +50,7 @@ import type { RestoredSettings, SettingsRestoreOptions } from "../../streams/bac
 import { ClusterConfig } from "./cluster-config.ts";
 import type { GivenFlag } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
-import { founderSetting, type NodePreset, POLICY } from "./node-preset.ts";
+import { founderSetting, type NodePreset } from "./node-preset.ts";
 import type { OrderLog } from "./order-log.ts";
 
 /** The parameters that have an effect without a Redis port. */

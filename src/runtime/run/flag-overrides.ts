@@ -3,14 +3,13 @@
  * outlasts restarts and arrives with a restored backup, so the operator who wrote the flag may not know of it.
  */
 
-import { PRESET } from "../../fleet/cluster/settings/preset.ts";
+import { POLICY, PRESET } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
 import { NODE_OPTIONS } from "../../foundation/config/option-table.ts";
 import type { GivenNodeOptions } from "../../foundation/config/options.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
 import { POLICY_NAMES } from "../../servers/redis/server-settings.ts";
-import { POLICY } from "./node-preset.ts";
 
 /** An option that a node was started with, and that a parameter of `CONFIG SET` can replace. */
 export interface GivenFlag {

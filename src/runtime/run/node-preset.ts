@@ -1,13 +1,10 @@
 /** What a preset means for one node, and what a founder's options mean for its cluster, in the parameters of `CONFIG SET`. */
 
-import { PRESET, type Preset, presetIn, presetText } from "../../fleet/cluster/settings/preset.ts";
+import { POLICY, PRESET, type Preset, presetIn, presetText } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import type { GivenNodeOptions } from "../../foundation/config/options.ts";
 import { isPresetName, PRESETS } from "../../foundation/config/presets.ts";
 import { POLICY_NAMES } from "../../servers/redis/server-settings.ts";
-
-/** The parameter of the eviction policy. */
-export const POLICY = "maxmemory-policy";
 
 /** The inputs from which a node computes the values of a preset. */
 export interface NodePreset {

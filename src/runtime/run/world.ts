@@ -171,6 +171,7 @@ export async function openWorld(
     backupStores: {
       ...(await openBackupStores(options, log, resources)),
       restoresShardMode: given.shards === undefined,
+      refusesEviction: (given.evictionPolicy ?? (given.preset === "store" ? "none" : null)) === "none",
     },
     providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
     whereabouts,

@@ -181,7 +181,7 @@ export class AutomaticBackups {
     const { backupTo } = this.#stores;
     const work =
       restores || backupTo === null
-        ? new FoundingRestore(node, store, this.#stores.restoresShardMode)
+        ? new FoundingRestore(node, store, this.#stores)
         : new Archiver({
             node,
             store: backupTo,

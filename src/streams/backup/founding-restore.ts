@@ -1,5 +1,6 @@
 /** One attempt to load a backup into a cluster that was founded with `--restore-from`. @see docs/decisions/0013-backups.md */
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import { POLICY, PRESET } from "../../fleet/cluster/settings/preset.ts";
 import { repairChange, repairStateOf } from "../../fleet/cluster/settings/repair-state.ts";
 import { PENDING, RESTORED_AT, restoreSetting } from "../../fleet/cluster/settings/restore-state.ts";
 import { isShardSetting, restoredShardMode } from "../../fleet/cluster/settings/shard-mode.ts";
@@ -10,7 +11,7 @@ import type { ArchivedState } from "./archive/archive-reader.ts";
 import { findChosenState } from "./archive/chosen-state.ts";
 import { hasEndedSince, isSameLocation } from "./archive/predecessor.ts";
 import { type RestoringNode, restoreEventual } from "./eventual-restore.ts";
-import type { ObjectStore } from "./object-store.ts";
+import type { BackupStores, ObjectStore } from "./object-store.ts";
 import { Attempt, COMPLETED } from "./restore/attempt.ts";
 import { FencedShards, nextLimit } from "./restore/fenced-shards.ts";
 import { ShardsChanged, type SplitFor, StateLoad } from "./restore/state-load.ts";
@@ -32,13 +33,13 @@ export class FoundingRestore {
   readonly #node: FoundingNode;
   readonly #store: ObjectStore;
   readonly #attempt: Attempt;
-  readonly #restoresShardMode: boolean;
+  readonly #choices: BackupStores;
   #limit = 0;
   /** The settings of the state that this attempt has loaded last. */
   #settings: readonly SettingChange[] = [];
 
-  constructor(node: FoundingNode, store: ObjectStore, restoresShardMode = false) {
-    this.#restoresShardMode = restoresShardMode;
+  constructor(node: FoundingNode, store: ObjectStore, choices: BackupStores) {
+    this.#choices = choices;
     this.#node = node;
     this.#store = store;
     this.#attempt = new Attempt(node);
@@ -139,7 +140,15 @@ export class FoundingRestore {
   /** Reserves a range of revisions, and sets the backup's users before any key exists. An operator's changes since the founding stay. */
   async #reserve({ point }: ArchivedState): Promise<void> {
     const floor = await this.#attempt.versionFloor(point);
-    const restored = point.settings.filter((entry) => !isShardSetting(entry));
+    const isConfig = (entry: SettingChange, name: string): boolean =>
+      entry.kind === "config" && entry.name === name;
+    // The preset of a backup overrides that of the founder, and may depend on the backup's policy.
+    const yields =
+      this.#node.options.preset === "store" && point.settings.some((entry) => isConfig(entry, PRESET));
+    const omitsPolicy = this.#choices.refusesEviction === true && !yields;
+    const restored = point.settings.filter(
+      (entry) => !isShardSetting(entry) && !(omitsPolicy && isConfig(entry, POLICY)),
+    );
     await this.#attempt.change((settings) => {
       const reserved = settings.restore.get(PENDING);
       if (reserved === undefined) throw new Error("another node has completed the restore");
@@ -151,7 +160,7 @@ export class FoundingRestore {
       return [
         ...outdated.filter((entry) => !wanted.has(idOf(entry))).map((entry) => ({ ...entry, value: null })),
         ...restored.filter((entry) => !present.has(idOf(entry))),
-        ...(this.#restoresShardMode
+        ...(this.#choices.restoresShardMode === true
           ? restoredShardMode(this.#node.control.map as ClusterMap, point.settings)
           : []),
         { kind: "restore", name: PENDING, value: String(this.#limit) },

@@ -46,4 +46,6 @@ export interface BackupStores {
   readonly restoreFrom: ObjectStore | null;
   /** Whether the node was started without `--shards`, so that the restored backup decides whether shards are automatic. */
   readonly restoresShardMode?: boolean;
+  /** Whether the node was started with `--eviction none` or `--preset store`, so that a backup's eviction policy is not restored. */
+  readonly refusesEviction?: boolean;
 }

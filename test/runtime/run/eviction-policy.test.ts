@@ -73,11 +73,16 @@ test.each([
   expect(policyOf((await open({ dataDir, evictionPolicy: "lru" })).node)).toBe(policy);
 });
 
-test("a founder with --eviction none does not take the policy of a cache's backup", async () => {
+test.each([
+  [{ preset: "cache" }, { evictionPolicy: "none" }, "noeviction"],
+  [{ evictionPolicy: "lru" }, { evictionPolicy: "none" }, "noeviction"],
+  [{ evictionPolicy: "lru" }, { preset: "store" }, "noeviction"],
+  [{ evictionPolicy: "lru" }, {}, "allkeys-lru"],
+])("a backup of a cluster with %j gives a founder with %j the policy %s", async (source, given, policy) => {
   const folder = await testFolder();
-  const cache = await open({ preset: "cache", backupTo: folder });
+  const cache = await open({ ...source, backupTo: folder });
   await cache.node.put("key", "v");
   await cache.node.close();
-  const { node } = await open({ restoreFrom: folder, evictionPolicy: "none" });
-  expect([await node.consistentGet("key"), policyOf(node)]).toEqual(["v", "noeviction"]);
+  const { node } = await open({ ...given, restoreFrom: folder });
+  expect([await node.consistentGet("key"), policyOf(node)]).toEqual(["v", policy]);
 });

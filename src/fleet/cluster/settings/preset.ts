@@ -6,6 +6,8 @@ import { isPresetName, type PresetName } from "../../../foundation/config/preset
 
 /** The name of the setting. */
 export const PRESET = "preset";
+/** The setting that overrides the eviction policy of the preset. */
+export const POLICY = "maxmemory-policy";
 
 /** A preset, with the founder's changes to it. */
 export interface Preset {

@@ -192,7 +192,7 @@ describe("crema-node settings", () => {
       "--max-memory: 'lots' is neither 0 nor a size 1mib .. 1024tib, like 512kb, 64mb or 1gb",
     ],
     ["--idle-ttl 200ms", "--idle-ttl: '200ms' is neither 0 nor a duration 1s .. 30d, like 250ms, 25s or 10m"],
-    ["--eviction fifo", /^--eviction: 'fifo' is not one of lru, lfu, none, volatile-lru, /],
+    ["--eviction fifo", /^--eviction: 'fifo' is not one of none, lru, lfu, volatile-lru, /],
     ["--bootstrap maybe", "--bootstrap: 'maybe' is not one of auto, never, force"],
     ["--log-format xml", "--log-format: 'xml' is not one of pretty, json"],
     ["serve", "unexpected argument 'serve'; options start with --"],

@@ -202,7 +202,8 @@ it.skipIf(lacksPrograms("redis-server"))(
       async () => (await clientAt(port).function("LIST")).length === 0,
     );
     await third.kill();
-    await source.call("CLIENT", "KILL", "TYPE", "replica");
+    const [, id] = /^id=(\d+)/.exec(await source.client("LIST", "TYPE", "replica"));
+    await source.client("KILL", "ID", id);
     await writeAtRandom(ports, 99, 200);
     await expectEqualSoon(first.respPort, port);
 

@@ -1,4 +1,6 @@
 /** What cluster clients and monitoring tools ask of nodes in this process. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it } from "vitest";
 import { newFolder, openNode, redisOf } from "../library/read-replica/sources.ts";
 import { waitUntil } from "./wait-until.ts";
@@ -15,7 +17,9 @@ async function scan(redis): Promise<string[]> {
 }
 
 it("splits the scan of cluster clients, and lists the named clients of other nodes to users who may see them", async () => {
-  const first = await openNode();
+  const aclFile = join(newFolder(), "users.acl");
+  writeFileSync(aclFile, "user default on nopass ~* +@all\nuser local on nopass +@all\n", { mode: 0o600 });
+  const first = await openNode({ aclFile });
   const second = await openNode({ seeds: [first.clusterAddress] });
   await first.config.set({ "cluster-enabled": "yes" });
   const [one, other, plain] = [await redisOf(first), await redisOf(second), await redisOf(second)];
@@ -37,7 +41,6 @@ it("splits the scan of cluster clients, and lists the named clients of other nod
     expect.stringMatching(`name=worker .* crema-node=${second.nodeId}$`),
   ]);
   expect(await one("CLIENT LIST TYPE pubsub")).toBe("");
-  await one("ACL SETUSER local on nopass +@all");
   await one("AUTH local any");
   expect(await one("CLIENT LIST")).not.toContain("worker");
   expect(await one("CLIENT KILL ID", /^id=(\d+)/.exec(lines[1])[1])).toBe(0);

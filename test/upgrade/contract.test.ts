@@ -11,6 +11,8 @@ import { TestCluster } from "../integration/harness.ts";
 import { importFrom, LAST_RELEASE, oldRelease } from "./old-release.ts";
 import { runProgram } from "./program-of-0.1.0.ts";
 
+/** The defaults that the changelog lists as changed. */
+const CHANGED_DEFAULTS = { evictionPolicy: "none", clusterEnabled: "no" };
 /** The routes that the changelog lists as removed. */
 const REMOVED_ROUTES = ["GET /backup/shards/<shard>"];
 
@@ -32,7 +34,10 @@ it(`the exports of ${LAST_RELEASE} are there, with the methods of their classes`
 
 it("its defaults, settings, Redis commands, error codes and commands are there", async (context) => {
   const old = async (file, name) => (await importFrom(oldRelease(context), file))[name];
-  expect(crema.DEFAULT_NODE_OPTIONS).toMatchObject(await old("src/index", "DEFAULT_NODE_OPTIONS"));
+  expect(crema.DEFAULT_NODE_OPTIONS).toMatchObject({
+    ...(await old("src/index", "DEFAULT_NODE_OPTIONS")),
+    ...CHANGED_DEFAULTS,
+  });
   expect(Object.keys(FLAGS)).toEqual(including(Object.keys(await old("cli/daemon/flags", "FLAGS"))));
   expect(namesOf(COMMAND_SPECS)).toEqual(
     including(namesOf(await old("src/servers/redis/command-specs", "COMMAND_SPECS"))),

@@ -490,7 +490,7 @@ export const NODE_OPTIONS = Object.freeze({
   clusterEnabled: choice(["no", "yes"], {
     flag: "cluster-enabled",
     group: "process",
-    meaning: "appear as a Redis Cluster; no = as one Redis server",
+    meaning: "appear as a Redis Cluster, not as one server",
     defaultText: "no; yes with crc16",
   }),
   /** Event loop turns longer than this are counted and logged with the work they ran, in milliseconds; 0 = never. */

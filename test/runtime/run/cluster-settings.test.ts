@@ -457,19 +457,24 @@ describe("a confirmed setting", () => {
     ]);
   });
 
+  it.each([{}, { preset: "cache" }])(
+    "the key hash crc16 enables cluster mode on a joiner, with %j",
+    async (given) => {
+      const joiner = await joinTo(await open({ keyHash: "crc16", ...given }));
+      expect(await configOf(joiner, "cluster-enabled")).toBe("yes");
+    },
+  );
+
   it("cluster-enabled gives every port one identity", async () => {
-    const first = await open({ keyHash: "crc16", shards: 2 });
-    const operator = await connect(await joinTo(first, { clusterEnabled: "no" }));
+    const first = await open({ clusterEnabled: "yes" });
+    const operator = await connect(await joinTo(first));
     const disabled = "ERR This instance has cluster support disabled";
     expect(await errorOf(operator.send("CLUSTER", "INFO"))).toBe(disabled);
     const client = await connect(first);
     await client.send("MSET", ...Array.from({ length: 40 }, (_, at) => [`key:${at}`, "x"]).flat());
-    await waitUntil("both nodes have slots", 30_000, async () => {
-      const ports = (await client.send("CLUSTER", "SLOTS")).map(([, , [, port]]) => port);
-      expect(new Set(ports).size).toBe(2);
-    });
-    const joiner = await connect(await joinTo(first, { weight: 0 }));
-    expect(await joiner.send("INFO", "cluster")).toContain("cluster_enabled:1");
+    await waitUntil("both nodes have slots", 10_000, async () =>
+      expect(await client.send("CLUSTER", "SLOTS")).toHaveLength(2),
+    );
     const identity = async () => {
       const hello = await client.send("HELLO");
       let [cursor, found] = ["0", 0];

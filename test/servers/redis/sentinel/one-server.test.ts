@@ -1,9 +1,12 @@
 /** Connections to different members behave as connections to one server. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { CremaNode } from "../../../../src/index.ts";
 import { ClientMover } from "../../../../src/servers/redis/sentinel/client-mover.ts";
+import { testFolder } from "../../../integration/durability/backup-process.ts";
 import { RespClient } from "../../../integration/resp-client.ts";
 import { waitUntil } from "../../../integration/wait-until.ts";
 import { freePorts } from "../../../support/free-ports.ts";
@@ -64,13 +67,22 @@ it("an id names one connection on all members, and is exact in JavaScript", asyn
 });
 
 it("a user needs the right on the member that has the connection", async () => {
-  const [one, two] = await Promise.all(nodes.map(connect));
-  await one("ACL SETUSER local on nopass +@all");
-  await two("ACL SETUSER local on nopass +@all -client|kill -client|tracking");
+  const withRules = async (rules: string, seeds: unknown[]) => {
+    const aclFile = join(await testFolder(), "users.acl");
+    writeFileSync(aclFile, `user default on nopass +@all\nuser local on nopass ${rules}\n`, { mode: 0o600 });
+    const node = await CremaNode.open({ port: 0, respPort: 0, shards: 1, aclFile, seeds });
+    onTestFinished(() => node.terminate());
+    return node;
+  };
+  const first = await withRules("+@all", []);
+  const second = await withRules("+@all -client|kill -client|tracking", [first.clusterAddress]);
+  const [one, two] = await Promise.all([first, second].map(connect));
   await one("AUTH local any");
   const id = await two("CLIENT ID");
   expect(await one(`CLIENT KILL ID ${id}`)).toBe(0);
   await expect(one(`CLIENT TRACKING ON REDIRECT ${id}`)).rejects.toThrow("does not exist");
+  await one("AUTH default any");
+  await expect.poll(() => one(`CLIENT KILL ID ${id}`)).toBe(1);
 });
 
 it("CONFIG SET holds on all members and on later ones, except for the limits of a machine", async () => {

@@ -1,3 +1,6 @@
+/**
+ * Members of two releases in one cluster: the new one asks the others for nothing that they cannot read, whatever its clients want.
+ */
 import { expect, it, onTestFinished } from "vitest";
 import * as current from "../../src/client-index.ts";
 import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";

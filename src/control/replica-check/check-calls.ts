@@ -1,3 +1,4 @@
+/** The calls by which the coordinator of a check reaches the replicas of a shard. */
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall, defineQuery } from "../../network/transport/call.ts";
 

@@ -1,3 +1,7 @@
+/**
+ * What replicas ask each other, as bytes. A repair goes from the digests of keyspaces to those of ranges, and ends with the digests of single
+ * records: only what differs travels.
+ */
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";

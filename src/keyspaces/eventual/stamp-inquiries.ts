@@ -1,3 +1,12 @@
+/**
+ * Finds out which timestamps a write must exceed. The later stamp wins, so a write would be lost if a replica already held a value from
+ * a clock that is ahead. Unless this node is sure to know that value, it asks the holders of the key before it stamps the write.
+ * The stamp never changes afterwards, because a second stamp could undo the write of a program that has seen the first.
+ *
+ * A holder that does not respond must not block writes. The write is then stamped above everything that the holder can have, as far as
+ * this node knows the other clocks. This is the exception, because such stamps also extend the keyspace's TTL.
+ * @see docs/decisions/0037-tombstones-of-eventual-keyspaces.md
+ */
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { branchOf } from "../crdt/range-digests.ts";

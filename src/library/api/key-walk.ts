@@ -1,3 +1,6 @@
+/**
+ * Walks over the keys of the whole cluster, some thousand at a time, so that nobody has to wait for it.
+ */
 import { GUARD_GLOB, guardedKeyOf } from "../../foundation/base/computed-keys.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";

@@ -1,3 +1,7 @@
+/**
+ * Collects the requests of a client, and reports them to one member, which adds them to its metrics, slow log and hot keys. An idle client
+ * sends nothing. A report is sent at most once, so a member that dies loses it together with its other counters.
+ */
 import { fitsKeyLimit } from "../../foundation/base/databases.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";

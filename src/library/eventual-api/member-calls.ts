@@ -1,3 +1,4 @@
+/** Sends a client's calls on eventual keyspaces to members, and moves on to the next member where that is safe. */
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, nodeId } from "../../foundation/base/ids.ts";
 import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";

@@ -1,3 +1,8 @@
+/**
+ * How far the log of each shard has come, as its leader has confirmed. A cursor that has reached a head has everything that was acknowledged
+ * before the head was requested.
+ * @see docs/decisions/0077-log-cursor.md
+ */
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineQuery } from "../../network/transport/call.ts";

@@ -1,3 +1,4 @@
+/** Asks for the heads of all shards once a second, and passes them to all cursors of a process. It is idle while there is no cursor. */
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { HeadSource, LogHeads } from "./log-heads.ts";
 

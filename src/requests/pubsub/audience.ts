@@ -1,3 +1,4 @@
+/** Another node that has subscribers: their topics, and the link on which that node is sent their messages. */
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Message } from "../../foundation/base/message.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";

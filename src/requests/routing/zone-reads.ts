@@ -1,3 +1,9 @@
+/**
+ * Local reads of a node or client that has no replica of the shard, while the leader is in another zone. A replica in the own zone answers
+ * them. If it cannot, or is slow, they go to the leader. With read leases, a client sends its linearizable reads the same way.
+ *
+ * Invariant: a reply is at least as new as the {@link ReadFloor} when the read began, and comes from the layout that the read was routed by.
+ */
 import { groupOfShard, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../network/transport/channel.ts";

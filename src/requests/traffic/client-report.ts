@@ -1,3 +1,7 @@
+/**
+ * What a `CremaClient` reports to a member about its requests since its last report. Only the client knows that several attempts were one
+ * request, how long its caller waited, and that a request found no leader at all.
+ */
 import { NAME_BYTES_MAX } from "../../foundation/base/databases.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall } from "../../network/transport/call.ts";

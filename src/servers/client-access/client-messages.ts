@@ -1,3 +1,4 @@
+/** Publishes and subscribes for one `CremaClient` connection, under the ACL rules of its user if it has one. */
 import { CremaError } from "../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";

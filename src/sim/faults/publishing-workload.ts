@@ -1,3 +1,8 @@
+/**
+ * In this workload, scripts number events and publish them, on one shard and across shards, while every member subscribes. A
+ * subscriber must get the numbers of a channel in ascending order, and must get all of them unless it is notified of a loss. A
+ * script that is rolled back publishes nothing.
+ */
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Message } from "../../foundation/base/message.ts";
 import type { Random } from "../../foundation/base/random.ts";

@@ -1,3 +1,8 @@
+/**
+ * Limits of one shard's state machine. Those marked *shared* affect the results of commands, so every replica
+ * of a shard must always use the same values, or replicas diverge. The others concern one replica only.
+ * The history, the sessions and the waiting bytes are stated for one of 16 shards: see limit-scale.ts.
+ */
 import type { HashSeed } from "../store/engine/key-hasher.ts";
 
 export interface CacheOptions {

@@ -1,3 +1,10 @@
+/**
+ * Serves the watches of other nodes and of clients from the replicas of this node. If a link cannot take a change, the subscription ends
+ * instead of the link, which Raft uses too. The watcher is notified when there is room again, and resumes after its last revision.
+ *
+ * Watchers also receive progress notifications. Without them, the position of a quiet prefix would fall behind the history that replicas
+ * keep, and the watch could not move to another replica.
+ */
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";

@@ -1,3 +1,4 @@
+/** The bodies of WATCH frames, which two nodes exchange about a watched shard. Each begins with its operation and the watcher's number. */
 import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";

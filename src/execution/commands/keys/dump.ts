@@ -1,3 +1,4 @@
+/** DUMP: a value of any kind as another Redis, or Crema, can restore it. */
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { dumping } from "../../../storage/rdb/dump-payload.ts";
 import { inSteps } from "../../../storage/shard/execution/incremental.ts";

@@ -1,3 +1,4 @@
+/** MEMORY USAGE. The server adds the subcommands that describe its process. */
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Subcommands } from "../command-spec.ts";

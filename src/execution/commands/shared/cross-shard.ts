@@ -1,3 +1,4 @@
+/** What a command does on several shards at one moment. */
 import type { KeysQuestion, Transact } from "../../../storage/shard/shard-api.ts";
 import type { SingleOp } from "../../../storage/shard/transactions/step.ts";
 import type { CommandContext } from "../command-context.ts";

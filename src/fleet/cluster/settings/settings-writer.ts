@@ -1,3 +1,7 @@
+/**
+ * Changes the shared settings by compare-and-set: a change is computed from this node's copy, and computed again if the system group
+ * has a newer one. It is complete when every member that gossip considers alive has the result.
+ */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";

@@ -1,3 +1,8 @@
+/**
+ * The right to load one key and store the result. The guard is a key on the shard of the value. Whatever invalidates the value removes the
+ * guard, and the result is stored only if the guard is still there: a guard that is lost for any reason costs a value, never an invalidation.
+ * @see docs/decisions/0046-computed-values.md
+ */
 import { guardKeyOf, LOADING, MISSING } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";

@@ -1,3 +1,7 @@
+/**
+ * The requests of one `getOrSet` or `getOrSetMany` call. Keys are binary. A load can outlast a split or a merge, so the shard of a key is
+ * looked up only when a request is sent. Copying a {@link Located} would fix its shard; use {@link stepAt} and {@link versionAt} instead.
+ */
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { promisedReply, throwFaults } from "../../../requests/contracts/promised-reply.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";

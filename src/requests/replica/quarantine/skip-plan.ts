@@ -1,3 +1,4 @@
+/** Decides from the reports of a shard's replicas what `crema recover` would skip. Pure. */
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { SkipPlan } from "../../../requests/contracts/quarantine.ts";
 import { STEPS_PER_COMMAND, WHOLE_ENTRY } from "../../../storage/shard/entry-steps.ts";

@@ -1,3 +1,8 @@
+/**
+ * Replaces the references in replies by the long strings that they stand for. A local replica shares its pages. From other nodes the bytes come
+ * one piece at a time, so other requests go on in between.
+ * @see src/storage/shard/long-strings/references.ts
+ */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";

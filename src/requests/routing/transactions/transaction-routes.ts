@@ -1,3 +1,4 @@
+/** Chooses how a transaction is committed: as one log entry, by two-phase commit, or by cross-shard execution. */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";

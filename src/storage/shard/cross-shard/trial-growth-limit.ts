@@ -1,3 +1,9 @@
+/**
+ * Applies the rule for full nodes to cross-shard execution: a job that removes or moves data may afterwards add some, within the reserve. The
+ * copies of a trial say nothing about the size of the shards, so this class only decides whether the writes are entitled to the reserve. The leader
+ * of each shard checks that its part fits.
+ * @see ../metering/reserve.ts
+ */
 import { logOpSpec } from "../log-op-table.ts";
 import type { ShardState } from "../shard-state.ts";
 import { mayStepGrow, type Step } from "../transactions/step.ts";

@@ -1,3 +1,4 @@
+/** The requests that a consumer of the change stream sends to nodes, and their responses. */
 import { type NodeId, SHARDS_MAX, type ShardId } from "../../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";

@@ -2,7 +2,6 @@
 
 import { someRules } from "../../foundation/base/selectors.ts";
 import type { Rights } from "./rights.ts";
-import { RULE_ERRORS } from "./rule-error.ts";
 import { isQuotable, isUserName } from "./rule-text.ts";
 import { DEFAULT_USER, User } from "./user.ts";
 import { applyRules, type RuleRefusal, type Users } from "./users.ts";
@@ -47,11 +46,7 @@ export function changedRules(
   const refusal = applyRules(user, rules);
   if (refusal !== null) {
     const shown = isQuotable(refusal.rule) ? `'${refusal.rule}'` : `number ${refusal.index + 1}`;
-    throw new RangeError(
-      refusal.error === RULE_ERRORS.unmatched
-        ? `${refusal.error} starting at ${shown}.`
-        : `Error in ACL SETUSER modifier ${shown}: ${refusal.error}`,
-    );
+    throw new RangeError(`Error in ACL SETUSER modifier ${shown}: ${refusal.error}`);
   }
   const isLockedOut = user.isOn && !user.isOpen && user.passwordHashes.length === 0;
   if (

@@ -3,7 +3,8 @@
 import { RULE_ERRORS } from "../../../execution/access/rule-error.ts";
 import type { RuleSet } from "../../../execution/access/rule-set.ts";
 import { isUserName } from "../../../execution/access/rule-text.ts";
-import { DEFAULT_USER } from "../../../execution/access/user.ts";
+import { DEFAULT_USER, User } from "../../../execution/access/user.ts";
+import { applyRules } from "../../../execution/access/users.ts";
 import {
   bulkForm,
   integerForm,
@@ -20,20 +21,22 @@ const NO_FILE =
 export function setUser(request: Request): void {
   const [, , name = "", ...rules] = request.args;
   const { admin, users } = request.client.services;
-  if (!isUserName(name)) request.refuse("ERR Usernames can't contain spaces or null characters");
+  if (!isUserName(name)) return request.refuse("ERR Usernames can't contain spaces or null characters");
+  // A trial gives Redis' error, which quotes the rule. The cluster's error does not, because it is logged.
+  const refusal = admin.settings.sharesUsers
+    ? applyRules(users.find(name)?.copy() ?? new User(name, users.rights), rules)
+    : changingUsersNow(request, () => users.set(name, rules));
+  if (refusal?.error === RULE_ERRORS.unmatched)
+    request.refuse(`ERR ${refusal.error} starting at '${refusal.rule}'.`);
+  else if (refusal !== null)
+    request.refuse(`ERR Error in ACL SETUSER modifier '${refusal.rule}': ${refusal.error}`);
   else if (admin.settings.sharesUsers)
     changeCluster(
       request,
       (cluster, by) => changingUsers(request, () => cluster.setUser(name, rules, by)),
       () => request.ok(),
     );
-  else {
-    const refusal = changingUsersNow(request, () => users.set(name, rules));
-    if (refusal === null) request.ok();
-    else if (refusal.error === RULE_ERRORS.unmatched)
-      request.refuse(`ERR ${refusal.error} starting at '${refusal.rule}'.`);
-    else request.refuse(`ERR Error in ACL SETUSER modifier '${refusal.rule}': ${refusal.error}`);
-  }
+  else request.ok();
 }
 
 export function removeUsers(request: Request): void {

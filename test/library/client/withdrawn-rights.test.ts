@@ -38,7 +38,7 @@ it("a login waits for the users of a backup, instead of being refused as wrong",
   const restoreFrom = join(cluster.folder, "late");
   const restoring = new LoginCluster();
   onTestFinished(() => restoring.close());
-  const opened = restoring.add({ port, shards: 1, restoreFrom });
+  const opened = restoring.add({ port, shards: 1, restoreFrom, backupTo: restoreFrom });
   await waitUntil("the restore fails", 30_000, () =>
     restoring.lines.some((line) => line.includes("restore")),
   );

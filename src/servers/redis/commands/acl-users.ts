@@ -21,7 +21,10 @@ const NO_FILE =
 export function setUser(request: Request): void {
   const [, , name = "", ...rules] = request.args;
   const { admin, users } = request.client.services;
-  if (!isUserName(name)) return request.refuse("ERR Usernames can't contain spaces or null characters");
+  if (!isUserName(name)) {
+    request.refuse("ERR Usernames can't contain spaces or null characters");
+    return;
+  }
   // A trial gives Redis' error, which quotes the rule. The cluster's error does not, because it is logged.
   const refusal = admin.settings.sharesUsers
     ? applyRules(users.find(name)?.copy() ?? new User(name, users.rights), rules)

@@ -66,6 +66,12 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
         find: "shard.locks.tokens.beginEra(era, wallMs);",
         replace: "shard.locks.tokens.beginEra(era, isRecovery ? 0 : wallMs);",
       },
+      // The end of a refill raises the tokens too, which would hide the bug in nearly every seed.
+      {
+        file: "src/storage/shard/locks/lock-ops.ts",
+        find: "    shard.locks.tokens.raiseTo(wallMs);\n",
+        replace: "",
+      },
     ],
     world: "auto-recovery",
     caughtBy: ["scenario"],

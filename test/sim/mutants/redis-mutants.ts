@@ -236,7 +236,9 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     {
       file: "src/requests/cursor/log-cursor.ts",
       find: "this.#setTargets(reader, heads, askedAtMs);",
-      replace: "if (heads.all.length > 0) this.#setTargets(reader, heads, askedAtMs);",
+      replace:
+        "if (heads.all.length > 0) this.#setTargets(reader, heads, askedAtMs);\n" +
+        "    else for (const cursor of this.#shards.values()) if (cursor.node !== null) cursor.confirmedAtMs = askedAtMs;",
     },
     "live-maps",
   ),

@@ -1,5 +1,4 @@
 /** What CONFIG SET has changed of a node. It holds for whatever life the node has. */
-// @public
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import type { RuntimeConfig } from "../../servers/admin/admin-api.ts";

@@ -7,7 +7,6 @@ import type { Clock } from "../../foundation/ports/clock.ts";
 import { Listeners } from "../../requests/pubsub/listeners.ts";
 import { ClusterSettings } from "../../runtime/run/cluster-settings.ts";
 import { OrderLog } from "../../runtime/run/order-log.ts";
-import { NodeRuntimeConfig } from "../../runtime/run/runtime-config.ts";
 import type { AdminApi } from "../../servers/admin/admin-api.ts";
 import { rightsOf } from "../../servers/redis/command-rights.ts";
 import { COMMAND_SPECS } from "../../servers/redis/command-specs.ts";
@@ -37,7 +36,16 @@ export class RedisPort {
     const { log, nodeId, clusterId, notReadyReason } = node;
     const changes = new ChangeTap(() => (node.control.isListed ? node : null), process);
     const shared = {
-      tuning: new NodeRuntimeConfig(node),
+      // A simulated fleet gives all nodes their limits and policy as options, so the cluster's settings must not reach the node.
+      tuning: {
+        maxMemoryBytes: node.options.maxMemoryBytes,
+        maxEntries: node.options.maxEntries,
+        evictionPolicy: node.options.evictionPolicy,
+        limitKnown: Promise.resolve(),
+        get isFull() {
+          return node.capacity.isFull;
+        },
+      },
       keyspaceEvents: new KeyspaceEvents(new Listeners(), changes, SHARD_COMMANDS),
     };
     this.life = life;

@@ -14,7 +14,7 @@ import { fleet } from "../reshard/split-fleet.ts";
 const range = (length) => Array.from({ length }, (_, at) => at);
 
 async function oneShard(options = {}) {
-  const { cluster } = await fleet(1, { options: { shards: 1, ...options } });
+  const { cluster } = await fleet(1, { options: { shards: 1, evictionPolicy: "lru", ...options } });
   expect(await cluster.until(() => cluster.settledWith(3), 60_000)).toBe(true);
   const leads = ({ node }) => node.shards.group(0).isLeader;
   return {

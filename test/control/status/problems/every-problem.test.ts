@@ -21,7 +21,7 @@ import { SimulatedFleet } from "../../../support/simulated-fleet.ts";
 
 /** Three members. `asked` reports, and `troubled` has the problem. */
 async function startFleet(options = {}) {
-  const fleet = new SimulatedFleet({ shards: 1, deadGraceMs: 600_000, ...options });
+  const fleet = new SimulatedFleet({ shards: 1, deadGraceMs: 600_000, evictionPolicy: "lru", ...options });
   if ("backupTo" in options) fleet.bucket = new VirtualBucket(fleet.clock, fleet.random.fork());
   const machines = await fleet.add(3);
   const [asked, troubled] = machines.map(({ life }) => life.node);

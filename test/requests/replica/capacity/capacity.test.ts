@@ -138,7 +138,10 @@ describe("a node at its limit of keys", () => {
   });
 
   test("asks the leaders of its shards when they have no limit of their own", async () => {
-    const cluster = await clusterOf(4, 3, (machine) => (machine === 3 ? { maxEntries: 200 } : {}));
+    const cluster = await clusterOf(4, 3, (machine) => ({
+      evictionPolicy: "lru",
+      maxEntries: machine === 3 ? 200 : 0,
+    }));
     await writeAll(cluster, names("key", 1_000));
     await cluster.run(2_000);
     for (const each of cluster.living) expect(keysOn(each)).toBeLessThanOrEqual(200);

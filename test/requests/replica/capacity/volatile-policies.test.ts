@@ -57,7 +57,8 @@ it.each(VOLATILE_POLICIES)(
 );
 
 it("leaders with another policy spare lasting keys for a volatile node", async () => {
-  const { put, present } = await start([{}, {}, { maxEntries: 100, evictionPolicy: "volatile-lru" }]);
+  const lru = { evictionPolicy: "lru" };
+  const { put, present } = await start([lru, lru, { maxEntries: 100, evictionPolicy: "volatile-lru" }]);
   const [jobs, cached] = [names("job", 80), names("cached", 200)];
   await put(jobs);
   await put(cached, HOUR_MS);

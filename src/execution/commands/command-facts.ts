@@ -39,7 +39,7 @@ export interface RequestHandling {
   readonly refusedInMulti?: (args: readonly string[]) => string | null;
   /** It lists keys by several queries, each of which depends on the one before. A transaction with it locks all shards. */
   readonly listsKeys?: true;
-  /** It is refused until the node has joined a cluster. A command that always uses a shard fails there, and needs no such mark. */
+  /** The command is refused until the node has joined a cluster. A command that always uses a shard fails there, and needs no such mark. */
   readonly needsCluster?: true | undefined;
   /** Whether argument `index` may have more than 16 MiB. The command must then read it with `valueArg`. Left out: none may. */
   readonly takesLongValue?: (index: number) => boolean;

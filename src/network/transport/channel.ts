@@ -14,7 +14,7 @@ import type { Login } from "./logins.ts";
 
 /** A ping between members carries the time at which it was sent. */
 const PING_TIME_BYTES = 8;
-/** Its pong repeats that time, and adds the wall clock of its sender. */
+/** The size of a pong's body: the time of the ping, and the wall clock of the pong's sender. */
 const PONG_TIMES_BYTES = 16;
 
 /** What the handshake agreed on. */

@@ -7,7 +7,7 @@ import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 
 /** One request of a program, from question to answer. */
 export interface RequestSpan {
-  /** What tells the node that is asked to which trace it belongs, as W3C's `traceparent`. */
+  /** The W3C `traceparent` that is sent with the request. */
   readonly context: string;
   /** An attempt went to `node`; `isRemote`: over a link. */
   sent(node: NodeId, isRemote: boolean): void;

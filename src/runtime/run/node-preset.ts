@@ -1,4 +1,4 @@
-/** What a preset means for one node, and what a founder's options mean for its cluster, in the parameters of `CONFIG SET`. */
+/** Converts presets and a founder's options to the parameters of `CONFIG SET`. */
 
 import { POLICY, PRESET, type Preset, presetIn, presetText } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";

@@ -38,7 +38,7 @@ export interface Batch {
   /** The leader's machine time when it was proposed. */
   readonly stampMs: number;
   readonly commands: readonly SessionOp[];
-  /** They follow the commands, from `STORED_SINCE.meteredEntries` on. */
+  /** The entry's rules are stored after its commands, from `STORED_SINCE.meteredEntries` on. */
   readonly rules: EntryRules;
   /** They follow the rules, in the first entries of a term and then every few seconds. */
   readonly marks?: ClockMarks;

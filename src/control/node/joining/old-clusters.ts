@@ -21,7 +21,7 @@ import { askHistory } from "../recovery/history-calls.ts";
 
 const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
 
-/** What a node has shown of its cluster. */
+/** The cluster and release of a node that has responded. */
 interface FoundCluster {
   readonly clusterId: ClusterId | null;
   /** Whether the node runs this release, which raises an old version by itself. */

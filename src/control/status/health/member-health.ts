@@ -31,7 +31,7 @@ const TROUBLE = defineQuery("node.trouble", {
 });
 const REASON_CHARACTERS_MAX = 1_000;
 
-/** Of a member that does not say why it should not lead. */
+/** The trouble of a member that gives no reason for declining leadership. */
 const UNSAID: MemberTrouble = Object.freeze({
   kind: "hands-over",
   reason: "the node is transferring leadership: its disk is full or stalled, or it is about to stop",

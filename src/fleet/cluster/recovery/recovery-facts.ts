@@ -29,7 +29,7 @@ export interface RecoveryFacts {
   readonly replicas: readonly ReplicaFacts[];
 }
 
-/** Of those of `ids` that are or were on this node. A destroyed replica has the end of its log and no voters. */
+/** Returns the facts of the groups in `ids` that are or were on this node. A destroyed replica has the end of its log and no voters. */
 export function replicasIn(groups: MultiRaft, ids: readonly GroupId[]): readonly ReplicaFacts[] {
   const facts = new Map([...groups.groups()].map((group) => [group.id, replicaFacts(group)]));
   for (const group of ids) {

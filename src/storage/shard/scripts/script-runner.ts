@@ -33,9 +33,9 @@ export interface ScriptOrder {
   readonly isShortOfMemory?: true | undefined;
   /** What the node asked wants to know of its commands: how many there were, or each of them. Absent: nothing. */
   readonly tells?: "counts" | "calls" | undefined;
-  /** It runs only if this command has run, and otherwise replies `OUT_OF_TURN`. */
+  /** The script runs only if this command has run, and otherwise replies `OUT_OF_TURN`. */
   readonly after?: CommandNumber | undefined;
-  /** Its transaction cannot move to cross-shard execution, so `PUBLISH` counts no subscribers. Needs `STORED_SINCE.scriptInspection`. */
+  /** The script's transaction cannot move to cross-shard execution, so `PUBLISH` counts no subscribers. Needs `STORED_SINCE.scriptInspection`. */
   readonly isConfined?: true | undefined;
   /** Set by a read replica, and never encoded. */
   readonly onCopy?: CopyRules;

@@ -292,14 +292,7 @@ export class ClusterHttp {
 
   /** Events from now on, until the node closes. */
   async *events(): AsyncGenerator<NodeEvent> {
-    const response = await this.#apis.stream({
-      method: "GET",
-      path: "/events",
-      timeoutMs: STATUS_TIMEOUT_MS,
-    });
-    if (response.statusCode !== 200) {
-      accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
-    }
+    const response = await this.#stream("/events", STATUS_TIMEOUT_MS);
     for await (const line of this.#lines(response)) {
       const event: NodeEvent | { readonly type: "heartbeat" } = this.parse(line);
       if (event.type !== "heartbeat") yield event;
@@ -398,14 +391,7 @@ export class ClusterHttp {
 
   /** The history of one consistent cut, as it comes. Breaking off ends it at the node too. */
   async *backupCut(): AsyncGenerator<Uint8Array> {
-    const response = await this.#apis.stream({
-      method: "GET",
-      path: "/backup/cut",
-      timeoutMs: BACKUP_TIMEOUT_MS,
-    });
-    if (response.statusCode !== 200) {
-      accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
-    }
+    const response = await this.#stream("/backup/cut", BACKUP_TIMEOUT_MS);
     try {
       for await (const chunk of withinStall(response)) yield chunk;
     } catch (error) {
@@ -461,6 +447,14 @@ export class ClusterHttp {
       timeoutMs: BACKUP_TIMEOUT_MS,
     });
     accepted(answer);
+  }
+
+  /** Returns the streamed response to a GET of `path`. Throws if the node refuses. */
+  async #stream(path: string, timeoutMs: number): Promise<IncomingMessage> {
+    const response = await this.#apis.stream({ method: "GET", path, timeoutMs });
+    if (response.statusCode !== 200)
+      accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
+    return response;
   }
 
   async *#lines(response: IncomingMessage): AsyncGenerator<string> {

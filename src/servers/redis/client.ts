@@ -58,6 +58,8 @@ export interface ClientConnection extends PausedConnection, PushedConnection, Re
    * unsubscribe start meanwhile, so a pipeline of them shares one round trip to the other members.
    */
   awaitSubscriptions(): void;
+  /** Called when {@link Client.waiting} has been set. */
+  onBlocked(): void;
   /** Logs what `request` has thrown, and answers what the client is told of it. */
   brokenBy(request: ClientRequest, error: unknown): CremaError;
   /** Stops reading; closes once everything up to the present request is answered. */

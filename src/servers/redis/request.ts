@@ -231,6 +231,7 @@ export class Request extends CommandCall implements CommandContext {
     if (this.settled) return;
     client.waiting = waiting;
     client.waitingRequest = this;
+    client.connection.onBlocked();
   }
 
   select(database: number | null): void {

@@ -2,6 +2,8 @@
  * One client's socket: bytes to requests, and replies to bytes. It applies backpressure: reading stops while too many
  * requests are pending or the client reads its replies slowly. The replies of one turn leave in one write.
  *
+ * The requests that have arrived run even if the client has left; their replies are discarded. Only the server's own close drops them.
+ *
  * No input makes this code throw. A protocol error is answered and counted, and closes the connection.
  */
 
@@ -75,7 +77,7 @@ export interface ConnectionOwner {
   closed(connection: RespConnection): void;
 }
 
-/** A connection of the RESP door. Lives until its socket closes. */
+/** A connection of the RESP door. Lives until its socket has closed and its requests have run. */
 export class RespConnection
   implements RequestHandler, ClientConnection, BytePathOwner, Claimant, ReadAheadOwner
 {
@@ -99,6 +101,10 @@ export class RespConnection
   /** Whether the client has ended its side behind the input that was read ahead. */
   #isEndPending = false;
   #hasClientEnded = false;
+  /** `unwritable`: the client has gone, and the socket may still hold its requests. Replies are discarded unless it is `open`. */
+  #socketState: "open" | "unwritable" | "closed" = "open";
+  /** Whether the server has closed the connection, so that no further request starts. */
+  #isDestroyed = false;
   /** The claim for the requests that are being read, wait for their replies, or are queued in a transaction. */
   readonly #claim: TransitClaim;
   /** Whether the claim has covered the request that is being read. */
@@ -123,7 +129,7 @@ export class RespConnection
   #announcements = 0;
   /** No more requests are taken; the socket ends once everything taken is answered. */
   #finishing = false;
-  /** The blocked command that {@link release} has interrupted. */
+  /** The blocked command that was interrupted, because the connection ends. */
   #interrupted: ClientRequest | null = null;
   #dead = false;
   #linger: Timer | null = null;
@@ -155,7 +161,11 @@ export class RespConnection
     this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
     socket.on("drain", () => this.#onDrain());
     socket.on("end", () => this.#onEnd());
-    socket.on("error", (error) => this.#owner.logger.debug({ client: id, error }, "RESP connection failed"));
+    socket.on("unwritable", () => this.#onUnwritable());
+    socket.on("error", (error) => {
+      this.#owner.logger.debug({ client: id, error }, "RESP connection failed");
+      this.#onUnwritable();
+    });
     socket.on("close", () => this.#onClose());
   }
 
@@ -164,6 +174,7 @@ export class RespConnection
   }
 
   get outputBytes(): number {
+    if (this.#socketState !== "open") return 0;
     return this.#writer.length + this.#unsent.bytes + this.#socket.writableLength;
   }
 
@@ -219,7 +230,29 @@ export class RespConnection
 
   /** Closes at once. */
   destroy(): void {
-    this.#socket.destroy();
+    this.#isDestroyed = true;
+    if (this.#socketState === "closed") this.#owner.services.clock.defer(() => this.#dispose());
+    else this.#socket.destroy();
+  }
+
+  /** As in Redis, a client that has left does not wait. Its command may still find an element, and only then do its later requests run. */
+  onBlocked(): void {
+    const blocked = this.client.waitingRequest;
+    if (!this.#hasClientLeft || blocked === null || blocked === this.#interrupted) return;
+    this.#interrupted = blocked;
+    this.client.waiting?.stop();
+  }
+
+  get #hasClientLeft(): boolean {
+    return this.#hasClientEnded || this.#socketState !== "open";
+  }
+
+  /** Drops the requests that have not started, and all further input. */
+  #dropRest(): void {
+    this.#finishing = true;
+    this.#readAhead.clear();
+    this.#queue.dropWaiting();
+    this.#owner.flushSoon(this);
   }
 
   awaitSubscriptions(): void {
@@ -244,10 +277,9 @@ export class RespConnection
     const { pause, transit, publishers } = this.#owner.services;
     if (isPublish(request) && publishers.holdsBack(this.#queue)) return true;
     if (this.#queue.oldestRunning !== null && transit.delaysPipelined(request.argumentBytes)) return true;
-    if (!pause.isActive || !isHeldByPause(request))
-      return this.#longTurn.holdsBack(request, this.isAbandoned);
+    if (!pause.isActive || !isHeldByPause(request)) return this.#longTurn.holdsBack(request);
     // A connection that is closing does not wait for the end of a pause. Its remaining requests have no effect.
-    if (this.#finishing) this.#queue.dropWaiting();
+    if (this.#finishing || this.#hasClientLeft) this.#dropRest();
     else pause.waiting.add(this);
     return true;
   }
@@ -291,7 +323,7 @@ export class RespConnection
   }
 
   write(text: string): void {
-    if (this.#dead) return;
+    if (this.#socketState !== "open") return;
     this.#writer.encoded(text);
     this.#owner.flushSoon(this);
   }
@@ -336,7 +368,10 @@ export class RespConnection
   #write(request: Request): void {
     this.#counts.add(request);
     this.#noteWritten(request.startedMs);
-    if (this.#dead) return;
+    const foundNothing =
+      request === this.#interrupted && request.value === null && request.errorText === null;
+    if (foundNothing) this.#dropRest();
+    if (foundNothing || this.#socketState !== "open") return;
     if (request instanceof ByteRequest && request.transaction !== null)
       writeQueued(this.#writer, request.transaction);
     if (request.errorText !== null) this.#owner.services.stats.recordError(request.errorText);
@@ -345,7 +380,6 @@ export class RespConnection
       this.#writer.error(request.errorText);
       return;
     }
-    if (request === this.#interrupted && request.value === null) return;
     try {
       this.#longAnswer = LongAnswer.of(request);
       if (this.#longAnswer === null) request.form(this.#writer, request.value);
@@ -377,7 +411,7 @@ export class RespConnection
 
   holdReply(request: Request): void {
     const { value, answerBytes } = request;
-    if (answerBytes <= UNCLAIMED_BYTES_MAX || this.#dead) return;
+    if (answerBytes <= UNCLAIMED_BYTES_MAX || this.#socketState !== "open") return;
     const { transit } = this.#owner.services;
     const onTooSlow = (): void => this.onTooSlow();
     const held = isString(value)
@@ -399,8 +433,8 @@ export class RespConnection
 
   #onDepartureChecked(): void {
     if (this.#dead) return;
-    if (this.#hasClientEnded) {
-      this.#queue.dropWaiting();
+    if (this.#hasClientLeft) {
+      this.#dropRest();
       this.#pushError(OVERDUE_REQUEST);
     }
     this.#queue.advance();
@@ -442,9 +476,13 @@ export class RespConnection
 
   #releaseTransit(): void {
     this.#readAhead.clear();
+    this.#claim.release();
+    this.#releaseReplies();
+  }
+
+  #releaseReplies(): void {
     this.#readAhead.endStall();
     this.#heldLongAnswer?.release();
-    this.#claim.release();
     this.#unsent.clear();
     for (const held of this.#heldReplies.values()) held.release();
     this.#heldReplies.clear();
@@ -519,7 +557,8 @@ export class RespConnection
     if (this.#writer.length === 0 && this.#unsent.bytes === 0) return;
     this.#withholding = "none";
     this.#unsentSinceMs = -1;
-    const sentBytes = this.#unsent.send(this.#writer.take());
+    const pieces = this.#writer.take();
+    const sentBytes = this.#socketState === "open" ? this.#unsent.send(pieces) : 0;
     if (sentBytes === 0) return;
     const { stats } = this.#owner.services;
     stats.socketWrites++;
@@ -530,7 +569,8 @@ export class RespConnection
 
   /** Says goodbye. What the client still sends is read and dropped for a while, so that it gets to read its answers. */
   #end(): void {
-    if (this.#linger !== null) return;
+    if (this.#socketState === "closed") this.#dispose();
+    if (this.#linger !== null || this.#dead) return;
     this.#socket.end();
     this.#linger = this.#owner.services.clock.setTimer(LINGER_MS, () => this.destroy());
   }
@@ -593,11 +633,43 @@ export class RespConnection
     this.#hasClientEnded = true;
     const silentMs = this.#owner.services.clock.nowMs() - Math.max(this.#arrivedMs, this.#resumedMs);
     this.isAbandoned ||= this.#reading && silentMs >= GIVEN_UP_MS;
-    if (this.client.waiting === null) this.finish();
-    else this.destroy();
+    if (this.#isOnlyBlocked) this.destroy();
+    else {
+      this.onBlocked();
+      this.finish();
+    }
+  }
+
+  /** Whether a blocked command is the last request. Closing the connection then puts back any element that is on its way. */
+  get #isOnlyBlocked(): boolean {
+    return this.client.waiting !== null && this.#queue.size === 1 && this.#readAhead.bytes === 0;
+  }
+
+  #onUnwritable(): void {
+    if (this.#socketState !== "open") return;
+    this.#socketState = "unwritable";
+    this.isAbandoned = true;
+    this.#longAnswer = null;
+    this.#releaseReplies();
+    if (this.#isOnlyBlocked) this.destroy();
+    else this.onBlocked();
+    this.#owner.flushSoon(this);
   }
 
   #onClose(): void {
+    const hasRequests = this.#queue.size > 0 || this.#hasDeferred || this.#readAhead.bytes > 0;
+    const runsOn = hasRequests && !this.#isDestroyed && !this.#isOnlyBlocked;
+    if (runsOn) this.#onUnwritable();
+    this.#socketState = "closed";
+    if (!runsOn) this.#dispose();
+    else {
+      this.#onEnd();
+      this.#owner.flushSoon(this);
+    }
+  }
+
+  #dispose(): void {
+    if (this.#dead) return;
     this.#dead = true;
     this.isAbandoned = true;
     this.#linger?.cancel();

@@ -29,7 +29,7 @@ import type { OtherWorkers } from "../admin/other-workers.ts";
 import { refusalOfAccess } from "./access-check.ts";
 import { AccessLog } from "./access-log.ts";
 import type { Client, ClientServices } from "./client.ts";
-import type { SocketOpener } from "./client-socket.ts";
+import { keepReadingAfterFailedWrite, type SocketOpener } from "./client-socket.ts";
 import { servedClients } from "./cluster/served-clients.ts";
 import { rightsOf } from "./command-rights.ts";
 import { COMMAND_SPECS } from "./command-specs.ts";
@@ -418,7 +418,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       socket.destroySoon();
       return;
     }
-    this.connect((onChunk) => this.#input.read(socket, onChunk));
+    this.connect((onChunk) => keepReadingAfterFailedWrite(this.#input.read(socket, onChunk)));
   }
 
   connect(open: SocketOpener): void {

@@ -382,6 +382,18 @@ describe("the end of a connection", () => {
     expect(await client.untilClosed()).toBe("+OK\r\n$1\r\nv\r\n");
   });
 
+  test("the requests that a client has left in the socket run, although its replies cannot be written", async () => {
+    await open({ limits: { pendingRequestsMax: 4 } });
+    const client = await fixture.connect();
+    await client.ask("PING");
+    const write = encodeRequest("SET", "padding", "x".repeat(200)) + encodeRequest("INCR", "count");
+    client.socket.write(`${write}${encodeRequest("PUBLISH", "news", "")}`.repeat(300), () =>
+      client.destroy(),
+    );
+    await expect.poll(() => fixture.server.stats.connectionsOpen, { timeout: 10_000 }).toBe(0);
+    expect(await fixture.ask("GET", "count")).toBe("300");
+  });
+
   test("a client that keeps its side open after QUIT is closed all the same", async () => {
     await open();
     const socket = connect({ port: fixture.server.address.port, host: "127.0.0.1", allowHalfOpen: true });

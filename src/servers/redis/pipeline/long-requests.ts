@@ -17,7 +17,10 @@ const RUNNING_EFFORT_MAX = 16 * EFFORT_AT_ONCE_MAX;
 /** The effort of `KEYS` is unknown in advance, so two run at a time. */
 const KEYS_EFFORT = RUNNING_EFFORT_MAX / 2;
 const WAIT_MS_MAX = 30_000;
-/** After a client has given up, the newest commands start first for this long, because the oldest are about to be given up too. */
+/**
+ * After a client has given up, the newest `KEYS` start first for this long, because the oldest are about to be given up too. Writes run
+ * even if their clients have left, and keep their order, so that none overwrites its own retry.
+ */
 const NEWEST_FIRST_MS = 2_000;
 
 /** The long writes of one shard, or all `KEYS` commands. */
@@ -114,7 +117,7 @@ export class LongRequestTurn {
   }
 
   /** Returns whether `request` must wait. If not, the caller starts it at once, or fails it with {@link refusalOf}. */
-  holdsBack(request: Request, isAbandoned: boolean): boolean {
+  holdsBack(request: Request): boolean {
     if (this.#claim?.request !== request) {
       const claim = this.#lines.claimFor(request);
       if (claim === null) return false;
@@ -123,7 +126,10 @@ export class LongRequestTurn {
       this.#claim = claim;
       if (claim.line.waiting.size === 0 && this.fits) this.#state = "offered";
     }
-    const { line, effort } = this.#claim as Claim;
+    const { line, effort, sinceMs } = this.#claim as Claim;
+    // A write outlives its client until the request timeout, after which a retry through another node may have overtaken it.
+    const mayBeDropped = !request.writes || this.#lines.clock.nowMs() - sinceMs > request.timeoutMs;
+    const isAbandoned = mayBeDropped && request.client.connection.isAbandoned;
     if (this.#state === "offered") {
       line.waiting.delete(this);
       line.runningEffort += effort;
@@ -161,7 +167,8 @@ export class LongRequestTurn {
     const { line, effort } = this.#claim;
     if (this.#state === "running") line.runningEffort -= effort;
     line.waiting.delete(this);
-    if (isAbandoned) line.newestFirstUntilMs = this.#lines.clock.nowMs() + NEWEST_FIRST_MS;
+    if (isAbandoned && line.name === "keys")
+      line.newestFirstUntilMs = this.#lines.clock.nowMs() + NEWEST_FIRST_MS;
     this.#claim = null;
     this.#state = "waiting";
     this.#lines.advance(line);

@@ -66,7 +66,12 @@ export type {
 export type { EventualSet } from "./library/eventual-api/eventual-set.ts";
 export type { EventualOptions, KeyspaceStatus } from "./library/eventual-api/keyspace-api.ts";
 export type { Keyspaces } from "./library/eventual-api/keyspaces.ts";
-export type { CallOptions, PutOptions, TransactionOptions } from "./requests/contracts/call-options.ts";
+export type {
+  CallOptions,
+  GetOptions,
+  PutOptions,
+  TransactionOptions,
+} from "./requests/contracts/call-options.ts";
 export type {
   Change,
   ChangeBatch,

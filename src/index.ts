@@ -110,7 +110,12 @@ export {
   type ServiceOptions,
   type ServiceTarget,
 } from "./library/services/service-types.ts";
-export type { CallOptions, PutOptions, TransactionOptions } from "./requests/contracts/call-options.ts";
+export type {
+  CallOptions,
+  GetOptions,
+  PutOptions,
+  TransactionOptions,
+} from "./requests/contracts/call-options.ts";
 export type { PlacementSuggestion } from "./requests/contracts/placement-api.ts";
 export type {
   EntryCommand,

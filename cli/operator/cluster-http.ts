@@ -173,8 +173,8 @@ export class ClusterHttp {
   }
 
   /** The value's bytes; null when there is no such key. */
-  async get(key: string, consistency: "linearizable" | "local"): Promise<Uint8Array | null> {
-    const path = keyPath(key, consistency === "local" ? "?consistency=local" : "");
+  async get(key: string, consistency: "linearizable" | "local" | "stale"): Promise<Uint8Array | null> {
+    const path = keyPath(key, consistency === "linearizable" ? "" : `?consistency=${consistency}`);
     const answer = await this.#exchange({ method: "GET", path, timeoutMs: KEY_TIMEOUT_MS });
     return isMissingKey(answer) ? null : accepted(answer);
   }

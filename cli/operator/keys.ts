@@ -18,7 +18,8 @@ export const getCommand: OperatorCommand = {
   usage: "<key>",
   meaning: "print a value; exit code 1 when there is no such key",
   flags: [
-    { name: "local", meaning: "read the node's own replica: faster, may be stale", placeholder: null },
+    { name: "local", meaning: "read the node's own replica: faster, up to 5 s old", placeholder: null },
+    { name: "stale", meaning: "as --local, but at any age: needs no majority", placeholder: null },
     { name: "raw", meaning: "print only the value's bytes, without a newline", placeholder: null },
     JSON_FLAG,
   ],
@@ -28,7 +29,8 @@ export const getCommand: OperatorCommand = {
     const key = given.positional.key ?? "";
     if (given.flags.raw !== undefined && given.flags.json !== undefined)
       throw new UsageError("--raw and --json are mutually exclusive");
-    const value = await cluster.get(key, given.flags.local === undefined ? "linearizable" : "local");
+    const consistency = (["stale", "local"] as const).find((flag) => given.flags[flag] !== undefined);
+    const value = await cluster.get(key, consistency ?? "linearizable");
     if (given.flags.json !== undefined) {
       writeOutcome(given, context, { key, ...valueDocument(value) });
       return value === null ? 1 : 0;

@@ -28,6 +28,19 @@ export type UsersListener = (signedOut: readonly User[]) => void;
  */
 export type UsersOrigin = "new-cluster" | "own-change" | "other-change";
 
+/** Tells whether this process has the cluster's recent changes of users. */
+export interface UsersConfirmation {
+  readonly isCurrent: boolean;
+  /** Whether the last attempt to confirm them has failed, so that waiting for another is pointless. */
+  readonly hasFailed: boolean;
+  /** Resolves when an attempt has ended. */
+  renew(): Promise<void>;
+}
+
+/** Why a user is refused while {@link Users.isSuspended} holds. */
+export const SUSPENDED_USER =
+  "this node has lost contact with its cluster, and cannot confirm that the user still has access";
+
 /** A socket or an HTTP response. */
 export interface GuardedTransport {
   readonly destroyed: boolean;
@@ -40,6 +53,8 @@ export class Users {
   readonly defaultUser: User;
   /** Who has not said yet who they are. Called default, as in Redis, but may do nothing. */
   readonly nobody: User;
+  /** Returns what vouches for the cluster's users. Without one, they count as current. */
+  confirmation: () => UsersConfirmation | null = () => null;
   /** The users in effect. Connections keep these objects, so a change of rules updates them in place. */
   readonly #byName = new Map<string, User>();
   /** The definitions that those derive from. */
@@ -89,6 +104,36 @@ export class Users {
   /** Whether the cluster defines `name`, or has deleted it. */
   isClusterUser(name: string): boolean {
     return this.#cluster.has(name);
+  }
+
+  /** Whether the cluster defines `user`, and may have changed or deleted it longer ago than the bound. Local users never are. */
+  isUnconfirmed(user: User): boolean {
+    if (this.#cluster.size === 0 || user === this.nobody || !this.#cluster.has(user.name)) return false;
+    return this.confirmation()?.isCurrent === false;
+  }
+
+  /** Whether `user` must be refused, because it is unconfirmed and the cluster does not respond. */
+  isSuspended(user: User): boolean {
+    return this.isUnconfirmed(user) && this.confirmation()?.hasFailed === true;
+  }
+
+  /** Returns what a request must wait for before its user is checked, as after a pause of this process; null if there is nothing. */
+  pendingConfirmation(): Promise<void> | null {
+    const confirmation = this.#cluster.size === 0 ? null : this.confirmation();
+    return confirmation === null || confirmation.hasFailed || confirmation.isCurrent
+      ? null
+      : confirmation.renew();
+  }
+
+  /** Resolves when {@link pendingConfirmation} has nothing left. */
+  async settled(): Promise<void> {
+    for (let pending = this.pendingConfirmation(); pending !== null; pending = this.pendingConfirmation())
+      await pending;
+  }
+
+  /** Has the listeners check their connections again, because the cluster's users have become suspended. */
+  announceSuspension(): void {
+    for (const listener of this.#listeners) listener([]);
   }
 
   /** Returns a function that removes the listener. */

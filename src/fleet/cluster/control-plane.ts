@@ -9,7 +9,7 @@ import type { Gossip } from "../../consensus/host/gossip.ts";
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { StateMachine } from "../../consensus/host/state-machine.ts";
 import type { StoredPast } from "../../consensus/log-store/log-store.ts";
-import type { Configuration } from "../../consensus/raft/configuration.ts";
+import { type Configuration, isMember } from "../../consensus/raft/configuration.ts";
 import type { RaftMessage } from "../../consensus/raft/messages.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
@@ -38,9 +38,12 @@ import type { FoundingValue } from "./founding/founding.ts";
 import { foundingMap } from "./founding/initial-map.ts";
 import { GroupLinks } from "./group-links.ts";
 import type { GroupReport } from "./group-report.ts";
+import { MapConfirmation } from "./map-confirmation.ts";
 import { MapSpread } from "./map-spread.ts";
 import { MapStore } from "./map-store.ts";
 import { OwnReplicas, refuseDamage } from "./own-replicas.ts";
+import type { VoterSets } from "./quorum.ts";
+import { isPair } from "./rebalancing/electorate.ts";
 import { type GroupGoal, groupGoal } from "./rebalancing/group-goal.ts";
 import { type RebalanceProgress, rebalanceProgress } from "./rebalancing/rebalance-progress.ts";
 import { ReplicaCleanup } from "./rebalancing/replica-cleanup.ts";
@@ -50,6 +53,7 @@ import { descendsFrom, isSuperseded, timelineOf } from "./recovery/timeline.ts";
 import { ReportBoard } from "./report-board.ts";
 import { type GatheredReports, ReportGathering } from "./report-gathering.ts";
 import { SettingsWriter } from "./settings/settings-writer.ts";
+import { serveUsers } from "./settings/users-call.ts";
 import type { StoreVersion } from "./store-version.ts";
 import { SystemGroup } from "./system-group.ts";
 import { SystemLeader } from "./system-leader.ts";
@@ -102,6 +106,7 @@ export class ControlPlane {
   readonly recovery: Recovery;
   readonly upgrade: Upgrade;
   readonly settings: SettingsWriter;
+  readonly confirmation: MapConfirmation;
   readonly #replicas: OwnReplicas;
   readonly #spread: MapSpread;
   readonly #leader: SystemLeader;
@@ -248,6 +253,15 @@ export class ControlPlane {
       spread: this.#spread,
       map: () => this.#knownMap(),
     });
+    this.confirmation = new MapConfirmation({
+      self,
+      clock,
+      tasks,
+      calls,
+      store: this.store,
+      voters: () => this.#systemVoters(),
+    });
+    serveUsers(calls, this.store, this.confirmation);
     this.#groupLinks = new GroupLinks({ self, groups, links: parts.links, tasks });
   }
 
@@ -548,6 +562,15 @@ export class ControlPlane {
   #isLiving(node: NodeId): boolean {
     const state = this.#parts.gossip.member(node)?.state;
     return state !== "dead" && state !== "left";
+  }
+
+  /** Of a pair only one votes, and a node without a replica knows it only as the leader. */
+  #systemVoters(): VoterSets<NodeId> {
+    const configuration = this.system.group?.raft.configuration;
+    if (configuration !== undefined && isMember(configuration, this.#self)) return configuration;
+    const wanted = this.map?.systemVoters ?? [];
+    const leader = this.#parts.leaderHint(SYSTEM_GROUP);
+    return { voters: isPair(wanted) && leader !== null ? [leader] : wanted, votersOutgoing: [] };
   }
 
   #systemCandidates(): readonly NodeId[] {

@@ -14,7 +14,12 @@ export const CLUSTER_VERSION_MAX = 9;
 export const CLUSTER_VERSION_FIRST = 1;
 
 /** The version that each feature of the wire needs. A name goes, with its other branch, when {@link CLUSTER_VERSION_MIN} reaches it. */
-export const SINCE = Object.freeze({});
+export const SINCE = Object.freeze({
+  /** The request kind `stale-read`. */
+  staleReads: 9,
+  /** The call with which a read replica fetches the cluster's users. */
+  replicaUsers: 9,
+});
 
 /** Cluster versions that a program speaks, both ends included. */
 export interface VersionRange {

@@ -19,7 +19,7 @@ export const REPLICA_OPTIONS = Object.freeze({
     defaultText: "all keys",
   }),
   /** A read replica refuses reads while it is further behind than this, in milliseconds; 0 = never. */
-  replicaMaxLagMs: duration(0, [100, 30 * 86_400_000], {
+  replicaMaxLagMs: duration(30_000, [100, 30 * 86_400_000], {
     flag: "replica-max-lag",
     group: "replica",
     meaning: "refuse reads while the replica is further behind; 0 = never",

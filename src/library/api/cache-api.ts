@@ -15,6 +15,8 @@ import {
   type CallOptions,
   type CasOptions,
   checkOptions,
+  GET_OPTIONS,
+  type GetOptions,
   NO_OPTIONS,
   PUT_OPTIONS,
   type PutOptions,
@@ -146,14 +148,14 @@ export class CacheApi {
   }
 
   /**
-   * Local: this node's replica, else the nearest one. May be stale, never uncommitted, and never older than what this node has acknowledged:
+   * Local: this node's replica, else the nearest one. May be up to 5 s old, never uncommitted, and never older than what this node has acknowledged:
    * who writes through it reads there what was written, or something newer.
    */
-  get(key: string, options?: CallOptions): Promise<string | null> {
+  get(key: string, options?: GetOptions): Promise<string | null> {
     return this.getAs(key, textOrNull, options);
   }
 
-  getBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
+  getBytes(key: string, options?: GetOptions): Promise<Uint8Array | null> {
     return this.getAs(key, bytesOrNull, options);
   }
 
@@ -161,17 +163,18 @@ export class CacheApi {
   async getAs<Result>(
     key: string,
     convert: (reply: Reply) => Result,
-    options: CallOptions = NO_OPTIONS,
+    options: GetOptions = NO_OPTIONS,
   ): Promise<Result> {
-    checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
+    const checked = checkOptions(options, GET_OPTIONS, SHARED_OPTIONS);
+    if (checked.allowStale === true) return convert(await this.#readLocal(key, checked));
     const here = options.signal?.aborted ? undefined : this.#peek(key);
     if (here !== undefined) return this.pace.pass(convert(here));
-    return convert(await this.#readLocal(key, options));
+    return convert(await this.#readLocal(key, checked));
   }
 
   /**
    * What {@link get} would find on this node, at once: null when there is no such key. undefined when this node holds no replica of the key's
-   * shard, or one that lacks what this node has acknowledged, so that only `get` can tell, which waits or asks another node.
+   * shard, or one that is too old or lacks what this node has acknowledged, so that only `get` can tell, which waits or asks another node.
    * Throws what `get` rejects with before it waits: CREMA_KEY_INVALID, CREMA_NOT_READY, CREMA_BUSY, CREMA_CLOSED.
    */
   peek(key: string): string | null | undefined {
@@ -445,9 +448,16 @@ export class CacheApi {
     return reply;
   }
 
-  #readLocal(key: string, options: CallOptions): Promise<Reply> {
+  #readLocal(key: string, given: GetOptions): Promise<Reply> {
+    const { allowStale, timeoutMs, signal } = given;
+    const options = allowStale === undefined ? given : { timeoutMs, signal };
     const binaryKey = binaryFromText(key);
-    return this.#read(binaryKey, { type: "get", key: binaryKey }, "local", options);
+    return this.#read(
+      binaryKey,
+      { type: "get", key: binaryKey },
+      allowStale === true ? "stale" : "local",
+      options,
+    );
   }
 
   /** What this node's replica answers, if it has one: there is nothing to wait for, and nothing that a signal could abort. */

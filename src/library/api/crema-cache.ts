@@ -10,6 +10,7 @@ import {
   CALL_OPTIONS,
   type CallOptions,
   checkOptions,
+  type GetOptions,
   type PutOptions,
   type TransactionOptions,
 } from "../../requests/contracts/call-options.ts";
@@ -91,21 +92,23 @@ export abstract class CremaCache {
   }
 
   /**
-   * Reads the local or nearest replica, and returns null if the key does not exist. The value may be stale, but is
-   * never uncommitted or older than a write through this node.
+   * Reads the local or nearest replica, and returns null if the key does not exist. The value may miss the writes of
+   * the last 5 seconds, but is never uncommitted or older than a write through this node. Rejects if no replica is
+   * known to be that current, as during a partition, unless `allowStale` is set.
    */
-  get(key: string, options?: CallOptions): Promise<string | null> {
+  get(key: string, options?: GetOptions): Promise<string | null> {
     return this.#source().cache.get(key, options);
   }
 
   /** Like `get`, but returns bytes. */
-  getBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
+  getBytes(key: string, options?: GetOptions): Promise<Uint8Array | null> {
     return this.#source().cache.getBytes(key, options);
   }
 
   /**
    * Reads the local replica synchronously. Returns null if the key does not exist. Returns undefined if there is no
-   * local replica, or it lacks a write through this node; use `get` then. Throws CREMA_KEY_INVALID, CREMA_NOT_READY,
+   * local replica, or it lacks a write through this node or may be more than 5 seconds behind; use `get` then.
+   * Throws CREMA_KEY_INVALID, CREMA_NOT_READY,
    * CREMA_BUSY or CREMA_CLOSED.
    */
   peek(key: string): string | null | undefined {

@@ -8,6 +8,7 @@ import { nextTurn } from "../../foundation/ports/clock.ts";
 import {
   type CallOptions,
   checkOptions,
+  type GetOptions,
   PUT_OPTIONS,
   type PutOptions,
   readOptions,
@@ -137,8 +138,8 @@ export class Namespace<Value, Input = Value> {
     return `${this.name}:${nameArgument("a key", key)}`;
   }
 
-  /** Returns the value, or null. It may be stale, but is never older than a write through the same node or client. */
-  get(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
+  /** Returns the value, or null. It may be up to 5 seconds old, but is never older than a write through the same node or client. */
+  get(key: NamespaceKey, options?: GetOptions): Promise<Value | null> {
     const name = options === undefined && this.#near !== null ? nameOrNull(key) : null;
     const kept = name === null ? undefined : this.#near?.look(name);
     return kept === undefined
@@ -159,8 +160,8 @@ export class Namespace<Value, Input = Value> {
     return bytes === null || bytes === undefined ? bytes : this.#codec.decode(at, bytes);
   }
 
-  async #get(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
-    if (this.#near !== null)
+  async #get(key: NamespaceKey, options?: GetOptions): Promise<Value | null> {
+    if (this.#near !== null && options?.allowStale === undefined)
       return this.#source().cache.pace.pass(
         (await this.#near.read(nameArgument("a key", key), options)).value,
       );
@@ -222,7 +223,7 @@ export class Namespace<Value, Input = Value> {
   }
 
   /** Reads each key separately, like `get`. Returns the values in the order of `keys`. */
-  async getMany(keys: readonly NamespaceKey[], options?: CallOptions): Promise<(Value | null)[]> {
+  async getMany(keys: readonly NamespaceKey[], options?: GetOptions): Promise<(Value | null)[]> {
     if (!Array.isArray(keys)) throw new TypeError("keys must be an array");
     const values: (Value | null)[] = [];
     for (let at = 0; at < keys.length; at += AT_ONCE) {

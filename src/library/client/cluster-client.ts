@@ -29,6 +29,7 @@ import type { Random } from "../../foundation/base/random.ts";
 import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { KeyHash } from "../../foundation/sharding/key-hash.ts";
+import { type CallSpec, mayRepeat } from "../../network/transport/call.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FallbackConnection } from "../../network/transport/fallback-connection.ts";
 import { FRAME_MESSAGES, FRAME_RESPONSES, FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
@@ -101,6 +102,8 @@ export class ClusterClient {
   readonly messageApi: MessageApi;
   /** The nodes reject the login, or their certificates are not trusted. */
   #isLockedOut = false;
+  /** The member that last responded to {@link askAnyMember}. */
+  #responder: Identity["node"] | null = null;
   readonly #version = new ClusterVersion();
   readonly #calls: Rpc;
   readonly #leaders: LeaderTable;
@@ -316,6 +319,26 @@ export class ClusterClient {
     void this.#connections.close();
   }
 
+  /** Sends a query to one living member after the other, until one responds. Rejects with the failure of the last. */
+  async askAnyMember<Request, Response>(
+    spec: CallSpec<Request, Response>,
+    request: Request,
+  ): Promise<Response> {
+    const members = this.#livingMembers();
+    let failure = new CremaError("CREMA_UNREACHABLE", "no member is reachable", { retryable: true });
+    for (const member of new Set([...members.filter((each) => each === this.#responder), ...members])) {
+      try {
+        const response = await this.#calls.call(member, spec, request);
+        this.#responder = member;
+        return response;
+      } catch (error) {
+        if (!mayRepeat(spec, error)) throw error;
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+
   eventual(keyspace: string): EventualKeyspace {
     return new EventualKeyspace(keyspace, this.keyspaces);
   }
@@ -472,6 +495,7 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   appliedIndex: () => 0,
   canReadLocally: () => false,
   group: () => undefined,
+  isCurrent: () => false,
   leased: () => undefined,
   onLocalRead: null,
   machine: () => undefined,

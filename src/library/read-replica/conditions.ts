@@ -15,7 +15,8 @@ export class Conditions {
   readonly #clock: Clock;
   readonly #waiters = new Set<Waiter>();
   #closedBy: CremaError | null = null;
-  #endSleep = (): void => {};
+  /** The functions that end the running sleeps. */
+  readonly #sleeps = new Set<() => void>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -60,11 +61,13 @@ export class Conditions {
   sleep(delayMs: number): Promise<void> {
     if (this.#closedBy !== null) return Promise.resolve();
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(delayMs, resolve);
-      this.#endSleep = () => {
+      const end = (): void => {
         timer.cancel();
+        this.#sleeps.delete(end);
         resolve();
       };
+      const timer = this.#clock.setTimer(delayMs, end);
+      this.#sleeps.add(end);
     });
   }
 
@@ -74,7 +77,7 @@ export class Conditions {
 
   close(reason: CremaError): void {
     this.#closedBy = reason;
-    this.#endSleep();
+    for (const end of this.#sleeps) end();
     for (const waiter of this.#waiters) waiter.end(reason);
   }
 }

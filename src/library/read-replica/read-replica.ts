@@ -16,6 +16,7 @@ import type { ClusterId } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import type { DataBounds } from "../../foundation/ports/machine.ts";
 import type { ClientPorts, ClusterClient } from "../../library/client/cluster-client.ts";
+import { noResponse } from "../../network/transport/call.ts";
 import type { CallOptions } from "../../requests/contracts/call-options.ts";
 import type { ReplicaState, ReplicaStatus } from "../../requests/contracts/replica-api.ts";
 import { CacheMachine } from "../../storage/shard/cache-machine.ts";
@@ -30,11 +31,13 @@ import { ReplicaCopy } from "./replica-copy.ts";
 import { ReplicaRequests } from "./replica-requests.ts";
 import { ReplicaStore } from "./replica-store.ts";
 import { factsOf, SourceLink } from "./source-link.ts";
+import { SourceUsers } from "./source-users.ts";
 
 /** The reported lag is measured this often, so an idle replica reports up to this much. */
 const HEARTBEAT_MS = 250;
 const RECONNECT_MS = 500;
 const STATE_CHECK_MS = 1_000;
+const USERS_REFRESH_MS = 1_000;
 /** A replica that is further behind counts as disconnected. */
 const DISCONNECTED_MS = 5_000;
 /** Errors that end {@link ReadReplica.ready}, because the settings are at fault. */
@@ -80,6 +83,7 @@ export class ReadReplica {
   readonly copy: ReplicaCopy;
   readonly requests: ReplicaRequests;
   readonly link: SourceLink;
+  readonly users: SourceUsers;
   readonly counters = { records: 0, snapshots: 0 };
   /** The memory limit of the copy, or 0 for none. It may change at any time. */
   maxMemoryBytes: number;
@@ -117,6 +121,7 @@ export class ReadReplica {
     this.copy = copy;
     this.maxMemoryBytes = settings.maxMemoryBytes;
     this.link = new SourceLink(ports, settings.nodes);
+    this.users = new SourceUsers(ports, settings.maxLagMs);
     this.#ports = ports;
     this.#settings = settings;
     this.#prefixes = prefixes;
@@ -129,7 +134,7 @@ export class ReadReplica {
       copy,
       prefixes,
       conditions: this.#conditions,
-      refusal: () => this.refusal,
+      refusal: (allowsStale) => (allowsStale ? this.#refusalOfStale : this.refusal),
     });
   }
 
@@ -139,6 +144,7 @@ export class ReadReplica {
     const asOfMs = (await this.#store?.load(() => this.#checkMemory())) ?? 0;
     // A wall clock that went back says nothing about the age of the copy.
     if (asOfMs !== 0 && asOfMs <= clock.wallMs()) this.#freshAtMs = clock.nowMs() - (clock.wallMs() - asOfMs);
+    await this.users.load(this.#freshAtMs);
     if (this.copy.served !== null)
       log("info", `resuming from the stored copy of cluster ${this.copy.source?.clusterId}`);
     void this.#run();
@@ -180,6 +186,11 @@ export class ReadReplica {
 
   /** The error with which reads currently fail, or null if they are served. */
   get refusal(): CremaError | null {
+    return this.#refusalOfStale ?? this.#lagError;
+  }
+
+  /** As {@link refusal} for a read that accepts any age. */
+  get #refusalOfStale(): CremaError | null {
     if (this.#isClosed) return new CremaError("CREMA_CLOSED", "the replica is closed");
     if (this.#capacityError !== null) return this.#capacityError;
     if (this.#isLoading)
@@ -190,6 +201,10 @@ export class ReadReplica {
           retryable: true,
         },
       );
+    return null;
+  }
+
+  get #lagError(): CremaError | null {
     const { maxLagMs } = this.#settings;
     if (maxLagMs === 0 || this.lagMs <= maxLagMs) return null;
     return new CremaError("CREMA_REPLICA_LAGGING", `${this.#lagText}; the maximum is ${maxLagMs} ms`, {
@@ -266,7 +281,7 @@ export class ReadReplica {
   async suspend(): Promise<void> {
     this.#isSuspended = true;
     this.#stream?.close();
-    await this.#store?.settle();
+    await Promise.all([this.#store?.settle(), this.users.settle()]);
   }
 
   resume(): void {
@@ -289,6 +304,7 @@ export class ReadReplica {
 
   #logStateChanges(before: ReplicaState): void {
     const { state } = this;
+    this.users.check();
     if (state === "following" && before !== state)
       this.#ports.log("info", `following cluster ${this.copy.source?.clusterId}`);
     if (state === "disconnected" && before === "following" && !this.#isSuspended)
@@ -316,6 +332,9 @@ export class ReadReplica {
     try {
       if (this.#isSuspended) return;
       this.#accept(client.map as ClusterMap);
+      // No data may arrive before the users who guard it.
+      await this.users.refresh(client);
+      if (this.#isSuspended) return;
       const { maxLagMs } = this.#settings;
       const heartbeatMs = maxLagMs === 0 ? HEARTBEAT_MS : Math.min(HEARTBEAT_MS, maxLagMs / 4);
       const stream = client.changes.open({
@@ -326,10 +345,20 @@ export class ReadReplica {
       this.#stream = stream;
       this.#streams++;
       client.onSuccessor = () => stream.close();
+      this.#followUsers(client, stream).catch((error: Error) => stream.close(error));
       await this.#read(client, stream);
     } finally {
       this.#stream = null;
       this.link.disconnect(client);
+    }
+  }
+
+  /** Refreshes the users for as long as `stream` is followed. While that fails, they age until they are refused. */
+  async #followUsers(client: ClusterClient, stream: ChangeStream): Promise<void> {
+    for (;;) {
+      await this.#conditions.sleep(USERS_REFRESH_MS);
+      if (this.#stream !== stream || this.#isSuspended) return;
+      await this.users.refresh(client).catch(noResponse);
     }
   }
 

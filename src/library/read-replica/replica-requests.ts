@@ -45,7 +45,7 @@ export interface RequestDeps extends CrossShardReadDeps {
   readonly prefixes: readonly string[] | null;
   readonly conditions: Conditions;
   /** Returns the error with which all reads currently fail, or null. */
-  refusal(): CremaError | null;
+  refusal(allowsStale: boolean): CremaError | null;
 }
 
 const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
@@ -90,12 +90,12 @@ export class ReplicaRequests implements EmbeddedApi {
     return this.#deps.random.nextU32();
   }
 
-  read(shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
+  read(shard: ShardId, query: Query, consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
     if (shard === ANY_SHARD) {
       this.#runAlone({ shard, command: null, query }, sink);
       return;
     }
-    const refused = this.#admit([query]);
+    const refused = this.#admit([query], consistency === "stale");
     if (refused !== null) {
       sink.fail(refused);
       return;
@@ -279,8 +279,8 @@ export class ReplicaRequests implements EmbeddedApi {
     return machine.pinned.resolve(machine.queryAt(query, nowMs, null) as Reply);
   }
 
-  #admit(queries: readonly Query[]): CremaError | null {
-    let refused = this.#deps.refusal();
+  #admit(queries: readonly Query[], allowsStale = false): CremaError | null {
+    let refused = this.#deps.refusal(allowsStale);
     for (const query of queries) refused ??= queryLimitError(query) ?? this.#keyRefusal(query);
     return refused;
   }

@@ -33,6 +33,11 @@ const WRONG_PASSWORD: Objection = Object.freeze({
   message: "invalid user name or password, or the user is disabled",
 });
 
+const UNCONFIRMED_LOGIN: Objection = Object.freeze({
+  code: "CREMA_NOT_READY",
+  message: "this node has lost contact with its cluster, and cannot confirm that the user still has access",
+});
+
 const NO_LOGINS_YET: Objection = Object.freeze({
   code: "CREMA_NOT_READY",
   message: "this node does not accept logins yet",
@@ -141,6 +146,8 @@ export class Acceptor {
       this.#refuse(frames, local, NO_LOGINS_YET);
     } else if (typeof login === "number") {
       this.#refuseLater(frames, local, login);
+    } else if (login.isUnconfirmed()) {
+      this.#refuse(frames, local, UNCONFIRMED_LOGIN);
     } else {
       const verdict = judgeHello({ ...hello, proof: NO_PROOF }, local, this.#context.version);
       const objection =

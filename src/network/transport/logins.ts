@@ -25,7 +25,9 @@ export interface Login {
   /** An id that is unique in this process. */
   readonly id: number;
   readonly user: UserRights;
-  /** Calls `listener` once the password or the rules of the login are outdated. Returns a function that ends the observation. */
+  /** Whether the node cannot confirm now that the user still has access. The connection must then not be served. */
+  isUnconfirmed(): boolean;
+  /** Calls `listener` once the password or the rules of the login are outdated, or its user is suspended. Returns a function that ends the observation. */
   onRevoked(listener: () => void): () => void;
   /** Counts a request that the user's rules forbid. */
   noteDenial(): void;

@@ -14,6 +14,12 @@ export interface CallOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
+/** Options of {@link CremaCache.get}. */
+export interface GetOptions extends CallOptions {
+  /** Accepts a value of any age, so that the read needs only one replica and no majority. It may return a value that was deleted long ago. */
+  readonly allowStale?: boolean | undefined;
+}
+
 /** Options of {@link CremaCache.put}. */
 export interface PutOptions extends CallOptions {
   /** Time to live in milliseconds, or 0 for none. Default: `defaultTtlMs`. */
@@ -39,6 +45,7 @@ export interface TransactionOptions extends CallOptions {
 type Known<Options> = Readonly<Record<keyof Options, true>>;
 
 export const CALL_OPTIONS: Known<CallOptions> = Object.freeze({ timeoutMs: true, signal: true });
+export const GET_OPTIONS: Known<GetOptions> = Object.freeze({ allowStale: true, ...CALL_OPTIONS });
 export const CAS_OPTIONS: Known<CasOptions> = Object.freeze({ ttlMs: true, ...CALL_OPTIONS });
 export const PUT_OPTIONS: Known<PutOptions> = Object.freeze({
   ttlMs: true,
@@ -62,9 +69,16 @@ export const SHARED_OPTIONS: Known<PutOptions & { readonly from?: unknown }> = O
 });
 
 /** Who gives no options has nothing to check. */
-export const NO_OPTIONS: CallOptions & PutOptions & CasOptions = Object.freeze({});
+export const NO_OPTIONS: GetOptions & PutOptions & CasOptions = Object.freeze({});
 
-const FLAGS: ReadonlySet<string> = new Set(["keepTtl", "ifAbsent", "ifPresent", "reverse", "force"]);
+const FLAGS: ReadonlySet<string> = new Set([
+  "keepTtl",
+  "ifAbsent",
+  "ifPresent",
+  "reverse",
+  "force",
+  "allowStale",
+]);
 
 /** Like {@link readOptions}, but also throws `TypeError` for an option that neither `known` nor `tolerated` has. */
 export function checkOptions<Options extends object>(

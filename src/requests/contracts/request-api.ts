@@ -47,8 +47,8 @@ export interface EmbeddedApi extends RequestApi {
   /** Whether {@link ShardApi.readLeased} is worth trying. */
   readonly usesLeases?: boolean | undefined;
   /**
-   * Runs a `local` read on this node's replica synchronously. Returns undefined if there is no filled replica, or if it is behind replies that
-   * this node has given, so that `read` has to wait or to ask another node. Throws the errors with which `read` fails at once. Counts in the
+   * Runs a `local` read on this node's replica synchronously. Returns undefined if there is no filled replica, or if it is too old or behind
+   * replies that this node has given, so that `read` has to wait or to ask another node. Throws the errors with which `read` fails at once. Counts in the
    * metrics like `read`, unless it returns undefined.
    */
   readHere(shard: ShardId, query: Query): Reply | undefined;

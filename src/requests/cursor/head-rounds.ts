@@ -44,7 +44,7 @@ interface Request {
 }
 
 /** What one node says about one of its replicas. Only a leader sends the last three fields. */
-type ReplicaReport = readonly [
+export type ReplicaReport = readonly [
   shard: ShardId,
   term: number,
   head?: LogHead | undefined,
@@ -132,7 +132,7 @@ export class HeadRounds implements HeadSource {
         const nowMs = clock.nowMs();
         if (nowMs - (this.#unanswered.get(node)?.sinceMs ?? nowMs) < SILENT_MS) awaited.add(node);
         // The voters of a shard that is being moved differ from those in the cluster map.
-        for (const voter of tally.add(node, await this.#reportOf(node)))
+        for (const voter of tally.add(node, await this.reportOf(node)))
           if (!nodes.has(voter)) void ask(voter);
         awaited.delete(node);
         if (awaited.size > 0 && (tally.confirmed.size < shardCount || !tally.heads().covers(shardCount)))
@@ -144,8 +144,8 @@ export class HeadRounds implements HeadSource {
     });
   }
 
-  /** Returns no reports if `node` does not respond in time, or if its response is malformed. */
-  async #reportOf(node: NodeId): Promise<readonly ReplicaReport[]> {
+  /** Asks one node about its replicas. Returns no reports if `node` does not respond in time, or if its response is malformed. */
+  async reportOf(node: NodeId): Promise<readonly ReplicaReport[]> {
     const { self, clock, calls } = this.#deps;
     if (node === self) return this.#report();
     const unanswered = this.#unanswered.get(node) ?? { calls: 0, sinceMs: null };

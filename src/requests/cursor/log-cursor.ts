@@ -8,14 +8,14 @@
  * @see docs/decisions/0077-log-cursor.md
  */
 // @public
+
 import { type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
+import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { LogHead, LogHeads } from "./log-heads.ts";
 import { CHECK_MS, type CheckedCursor, type ProgressChecks } from "./progress-checks.ts";
 import type { ReplicaRoutes } from "./replica-routes.ts";
 
-/** A live cursor has delivered every write that was acknowledged this long ago. */
-export const STALE_MS_MAX = 5_000;
 /** A replica is left after it has delivered nothing of a confirmed head for this long. The time doubles, because one change may be large. */
 const STALL_MS = Object.freeze({ min: 1_500, max: 24_000 });
 /** If only stalled replicas have what follows a position, they get this long to catch up. */

@@ -136,6 +136,8 @@ export interface ShardMachineDeps {
 }
 
 export class ShardMachine implements StateMachine<Reply> {
+  /** This replica has every write that was acknowledged before this time on the monotonic clock. @see ReplicaConfirmations */
+  confirmedAtMs = Number.NEGATIVE_INFINITY;
   /** Replaced whole when a snapshot is installed: never keep a reference across turns. */
   cache: CacheMachine;
   /** The phase of the repair after a forced recovery, by the cluster map; null: none is pending. @see repair-gate.ts */

@@ -11,6 +11,7 @@ import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { groupOfShard, logIndex } from "../../foundation/base/ids.ts";
+import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -64,6 +65,7 @@ export type Replicas = Pick<
   | "appliedIndex"
   | "canReadLocally"
   | "group"
+  | "isCurrent"
   | "leased"
   | "onLocalRead"
   | "machine"
@@ -111,6 +113,10 @@ export class ShardService {
   onLocalRead: ((shard: ShardId, query: Query) => void) | null = null;
   /** Whether {@link onLocalRead} has a use for them now. */
   reportsLocalReads: () => boolean = () => true;
+  /** When a local read last depended on the age of a replica, on the monotonic clock. */
+  localReadAtMs = Number.NEGATIVE_INFINITY;
+  /** Is called when a replica is too old for a local read. */
+  onUnconfirmed: () => void = () => {};
 
   constructor(groups: MultiRaft, clock: Clock, turns: TurnNotes = NO_TURN_NOTES) {
     this.#clock = clock;
@@ -316,6 +322,22 @@ export class ShardService {
     return group !== undefined && wasFilled(group);
   }
 
+  /** Whether this node's replica of `shard` is known to have every write that is older than {@link STALE_MS_MAX}. */
+  isCurrent(shard: ShardId): boolean {
+    const group = this.group(shard);
+    return group?.machine instanceof ShardMachine && this.#isCurrent(group, group.machine);
+  }
+
+  /** Reads the clock each time, because a process that was paused or blocked serves requests before any of its timers has run. */
+  #isCurrent(group: RaftGroup<Reply>, machine: ShardMachine): boolean {
+    if (leadsAlone(group)) return true;
+    const nowMs = this.#clock.nowMs();
+    this.localReadAtMs = nowMs;
+    if (nowMs - machine.confirmedAtMs < STALE_MS_MAX) return true;
+    this.onUnconfirmed();
+    return false;
+  }
+
   /** The newest entry that this replica has applied; 0 without one. */
   appliedIndex(shard: ShardId): number {
     return this.machine(shard)?.cache.appliedIndex ?? 0;
@@ -323,7 +345,7 @@ export class ShardService {
 
   /** What this replica holds, as it is; may be stale, never uncommitted. Only if {@link canReadLocally}. */
   readLocal(shard: ShardId, query: Query): Reply {
-    const reply = this.readIfHere(shard, query, 0);
+    const reply = this.readIfHere(shard, query, 0, true);
     if (reply === undefined)
       throw new CremaError("CREMA_INTERNAL", `the replica of shard ${shard} on this node has no data yet`);
     return reply;
@@ -331,11 +353,11 @@ export class ShardService {
 
   /**
    * {@link readLocal} if {@link canReadLocally} and the entry at `floor` is applied here, and what its disk held, with one look for the replica;
-   * else undefined. Likewise for a query that takes long: see {@link answerHere}.
+   * else undefined. Likewise for a query that takes long: see {@link answerHere}. Unless it `allowsStale`, the replica must be current.
    */
-  readIfHere(shard: ShardId, query: Query, floor: number): Reply | undefined {
+  readIfHere(shard: ShardId, query: Query, floor: number, allowsStale = false): Reply | undefined {
     const group = this.group(shard);
-    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
+    const cache = group === undefined ? undefined : this.#machineAt(group, floor, allowsStale)?.cache;
     if (group === undefined || cache === undefined || cache.takesLong(query)) return undefined;
     return this.#readNow(shard, group, cache, query);
   }
@@ -363,14 +385,19 @@ export class ShardService {
     return true;
   }
 
-  /** Answers as {@link readIfHere}, over several turns if that takes long. */
+  /** Answers as {@link readIfHere}, over several turns if that takes long. A leader that is not known to be current asks its quorum first. */
   answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
     const group = this.group(shard);
-    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
-    if (group === undefined || cache === undefined) {
+    const machine = group === undefined ? undefined : this.#machineAt(group, floor, true);
+    if (group === undefined || machine === undefined) {
       sink.dropped(refusalBy(group));
       return;
     }
+    if (sink.allowsStale !== true && !this.#isCurrent(group, machine)) {
+      this.read(shard, query, sink);
+      return;
+    }
+    const { cache } = machine;
     if (refusedAsMisplaced(cache, query, sink)) return;
     const nowMs = group.machineClock.nowMs();
     const long = cache.longAnswerAt(query, nowMs, this.#doubtedUntilMs(group, cache));
@@ -394,10 +421,11 @@ export class ShardService {
   }
 
   /** As {@link machineAt}. A replica that has not reached the last merge lacks the keys of its child, and may not know that. */
-  #machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undefined {
+  #machineAt(group: RaftGroup<Reply>, floor: number, allowsStale = false): ShardMachine | undefined {
     const machine = machineAt(group, floor);
+    if (machine === undefined || !(allowsStale || this.#isCurrent(group, machine))) return undefined;
     const halvings = halvingsIn(this.newestLayout);
-    return halvings > 0 && (machine?.cache.merger.state.halvings ?? 0) < halvings ? undefined : machine;
+    return halvings > 0 && machine.cache.merger.state.halvings < halvings ? undefined : machine;
   }
 
   /** A local read. Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
@@ -433,6 +461,7 @@ export class ShardService {
   readSoon(shard: ShardId, query: Query, floor: number, sink: AttemptSink): boolean {
     const group = this.group(shard);
     if (group === undefined || !wasFilled(group) || group.raft.lastIndex < floor) return false;
+    if (sink.allowsStale !== true && !this.isCurrent(shard)) return false;
     group.readAfter(logIndex(neededBy(group, floor)), new ReplicaRead(this, shard, query, floor, sink));
     return true;
   }
@@ -527,6 +556,14 @@ export class ShardService {
     encodeSessionOp(this.#writer, { session: 0, sequence: 0, lowWater: 0, command });
     group.submit(this.#writer.view(), sink);
   }
+}
+
+/** Whether this replica leads `group` as its only voter, so that nothing is committed without it. */
+export function leadsAlone({ raft }: RaftGroup<unknown>): boolean {
+  const { voters, votersOutgoing } = raft.configuration;
+  return (
+    voters.length === 1 && votersOutgoing.length === 0 && raft.role === "leader" && voters[0] === raft.self
+  );
 }
 
 /** Whether `group` has begun the era of fencing tokens that belongs to its current term. */

@@ -5,6 +5,7 @@
  */
 
 import type { LeaderTable } from "../../fleet/cluster/leader-table.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { groupOfShard, logIndex, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
@@ -35,7 +36,14 @@ import { partsOf } from "./response-parts.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
 import { NO_ROUND, RoundFences } from "./round-fences.ts";
 
-const KINDS: readonly RequestKind[] = ["write", "read", "local-read", "zone-read", "leased-read"];
+const KINDS: readonly RequestKind[] = [
+  "write",
+  "read",
+  "local-read",
+  "zone-read",
+  "leased-read",
+  "stale-read",
+];
 /** Added to the kind of a request that says to which trace it belongs. */
 const TRACED = 0x80;
 /** Flag in the kind byte: the round number follows. */
@@ -132,7 +140,7 @@ export class Forwarding {
       const isResent = request.kind === "write" && request.uncertain > 0;
       const flags =
         (context === null ? 0 : TRACED) + (round === NO_ROUND ? 0 : IN_ROUND) + (isResent ? RESENT : 0);
-      writer.u8(KINDS.indexOf(request.sentAs) + flags);
+      writer.u8(KINDS.indexOf(kindOn(channel, request)) + flags);
       if (context !== null) writer.latin1(context);
       if (round !== NO_ROUND) writer.varint(round);
       writer.varint(request.shard);
@@ -202,7 +210,7 @@ export class Forwarding {
       isRead: kind !== "write",
       isResent: (tag & RESENT) !== 0,
     };
-    const isLocal = kind === "local-read" || kind === "zone-read" || kind === "leased-read";
+    const isLocal = kind !== "write" && kind !== "read";
     const isFenced = !isLocal && this.fences.refuses(channel, shard, round);
     if ((tag & BATCH) !== 0) {
       if (isLocal && kind !== "local-read") throw new WireError(`a batch of kind ${kind}`, reader.offset);
@@ -225,6 +233,7 @@ export class Forwarding {
     } else {
       answer.isDivisible = query.type === "call";
       answer.acceptsFollower = kind === "leased-read";
+      answer.allowsStale = kind === "stale-read";
       if (kind === "read" || answer.acceptsFollower) target.read(shard, query, answer);
       else if (needs === null) this.#afterCommitted(shard, () => target.answerHere(shard, query, 0, answer));
       else
@@ -423,6 +432,11 @@ export class Forwarding {
   }
 }
 
+/** The kind as which `request` is sent. A node of release 0.8.0 answers every local read at any age. */
+function kindOn(channel: Channel, { sentAs }: PendingRequest): RequestKind {
+  return sentAs === "stale-read" && channel.terms.protocol < SINCE.staleReads ? "local-read" : sentAs;
+}
+
 function positionIn(batch: RequestBatch, number: number): number {
   return batch.firstSent + number - batch.firstNumber;
 }
@@ -507,6 +521,7 @@ class RemoteAnswer implements AttemptSink, Answer {
   isDivisible = false;
   /** @see ShardService.read */
   acceptsFollower = false;
+  allowsStale = false;
   readonly hasMore = false;
   isAccepted = false;
   deadlineMs: number | undefined = undefined;

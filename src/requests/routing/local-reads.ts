@@ -5,7 +5,7 @@
 
 import type { Replicas } from "../replica/shard-service.ts";
 import type { BatchQueue } from "./batches/batch-queue.ts";
-import type { PendingRequest } from "./pending-request.ts";
+import { isLocalRead, type PendingRequest } from "./pending-request.ts";
 import { ReadFloor } from "./read-floor.ts";
 
 export class LocalReads {
@@ -21,7 +21,7 @@ export class LocalReads {
 
   /** The oldest local read in `pending` that has no attempt in flight. Any replica can answer it. */
   static oldestUnsent(pending: BatchQueue): PendingRequest | null {
-    return pending.requests().find(({ kind, inFlight }) => kind === "local-read" && inFlight === 0) ?? null;
+    return pending.requests().find(({ kind, inFlight }) => isLocalRead(kind) && inFlight === 0) ?? null;
   }
 
   /** Whether `request` will be answered by the replica here, or else handed out by {@link takeLate}. */

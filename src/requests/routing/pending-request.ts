@@ -19,8 +19,13 @@ import type { QuorumLoss } from "./group-quorum.ts";
 
 export type { CommandNumber };
 
-/** `zone-read`: one attempt of a local read at a replica in the own zone. It is never in a lane. */
-export type RequestKind = "write" | "read" | "local-read" | "zone-read" | "leased-read";
+/** `zone-read`: one attempt of a local read at a replica in the own zone. It is never in a lane. `stale-read`: a local read of any age. */
+export type RequestKind = "write" | "read" | "local-read" | "zone-read" | "leased-read" | "stale-read";
+
+/** Whether a request of a lane may be answered by any replica. */
+export function isLocalRead(kind: RequestKind): boolean {
+  return kind === "local-read" || kind === "stale-read";
+}
 
 export const THIS_NODE = Symbol("this node");
 
@@ -118,6 +123,10 @@ export class PendingRequest implements AttemptSink {
   asRouted(): RoutedRequest {
     const { kind, shard, command, query, deadlineMs, isOrdered } = this;
     return { kind, shard, command, query, deadlineMs, isOrdered, sink: this.sink, number: null };
+  }
+
+  get allowsStale(): boolean {
+    return this.kind === "stale-read";
   }
 
   /** Whether it outlives its deadline while it may have been applied. @see ReplySink.overdue */
@@ -276,7 +285,7 @@ export function misplacedError(shard: ShardId): CremaError {
 /**
  * Whether `request` is refused when its shard has lost its quorum. A write that may have been appended somewhere keeps waiting: it may yet be
  * answered, and is ambiguous if it is not. A local read needs only one replica and keeps looking, unless this node has one, which then lacks
- * writes that it has acknowledged.
+ * writes that it has acknowledged, or is too old.
  */
 export function failsWithoutQuorum(request: PendingRequest, hasReplica: boolean): boolean {
   // A put-back has no deadline and must stay ahead of later commands.

@@ -467,7 +467,10 @@ export class Router implements EmbeddedApi, ByteRequests {
    */
   #sourceOf(shard: ShardId, query: Query | null, consistency: Consistency): ReadSource {
     const promised = this.#promised;
-    if (consistency === "local" && (query === null ? promised.isEmpty : !promised.concerns(shard, query)))
+    if (
+      consistency !== "linearizable" &&
+      (query === null ? promised.isEmpty : !promised.concerns(shard, query))
+    )
       return "nearest";
     const mayStayInZone = query !== null && shard !== ANY_SHARD && this.#node.readsLeasedInZone?.() === true;
     return mayStayInZone && this.#lanes.of(shard).readsInZone(query) ? "zone" : "confirmed";
@@ -490,7 +493,8 @@ export class Router implements EmbeddedApi, ByteRequests {
       refused ??= this.#startSpread({ command: null, query }, source === "nearest", timeoutMs, sink);
     if (refused !== null) sink.fail(refused);
     if (refused !== null || shard === ANY_SHARD) return;
-    const reply = source === "nearest" ? this.#readIfHere(shard, query) : undefined;
+    const allowsStale = consistency === "stale";
+    const reply = source === "nearest" ? this.#readIfHere(shard, query, allowsStale) : undefined;
     if (reply !== undefined) {
       this.counters.localReads++;
       if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
@@ -500,12 +504,13 @@ export class Router implements EmbeddedApi, ByteRequests {
     if (
       isOrdered &&
       source !== "zone" &&
+      !allowsStale &&
       this.#batchRead(shard, query, source === "nearest", timeoutMs, sink)
     ) {
       this.#lanes.countBatched();
       return;
     }
-    const kind = source === "nearest" ? "local-read" : "read";
+    const kind = source !== "nearest" ? "read" : allowsStale ? "stale-read" : "local-read";
     const deadlineMs = this.#clock.nowMs() + timeoutMs;
     this.#lanes.add({ kind, shard, command: null, query, deadlineMs, sink, number: null, isOrdered });
   }
@@ -521,14 +526,14 @@ export class Router implements EmbeddedApi, ByteRequests {
     );
   }
 
-  #readIfHere(shard: ShardId, query: Query): Reply | undefined {
+  #readIfHere(shard: ShardId, query: Query, allowsStale = false): Reply | undefined {
     const { shards } = this.#node;
     const { version } = this.#layout;
     // A replica that has yet to split still has the keys of its child.
     const needsLayout =
       version !== 0 && query.type !== "get" && mergeOf({ command: null, query }) !== undefined;
     if (needsLayout && shards.machine(shard)?.cache.layoutVersion !== version) return undefined;
-    return shards.readIfHere(shard, query, this.floorOf(shard));
+    return shards.readIfHere(shard, query, this.floorOf(shard), allowsStale);
   }
 
   /** Without a look at limits: what was begun is to be finished. */

@@ -44,6 +44,7 @@ import {
   deniedError,
   diskFullError,
   failsWithoutQuorum,
+  isLocalRead,
   noQuorumError,
   PendingRequest,
   type RequestOwner,
@@ -186,9 +187,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#openSession();
       return;
     }
-    if (request.kind === "local-read" && this.localReads.awaitReplica(request)) return;
+    if (isLocalRead(request.kind) && this.localReads.awaitReplica(request)) return;
     if (
-      (request.kind === "local-read" || (request.query !== null && this.readsInZone(request.query))) &&
+      (isLocalRead(request.kind) || (request.query !== null && this.readsInZone(request.query))) &&
       this.zoneReads.send(request, this.localReads.floor.index, this.routedBy)
     )
       return;
@@ -361,7 +362,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#finish(request, null, deniedError(reply.text, request));
     } else if (reply instanceof ErrorReply && reply.code === "already-acknowledged") {
       this.#finish(request, null, resentError());
-    } else if (request.kind === "local-read" && !this.localReads.admits(request, index)) {
+    } else if (isLocalRead(request.kind) && !this.localReads.admits(request, index)) {
       this.#askLeader(request);
     } else {
       this.#noteIndex(batchOf(request), index, !(reply instanceof ErrorReply));

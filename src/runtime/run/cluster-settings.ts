@@ -6,15 +6,9 @@
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import { HIDDEN_USER, type OwnSettings } from "../../control/status/setting-differences.ts";
-import {
-  changedRules,
-  DELETED,
-  deletionOf,
-  hasAdministrator,
-  readUser,
-} from "../../execution/access/cluster-users.ts";
+import { changedRules, DELETED, deletionOf, hasAdministrator } from "../../execution/access/cluster-users.ts";
 import { hashPassword } from "../../execution/access/passwords.ts";
-import { DEFAULT_USER, type User } from "../../execution/access/user.ts";
+import { DEFAULT_USER } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
 import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
@@ -48,6 +42,7 @@ import { ServerSettings, type SettingOwners, unusedOwners } from "../../servers/
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { RestoredSettings, SettingsRestoreOptions } from "../../streams/backup/backup-api.ts";
 import { ClusterConfig } from "./cluster-config.ts";
+import { clusterUserDefinitions } from "./cluster-user-definitions.ts";
 import type { GivenFlag } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
 import { founderSetting, type NodePreset } from "./node-preset.ts";
@@ -124,9 +119,14 @@ export class ClusterSettings implements SettingsApi {
     );
   }
 
-  /** Connects the users and Redis settings of this process. Must be called before the node starts. */
+  /** Connects the users and Redis settings of this process. Only a promoted node has its map already. */
   attach(users: Users | null, redisSettings: ServerSettings | null): void {
     this.#users = users;
+    if (users !== null) users.confirmation = () => this.#deps.current().control.confirmation;
+    if (this.#applied !== null) {
+      this.#applyUsers(this.#applied, null);
+      this.#confirmUsers(this.#applied);
+    }
     this.#hasRedisServer = redisSettings !== null;
     if (redisSettings !== null)
       this.#config = new ClusterConfig(redisSettings, this.#deps.log, this.#deps.flags, this.#deps.preset);
@@ -160,32 +160,30 @@ export class ClusterSettings implements SettingsApi {
     const config = this.#unstored === null ? shared.config : new Map([this.#unstored, ...shared.config]);
     this.#config.apply(config, map.keyHash ?? "xxhash64");
     this.#expectBackups();
-    if (this.#users === null || (before !== null && sameEntries(before.user, shared.user))) return;
+    if (before === null || !sameEntries(before.user, shared.user)) this.#applyUsers(shared, before);
+    this.#confirmUsers(shared);
+  }
+
+  #applyUsers(shared: SharedSettings, before: SharedSettings | null): void {
     const users = this.#users;
+    if (users === null) return;
     const isOwn = shared.user.get(DEFAULT_USER) === this.#proposedDefault;
     this.#proposedDefault = null;
-    const definitions = [...shared.user].map(([name, rules]) => {
-      const unchanged = before?.user.get(name) === rules ? users.clusterDefinition(name) : undefined;
-      return [name, unchanged === undefined ? this.#readUser(users, name, rules) : unchanged] as const;
-    });
     users.setClusterUsers(
-      new Map(definitions),
+      clusterUserDefinitions(users, shared.user, before?.user ?? null, this.#deps.log),
       before === null ? "new-cluster" : isOwn ? "own-change" : "other-change",
     );
   }
 
-  /** Returns null for a deleted user. */
-  #readUser(users: Users, name: string, rules: string): User | null {
-    const log = (level: "warn" | "error", text: string): void => this.#deps.log(level, textFromBinary(text));
-    if (rules === DELETED) {
-      if (users.local.some((user) => user.name === name))
-        log("warn", `user ${name} of this node's ACL file is refused, because the cluster has deleted it`);
-      return null;
-    }
-    const { user, refusal } = readUser(name, rules, users.rights);
-    if (refusal !== null)
-      log("error", `cluster user ${name} is disabled on this node: rule '${refusal.rule}': ${refusal.error}`);
-    return user;
+  /** Has the map confirmed regularly while the cluster has users and a port checks them. */
+  #confirmUsers(shared: SharedSettings): void {
+    const users = this.#users;
+    const onLapse = (): void => {
+      this.#deps.log("warn", "the cluster's users are refused until this node reaches a majority again");
+      users?.announceSuspension();
+    };
+    const isNeeded = users !== null && shared.user.size > 0;
+    this.#deps.current().control.confirmation.maintain(isNeeded ? onLapse : null);
   }
 
   /**

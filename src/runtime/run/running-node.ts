@@ -99,6 +99,8 @@ export class RunningNode {
   readonly #keyspaceEvents: KeyspaceEvents;
   readonly #tuning: NodeRuntimeConfig;
   readonly #memoryClaim: MemoryClaim;
+  /** Whether the node runs inside a program. */
+  readonly #isEmbedded: boolean;
   readonly #lives: NodeSupervisor;
   /** The request to leave was made on this node, and is logged already. */
   #isToldToLeave = false;
@@ -169,6 +171,7 @@ export class RunningNode {
       hasDisk: world.directory !== null,
       isEmbedded: !ownsMachine,
     });
+    this.#isEmbedded = !ownsMachine;
     this.#memoryClaim = derivedMemoryClaim(!ownsMachine);
     this.#tuning = new NodeRuntimeConfig(first, memoryBytes);
     this.#history = new EventHistory(first);
@@ -345,6 +348,7 @@ export class RunningNode {
       if (!this.#isToldToLeave && !this.#lifecycle.isEnding) this.#orders.leavesOnOrderOfOthers();
       this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
     };
+    if (this.#isEmbedded) node.confirmations.runWithoutReads();
     node.figures.tell = (question) => this.servers.figures(question);
     node.clients.served = () => this.servers.clients;
     node.links.logins = () =>

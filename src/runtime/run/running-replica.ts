@@ -26,6 +26,7 @@ import type { NodeMetrics } from "../../servers/admin/status.ts";
 import { openClientPorts } from "./open-client.ts";
 import { promotionOf } from "./promotion.ts";
 import { metricsOf, ReplicaProblems, replicaInterfaces, replicaSource } from "./replica-admin.ts";
+import { enforceSourceUsers } from "./replica-users.ts";
 import { RunningNode, type RunningNodeHooks } from "./running-node.ts";
 import { Servers } from "./servers.ts";
 import { openWorld, type World } from "./world.ts";
@@ -99,7 +100,7 @@ export class RunningReplica {
       });
       await running.servers.open({
         ...interfaces,
-        settings: { known: Promise.resolve(), attach: (users) => warnIfOpen(users, world) },
+        settings: { known: Promise.resolve(), attach: (users) => attachUsers(users, replica, world) },
         world,
         options: { ...options, fsync: "interval:100" },
         durable: files !== null,
@@ -200,12 +201,14 @@ export class RunningReplica {
   }
 }
 
-/** Warns if the replica needs no password. It cannot tell whether its source does, because each node also has its own users. */
-function warnIfOpen(users: Users | null, { log }: World): void {
-  if (users?.defaultUser.isOpen !== true) return;
+/** Warns if the replica has no password of its own. Its source may have one that is not a user of the cluster. */
+function attachUsers(users: Users | null, replica: ReadReplica, { log }: World): void {
+  if (users === null) return;
+  enforceSourceUsers(users, replica.users, log);
+  if (!users.defaultUser.isOpen) return;
   log(
     "warn",
-    "this replica is open to clients without a password, even if its source is not: the source's users do not apply here; set --password-file or --acl-file",
+    "this replica is open to clients without a password, unless its cluster defines the user default: the passwords and ACL files of the source's nodes do not apply here; set --password-file or --acl-file",
   );
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { FETCH_MAP } from "../../fleet/cluster/map-spread.ts";
+import { FETCH_USERS } from "../../fleet/cluster/settings/users-call.ts";
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
@@ -30,6 +31,7 @@ type Rule<Params> = (user: UserRights, params: Params) => Denial;
 
 export const USER_METHODS: ReadonlyMap<string, Rule<unknown>> = new Map([
   ruleFor(FETCH_MAP, () => null),
+  ruleFor(FETCH_USERS, (user) => needsCommand(user, "sync")),
   ruleFor(CLIENT_REPORT, () => null),
   ruleFor(CLIENT_NAME, () => null),
   ruleFor(HEADS, (user) => needsCommand(user, "get")),

@@ -47,6 +47,11 @@ export function serveClients(node: ServingNode): void {
     });
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
+      if (login?.isUnconfirmed() === true) {
+        // The client repeats its requests on another connection.
+        channel.destroy(new Error("the login could not be confirmed"));
+        return;
+      }
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
       if (type === FRAME_REQUESTS && node.router.refusal) return;
       if (type === FRAME_MESSAGES) {

@@ -1,8 +1,10 @@
 /** Authentication and authorisation for receivers of the TCP export. */
+
 import { createHash, timingSafeEqual } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_USER, type User } from "../../execution/access/user.ts";
-import type { Users } from "../../execution/access/users.ts";
+import { SUSPENDED_USER, type Users } from "../../execution/access/users.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import { readRightsOf } from "../../streams/changes/stream/read-rights.ts";
 import { changeRefusal } from "../redis/change-rights.ts";
@@ -26,6 +28,7 @@ export class ExportAccess {
   /** Returns the grant for the collector, and for a subscriber that has the token. */
   async configured(): Promise<Grant> {
     await this.#usersKnown;
+    await this.#users.settled();
     if (this.#tokenUser === "") return { rights: null, guard: () => {} };
     const user = this.#users.find(binaryFromText(this.#tokenUser));
     if (user === undefined)
@@ -42,6 +45,7 @@ export class ExportAccess {
     )
       return this.configured();
     await this.#usersKnown;
+    await this.#users.settled();
     const isWellFormed = token === undefined && typeof name === "string" && typeof password === "string";
     const authenticate = (): User | null => {
       const user = isWellFormed
@@ -63,6 +67,8 @@ export class ExportAccess {
     const check = (slowsWriters: boolean): void => {
       const refusal = isCurrent() ? changeRefusal(user, slowsWriters) : "authentication required";
       if (refusal !== null) throw new ExportRefused("NOT_ALLOWED", refusal);
+      if (this.#users.isSuspended(user))
+        throw new CremaError("CREMA_NO_QUORUM", SUSPENDED_USER, { retryable: true });
     };
     return {
       rights: readRightsOf(user),

@@ -1,8 +1,10 @@
 /**
  * Who sends a request, and what they may do.
  */
+
 import type { User } from "../../execution/access/user.ts";
-import type { GuardedTransport, Users } from "../../execution/access/users.ts";
+import { type GuardedTransport, SUSPENDED_USER, type Users } from "../../execution/access/users.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import { someRules } from "../../foundation/base/selectors.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { ReadRights } from "../../streams/changes/change-feed.ts";
@@ -10,6 +12,9 @@ import { readRightsOf } from "../../streams/changes/stream/read-rights.ts";
 import { changeRefusal } from "../redis/change-rights.ts";
 import { HttpFailure } from "./http-failure.ts";
 import { lackingRule, type RouteRight } from "./route-right.ts";
+
+/** A suspended user keeps these rights, with which an operator inspects and recovers a cluster that has lost its majority. */
+const RECOVERY_RIGHTS: readonly RouteRight[] = ["crema|status", "crema|manage"];
 
 export class Caller {
   readonly #users: Users;
@@ -43,17 +48,29 @@ export class Caller {
 
   /** Whether {@link check} would let them pass. */
   may(right: RouteRight, parameter: string): boolean {
-    return this.#doubt === null && lackingRule(this.#user, right, parameter) === null;
+    return (
+      this.#doubt === null &&
+      !this.#isSuspendedFrom(right) &&
+      lackingRule(this.#user, right, parameter) === null
+    );
   }
 
   /** Whether their key patterns allow reading `key`, a binary string. */
   mayRead(key: string): boolean {
-    return this.#doubt === null && someRules(this.#user, (rules) => rules.mayUse(key, "read"));
+    return (
+      this.#doubt === null &&
+      !this.#isSuspendedFrom("get") &&
+      someRules(this.#user, (rules) => rules.mayUse(key, "read"))
+    );
   }
 
   /** Whether one of their key patterns allows reading every key that begins with `prefix`, a binary string. */
   mayReadPrefix(prefix: string): boolean {
-    return this.#doubt === null && someRules(this.#user, (rules) => rules.mayUsePrefix(prefix, "read"));
+    return (
+      this.#doubt === null &&
+      !this.#isSuspendedFrom("get") &&
+      someRules(this.#user, (rules) => rules.mayUsePrefix(prefix, "read"))
+    );
   }
 
   /** What they may get of the change stream. */
@@ -63,6 +80,7 @@ export class Caller {
 
   /** Throws `HttpFailure` unless they may follow the change stream, still. */
   checkChanges(slowsWriters: boolean): void {
+    if (this.#isSuspendedFrom("sync")) throw suspended();
     const refusal = changeRefusal(this.#user, slowsWriters);
     if (refusal !== null) throw new HttpFailure(403, "NOT_ALLOWED", refusal);
   }
@@ -89,7 +107,16 @@ export class Caller {
     if (this.#user === this.#users.nobody) throw notAuthenticated();
     const rule = lackingRule(this.#user, right, parameter);
     if (rule !== null) throw notAllowed(this.#user.name, rule);
+    if (this.#isSuspendedFrom(right)) throw suspended();
   }
+
+  #isSuspendedFrom(right: RouteRight): boolean {
+    return this.#users.isSuspended(this.#user) && !RECOVERY_RIGHTS.includes(right);
+  }
+}
+
+function suspended(): CremaError {
+  return new CremaError("CREMA_NO_QUORUM", SUSPENDED_USER, { retryable: true });
 }
 
 function notAuthenticated(): HttpFailure {

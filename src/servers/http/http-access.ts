@@ -47,6 +47,11 @@ export class HttpAccess {
     return new Caller(this.#users, user, doubt, () => this.#userOf(message) === user);
   }
 
+  /** @see Users.settled */
+  settled(): Promise<void> {
+    return this.#users.settled();
+  }
+
   /** null: a stranger. */
   #userOf(message: IncomingMessage): User | null {
     const { authorization } = message.headers;

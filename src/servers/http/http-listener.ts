@@ -119,7 +119,8 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
   };
   const incoming = new RequestBody(message, parts.transit, onTooSlow);
   try {
-    if (route !== undefined && route.right !== "nothing") await parts.usersKnown;
+    const needsUser = route !== undefined && route.right !== "nothing";
+    if (needsUser) await parts.usersKnown;
     let caller = await parts.access.callerOf(message, route?.isForOtherPages);
     if (found === null || route === undefined) {
       refuseRoute(parts, found, id, response);
@@ -131,6 +132,7 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     caller.check(route.right, parameter);
     checkType(route, message);
     const body = await incoming.read(route.bodyBytesMax ?? Number.POSITIVE_INFINITY, route.takesLongValue);
+    if (needsUser) await parts.access.settled();
     // Users may have changed while the body arrived.
     if (!caller.isCurrent()) caller = await parts.access.callerOf(message, route.isForOtherPages);
     caller.check(route.right, parameter);

@@ -2,7 +2,9 @@
  * Whether a request may be carried out for who sent it. Every request passes here before it runs, whichever command it names: what a command
  * needs is told by its spec, so that none can be forgotten.
  */
+
 import type { User } from "../../execution/access/user.ts";
+import { SUSPENDED_USER } from "../../execution/access/users.ts";
 import { missingPermission } from "../../execution/commands/permission-check.ts";
 import { refusalOfMember } from "../../execution/commands/subcommands.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
@@ -12,6 +14,14 @@ import type { ServerCommand } from "./command-table.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
 
 export const NOT_AUTHENTICATED = "NOAUTH Authentication required.";
+export const SUSPENDED = `CLUSTERDOWN ${SUSPENDED_USER}`;
+
+/** Whether `request` is refused because its user is suspended. The connection may still end, or sign in as another user. */
+export function isOfSuspendedUser({ client, entry }: ClientRequest): boolean {
+  const { users } = client.services;
+  const user = client.user === users.nobody ? users.whoeverComes : client.user;
+  return users.isSuspended(user) && !entry.spec.flags.includes("no_auth");
+}
 
 /** Why `request` must not run, in Redis' words; null when it may, or when it will be refused for what it is. Notes what was denied. */
 export function refusalOfAccess(request: ClientRequest): string | null {

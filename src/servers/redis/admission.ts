@@ -22,7 +22,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { isCheckpointKey } from "../../foundation/base/import-keys.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { ShardApi } from "../../storage/shard/shard-api.ts";
-import { refusalOfAccess } from "./access-check.ts";
+import { isOfSuspendedUser, refusalOfAccess, SUSPENDED } from "./access-check.ts";
 import type { ServerCommand } from "./command-table.ts";
 import { runLoggedRead } from "./pipeline/logged-read.ts";
 import type { Request } from "./request.ts";
@@ -76,6 +76,7 @@ function refuse(request: Request, refusal: string): void {
 function refusalOf(request: Request, database: number): string | null {
   const { client, args } = request;
   const { spec } = request.entry;
+  if (isOfSuspendedUser(request)) return SUSPENDED;
   const denied = client.user.isUnrestricted ? null : refusalOfAccess(request);
   if (denied !== null) return denied;
   const { subscriber } = client;

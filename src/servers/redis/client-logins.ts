@@ -42,6 +42,7 @@ export class ClientLogins implements Logins {
     return {
       id: ++this.#lastId,
       user,
+      isUnconfirmed: () => this.#users.isUnconfirmed(user),
       onRevoked: (listener) => this.#observe(user, given, listener),
       noteDenial: () => void this.counters.denied++,
     };
@@ -51,7 +52,8 @@ export class ClientLogins implements Logins {
   #observe(user: User, { user: name, password }: LoginProof, listener: () => void): () => void {
     const rules = rulesOf(user);
     return this.#users.onChange(() => {
-      if (this.#users.authenticate(name, password) !== user || rulesOf(user) !== rules) listener();
+      const isOutdated = this.#users.authenticate(name, password) !== user || rulesOf(user) !== rules;
+      if (isOutdated || this.#users.isSuspended(user)) listener();
     });
   }
 

@@ -274,7 +274,12 @@ export class RespConnection
   holdsBack(request: Request): boolean {
     if (this.#subscriptions === "announced" || this.#departure.holdsBack(request)) return true;
     if (this.#subscriptions === "new" && !request.entry.spec.name.endsWith("subscribe")) return true;
-    const { pause, transit, publishers } = this.#owner.services;
+    const { pause, transit, publishers, users } = this.#owner.services;
+    const confirmation = users.pendingConfirmation();
+    if (confirmation !== null) {
+      void confirmation.then(() => this.#owner.flushSoon(this));
+      return true;
+    }
     if (isPublish(request) && publishers.holdsBack(this.#queue)) return true;
     if (this.#queue.oldestRunning !== null && transit.delaysPipelined(request.argumentBytes)) return true;
     if (!pause.isActive || !isHeldByPause(request)) return this.#longTurn.holdsBack(request);

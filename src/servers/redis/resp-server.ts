@@ -87,6 +87,14 @@ function enforceUsers(clients: Iterable<Client>, signedOut: readonly User[]): vo
 /** These send data without further requests, so no later access check would stop them. */
 function mayKeepStreams(client: Client): boolean {
   const { user, replica, tracking, subscriber, services } = client;
+  if (services.users.isSuspended(user))
+    return (
+      replica === null &&
+      tracking === null &&
+      client.waiting === null &&
+      subscriber?.isListening !== true &&
+      !services.monitors.has(client)
+    );
   const may = (allows: (rules: RuleSet) => boolean): boolean => user.isOn && someRules(user, allows);
   if (user.isOn && (user.isUnrestricted || services.mode === "sentinel")) return true;
   if (replica !== null && !may((rules) => rules.mayRun(replica.command) && rules.mayReadAll)) return false;

@@ -5,6 +5,7 @@
 
 import { backoffMs } from "../../foundation/base/backoff.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
+import { SUSPENDED } from "./access-check.ts";
 import { describeCommand } from "./late-commands.ts";
 import type { Request } from "./request.ts";
 
@@ -17,6 +18,10 @@ export function signIn(request: Request, name: string, password: string, then: (
   const { client } = request;
   const { users, requests } = client.services;
   const user = users.authenticate(name, password);
+  if (user !== null && users.isSuspended(user)) {
+    request.refuse(SUSPENDED);
+    return;
+  }
   if (user !== null) {
     client.user = user;
     client.wrongPasswords = 0;

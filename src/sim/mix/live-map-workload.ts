@@ -5,9 +5,9 @@
  */
 import { likelyReplicas } from "../../fleet/cluster/cluster-map.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import type { LiveMap } from "../../library/api/live-map.ts";
-import { STALE_MS_MAX } from "../../requests/cursor/log-cursor.ts";
 import { outcomeOf } from "../faults/checked-workload.ts";
 import { CLOCK_DRIFT_MAX } from "../faults/clock-faults.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "../faults/fault.ts";

@@ -61,10 +61,10 @@ export function overdueOf(sink: ReplySink): Pick<ReplySink, "overdue"> {
 }
 
 /**
- * `linearizable` reads are never stale. `local` reads use the local or nearest replica and may be stale, but are never
- * uncommitted or older than a write acknowledged through this node.
+ * `linearizable` reads are never stale. `local` reads use the local or nearest replica, and may miss the writes of the last 5 s, but are never
+ * uncommitted or older than a write acknowledged through this node. `stale` reads are local reads of any age.
  */
-export type Consistency = "linearizable" | "local";
+export type Consistency = "linearizable" | "local" | "stale";
 
 /** One step of a transaction: exactly one of `command` and `query` is set. */
 export interface TransactionStep extends Step {

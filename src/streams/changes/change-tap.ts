@@ -5,9 +5,9 @@
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
+import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
-import { STALE_MS_MAX } from "../../requests/cursor/log-cursor.ts";
 import { CHECK_MS } from "../../requests/cursor/progress-checks.ts";
 import type { Change } from "../../storage/shard/change.ts";
 import type { ChangeFlow, ChangeSink, Watches } from "./watches.ts";
@@ -102,7 +102,7 @@ export class ChangeTap implements ChangeApi, ChangeSink {
       void flow.toldUpTo(shard).then((told) => told !== null && heard.note(shard, told));
     try {
       // A local read is not older than what callers of this node were told.
-      source.router.read(shard, { type: "stats" }, "local", CATCH_UP_MS, {
+      source.router.read(shard, { type: "stats" }, "stale", CATCH_UP_MS, {
         reply: (stats) => {
           // Not from within a change: an entry is heard as a whole.
           const reached = (): void => this.#clock.defer(() => end(true));

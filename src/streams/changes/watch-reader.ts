@@ -6,8 +6,8 @@
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { rejectionForCaller, withCallerStack } from "../../foundation/base/caller-stack.ts";
 import type { CremaError } from "../../foundation/base/errors.ts";
+import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import { STALE_MS_MAX } from "../../requests/cursor/log-cursor.ts";
 import type { ChildStart, Place, WatchChange, WatchFeed } from "./watch-feed.ts";
 import type { PacedReader, WatchPace } from "./watch-pace.ts";
 import { WatchProgress } from "./watch-progress.ts";

@@ -10,6 +10,7 @@
 import { numberArgument, recordEntries } from "../../foundation/base/arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type ClusterId, type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
+import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -108,6 +109,8 @@ export interface ChangeFlow {
   toldUpTo(shard: ShardId): Promise<number | null>;
   /** Returns whether `shard` is live, or without an argument whether all are. @see ChangeSink.liveChanged */
   isLive(shard?: ShardId): boolean;
+  /** Returns whether the sink has all changes of `shard` that are older than the bound. Unlike {@link isLive}, it holds after a pause of this process. */
+  isCurrent(shard: ShardId): boolean;
   end(): void;
 }
 
@@ -236,8 +239,17 @@ export class Watches implements FlowProvider {
       toldUpTo: (shard) => this.#toldUpTo(topic, shard),
       isLive: (shard) =>
         (shard === undefined ? topic.followers : topic.followers.get(shard))?.isLive === true,
+      isCurrent: (shard) => this.#isCurrent(topic.followers.get(shard)),
       end: () => this.#drop(topic),
     };
+  }
+
+  #isCurrent(follower: Follower | undefined): boolean {
+    if (follower === undefined) return false;
+    const { shards, clock } = this.#node;
+    return follower.source === "local"
+      ? shards.isCurrent(follower.shard)
+      : clock.nowMs() - follower.confirmedAtMs < STALE_MS_MAX;
   }
 
   #positionOf({ followers, from, isEnded }: Topic): Revisions | null {

@@ -1,7 +1,7 @@
 /** Live maps, watches, subscriptions and the change stream on nodes that are cut off, paused or dead, in virtual time. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
-import { STALE_MS_MAX } from "../../../src/requests/cursor/log-cursor.ts";
+import { STALE_MS_MAX } from "../../../src/foundation/base/staleness.ts";
 import { ReplicaRoutes } from "../../../src/requests/cursor/replica-routes.ts";
 import { SharedCache } from "../../library/api/shared-cache.ts";
 import { connectTo } from "../../support/simulated-redis.ts";

@@ -2,7 +2,7 @@
 // @tier main-compute
 import { describe, expect, test } from "vitest";
 import type { ShardId } from "../../../src/foundation/base/ids.ts";
-import { STALE_MS_MAX } from "../../../src/requests/cursor/log-cursor.ts";
+import { STALE_MS_MAX } from "../../../src/foundation/base/staleness.ts";
 import { CATCH_UP_MS, ChangeTap } from "../../../src/streams/changes/change-tap.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 

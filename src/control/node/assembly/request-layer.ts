@@ -21,6 +21,7 @@ import { isLiving } from "../../../network/swim/member.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
 import { HeadRounds } from "../../../requests/cursor/head-rounds.ts";
 import { ProgressChecks } from "../../../requests/cursor/progress-checks.ts";
+import { ReplicaConfirmations } from "../../../requests/cursor/replica-confirmations.ts";
 import type { ShardLogs } from "../../../requests/pubsub/logged/logged-messages.ts";
 import { PubSub } from "../../../requests/pubsub/pubsub.ts";
 import { TagSweep } from "../../../requests/replica/tag-sweep.ts";
@@ -49,6 +50,7 @@ import type { ListenerSlot } from "./listener-slot.ts";
 export interface RequestLayer {
   readonly forwarding: Forwarding;
   readonly router: Router;
+  readonly confirmations: ReplicaConfirmations;
   readonly crossShard: CrossShardExecutor;
   readonly meter: RequestMeter;
   readonly connectedClients: ConnectedClients;
@@ -213,6 +215,14 @@ export function createRequestLayer({
   return {
     forwarding,
     router,
+    confirmations: new ReplicaConfirmations({
+      self,
+      clock,
+      tasks: node.tasks,
+      groups: node.groups,
+      shards,
+      heads,
+    }),
     crossShard,
     meter,
     connectedClients: new ConnectedClients(meter, calls, clock),

@@ -63,7 +63,7 @@ export interface GetOrSetOptions {
   /** Stops this caller's wait after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined;
   /** `local` reads as `get` does: faster on a node, but it may return a value that another program has just invalidated. Default `linearizable`. */
-  readonly consistency?: Consistency | undefined;
+  readonly consistency?: "linearizable" | "local" | undefined;
   /** Runs the loader and returns its result without storing it, if the cluster is unreachable. Default false: the call rejects. */
   readonly loadIfUnreachable?: boolean | undefined;
   /** With `loadIfUnreachable`: how long each request may take, in milliseconds. Default 1,000, or half of `timeoutMs` if that is less. */

@@ -123,7 +123,7 @@ export class NearCache<Value> {
   /** What is kept of `key`, at once; undefined: only {@link read} can tell. */
   look(key: string): Kept<Value> | undefined {
     const entry = this.#entries?.get(key);
-    if (entry === undefined || !entry.shard.isFresh) return undefined;
+    if (entry === undefined || this.#feed?.isUsable(entry.shard) !== true) return undefined;
     if (entry.untilMs !== Number.POSITIVE_INFINITY && this.#source().clock.nowMs() >= entry.untilMs)
       return undefined;
     this.#hits++;

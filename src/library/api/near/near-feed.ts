@@ -1,6 +1,6 @@
 /**
- * Follows the changes under one prefix for a near cache, and says for each shard whether its cached values may be used. Those of a shard that
- * is read from another node may be used only while the cursor of the flow is live.
+ * Follows the changes under one prefix for a near cache, and says for each shard whether its cached values may be used. They may be used only
+ * while the replica on this node, or else the cursor of the flow, is known to be current.
  */
 
 import type { ShardId } from "../../../foundation/base/ids.ts";
@@ -11,7 +11,7 @@ import type { WatchedSource } from "../data-source.ts";
 export interface NearShard {
   readonly id: ShardId;
   readonly source: FlowSource;
-  /** What is kept of it may be used now. */
+  /** Whether its changes are still arriving. @see NearFeed.isUsable */
   isFresh: boolean;
 }
 
@@ -35,6 +35,11 @@ export class NearFeed implements ChangeSink {
   /** As it is now. */
   shard(shard: ShardId): NearShard {
     return this.#shards[shard] ?? this.#begin(shard, "nowhere");
+  }
+
+  /** Whether the values that were kept of `shard` may be used now. */
+  isUsable({ id, isFresh }: NearShard): boolean {
+    return isFresh && this.#flow?.isCurrent(id) === true;
   }
 
   changed(change: Parameters<ChangeSink["changed"]>[0], shard: ShardId): void {

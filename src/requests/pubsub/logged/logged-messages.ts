@@ -5,13 +5,13 @@
 
 import { type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Message } from "../../../foundation/base/message.ts";
+import { STALE_MS_MAX } from "../../../foundation/base/staleness.ts";
 import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { IDLE, SOON, type Tasks } from "../../../foundation/scheduler/tasks.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../../network/transport/format/frame-types.ts";
-import { STALE_MS_MAX } from "../../cursor/log-cursor.ts";
 import type { HeadSource } from "../../cursor/log-heads.ts";
 import type { Announcer } from "../announcer.ts";
 import type { Audience } from "../audience.ts";

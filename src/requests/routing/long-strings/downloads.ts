@@ -155,7 +155,8 @@ export class Downloads {
   async #fetch(range: StringRange, timeoutMs: number): Promise<PagedString | null> {
     const { router, clock } = this.#deps;
     const fetched = new PagedString(range.length);
-    let consistency: Consistency = "local";
+    // The range names one version, so the age of the replica does not matter.
+    let consistency: Consistency = "stale";
     while (fetched.length < range.length) {
       const rest = { start: range.start + fetched.length, length: range.length - fetched.length };
       const query = { type: "string-piece", ...range, ...rest } as const;
@@ -163,7 +164,7 @@ export class Downloads {
         router.read(router.shardOf(range.key), query, consistency, timeoutMs, sink),
       );
       if (typeof piece === "string" && piece !== "") fetched.set(fetched.length, piece);
-      else if (consistency === "local") consistency = "linearizable";
+      else if (consistency === "stale") consistency = "linearizable";
       else return null;
       // A local replica responds at once, so the loop would otherwise never yield.
       await new Promise<void>((resolve) => clock.defer(resolve));

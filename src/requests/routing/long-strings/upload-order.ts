@@ -72,7 +72,7 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
     timeoutMs: number,
     sink: ReplySink,
   ): void {
-    if (this.#queue.size === 0 || consistency === "local")
+    if (this.#queue.size === 0 || consistency !== "linearizable")
       this.#router.read(shard, query, consistency, timeoutMs, sink);
     else
       this.#inTurn({ type: "ask", query }, false, timeoutMs, sink, (...rest) =>

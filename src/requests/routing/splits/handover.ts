@@ -27,7 +27,7 @@ import {
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { isRouted, ownerAfterSplit } from "../../../storage/shard/split/split-routing.ts";
 import { isScript } from "../../../storage/shard/transactions/step.ts";
-import { misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
+import { isLocalRead, misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
 import type { ShardLane } from "../shard-lane.ts";
 import { attributeTimeout } from "../stalled-client-error.ts";
 import { type Merge, mergeOf, ownerOf, replan } from "./replan.ts";
@@ -346,7 +346,7 @@ export class Handover {
    */
   #needsLayout(request: RoutedRequest): boolean {
     const { layout } = this.#deps;
-    if (request.kind !== "local-read") return request.command === null || this.#isRouted(request.command);
+    if (!isLocalRead(request.kind)) return request.command === null || this.#isRouted(request.command);
     return (
       mergeOf(request) !== undefined ||
       (layout.map.layout.halvings !== undefined && !layout.hasArrived(request.shard))

@@ -128,7 +128,7 @@ class KeyBrowser {
   async databases({ caller }: HttpRequest): Promise<DatabaseList> {
     const { shardApi } = this.#services;
     const query = { type: "key-counts" } as const;
-    const replies = await askEveryShard(shardApi, (shard) => this.#keys.readShard(shard, query, "local"));
+    const replies = await askEveryShard(shardApi, (shard) => this.#keys.readShard(shard, query, "stale"));
     const sums: number[] = [];
     for (const reply of replies)
       for (const [database, keys] of [reply].flat().entries())

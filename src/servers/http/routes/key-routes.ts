@@ -207,10 +207,10 @@ function keyOf(request: HttpRequest): string {
 function consistencyOf(request: HttpRequest): Consistency {
   const wanted = request.query("consistency");
   // A linearizable read of a member includes every position.
-  if (wanted === undefined || (wanted === "local" && request.query("after") !== undefined))
-    return "linearizable";
-  if (wanted === "local" || wanted === "linearizable") return wanted;
-  throw badRequest(`consistency must be local or linearizable, got ${wanted}`);
+  if (wanted === "local" || wanted === "stale")
+    return request.query("after") === undefined ? wanted : "linearizable";
+  if (wanted === undefined || wanted === "linearizable") return "linearizable";
+  throw badRequest(`consistency must be linearizable, local or stale, got ${wanted}`);
 }
 
 function ttlOf(request: HttpRequest): number {

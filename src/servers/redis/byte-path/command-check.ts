@@ -18,7 +18,8 @@ export function isPlain(client: Client): boolean {
     !client.wantsDatabase &&
     client.order === "shard" &&
     !client.services.pause.isActive &&
-    client.services.monitors.size === 0
+    client.services.monitors.size === 0 &&
+    !client.services.users.isUnconfirmed(client.user)
   );
 }
 
@@ -62,7 +63,9 @@ export function admittedShard(
 }
 
 export function mayRun(client: Client, { name }: CommandEntry): boolean {
-  return client.user.isUnrestricted || (client.isAuthenticated && client.user.mayRun(name));
+  return (
+    client.user.isUnrestricted || (client.user !== client.services.users.nobody && client.user.mayRun(name))
+  );
 }
 
 /** Returns the position of the last key of the command in `args`, or 0 if its byte encoding does not apply. */

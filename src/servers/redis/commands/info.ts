@@ -51,7 +51,7 @@ export const INFO = defineCommand<Request>({
     }
     const query = { type: "expiry-counts" } as const;
     const count = new KeyCount(request, sections, shards);
-    for (const shard of allShards(shardApi)) shardApi.read(shard, query, "local", COUNT_TIMEOUT_MS, count);
+    for (const shard of allShards(shardApi)) shardApi.read(shard, query, "stale", COUNT_TIMEOUT_MS, count);
   },
 });
 

@@ -4,13 +4,13 @@
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { shardId } from "../../../../src/foundation/base/ids.ts";
+import { STALE_MS_MAX } from "../../../../src/foundation/base/staleness.ts";
 import { ShardMap } from "../../../../src/foundation/sharding/shard-map.ts";
 import type { StoredValue } from "../../../../src/library/api/cache-values.ts";
 import type { WatchedSource } from "../../../../src/library/api/data-source.ts";
 import type { Namespace } from "../../../../src/library/api/namespace.ts";
 import { NearCache } from "../../../../src/library/api/near/near-cache.ts";
 import type { ClusterClient } from "../../../../src/library/client/cluster-client.ts";
-import { STALE_MS_MAX } from "../../../../src/requests/cursor/log-cursor.ts";
 import type { Change } from "../../../../src/storage/shard/change.ts";
 import { binaryFromText } from "../../../../src/storage/shard-codec/binary-text.ts";
 import type { ChangeSink } from "../../../../src/streams/changes/watches.ts";

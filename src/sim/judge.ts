@@ -2,13 +2,15 @@
  * Who watches a simulated world and writes down the first broken promise: every checker listens to every life, and at the
  * end the histories of the clients are judged. What else a run demands, it tells here too.
  */
+import { STALE_MS_MAX } from "../foundation/base/staleness.ts";
 import type { CheckerOptions } from "./checkers/all-checkers.ts";
 import { allCheckers, checkAtEnd } from "./checkers/all-checkers.ts";
 import { Observer } from "./checkers/observer.ts";
+import { CLOCK_DRIFT_MAX } from "./faults/clock-faults.ts";
 import type { Fleet } from "./fleet.ts";
 import type { Life } from "./life.ts";
 import { checkHistory } from "./linearizability/check-history.ts";
-import { findMissedWrite, missedWriteText } from "./linearizability/own-writes.ts";
+import { findMissedWrite, findStaleRead, missedWriteText } from "./linearizability/own-writes.ts";
 import type { RunFailure } from "./run-report.ts";
 import type { History } from "./workload/history.ts";
 
@@ -91,8 +93,8 @@ export class Judge {
   }
 
   /**
-   * Whether the history of every key is linearizable, and local reads miss nothing that their node has acknowledged. `toleranceMs`: how early
-   * a key may expire, for clocks that drift.
+   * Whether the history of every key is linearizable, and local reads miss nothing that their node has acknowledged or that is older than the
+   * bound. `toleranceMs`: how early a key may expire, for clocks that drift.
    */
   judgeHistory(history: History, toleranceMs: number): void {
     const operations = history.operations();
@@ -100,6 +102,11 @@ export class Judge {
     if (missed !== null)
       this.fail("own-writes", "a local read sees what its node has acknowledged", missedWriteText(missed), [
         missed.read.node,
+      ]);
+    const stale = findStaleRead(history.localReads, operations, STALE_MS_MAX / (1 - CLOCK_DRIFT_MAX));
+    if (stale !== null)
+      this.fail("staleness", "a local read sees what is older than the bound", missedWriteText(stale), [
+        stale.read.node,
       ]);
     const verdict = checkHistory(operations, { toleranceMs });
     if (verdict.type === "violation")

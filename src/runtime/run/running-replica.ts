@@ -26,7 +26,7 @@ import type { NodeMetrics } from "../../servers/admin/status.ts";
 import { openClientPorts } from "./open-client.ts";
 import { promotionOf } from "./promotion.ts";
 import { metricsOf, ReplicaProblems, replicaInterfaces, replicaSource } from "./replica-admin.ts";
-import { enforceSourceUsers } from "./replica-users.ts";
+import { enforceSourceUsers, handOverUsers } from "./replica-users.ts";
 import { RunningNode, type RunningNodeHooks } from "./running-node.ts";
 import { Servers } from "./servers.ts";
 import { openWorld, type World } from "./world.ts";
@@ -185,7 +185,14 @@ export class RunningReplica {
       await directory?.discardMemberData();
       // The copy may have split since the options were checked.
       const shards = promotedShardCount(replica.copy);
-      return await RunningNode.open({ ...options, shards }, { ...lasting, promotion });
+      const commit: typeof promotion.commit = async (node) => {
+        await handOverUsers(replica.users, node);
+        await promotion.commit(node);
+      };
+      return await RunningNode.open(
+        { ...options, shards },
+        { ...lasting, promotion: { ...promotion, commit } },
+      );
     } catch (cause) {
       const error =
         cause instanceof CremaError ? cause : new CremaError("CREMA_INTERNAL", String(cause), { cause });

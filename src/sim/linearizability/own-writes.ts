@@ -1,8 +1,11 @@
 /**
  * Local reads are no part of a linearizable history, for they may be old. But not older than what their own node has told its callers:
- * whoever writes through a node and then reads there finds what was written, or something newer.
+ * whoever writes through a node and then reads there finds what was written, or something newer. Nor are they older than the staleness bound.
  */
-import type { CompletedOperation, Operation } from "./operation.ts";
+import { type CompletedOperation, isRead, type Operation } from "./operation.ts";
+
+/** A read is compared with this many of the last writes before the bound. One that misses earlier writes misses these too. */
+const OLD_WRITES_MAX = 4;
 
 /** A read that any replica could answer. */
 export interface LocalRead {
@@ -27,6 +30,34 @@ export function findMissedWrite(
   reads: readonly LocalRead[],
   operations: readonly Operation[],
 ): MissedWrite | null {
+  return findMissed(reads, operations, (read) => read.acknowledged);
+}
+
+/** The first read that missed a write which any node had acknowledged more than `boundMs` before; null when there is none. */
+export function findStaleRead(
+  reads: readonly LocalRead[],
+  operations: readonly Operation[],
+  boundMs: number,
+): MissedWrite | null {
+  const writes = new Map<string, CompletedOperation[]>();
+  for (const operation of operations) {
+    if (operation.returned === null || isRead(operation)) continue;
+    const ofKey = writes.get(operation.key) ?? [];
+    ofKey.push(operation as CompletedOperation);
+    writes.set(operation.key, ofKey);
+  }
+  return findMissed(reads, operations, ({ key, invokedAtMs }) =>
+    (writes.get(key) ?? [])
+      .filter(({ returned }) => returned.atMs < invokedAtMs - boundMs)
+      .slice(-OLD_WRITES_MAX),
+  );
+}
+
+function findMissed(
+  reads: readonly LocalRead[],
+  operations: readonly Operation[],
+  dueWrites: (read: LocalRead) => readonly CompletedOperation[],
+): MissedWrite | null {
   const writers = new Map<string, Operation>();
   const removals = new Map<string, Operation[]>();
   for (const operation of operations) {
@@ -38,7 +69,7 @@ export function findMissedWrite(
     else ofKey.push(operation);
   }
   for (const read of reads) {
-    const write = read.acknowledged.find((acknowledged) =>
+    const write = dueWrites(read).find((acknowledged) =>
       isMissed(acknowledged, read, writers, removals.get(read.key) ?? []),
     );
     if (write !== undefined) return { read, write };
@@ -49,7 +80,7 @@ export function findMissedWrite(
 export function missedWriteText({ read, write }: MissedWrite): string {
   const { client, node, key, value, invokedAtMs, returnedAtMs } = read;
   const asked = `${client} read ${value} from ${key} at ${node}, ${invokedAtMs.toFixed(1)} .. ${returnedAtMs.toFixed(1)} ms`;
-  return `${asked}; acknowledged there before at ${write.returned.atMs.toFixed(1)} ms: ${JSON.stringify(write.input)}`;
+  return `${asked}; acknowledged before at ${write.returned.atMs.toFixed(1)} ms: ${JSON.stringify(write.input)}`;
 }
 
 function isMissed(

@@ -27,6 +27,7 @@ import { movingMachines, resolverDown } from "./moving-machines.ts";
 import { brokenLinks } from "./network/broken-links.ts";
 import { healthVerdicts } from "./network/health-verdicts.ts";
 import { leasesInRecovery, readLeases } from "./network/read-leases.ts";
+import { staleReplicas } from "./network/stale-replicas.ts";
 import { majorityUnlisted, providerInPartition } from "./network/trusted-provider.ts";
 import { newcomerDies } from "./newcomer-dies.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
@@ -131,4 +132,5 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   dataMembersReplaced,
   readLeases,
   leasesInRecovery,
+  staleReplicas,
 ]);

@@ -41,6 +41,7 @@ import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
 import { SLOW_MUTANTS } from "./slow-mutants.ts";
 import { SPLIT_MUTANTS } from "./split-mutants.ts";
 import { SPLIT_STREAM_MUTANTS } from "./split-stream-mutants.ts";
+import { STALENESS_MUTANTS } from "./staleness-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { WITHOUT_DATA_MUTANTS } from "./without-data-mutants.ts";
 import { WORKER_MUTANTS } from "./worker-mutants.ts";
@@ -69,6 +70,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...REPLICA_MUTANTS,
   ...REPLICA_READ_MUTANTS,
   ...READ_LEASE_MUTANTS,
+  ...STALENESS_MUTANTS,
   ...FOLLOWER_COMMIT_MUTANTS,
   ...PLACEMENT_MUTANTS,
   ...RESHARD_MUTANTS,

@@ -474,6 +474,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** An in-memory cluster is founded anew under a busy client. */
   "client-outlives-cluster": { patience: 1, scenario: "client-outlives-cluster", options: {} },
   /** A node returns from a partition and accuses the healthy leaders of idle groups. */
+  "stale-replicas": { patience: 1, scenario: "stale-replicas", options: {} },
+  "minority-partition": { patience: 1, scenario: "minority-partition", options: {} },
   "idle-partition": { patience: 1, scenario: "idle-partition", options: {} },
   /** A command fails on every replica, and an operator skips it. */
   "bad-memory": { patience: 1, scenario: "bad-memory", options: {} },

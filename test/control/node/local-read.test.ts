@@ -21,6 +21,7 @@ beforeAll(async () => {
   for (const machine of [2, 3, 4, 5]) cluster.start(machine, [1]);
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
   members = cluster.members;
+  for (const { node } of members) node.confirmations.runWithoutReads();
 });
 
 /** The leader of `key`'s shard, a follower, and a node without a replica. */

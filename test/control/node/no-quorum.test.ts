@@ -46,7 +46,7 @@ function withoutQuorum({ node }: VirtualMember): number {
 }
 
 describe("a node that is left alone by a majority of the voters", () => {
-  test("refuses writes and linearizable reads at once, answers local reads, and goes on when they return", async () => {
+  test("refuses writes and linearizable reads at once, answers reads of any age, and goes on when they return", async () => {
     const { cluster, survivor, others } = await threeOf(431);
     const { cache } = survivor.node;
     await cluster.settle(cache.put("key", "value"));
@@ -68,7 +68,7 @@ describe("a node that is left alone by a majority of the voters", () => {
       expect(error.message).toContain(`only ${survivor.node.nodeId} is reachable`);
       expect(tookMs).toBeLessThan(500);
     }
-    expect(await cluster.settle(cache.get("key"))).toBe("value");
+    expect(await cluster.settle(cache.get("key", { allowStale: true }))).toBe("value");
     expect(survivor.node.notReadyReason()).toContain("a majority of the voters of");
 
     for (const machine of [2, 3]) await cluster.startDurable(machine, [1]);

@@ -1,7 +1,10 @@
 /** Nodes in this process that have a secret, a server certificate and users, on real sockets. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { Redis } from "ioredis";
 import { CremaClient } from "../../../src/crema-client.ts";
 import { formatAddress } from "../../../src/foundation/base/address.ts";
@@ -77,6 +80,20 @@ export class LoginCluster {
       const redis = new Redis({ host: "127.0.0.1", port: servers.respAddress.port, password: "root" });
       await redis.call("ACL", ...args).finally(() => redis.disconnect());
     }
+  }
+
+  /** Sends a request to the HTTP port of `node`. */
+  https({ servers }: RunningNode, options: object, body?: string): Promise<{ status: number; text: string }> {
+    const tls = { ca: readFileSync(this.authority.cert), servername: "cache.test", agent: false };
+    const headers = { "content-type": "application/json" };
+    return new Promise((resolve, reject) =>
+      request(
+        { host: "127.0.0.1", port: servers.httpAddress.port, headers, ...tls, ...options },
+        async (response) => resolve({ status: response.statusCode, text: await text(response) }),
+      )
+        .on("error", reject)
+        .end(body),
+    );
   }
 
   async stop(node: RunningNode): Promise<void> {

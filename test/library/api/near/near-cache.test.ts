@@ -188,7 +188,7 @@ class SlowSource {
       flowTo: (sink) => {
         this.sinks.push(sink);
         sink.sourceChanged?.(shardId(0), "elsewhere");
-        return { started: Promise.resolve(), isLive: () => true, end: () => {} };
+        return { started: Promise.resolve(), isLive: () => true, isCurrent: () => true, end: () => {} };
       },
     },
   };

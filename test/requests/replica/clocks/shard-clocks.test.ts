@@ -29,16 +29,18 @@ test("the time that a shard was idle still counts under its next leader", async 
   }
 });
 
-test("without a majority, local reads show a key until its TTL is over and then hide it", async () => {
+test("without a majority, reads of any age show a key until its TTL is over and then hide it", async () => {
   const [cluster, first, second, { node }] = await fleet(2);
   await cluster.settle(Promise.all(KEYS.map((key) => node.cache.put(key, "v", { ttlMs: 5_000 }))));
   await cluster.run(500);
   for (const member of [first, second]) cluster.kill(member);
   await cluster.run(4_000);
-  expect(KEYS.filter((key) => node.cache.peek(key) === "v")).toEqual(KEYS);
+  const readAll = () =>
+    cluster.settle(Promise.all(KEYS.map((key) => node.cache.get(key, { allowStale: true }))));
+  expect(await readAll()).toEqual(KEYS.map(() => "v"));
   await cluster.run(1_000);
+  expect(await readAll()).toEqual(KEYS.map(() => null));
   for (const key of KEYS) {
-    expect(node.cache.peek(key)).toBeNull();
     expect(node.shards.readLocal(node.router.shardOf(key), { type: "count" })).toBe(0);
   }
 });

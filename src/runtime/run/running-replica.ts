@@ -211,8 +211,9 @@ export class RunningReplica {
 /** Warns if the replica has no password of its own. Its source may have one that is not a user of the cluster. */
 function attachUsers(users: Users | null, replica: ReadReplica, { log }: World): void {
   if (users === null) return;
+  const { isOpen } = users.defaultUser;
   enforceSourceUsers(users, replica.users, log);
-  if (!users.defaultUser.isOpen) return;
+  if (!isOpen) return;
   log(
     "warn",
     "this replica is open to clients without a password, unless its cluster defines the user default: the passwords and ACL files of the source's nodes do not apply here; set --password-file or --acl-file",

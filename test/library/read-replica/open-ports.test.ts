@@ -1,11 +1,10 @@
-/** The users of a cluster do not protect its read replicas. */
+/** The passwords of single nodes do not protect a read replica. */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { CremaNode, CremaReplica } from "../../../src/index.ts";
 
 let source: CremaNode;
 beforeAll(async () => {
-  source = await CremaNode.open({ port: 0, shards: 1 });
-  await source.users.set("default", ["off"]);
+  source = await CremaNode.open({ port: 0, shards: 1, password: "pw", insecure: true });
 });
 afterAll(() => source.terminate());
 

@@ -8,9 +8,13 @@ import { waitUntil } from "../../integration/wait-until.ts";
 import { LoginCluster } from "../client/login-cluster.ts";
 import { http, newFolder, openNode, openReplica, redisOf } from "./sources.ts";
 
-const as = (login: string) => ({ headers: { authorization: `Bearer ${login}` } });
+// A promotion closes idle connections, so none is kept.
+const headersOf = (login?: string) => ({
+  connection: "close",
+  ...(login && { authorization: `Bearer ${login}` }),
+});
 const statusOf = async (replica, path: string, login?: string) =>
-  (await http(replica, path, login === undefined ? {} : as(login))).status;
+  (await http(replica, path, { headers: headersOf(login) })).status;
 
 async function guardedNode() {
   const node = await openNode();

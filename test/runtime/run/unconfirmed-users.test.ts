@@ -49,6 +49,7 @@ test("without a majority the cluster's users lose their access, but can recover 
   await once(feed.resume(), "data");
   const feedClosed = once(feed, "close");
 
+  const lost = cluster.nodes.slice(1).map(({ node }) => node.nodeId);
   await Promise.all(cluster.nodes.splice(1).map(({ shutdown }) => shutdown.terminate()));
   await waitUntil("the subscriber is closed", 4 * STALE_MS_MAX, () => subscriber.closed);
   await feedClosed;
@@ -77,7 +78,7 @@ test("without a majority the cluster's users lose their access, but can recover 
   expect((await http("intern:intern's", "GET", "/status")).status).toBe(200);
   expect((await http("intern:wrong", "GET", "/status")).status).toBe(401);
   await waitUntil("the recovery is accepted", 60_000, async () => {
-    const { status } = await http("intern:intern's", "POST", "/admin/recover", '{"force":true}');
+    const { status } = await http("intern:intern's", "POST", "/admin/recover", JSON.stringify({ lost }));
     return status === 200;
   });
   await waitUntil(

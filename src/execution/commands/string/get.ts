@@ -21,7 +21,7 @@ export const GET = defineCommand({
   syntax: "key",
   summary: "Returns the string value of a key.",
   differences:
-    "Linearizable. After READONLY it is local and may be stale, but includes all writes made through this node.",
+    "Linearizable. After READONLY it is local and may be up to 5 s old, but includes all writes made through this node.",
   ...keyCommand({ form: bulkForm, readsStrings: true, parse: (call) => call.get() }),
 });
 

@@ -85,7 +85,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "crema-client": deterministic("run client eventual-api api"),
 
   sim: deterministic(
-    `run:public node status redis admin read-replica client eventual-api api import:public backup changes routing cursor:public
+    `run:public node status redis admin read-replica client eventual-api api import:public backup changes routing
      replica contracts pubsub:public eventual crdt member cluster placement host log-store raft transport scripts:public
      commands:public resp access:public shard-codec shard rdb store config ports sharding encoding base`,
     "node:buffer",
@@ -131,7 +131,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   adapters: system("api contracts:public base:public", "node:* express-session rate-limiter-flexible"),
   "read-replica": deterministic(
-    `client changes replica contracts member cluster scripts commands:public shard-codec shard store log-files scheduler ports
+    `client changes replica contracts member cluster transport:public scripts commands:public shard-codec shard store log-files scheduler ports
      sharding encoding base`,
     "node:buffer",
   ),
@@ -169,7 +169,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     deterministic(`replica contracts member cluster host raft transport swim shard-codec shard store:public ports sharding scheduler:public
      encoding base`),
   pubsub: deterministic("cursor transport scheduler ports sharding encoding base"),
-  cursor: deterministic("replica contracts cluster raft transport ports encoding base"),
+  cursor: deterministic("replica contracts cluster host raft transport scheduler ports encoding base"),
   replica:
     deterministic(`contracts member cluster placement:public host log-store raft transport shard-codec shard store config scheduler ports sharding
      encoding base`),

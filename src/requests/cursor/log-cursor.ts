@@ -7,7 +7,6 @@
  * leader has confirmed and that it has reached. It leaves a replica that does not deliver such a head.
  * @see docs/decisions/0077-log-cursor.md
  */
-// @public
 
 import { type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
 import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";

@@ -30,6 +30,7 @@ const OTHER_FINDERS = [
   "liveness",
   "local-reads",
   "own-writes",
+  "staleness",
   "counters",
   "transactions",
   "collections",

@@ -19,6 +19,16 @@ export const SINCE = Object.freeze({
   staleReads: 9,
   /** The call with which a read replica fetches the cluster's users. */
   replicaUsers: 9,
+  /** The default step limit of scripts, during which older members would close their links. */
+  longScripts: 9,
+  /** The scripts of `SCRIPT LOAD` are pinned, in log entries and snapshots. */
+  pinnedScripts: 9,
+  /** Plain messages are numbered, and a node asks their sender which ones it has missed. */
+  numberedMessages: 9,
+  /** Leaders report how far each replica has their log, for `WAIT`. */
+  replicaProgress: 9,
+  /** Members pass their requests to the `MONITOR` clients of others. */
+  clusterMonitors: 9,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -86,4 +86,14 @@ export const STORED_SINCE = Object.freeze({
   countedLongReads: 8,
   /** A transaction does not run the queries whose replies it drops for their total size. */
   skippedQueries: 8,
+  /** XREAD and XREADGROUP of Redis clients return all entries that were asked for, or fail. */
+  wholeStreamReads: 9,
+  /** A script's step limit does not scale those of commands and entries, and its commands earn it memory. */
+  longScripts: 9,
+  /** A function that changes a variable of its library is rolled back. */
+  constantLibraries: 9,
+  /** A script that needs the reply of `PUBLISH` and cannot leave its shard for it is rolled back. */
+  exactPublishReplies: 9,
+  /** Small sets of integers are returned in ascending order. */
+  sortedIntegerSets: 9,
 });

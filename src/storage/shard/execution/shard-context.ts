@@ -203,6 +203,12 @@ export class ShardContext {
     return this.#shard.entry.allowsOption(needed);
   }
 
+  /** As {@link allows} for a rule that changes the result of a command which older replicas run too. A replayed step has no exemption. */
+  followsRule(needed: number): boolean {
+    const { entry } = this.#shard;
+    return !entry.isApplying || entry.allows(needed);
+  }
+
   /** The time by which fields of hashes expire. Not for a command that pauses. */
   get clock(): ShardClock {
     return this.#shard;

@@ -1,6 +1,7 @@
 /** XREAD: what has come to several streams since an id. */
 
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
+import { asWholeRead } from "../../../storage/shard/execution/stream-reads.ts";
 import { ErrorReply, type Reply, refusal } from "../../../storage/shard/reply.ts";
 import type { OrderedMember } from "../../../storage/store/collections/ordered-page.ts";
 import type { Stream } from "../../../storage/store/collections/stream.ts";
@@ -37,6 +38,7 @@ export const XREAD = defineCommand({
   categories: ["stream", "blocking"],
   syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
   summary: "Returns messages from multiple streams with IDs greater than the ones requested.",
+  resolve: asWholeRead,
   form: "streams",
   keysInReply: "every-other",
   ofKeys: argumentsOfStreams,
@@ -67,7 +69,7 @@ export const XREAD = defineCommand({
   run(context) {
     const options = readOptions(context.args);
     if (options instanceof ErrorReply) return options;
-    const allowance = new ReadBudget();
+    const allowance = new ReadBudget(context);
     const found: Reply[] = [];
     for (const { key, id } of options.streams) {
       const stream = context.find(key, streamKind);
@@ -82,7 +84,7 @@ export const XREAD = defineCommand({
       if (after instanceof ErrorReply) return after;
       const entries = stream === undefined ? [] : entriesAfter(stream, after, options.count, allowance);
       // The allowance has limited the search; the reply is not built yet.
-      const refused = context.spend(readSteps(entries));
+      const refused = allowance.refusal ?? context.spend(readSteps(entries));
       if (refused !== null) return refused;
       if (entries.length > 0) found.push(key, entries.map(entryReply));
     }

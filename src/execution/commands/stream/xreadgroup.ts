@@ -2,8 +2,9 @@
 
 import { events } from "../../../storage/shard/effects/key-events.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
+import { asWholeRead, STREAM_PAGE } from "../../../storage/shard/execution/stream-reads.ts";
 import { ErrorReply, type Reply, refusal } from "../../../storage/shard/reply.ts";
-import type { Fields } from "../../../storage/store/collections/ordered-page.ts";
+import type { Fields, OrderedMember } from "../../../storage/store/collections/ordered-page.ts";
 import type { Stream } from "../../../storage/store/collections/stream.ts";
 import {
   incremented,
@@ -24,7 +25,7 @@ import { defineCommand } from "../define-command.ts";
 import { idArgument } from "./arguments.ts";
 import { entryReply } from "./entries.ts";
 import { chargeDeliveries, pendingSteps } from "./prices.ts";
-import { ENTRIES_MAX, ReadBudget } from "./read-budget.ts";
+import { ReadBudget } from "./read-budget.ts";
 import {
   argumentsOfStream,
   argumentsOfStreams,
@@ -52,6 +53,7 @@ export const XREADGROUP = defineCommand({
   summary: "Returns new or historical messages from a stream for a consumer in a group.",
   notifies: events("stream", "xgroup-createconsumer"),
   replicates: replicateXreadgroup,
+  resolve: asWholeRead,
   form: "streams",
   keysInReply: "every-other",
   isTimed: true,
@@ -89,7 +91,7 @@ export const XREADGROUP = defineCommand({
     if (options instanceof ErrorReply) return options;
     const refused = refusalOfStreams(context, options) ?? chargeReads(context, options);
     if (refused !== null) return refused;
-    const allowance = new ReadBudget();
+    const allowance = new ReadBudget(context);
     const found: Reply[] = [];
     for (const { key, id } of options.streams) {
       const entries = readAsConsumer(context, key, id, options, allowance);
@@ -122,22 +124,32 @@ function refusalOfStreams(context: ShardContext, { group, streams }: ReadOptions
 /** Charges all streams before the first one is changed. The entries are counted by reading them, which the allowance limits. */
 function chargeReads(context: ShardContext, options: ReadOptions): ErrorReply | null {
   const { group, consumer, count, streams } = options;
-  const allowance = new ReadBudget();
+  const allowance = new ReadBudget(context);
   let deliveries = 0;
+  // A stream that is named twice delivers further entries the second time, and its history then includes those of the first.
+  const delivered = new Map<string, readonly OrderedMember[]>();
   for (const { key, id } of streams) {
     const stream = context.find(key, streamKind) as Stream;
+    const earlier = delivered.get(key) ?? [];
+    const lastId = earlier.at(-1)?.key ?? (stream.groups.find(group) as StreamGroup).lastId;
     const entries = isForNew(id)
-      ? entriesAfter(stream, (stream.groups.find(group) as StreamGroup).lastId, count, allowance)
-      : pendingAfter(stream, idArgument(id) as StreamId, options, allowance).map(
-          ({ pending, fields = [] }) => ({ key: pending.id, fields }),
-        );
-    const refused = context.spend(2 * readSteps(entries) + pendingSteps(1, group.length + consumer.length));
+      ? entriesAfter(stream, lastId, count, allowance)
+      : [
+          ...pendingAfter(stream, idArgument(id) as StreamId, options, allowance).map(
+            ({ pending, fields = [] }) => ({ key: pending.id, fields }),
+          ),
+          ...earlier.filter(({ fields }) => allowance.takes(fields)),
+        ];
+    const refused =
+      allowance.refusal ??
+      context.spend(2 * readSteps(entries) + pendingSteps(1, group.length + consumer.length));
     if (refused !== null) return refused;
+    if (allowance.isWhole && isForNew(id) && entries.length > 0) delivered.set(key, [...earlier, ...entries]);
     deliveries += entries.length;
   }
-  // A stream that is named twice delivers further entries the second time.
   const isRepeated = streams.length > 1 && new Set(streams.map(({ key }) => key)).size < streams.length;
-  return chargeDeliveries(context, isRepeated ? ENTRIES_MAX : deliveries, group.length + consumer.length);
+  const deliveriesMax = isRepeated && !allowance.isWhole ? STREAM_PAGE.entriesMax : deliveries;
+  return chargeDeliveries(context, deliveriesMax, group.length + consumer.length);
 }
 
 function readAsConsumer(

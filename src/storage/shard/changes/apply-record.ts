@@ -2,6 +2,7 @@
  * Applies records of the change stream to a copy of a shard. The copy counts machine time in milliseconds since 1970 and never
  * advances it, so keys disappear only through records. Reads pass their own time to `CacheMachine.queryAt`.
  */
+
 import { unreachable } from "../../../foundation/base/assert.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type Entry, NEVER_MS } from "../../store/keyspace.ts";
@@ -9,6 +10,7 @@ import { collectionKindOf, kindOf } from "../../store/value-table.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { ShardContext } from "../execution/shard-context.ts";
+import { asPageRead } from "../execution/stream-reads.ts";
 import { appendOp } from "../ops/append.ts";
 import { setBitOp } from "../ops/set-bit.ts";
 import { setRangeOp } from "../ops/set-range.ts";
@@ -50,7 +52,7 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
       return;
     case "command":
       for (const args of record.commands) {
-        const reply = run(shard, record.key, args, record.atMs);
+        const reply = run(shard, record.key, asPageRead(args), record.atMs);
         if (reply instanceof ErrorReply) throw applyError(record, `${args[0]} failed: ${reply.text}`);
       }
       setKeyState(shard, record, existing(shard, record));

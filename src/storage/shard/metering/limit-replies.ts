@@ -19,8 +19,13 @@ export const BIT_OFFSET_TOO_LARGE = refusal(
   `ERR bit offset is not an integer or out of range: a string has at most ${VALUE_BYTES_MAX} bytes`,
 );
 
+export const TOO_MANY_ENTRIES = refusal(
+  `ERR the entries would take more than ${COMMAND_BYTES_MAX} bytes, and none was read: ask for fewer with COUNT`,
+);
+
 const LIMIT_TEXTS: ReadonlySet<string> = new Set(
   [
+    TOO_MANY_ENTRIES,
     BIT_OFFSET_TOO_LARGE,
     OUT_OF_MEMORY,
     TOO_LARGE_TO_DUMP,

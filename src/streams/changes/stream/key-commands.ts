@@ -4,7 +4,8 @@ import { STRING_COMMANDS } from "../../../storage/shard/changes/apply-record.ts"
 import type { Effect } from "../../../storage/shard/effects/effect.ts";
 import { keyPositions } from "../../../storage/shard/execution/command-metadata.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
-import type { Reply } from "../../../storage/shard/reply.ts";
+import { asPageRead, STREAM_PAGE } from "../../../storage/shard/execution/stream-reads.ts";
+import { type Reply, replyBytes } from "../../../storage/shard/reply.ts";
 
 export type KeyCommands = ReadonlyMap<string, readonly (readonly string[])[]>;
 
@@ -14,16 +15,17 @@ const TIMED_COMMANDS: ReadonlySet<string> = new Set(["xautoclaim", "xclaim", "xr
 /** The second highest stream id. With the highest, XREADGROUP would read new entries. */
 const BEFORE_LAST_ID = "18446744073709551615-18446744073709551614";
 
-/** The commands by key, or null if one of them needs several keys. `call`: the original arguments, if the write was a Redis command. */
+/** The commands by key, or null if one of them needs several keys or cannot be replayed. `call`: the original arguments, if the write was a Redis command. */
 export function commandsByKey(
   table: ShardCommands,
   effects: readonly Effect[],
   call: readonly string[] | null,
   reply: Reply,
 ): KeyCommands | null {
-  const original = call === null ? null : timedCommand(table, call);
-  if (original !== null) return original;
   const isGroupRead = call?.[0]?.toLowerCase() === "xreadgroup";
+  if (isGroupRead && exceedsPage(reply)) return null;
+  const original = call === null ? null : timedCommand(table, asPageRead(call));
+  if (original !== null) return original;
   const byKey = new Map<string, (readonly string[])[]>();
   for (const { database, args: whole } of effects) {
     for (const args of splitMove(whole, reply) ?? [isGroupRead ? asGroupRead(whole) : whole]) {
@@ -36,6 +38,13 @@ export function commandsByKey(
     }
   }
   return byKey;
+}
+
+/** Consumers replay an XREADGROUP as a page, which would deliver fewer entries than this reply has. */
+function exceedsPage(reply: Reply): boolean {
+  if (!Array.isArray(reply)) return false;
+  const entries = reply.reduce((sum: number, part) => sum + (Array.isArray(part) ? part.length : 0), 0);
+  return entries > STREAM_PAGE.entriesMax || replyBytes(reply) > STREAM_PAGE.bytesMax;
 }
 
 function timedCommand(table: ShardCommands, call: readonly string[]): KeyCommands | null {

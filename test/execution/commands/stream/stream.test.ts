@@ -84,7 +84,7 @@ describe("on streams", () => {
     expect(shard.told("XRANGE s - + COUNT 1")).toBe('[["12041-0" ["a" "1"]]]');
   });
 
-  it("one read tells so many entries, and so many bytes, of all streams together", () => {
+  it("a page has so many entries, and so many bytes, of all streams together", () => {
     const shard = new CallDriver();
     const sizes = (reply: Reply): readonly number[] =>
       (reply as Reply[]).filter((_, at) => at % 2 === 1).map((entries) => (entries as Reply[]).length);

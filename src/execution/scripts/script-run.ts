@@ -7,6 +7,7 @@ import {
   SCRIPT_DATA_BYTES_MAX,
   VALUE_BYTES_MAX,
 } from "../../foundation/base/limits.ts";
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
 import { LimitExceeded, rolledBack } from "../../storage/shard/metering/limit-replies.ts";
@@ -49,6 +50,8 @@ import { OtherShardsNeeded, type ScriptShardApi } from "./script-shard-api.ts";
 
 /** Steps of the script that a command takes, beside those for what it is told and answers. */
 const COMMAND_STEPS = 200;
+/** The memory that each command earns its script. Building the arguments of a short command takes that, and is garbage afterwards. */
+const COMMAND_BYTES = 256;
 /** 128 bytes of a collection. */
 const SEARCHED_PER_STEP_SHIFT = 7;
 /** Of one that goes on for long. */
@@ -63,6 +66,8 @@ const DENIED = Object.freeze({
   channel:
     "ERR The user executing the script can't access at least one of the channels mentioned in the command arguments",
 });
+const NO_SUBSCRIBER_COUNT =
+  "ERR a script cannot use the reply of PUBLISH in a transaction with SWAPDB, SCRIPT or FUNCTION: send those before MULTI";
 const SLEEPS_TOO_LONG = `ERR a script sleeps for ${SLEEP_SECONDS_MAX} seconds at most`;
 export const ELSEWHERE =
   "CROSSSLOT Script attempted to access a key on another shard: declare all keys, with one {hash tag}";
@@ -91,7 +96,9 @@ export class ScriptRun {
   protected hasWritten = false;
   /** Of the current command. */
   #ignoresReply = false;
+  /** The extra memory for replies, and for commands. */
   #grantedBytes = 0;
+  #earnedBytes = 0;
   /** When the script began. */
   readonly #shardBytes: number;
   /** The one that its next command concerns. */
@@ -206,6 +213,7 @@ export class ScriptRun {
     if (refusal !== null) return new ScriptFailure(refusal);
     this.#growthLimit?.limit(command);
     interpreter.spend(COMMAND_STEPS);
+    if (this.shardApi.shard.entry.allows(STORED_SINCE.longScripts)) this.#earnMemory(interpreter);
     for (let at = 0; at < args.length; at++) interpreter.allocate((args[at] as string).length);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
     interpreter.spend(searched);
@@ -322,9 +330,18 @@ export class ScriptRun {
   /** A script may read stored data and write it again without using up its own memory, up to the size of that data. */
   protected grantFor(replyBytes: number, interpreter: Interpreter): void {
     const storedBytes = this.order.copiedBytes?.() ?? this.#shardBytes;
-    const bytes = Math.min(2 * replyBytes, Math.min(SCRIPT_DATA_BYTES_MAX, storedBytes) - this.#grantedBytes);
+    const bytes = Math.min(
+      2 * replyBytes,
+      Math.min(SCRIPT_DATA_BYTES_MAX - this.#earnedBytes, storedBytes) - this.#grantedBytes,
+    );
     this.#grantedBytes += bytes;
     interpreter.grantBytes(bytes);
+  }
+
+  #earnMemory(interpreter: Interpreter): void {
+    if (this.#earnedBytes + this.#grantedBytes + COMMAND_BYTES > SCRIPT_DATA_BYTES_MAX) return;
+    this.#earnedBytes += COMMAND_BYTES;
+    interpreter.grantBytes(COMMAND_BYTES);
   }
 
   /** What the script has written lies nowhere else while it runs. */
@@ -381,7 +398,10 @@ export class ScriptRun {
 
   protected countsSubscribers(): boolean {
     const { isConfined, execute } = this.order;
-    return !(this.#ignoresReply || isConfined === true) || execute !== undefined;
+    if (execute !== undefined) return true;
+    const isExact = this.shardApi.entry.allows(STORED_SINCE.exactPublishReplies);
+    if (!this.#ignoresReply && isConfined === true && isExact) this.limit(NO_SUBSCRIBER_COUNT);
+    return !(this.#ignoresReply || isConfined === true);
   }
 
   /** What a command may have to go through that is not quick on large collections. */

@@ -60,7 +60,7 @@ export class PeerLinks {
   readonly #visitors = new Set<Channel>();
   #clients = 0;
   /** Asked for a sign of life, and not answered yet. */
-  /** Whether `node` has said that it cannot answer now. Its link then closes only at the silence timeout. */
+  /** Whether `node` has said that it cannot answer now. Its silence then closes no link. */
   isBusy: (node: NodeId) => boolean = () => false;
   readonly #doubted = new Set<Channel>();
   readonly #handlers = new Map<Purpose, (channel: Channel) => void>();
@@ -438,7 +438,7 @@ export class PeerLinks {
 
   #keepChannelAlive(channel: Channel | null, nowMs: number, overslept: boolean): void {
     if (channel === null) return;
-    if (overslept) channel.forgiveSilence();
+    if (overslept || this.isBusy(channel.remote.node)) channel.forgiveSilence();
     const silent = channel.keepAlive(nowMs, this.options.pingIntervalMs, this.options.silenceTimeoutMs);
     if (silent) this.counters.linksSilent++;
   }

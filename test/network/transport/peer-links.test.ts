@@ -445,6 +445,16 @@ describe("keepalive", () => {
     expect(a.links.counters.linksSilent).toBe(2);
   });
 
+  test("a peer that sends keep-alives during long work keeps its links, until they end", async () => {
+    const { world, a, b } = await pair();
+    a.links.isBusy = () => true;
+    world.crash(b, "power-lost");
+    await world.clock.runFor(30_000);
+    expect(a.links.isUp(b.id)).toBe(true);
+    a.links.isBusy = () => false;
+    await world.until(() => a.events.includes("lost 2"), 11_000);
+  });
+
   test("a direction that is cut is noticed although the other one works", async () => {
     const { world, a, b } = await pair();
     world.network.partition(b.address, a.address, true);

@@ -36,8 +36,12 @@ describe.each([1, 4])("two nodes with %i shards", (shards) => {
     async (command) => {
       const news = nodes[1].subscribe(["confined"]);
       await news.started;
-      const source = "redis.call('incr', KEYS[1]) return redis.call('publish', 'confined', 'm')";
-      expect(await multi(one, command, ["EVAL", source, "1", "runs"])).toEqual([expect.any(String), 0]);
+      const run = (end) => multi(one, command, ["EVAL", `redis.call('incr', KEYS[1]) ${end}`, "1", "runs"]);
+      const publish = "redis.call('publish', 'confined', 'm')";
+      expect(await run(`return ${publish}`).catch((error) => error)).toMatchObject({
+        message: expect.stringContaining("reply of PUBLISH"),
+      });
+      expect(await run(`${publish} return 7`)).toEqual([expect.any(String), 7]);
       expect(await other.ask("GET", "runs")).toBe("1");
       for await (const { message } of news) if (message === "m") break;
     },

@@ -13,7 +13,7 @@ import type { CurrentEntry } from "../current-entry.ts";
 import { UNMETERED_BUDGET } from "../migration/unmetered-budget.ts";
 import type { CacheOptions } from "../options.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
-import { BUDGET, type Budget, budgetWith, VERSION_3_BUDGET } from "./budget.ts";
+import { BUDGET, type Budget, budgetWith, scaledBudget, VERSION_3_BUDGET } from "./budget.ts";
 import type { SizeLimits } from "./reserve.ts";
 
 /** The size of the shard, which is the same on all replicas. */
@@ -111,7 +111,8 @@ export class EntryMeter {
   /** Starts to count for the shard's current entry. Between entries, each query is checked against the limits of one command. */
   reset(): void {
     const { entry } = this;
-    if (entry.allows(STORED_SINCE.largerScripts)) this.#budget = budgetWith(entry.rules.scriptSteps);
+    if (entry.allows(STORED_SINCE.longScripts)) this.#budget = budgetWith(entry.rules.scriptSteps);
+    else if (entry.allows(STORED_SINCE.largerScripts)) this.#budget = scaledBudget(entry.rules.scriptSteps);
     else this.#budget = entry.allows(STORED_SINCE.meteredEntries) ? VERSION_3_BUDGET : UNMETERED_BUDGET;
     this.#steps = 0;
     this.#script = null;
@@ -234,7 +235,7 @@ export class EntryMeter {
 
   endScript(steps: number): void {
     this.#script = null;
-    this.#count(steps, false);
+    this.#count(Math.min(steps, this.#budget.countedScriptSteps ?? steps), false);
     this.#bytesMax = this.#outsideScript.bytesMax;
     this.#keysMax = this.#outsideScript.keysMax;
   }

@@ -18,6 +18,7 @@ import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { CompiledCache } from "./compiled-cache.ts";
+import { LibraryState } from "./library-state.ts";
 import { reportVersion } from "./redis-library.ts";
 import { type Registered, registeringLibrary } from "./registration.ts";
 import { errorTextOf } from "./script-error.ts";
@@ -89,12 +90,24 @@ export class LuaLibraries {
     }
   }
 
-  /** Calls the function `name` of a library that has been read. Throws as `LuaEngine.run`. */
-  call(source: string, name: string, { keys, args, seed }: ScriptOrder, limits: RunLimits): LuaValue {
+  /** Calls the function `name` of a library that has been read. Throws as `LuaEngine.run`, and if `isConstant` as {@link LibraryState}. */
+  call(
+    source: string,
+    name: string,
+    { keys, args, seed }: ScriptOrder,
+    limits: RunLimits,
+    isConstant: boolean,
+  ): LuaValue {
     return this.#register(source, limits, seed, (functions) => {
       const called = functions.find((each) => each.name === name);
       if (called === undefined) return undefined;
-      return this.#engine.call(called.callback, [new LuaTable(keys.map(keyOf)), new LuaTable([...args])]);
+      const state = isConstant ? new LibraryState(called.callback) : null;
+      const result = this.#engine.call(called.callback, [
+        new LuaTable(keys.map(keyOf)),
+        new LuaTable([...args]),
+      ]);
+      state?.requireUnchanged();
+      return result;
     });
   }
 

@@ -27,6 +27,7 @@ import { Lexer } from "../lua/syntax/lexer.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { CallCounts } from "./call-report.ts";
 import { CompiledCache } from "./compiled-cache.ts";
+import { LibraryState } from "./library-state.ts";
 import { LuaLibraries } from "./lua-libraries.ts";
 import { OlderScriptRun } from "./migration/older-script-run.ts";
 import { redisLibrary, resumableRedisCalls } from "./redis-library.ts";
@@ -133,8 +134,9 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   call(shard: ShardState, order: ScriptOrder, library: Library, index: number): Reply {
     const started = this.#startFunction(shard, order, library, index);
     if (started instanceof ErrorReply) return started;
+    const isConstant = shard.entry.allows(STORED_SINCE.constantLibraries);
     return started.finish(() =>
-      this.#readyTools().libraries.call(library.source, started.name, order, started.limits),
+      this.#readyTools().libraries.call(library.source, started.name, order, started.limits, isConstant),
     );
   }
 
@@ -160,7 +162,13 @@ export class LuaScripts implements ScriptRunner<ShardState> {
         this.#startFunction(shard, order, program, 0),
         function* ({ name, limits }) {
           const callback = libraries.find(program.source, name, limits, order.seed);
-          return callback && (yield* engine.callResumably(callback, [variables.KEYS, variables.ARGV]));
+          if (callback === undefined) return undefined;
+          const state = shard.entry.allows(STORED_SINCE.constantLibraries)
+            ? new LibraryState(callback)
+            : null;
+          const result = yield* engine.callResumably(callback, [variables.KEYS, variables.ARGV]);
+          state?.requireUnchanged();
+          return result;
         },
       );
     const compiled = this.#compileNew(program);

@@ -44,12 +44,11 @@ describe("over several shards", () => {
     expect(new Set(["a", "b", "c", "d", "e", "f"].map((key) => fixture.door.shardOf(key))).size).toBe(4);
   });
 
-  it("what a library leaves in its variables is gone with the next call", async () => {
+  it("a function that changes a variable of its library fails", async () => {
     const source =
       "#!lua name=count\nlocal count = 0\nredis.register_function('count', function() count = count + 1 return count end)";
     await fixture.ask("FUNCTION", "LOAD", source);
-    expect(await fixture.ask("FCALL", "count", "0")).toBe(1);
-    expect(await fixture.ask("FCALL", "count", "0")).toBe(1);
+    expect((await fixture.ask("FCALL", "count", "0")).text).toContain("variable or table of its library");
   });
 
   it("libraries are changed inside a transaction, too", async () => {

@@ -5,7 +5,7 @@
 import { parseAddress } from "../../foundation/base/address.ts";
 import { describe } from "../../foundation/base/arguments.ts";
 import { parseFsync } from "../../foundation/base/fsync-policy.ts";
-import { keyspaceFlags } from "./keyspace-flags.ts";
+import { keyspaceFlags, NO_KEY_MISSES } from "./keyspace-flags.ts";
 import { CUSTOM_PREFIX, isProviderSeed, parseSeedSource } from "./seed-source.ts";
 
 /** Where an option stands in `--help` and on the reference page. */
@@ -263,7 +263,9 @@ export function eventClasses<const Flag extends string | null>(
 ): OptionSpec<string, Flag> {
   const check = (name: string, value: string): void => {
     if (typeof value !== "string" || keyspaceFlags(value) === null)
-      throw new RangeError(`option ${name} must consist of Redis notify-keyspace-events flags, got ${value}`);
+      throw new RangeError(
+        `option ${name} must consist of Redis notify-keyspace-events flags, got ${value}; ${NO_KEY_MISSES}`,
+      );
   };
   return { placeholder: "letters", ...text(32, words), check };
 }

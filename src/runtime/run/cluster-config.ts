@@ -12,7 +12,7 @@ import {
   SCRIPT_STEPS,
   SCRIPT_STEPS_RANGE,
 } from "../../fleet/cluster/settings/script-steps.ts";
-import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
+import { SCRIPT_STEPS_DEFAULT } from "../../foundation/base/limits.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import { isPresetName, type PresetName } from "../../foundation/config/presets.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
@@ -53,7 +53,7 @@ const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
   [
     SCRIPT_STEPS,
     {
-      defaultValue: String(SCRIPT_STEPS_MAX),
+      defaultValue: String(SCRIPT_STEPS_DEFAULT),
       parse: (text) => parseScriptSteps(text)?.toString() ?? null,
       expected: `between ${SCRIPT_STEPS_RANGE.min} and ${SCRIPT_STEPS_RANGE.max} inclusive`,
     },
@@ -160,6 +160,9 @@ export class ClusterConfig {
       [POLICY, policyOfPreset(clusterPreset)],
       ...this.#values,
     ]);
+    // Stored settings may have the class of key misses, which must not switch off the other classes.
+    const events = values.get("notify-keyspace-events");
+    if (events !== undefined) values.set("notify-keyspace-events", events.replace("m", ""));
     this.#applied = values;
     for (const name of new Set([...before.keys(), ...values.keys()])) {
       // A stored setting may belong to no parameter of this release.

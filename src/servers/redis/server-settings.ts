@@ -8,7 +8,7 @@ import { DATABASES } from "../../foundation/base/databases.ts";
 import { EVICTION_POLICIES } from "../../foundation/base/eviction-policy.ts";
 import type { FsyncPolicy } from "../../foundation/base/fsync-policy.ts";
 import { SLOW_REQUESTS_KEPT_MAX, STRING_BYTES_MAX } from "../../foundation/base/limits.ts";
-import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
+import { keyspaceFlags, NO_KEY_MISSES } from "../../foundation/config/keyspace-flags.ts";
 import { SlowLog } from "../../requests/traffic/slow-log.ts";
 import type { RuntimeConfig } from "../admin/admin-api.ts";
 import { EncodingSettings } from "./encoding-settings.ts";
@@ -176,7 +176,7 @@ export class ServerSettings {
           set: (flags) => {
             keyspaceEvents.flags = flags;
           },
-          refusal: "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
+          refusal: `Invalid event class character. Use 'Ag$lshzxeKEtdn'; ${NO_KEY_MISSES}.`,
         },
       ],
       [

@@ -39,6 +39,7 @@ export class Channel {
   readonly remote: Identity;
   readonly #frames: FrameStream;
   #farewell = false;
+  #isGivenUp = false;
   /** `body` is a view that is valid during the call only. A `WireError` thrown from here closes the channel. */
   onFrame: (type: number, body: Uint8Array) => void = () => {};
   /** @see FrameStream.onDrain */
@@ -68,6 +69,11 @@ export class Channel {
 
   get isOpen(): boolean {
     return this.#frames.isOpen;
+  }
+
+  /** Why a closed channel has ended: either end said goodbye, this end gave it up, or the connection broke. */
+  get ending(): "goodbye" | "given-up" | "broken" {
+    return this.#farewell ? "goodbye" : this.#isGivenUp ? "given-up" : "broken";
   }
 
   /** The remote end is this very process. */
@@ -132,6 +138,7 @@ export class Channel {
 
   /** Closes at once; `onClose` will report `error`. Idempotent. */
   destroy(error: Error): void {
+    this.#isGivenUp ||= this.isOpen;
     this.#frames.destroy(error);
   }
 

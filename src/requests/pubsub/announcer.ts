@@ -3,6 +3,7 @@
  * what has changed. Whoever subscribes waits until the others know: a message that is published after that reaches them.
  */
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -19,6 +20,8 @@ const FRAME_NAMES_BYTES_MAX = 64 * 1024;
 
 export interface MessagePeers {
   readonly clock: Clock;
+  /** It is absent on a server that has no peers. */
+  readonly version?: VersionGate;
   /** All other members, if they know of messages. */
   peers(): readonly NodeId[];
   /** Calls `waiter` once, when the link to `peer` is up or the present attempt has failed; perhaps at once. */
@@ -32,6 +35,8 @@ interface Told {
   readonly untold: Readonly<Record<TopicKind, Set<string>>>;
   /** The last change that it says to know. */
   known: number;
+  /** Whether it may have published without knowing of a confirmed subscription. */
+  needsCheck: boolean;
 }
 
 interface Waiting {
@@ -43,6 +48,7 @@ interface Waiting {
 export class Announcer {
   readonly #node: MessagePeers;
   readonly #listeners: Listeners;
+  readonly #checkGap: (channel: Channel) => boolean;
   readonly #told = new Map<NodeId, Told>();
   /** Asked for a link. */
   readonly #dialling = new Set<NodeId>();
@@ -57,7 +63,9 @@ export class Announcer {
   #patienceTimer: Timer | null = null;
   #closed = false;
 
-  constructor(node: MessagePeers, listeners: Listeners) {
+  /** `checkGap` is called behind an announcement that may come too late, until it returns true. */
+  constructor(node: MessagePeers, listeners: Listeners, checkGap: (channel: Channel) => boolean) {
+    this.#checkGap = checkGap;
     this.#node = node;
     this.#listeners = listeners;
   }
@@ -83,6 +91,7 @@ export class Announcer {
   whenKnown(done: () => void): void {
     if (this.#closed || this.#knownToAll() >= this.#changes) {
       done();
+      if (!this.#closed) this.#checkLate();
       return;
     }
     this.#waiting.push({ change: this.#changes, done, sinceMs: this.#node.clock.nowMs() });
@@ -155,7 +164,7 @@ export class Announcer {
         "shard-channel": new Set<string>(),
       };
       for (const { kind, name } of this.#listeners.all()) untold[kind].add(name);
-      const told = { channel, untold, known: -1 };
+      const told = { channel, untold, known: -1, needsCheck: true };
       this.#told.set(peer, told);
       this.#tell(told);
     });
@@ -181,6 +190,7 @@ export class Announcer {
       writer.varint(hasUntold(told) ? 0 : this.#changes);
       told.channel.endFrame();
     }
+    if (told.needsCheck) told.needsCheck = !this.#checkGap(told.channel);
   }
 
   /** The last change that everybody knows who has not been given up on. */
@@ -195,7 +205,19 @@ export class Announcer {
     if (this.#waiting.length === 0) return;
     const known = this.#knownToAll();
     const next = this.#waiting.findIndex(({ change }) => change > known);
-    for (const { done } of this.#waiting.splice(0, next < 0 ? this.#waiting.length : next)) done();
+    const answered = this.#waiting.splice(0, next < 0 ? this.#waiting.length : next);
+    for (const { done } of answered) done();
+    if (answered.length > 0) this.#checkLate();
+  }
+
+  /** The subscriptions that were just confirmed are unknown to the late members. */
+  #checkLate(): void {
+    for (const peer of this.#late) {
+      const told = this.#told.get(peer);
+      if (told === undefined) continue;
+      told.needsCheck = true;
+      this.#tell(told);
+    }
   }
 
   #armPatience(): void {

@@ -12,7 +12,7 @@ export type { Message };
 export interface Listener {
   /** `pattern`: through which of its patterns; null: it listens to the channel itself. */
   hear(message: Message, pattern: string | null): void;
-  /** Messages of scripts or transactions may have been lost. A listener that stays gets the later ones. */
+  /** Messages may have been lost. A listener that stays gets the later ones. */
   missed?(): void;
 }
 
@@ -78,10 +78,22 @@ export class Listeners {
     return count;
   }
 
-  /** Notifies each listener once that messages may have been lost. */
-  missed(): void {
-    const all = new Set(this.all().flatMap((topic) => [...(this.#table.get(topic)?.keys() ?? [])]));
-    for (const listener of all) listener.missed?.();
+  /** Notifies each listener of `topics` once that messages may have been lost. */
+  missed(topics = this.all()): void {
+    for (const listener of this.#listenersOf(topics)) listener.missed?.();
+  }
+
+  /** Returns the listeners that hear one of `channels`, or all with null. */
+  hearing(channels: readonly Omit<Message, "text">[] | null): ReadonlySet<Listener> {
+    if (channels === null) return this.#listenersOf(this.all());
+    const groups = new Set<Subscribers>();
+    for (const { kind, channel } of channels)
+      this.#table.forEachHearing(kind, channel, (each) => groups.add(each));
+    return new Set([...groups].flatMap((subscribers) => [...subscribers.keys()]));
+  }
+
+  #listenersOf(topics: readonly Topic[]): ReadonlySet<Listener> {
+    return new Set(topics.flatMap((topic) => [...(this.#table.get(topic)?.keys() ?? [])]));
   }
 
   /** Gives `message` to all who hear it; how often that was. */

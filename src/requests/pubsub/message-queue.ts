@@ -8,7 +8,7 @@ import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import type { Message } from "./listeners.ts";
-import { OP_MESSAGE, writeMessage } from "./message-frames.ts";
+import { OP_MESSAGE, OP_NUMBERED_MESSAGE, writeMessage } from "./message-frames.ts";
 
 /** A link on which more waits gets no message. */
 export const LINK_BYTES_MAX = 1024 * 1024;
@@ -33,10 +33,11 @@ export class MessageQueue {
     this.channel = channel;
   }
 
-  /** Sends `message` now, or when its turn has come. False: it is lost. */
-  add(message: Message): boolean {
+  /** Sends `message` now, or when its turn has come, with its `sequence` unless that is null. False: it is lost. */
+  add(message: Message, sequence: number | null = null): boolean {
     return this.addFrame(messageBytes(message), (writer) => {
-      writer.u8(OP_MESSAGE);
+      writer.u8(sequence === null ? OP_MESSAGE : OP_NUMBERED_MESSAGE);
+      if (sequence !== null) writer.varint(sequence);
       writeMessage(writer, message);
     });
   }

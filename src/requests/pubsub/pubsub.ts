@@ -1,6 +1,6 @@
 /**
  * Publish and subscribe over a whole cluster. Each node knows what the clients of the others listen to, and sends a message once to each node that
- * has listeners for it. These direct messages are neither stored nor repeated. Those of scripts and transactions go through `logged/`.
+ * has listeners for it. These direct messages are neither stored nor repeated, but their loss is detected by `gaps/`. Those of scripts and transactions go through `logged/`.
  */
 
 import { Glob } from "../../foundation/base/glob.ts";
@@ -12,10 +12,22 @@ import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import { Announcer, type MessagePeers } from "./announcer.ts";
 import { Audience } from "./audience.ts";
+import { GapDetector } from "./gaps/gap-detector.ts";
+import { readGapReport } from "./gaps/gap-report.ts";
+import { type ChannelName, RecentChannels } from "./gaps/recent-channels.ts";
 import { type Listener, Listeners, type Message } from "./listeners.ts";
 import { Liveness } from "./liveness.ts";
 import { LoggedMessages, type ShardLogs } from "./logged/logged-messages.ts";
-import { OP_KNOWN, OP_LISTENERS, OP_MESSAGE, readMessage, readTopic } from "./message-frames.ts";
+import {
+  OP_CHECK_GAP,
+  OP_GAP_REPORT,
+  OP_KNOWN,
+  OP_LISTENERS,
+  OP_MESSAGE,
+  OP_NUMBERED_MESSAGE,
+  readMessage,
+  readTopic,
+} from "./message-frames.ts";
 import type { PubSubApi } from "./pubsub-api.ts";
 import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
 
@@ -28,13 +40,25 @@ export class PubSub implements PubSubApi {
   readonly #listeners: Listeners;
   readonly #announcer: Announcer;
   readonly #audiences = new Map<NodeId, Audience>();
-  readonly #observer = (topic: Topic): void => this.#announcer.changed(topic);
+  readonly #gaps: GapDetector;
+  /** The channels of the direct messages that were published here, and the number of the latest. */
+  readonly #published = new RecentChannels();
+  #sequence = 0;
+  readonly #observer = (topic: Topic): void => {
+    if (this.#listeners.isEmpty) this.#gaps.setSubscribed(false);
+    this.#announcer.changed(topic);
+  };
 
   /** `listeners`: those of an earlier life of this node stay. */
   constructor(node: MessagePeers, listeners = new Listeners(), logs: ShardLogs | null = null) {
     this.#clock = node.clock;
     this.#listeners = listeners;
-    this.#announcer = new Announcer(node, listeners);
+    this.#gaps = new GapDetector(node, (channels) => {
+      if (this.#reportGap(channels))
+        logs?.warn("messages of another node may be lost; disconnecting their Redis subscribers");
+    });
+    this.#gaps.setSubscribed(!listeners.isEmpty);
+    this.#announcer = new Announcer(node, listeners, (channel) => this.#gaps.check(channel));
     this.liveness = new Liveness(node.clock);
     const shared = {
       liveness: this.liveness,
@@ -54,11 +78,13 @@ export class PubSub implements PubSubApi {
 
   publish(message: Message): number {
     this.counters.published++;
+    const sequence = ++this.#sequence;
+    this.#published.note(message, sequence, this.#clock.nowMs());
     let count = this.#listeners.deliver(message);
     for (const audience of this.#audiences.values()) {
       const listeners = audience.receivers(message);
       if (listeners === 0) continue;
-      if (audience.line.add(message)) {
+      if (audience.send(message, sequence)) {
         audience.sent++;
         this.counters.sent++;
         count += listeners;
@@ -104,7 +130,11 @@ export class PubSub implements PubSubApi {
 
   whenKnown(done: () => void): void {
     const { logged } = this;
-    this.#announcer.whenKnown(logged === null ? done : () => logged.whenFollowing(done));
+    this.#announcer.whenKnown(() => {
+      this.#gaps.setSubscribed(!this.#listeners.isEmpty);
+      if (logged === null) done();
+      else logged.whenFollowing(done);
+    });
   }
 
   count(topic: Topic): number {
@@ -127,6 +157,7 @@ export class PubSub implements PubSubApi {
   /** There may be members that know nothing of the listeners here. */
   membersChanged(): void {
     this.#announcer.tellSoon();
+    this.#gaps.membersChanged();
   }
 
   /** A MESSAGES frame from a peer. Throws `WireError` on damage. */
@@ -141,8 +172,24 @@ export class PubSub implements PubSubApi {
         this.#announcer.known(channel.remote.node, channel, reader.varint());
         break;
       case OP_MESSAGE:
+      case OP_NUMBERED_MESSAGE: {
+        const sequence = operation === OP_MESSAGE ? 0 : reader.varint();
+        const message = readMessage(reader);
         this.counters.received++;
-        this.#listeners.deliver(readMessage(reader));
+        this.#gaps.received(channel, message, sequence);
+        this.#listeners.deliver(message);
+        break;
+      }
+      case OP_CHECK_GAP:
+        this.#audienceOn(channel).answerCheck(
+          this.#published,
+          reader.varint(),
+          this.#sequence,
+          this.#clock.nowMs(),
+        );
+        break;
+      case OP_GAP_REPORT:
+        this.#gaps.onReport(channel, readGapReport(reader));
         break;
       default:
         if (this.logged === null) throw new WireError("unknown pub/sub operation", 0);
@@ -157,6 +204,7 @@ export class PubSub implements PubSubApi {
 
   channelClosed(channel: Channel): void {
     this.#announcer.channelClosed(channel);
+    this.#gaps.channelClosed(channel);
     if (this.#audienceBehind(channel) !== undefined) this.#dropAudience(channel.remote.node);
     this.logged?.linkClosed(channel.remote.node);
   }
@@ -164,6 +212,7 @@ export class PubSub implements PubSubApi {
   close(): void {
     this.#listeners.observers.delete(this.#observer);
     this.#announcer.close();
+    this.#gaps.close();
     this.logged?.close();
     for (const peer of [...this.#audiences.keys()]) this.#dropAudience(peer);
   }
@@ -181,20 +230,33 @@ export class PubSub implements PubSubApi {
     return audience?.line.channel === channel ? audience : undefined;
   }
 
+  /** Notifies the listeners of `channels`, or all with null, that they may have missed messages. Returns whether there were any. */
+  #reportGap(channels: readonly ChannelName[] | null): boolean {
+    const affected = this.#listeners.hearing(channels);
+    if (affected.size > 0) this.liveness.revoke();
+    for (const listener of affected) listener.missed?.();
+    return affected.size > 0;
+  }
+
+  #audienceOn(channel: Channel): Audience {
+    const known = this.#audienceBehind(channel);
+    if (known !== undefined) return known;
+    // What it told on an earlier link is of the past.
+    this.#dropAudience(channel.remote.node);
+    const audience = new Audience(channel, this.#clock, this.counters);
+    this.#audiences.set(channel.remote.node, audience);
+    return audience;
+  }
+
   #learn(channel: Channel, reader: ByteReader): void {
-    let audience = this.#audienceBehind(channel);
-    if (audience === undefined) {
-      // What it told on an earlier link is of the past.
-      this.#dropAudience(channel.remote.node);
-      audience = new Audience(channel, this.#clock, this.counters);
-      this.#audiences.set(channel.remote.node, audience);
-    }
+    const audience = this.#audienceOn(channel);
     while (reader.bool()) {
       const [topic, listeners] = readTopic(reader);
       if (listeners === 0) audience.topics.delete(topic);
       else audience.topics.set(topic, listeners);
     }
     const change = reader.varint();
+    audience.tellPosition(this.#sequence);
     const writer = channel.beginFrame(FRAME_MESSAGES, "light");
     if (writer === null) return;
     writer.u8(OP_KNOWN);

@@ -163,6 +163,7 @@ export class ChangeTap implements ChangeApi, ChangeSink {
     const flow = this.#flow;
     this.#flow = null;
     this.#flows = false;
+    this.#isBroken = false;
     this.liveChanged();
     flow?.end();
   }

@@ -60,8 +60,9 @@ export class KeyspaceEvents implements ChangeListener {
       this.#listeners.deliver({ kind: "channel", channel: `${KEYEVENT}${database}__:${name}`, text: told });
   }
 
-  /** At most once, as all messages. */
-  missed(): void {}
+  missed(): void {
+    this.#listeners.missed(this.#listeners.all().filter(mayBeOurs));
+  }
 
   #topicChanged(topic: Topic): void {
     if (!mayBeOurs(topic)) return;

@@ -89,6 +89,93 @@ describe("a message", () => {
   });
 });
 
+describe("a gap", () => {
+  /** Subscribes to each channel through the first member. Returns the channels whose listeners were notified of a loss. */
+  async function missedOf(...channels: readonly string[]): Promise<Set<string>> {
+    const missed = new Set<string>();
+    const { messages } = member(0).node;
+    for (const name of channels)
+      messages.listen(
+        { kind: name.endsWith("*") ? "pattern" : "channel", name },
+        { hear() {}, missed: () => missed.add(name) },
+      );
+    await cluster.settle(new Promise<void>((resolve) => messages.whenKnown(resolve)));
+    return missed;
+  }
+  const breakLink = () => cluster.network.breakStreams(member(0).address, member(1).address, "reset");
+
+  test("is reported to the listeners of the channels that have lost a message, and to no others", async () => {
+    publish(1, "earlier", "before the subscription");
+    const missed = await missedOf("news", "n*", "delivered", "quiet", "earlier");
+    publish(1, "delivered", "a");
+    await cluster.run(100);
+    publish(1, "news", "in flight");
+    breakLink();
+    await cluster.run(15_000);
+    expect([...missed].sort()).toEqual(["n*", "news"]);
+  });
+
+  test("is found among more channels than the sender remembers", async () => {
+    const missed = await missedOf("news");
+    breakLink();
+    publish(1, "news", "lost");
+    for (let n = 0; n < 20_000; n++) publish(1, `other-${n}`, "");
+    await cluster.run(5_000);
+    expect([...missed]).toEqual(["news"]);
+  });
+
+  test("is reported if the sender learnt of the subscription only after it was confirmed", async () => {
+    const old = await missedOf("old");
+    cluster.network.stallStreams(member(0).address, member(1).address);
+    const missed = await missedOf("news");
+    await cluster.run(1);
+    expect(publish(1, "news", "lost")).toBe(0);
+    cluster.network.heal();
+    await cluster.run(5_000);
+    expect([[...missed], [...old]]).toEqual([["news"], []]);
+  });
+
+  test("is not reported to a new subscriber of a busy channel", async () => {
+    let isBusy = true;
+    const repeat = () => isBusy && publish(1, "news", "") >= 0 && cluster.clock.setTimer(0.2, repeat);
+    repeat();
+    const missed = await missedOf("news");
+    await cluster.run(200);
+    isBusy = false;
+    expect([...missed]).toEqual([]);
+  });
+
+  test("is reported if the sender's queue has no room", async () => {
+    const missed = await missedOf("news", "quiet");
+    const text = "x".repeat(8 * 1024 * 1024);
+    while (member(1).node.messages.counters.lost === 0) publish(1, "news", text);
+    expect(await cluster.until(() => missed.size > 0, 30_000)).toBe(true);
+    expect([...missed]).toEqual(["news"]);
+  });
+
+  test("is presumed on all channels by a node that stays cut off", async () => {
+    const missed = await missedOf("news");
+    for (const other of [1, 2]) cluster.network.partition(member(0).address, member(other).address);
+    expect(await cluster.until(() => missed.has("news"), 20_000)).toBe(true);
+  });
+
+  test.each([
+    ["power-lost", 5_000, ["news"]],
+    ["killed", 100, ["news"]],
+    ["killed", 5_000, []],
+  ])(
+    "after a sender is %s, %i ms after its last message, is presumed on %j",
+    async (manner, quietMs, expected) => {
+      const missed = await missedOf("news", "quiet");
+      publish(1, "news", "a");
+      await cluster.run(quietMs);
+      cluster.kill(member(1), manner);
+      await cluster.run(20_000);
+      expect([...missed]).toEqual(expected);
+    },
+  );
+});
+
 describe("who listens", () => {
   test("is known to a member that joins later", async () => {
     const heard = await listen(0, NEWS);

@@ -108,6 +108,7 @@ export function createRequestLayer({
     new PubSub(
       {
         clock,
+        version,
         peers: () => otherMembers(node),
         whenUp: (peer, waiter) => links.whenUp(peer, waiter),
       },

@@ -3,6 +3,7 @@
  */
 
 import { type Category, findCategory } from "../../foundation/base/categories.ts";
+import { isForeign } from "./foreign-rules.ts";
 import type { Rights } from "./rights.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
 import { survivesSaving } from "./stored-rules.ts";
@@ -76,6 +77,7 @@ export class CommandRules {
       else this.allowNone();
       return null;
     }
+    if (isForeign(name) && !this.#rights.isKnown(name)) return null;
     if (name.startsWith("@")) {
       const category = findCategory(name.slice(1));
       if (category === undefined) return RULE_ERRORS.unknown;

@@ -11,6 +11,7 @@ export const RULE_ERRORS = Object.freeze({
     "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters",
   firstArgument: "Allowing first-arg of a subcommand is not supported",
   unmatched: "Unmatched parenthesis in acl selector",
+  databases: "A user cannot be limited to some databases. Use 'alldbs', and key patterns",
 });
 
 export type RuleError = (typeof RULE_ERRORS)[keyof typeof RULE_ERRORS];

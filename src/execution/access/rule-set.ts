@@ -122,8 +122,13 @@ export class RuleSet {
       case "nocommands":
         this.#commands.allowNone();
         return null;
+      // Valkey limits a user to some databases. Here every user has all.
+      case "alldbs":
+        return null;
+      case "resetdbs":
+        return RULE_ERRORS.databases;
       default:
-        return this.#applySigned(rule);
+        return /^db=/i.test(rule) ? RULE_ERRORS.databases : this.#applySigned(rule);
     }
   }
 

@@ -53,6 +53,7 @@ it("every member tells clients the advertised ports", async () => {
   const first = await open(mapped(1));
   const second = await open({ ...mapped(2), seeds: [first.clusterAddress] });
   const [client, sentinel] = await Promise.all([first.respAddress, first.sentinelAddress].map(redis));
+  await sentinel.ask("CLIENT", "SETINFO", "LIB-NAME", "redis-py");
   const portsIn = (instances) => instances.map((fields) => fields[fields.indexOf("port") + 1]);
   await waitUntil("both members are ready", 20_000, async () => {
     const [replica = []] = await sentinel.ask("SENTINEL", "replicas", "mymaster");

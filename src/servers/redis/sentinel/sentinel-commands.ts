@@ -36,6 +36,7 @@ import {
   quorumOf,
   replicaFields,
   type SentinelState,
+  seesReplicas,
   sentinelFields,
   sentinelId,
 } from "./sentinel-replies.ts";
@@ -96,7 +97,9 @@ function sentinelSubcommands(state: SentinelState): Subcommands<Request> {
       const others = state.view.known.filter(({ id }) => id !== primary?.id);
       request.answer(
         infosForm,
-        primary === null ? [] : others.map((each) => replicaFields(state, each, primary)),
+        primary === null || !seesReplicas(request.client.libraryName)
+          ? []
+          : others.map((each) => replicaFields(state, each, primary)),
       );
     });
   return {
@@ -119,7 +122,7 @@ function sentinelSubcommands(state: SentinelState): Subcommands<Request> {
     master: named("MASTER", "Describe a ready node.", (request) => {
       const primary = primaryFor(state, request);
       if (primary === null) request.refuse("MASTERDOWN this sentinel knows no ready node");
-      else request.answer(mapForm, primaryFields(state, primary));
+      else request.answer(mapForm, primaryFields(state, primary, request.client.libraryName));
     }),
     masters: {
       arity: 2,
@@ -127,7 +130,10 @@ function sentinelSubcommands(state: SentinelState): Subcommands<Request> {
       summary: "Return a list with the description of a ready node.",
       run(request) {
         const primary = primaryFor(state, request);
-        request.answer(infosForm, primary === null ? [] : [primaryFields(state, primary)]);
+        request.answer(
+          infosForm,
+          primary === null ? [] : [primaryFields(state, primary, request.client.libraryName)],
+        );
       },
     },
     myid: {
@@ -159,6 +165,7 @@ function infoText(state: SentinelState, request: Request): string {
   const primary = primaryFor(state, request);
   const status = primary === null ? "sdown" : `ok,address=${primary.host}:${primary.respPort}`;
   const known = state.view.known.length;
+  const replicas = seesReplicas(request.client.libraryName) ? Math.max(0, known - 1) : 0;
   const sections = {
     Server: [`redis_version:${REDIS_VERSION.text}`, "redis_mode:sentinel", `tcp_port:${services.port()}`],
     Clients: [`connected_clients:${services.stats.connectionsOpen}`],
@@ -169,7 +176,7 @@ function infoText(state: SentinelState, request: Request): string {
       ...["running_scripts", "scripts_queue_length", "simulate_failure_flags"].map(
         (name) => `sentinel_${name}:0`,
       ),
-      `master0:name=${state.name},status=${status},slaves=${Math.max(0, known - 1)},sentinels=${known}`,
+      `master0:name=${state.name},status=${status},slaves=${replicas},sentinels=${known}`,
     ],
   };
   const words = request.args.slice(1).map((word) => word.toLowerCase());

@@ -11,6 +11,14 @@ type Fields = Readonly<Record<string, string | number>>;
 /** A node that has been unready for this long withdraws. */
 const DOWN_AFTER_MS = 3_000;
 
+/** These libraries use a listed replica without asking it for its `ROLE`. Others, such as Predis, refuse one that says it is a master. */
+const ACCEPTS_ANY_ROLE = /^(?:ioredis|iovalkey|node-redis|redis-py|valkey-py|go-redis|lettuce)/i;
+
+/** Whether the other members are presented as replicas to a client of `library`. If not, it reads from its primary. */
+export function seesReplicas(library: string): boolean {
+  return ACCEPTS_ANY_ROLE.test(library);
+}
+
 /** Redis' ids have 40 digits. */
 export function sentinelId(id: string): string {
   return id.padEnd(40, "0");
@@ -21,12 +29,12 @@ export function quorumOf({ view }: SentinelState): number {
 }
 
 /** A named primary is never flagged as down: a sentinel in a minority names members that only its clients may reach. */
-export function primaryFields(state: SentinelState, node: KnownSentinel): readonly string[] {
+export function primaryFields(state: SentinelState, node: KnownSentinel, library: string): readonly string[] {
   const others = state.view.known.length - 1;
   return instanceFields(state.name, "master", node, false, {
     // Each sentinel decides alone: there are no elections, and so no epochs.
     "config-epoch": 0,
-    "num-slaves": others,
+    "num-slaves": seesReplicas(library) ? others : 0,
     "num-other-sentinels": others,
     quorum: quorumOf(state),
     "failover-timeout": 180_000,

@@ -15,7 +15,7 @@ import type { TlsCertificate } from "../resp-tls.ts";
 import { ClientMover, without } from "./client-mover.ts";
 import { choosePrimary } from "./primary-choice.ts";
 import { sentinelCommands } from "./sentinel-commands.ts";
-import { sentinelId } from "./sentinel-replies.ts";
+import { seesReplicas, sentinelId } from "./sentinel-replies.ts";
 
 const REFRESH_MS = 100;
 /** The time that subscribers get to receive the last events before the port closes. */
@@ -102,7 +102,7 @@ export class SentinelServer {
     const readied = without(view.primaries, this.#published.primaries);
     this.#published = view;
     if (withdrawn.length + added.length + readied.length === 0) return;
-    for (const { subscriber, connection } of this.#server.services.clients.values()) {
+    for (const { subscriber, connection, libraryName } of this.#server.services.clients.values()) {
       const primary = subscriber && choosePrimary(view.primaries, connection.remoteAddress);
       if (subscriber === null || primary === null) continue;
       for (const old of withdrawn) {
@@ -113,7 +113,7 @@ export class SentinelServer {
       const owner = `@ ${name} ${addressOf(primary)}`;
       for (const { id, host, sentinelPort } of added)
         publish(subscriber, "+sentinel", `sentinel ${sentinelId(id)} ${host} ${sentinelPort} ${owner}`);
-      for (const node of readied)
+      for (const node of seesReplicas(libraryName) ? readied : [])
         publish(subscriber, "+slave", `slave ${node.host}:${node.respPort} ${addressOf(node)} ${owner}`);
     }
   }

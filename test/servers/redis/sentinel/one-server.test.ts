@@ -108,6 +108,17 @@ it("CONFIG SET takes effect before the next request of a pipeline or a transacti
   expect(replies.at(-1)).toEqual(["OK", ["slowlog-max-len", "8"]]);
 });
 
+it.each(["predis", "redis-client", ""])(
+  "the library '%s', which may check the ROLE of a replica, is offered none",
+  async (library) => {
+    const sentinel = await RespClient.open(nodes[0].sentinelAddress.port);
+    onTestFinished(() => sentinel.close());
+    await sentinel.ask("CLIENT", "SETINFO", "LIB-NAME", library);
+    expect(await sentinel.ask("SENTINEL", "SLAVES", name)).toEqual([]);
+    expect((await sentinel.ask("SENTINEL", "MASTER", name)).join(" ")).toContain("num-slaves 0 ");
+  },
+);
+
 it("clients that ask for a replica read from one", async () => {
   const sentinels = [nodes[0].sentinelAddress];
   const primary = ioredis({ name, sentinels });

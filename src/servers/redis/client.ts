@@ -85,6 +85,8 @@ export class Client {
   lastRequestAtMs: number;
   /** Of its answered commands. */
   readonly rate: RecentRate;
+  /** Totals since it connected. `reads` counts the chunks that its socket has delivered. */
+  readonly traffic = { bytesRead: 0, bytesWritten: 0, requests: 0, reads: 0 };
   lastCommand = "NULL";
   name = "";
   libraryName = "";
@@ -267,7 +269,8 @@ export class Client {
     const { remoteAddress, localAddress, pendingBytes, outputBytes } = this.connection;
     const ageSeconds = wholeSeconds(nowMs - this.connectedAtMs);
     const idleSeconds = wholeSeconds(nowMs - this.lastRequestAtMs);
-    const { subscriber, tracking } = this;
+    const { subscriber, tracking, traffic } = this;
+    const queuedBytes = this.transaction?.bytes ?? 0;
     const listens = subscriber?.isListening === true;
     const inMulti = this.transaction !== null;
     const flags =
@@ -275,9 +278,13 @@ export class Client {
       "N";
     const topics = `sub=${subscriber?.count("channel") ?? 0} psub=${subscriber?.count("pattern") ?? 0} ssub=${subscriber?.count("shard-channel") ?? 0}`;
     return (
-      `id=${this.id} addr=${remoteAddress} laddr=${localAddress} name=${this.name} age=${ageSeconds} idle=${idleSeconds} ` +
-      `flags=${flags} db=${this.database} ${topics} multi=${this.transaction?.commands.length ?? -1} watch=${this.watched.size} qbuf=${pendingBytes} omem=${outputBytes} cmd=${this.lastCommand} ` +
-      `user=${this.user.name} redir=${tracking?.wishes.redirect ?? -1} resp=${this.version} lib-name=${this.libraryName} lib-ver=${this.libraryVersion}`
+      `id=${this.id} addr=${remoteAddress} laddr=${localAddress} fd=-1 name=${this.name} age=${ageSeconds} idle=${idleSeconds} ` +
+      `flags=${flags} db=${this.database} ${topics} multi=${this.transaction?.commands.length ?? -1} watch=${this.watched.size} ` +
+      `qbuf=${pendingBytes} qbuf-free=0 argv-mem=0 multi-mem=${queuedBytes} rbs=0 rbp=0 obl=0 oll=0 omem=${outputBytes} omem-shared=0 omem-unshared=${outputBytes} ` +
+      `tot-mem=${pendingBytes + queuedBytes + outputBytes} events=${outputBytes > 0 ? "rw" : "r"} cmd=${this.lastCommand} ` +
+      `user=${this.user.name} redir=${tracking?.wishes.redirect ?? -1} resp=${this.version} lib-name=${this.libraryName} lib-ver=${this.libraryVersion} io-thread=0 ` +
+      `tot-net-in=${traffic.bytesRead} tot-net-out=${traffic.bytesWritten} tot-cmds=${traffic.requests} read-events=${traffic.reads} ` +
+      `avg-pipeline-len-sum=${traffic.requests} avg-pipeline-len-cnt=${traffic.reads}`
     );
   }
 }

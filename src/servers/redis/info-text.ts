@@ -4,12 +4,14 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { totalmem } from "node:os";
 import process from "node:process";
 import { forEachKey } from "../../execution/commands/command-facts.ts";
 import { REDIS_VERSION } from "../../execution/commands/server/redis-version.ts";
 import { unreachable } from "../../foundation/base/assert.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClientServices } from "./client.ts";
+import { constantFields } from "./info-constants.ts";
 import { peakMemoryBytes, processMemory } from "./process-memory.ts";
 import { attachedReplicas, replicationOffset, sourceOf } from "./replicas/replication-state.ts";
 import { redisModeOf } from "./resp-services.ts";
@@ -22,6 +24,7 @@ export const INFO_SECTIONS = [
   "stats",
   "replication",
   "cpu",
+  "modules",
   "commandstats",
   "errorstats",
   "cluster",
@@ -65,9 +68,9 @@ export function infoText(
   const texts: string[] = [];
   for (const section of INFO_SECTIONS) {
     if (!sections.has(section)) continue;
-    const title = section.charAt(0).toUpperCase() + section.slice(1);
-    const lines = fieldsOf(section, services, keys).map(([name, value]) => `${name}:${value}\r\n`);
-    texts.push(`# ${title}\r\n${lines.join("")}`);
+    const title = section === "cpu" ? "CPU" : section.charAt(0).toUpperCase() + section.slice(1);
+    const measured = fieldsOf(section, services, keys).map(([name, value]) => `${name}:${value}`);
+    texts.push(`${[`# ${title}`, ...measured, ...constantFields(section)].join("\r\n")}\r\n`);
   }
   return texts.join("\r\n");
 }
@@ -128,10 +131,14 @@ function fieldsOf(
       return [
         ...roleFields(services),
         ...replicaFields(services),
+        ["master_replid", runIdOf(services)],
         ["master_repl_offset", replicationOffset(services)],
+        ["repl_backlog_size", services.settings.get("repl-backlog-size") ?? 0],
       ];
     case "cpu":
       return cpuFields();
+    case "modules":
+      return [];
     case "commandstats":
       return commandFields(services);
     case "errorstats":
@@ -224,6 +231,7 @@ function serverFields(services: ClientServices): readonly Field[] {
     ["server_time_usec", Math.floor(services.shardApi.wallMs() * 1_000)],
     ["uptime_in_seconds", uptimeSeconds],
     ["uptime_in_days", Math.floor(uptimeSeconds / 86_400)],
+    ["executable", process.execPath],
   ];
 }
 
@@ -249,6 +257,8 @@ function memoryFields(services: ClientServices): readonly Field[] {
   const { rss, heapUsed, external } = processMemory();
   const used = heapUsed + external;
   const { gauges } = services.admin.metrics();
+  const dataset = Math.min(used, gauges.cache_accounted_bytes ?? 0);
+  const limit = services.settings.get("maxmemory") ?? "";
   return [
     ["used_memory", used],
     ["used_memory_human", human(used)],
@@ -256,11 +266,19 @@ function memoryFields(services: ClientServices): readonly Field[] {
     ["used_memory_rss_human", human(rss)],
     ["used_memory_peak", peakMemoryBytes()],
     ["used_memory_peak_human", human(peakMemoryBytes())],
+    ["used_memory_peak_perc", `${((100 * used) / peakMemoryBytes()).toFixed(2)}%`],
+    ["used_memory_overhead", used - dataset],
+    ["used_memory_dataset", dataset],
+    ["used_memory_dataset_perc", `${((100 * dataset) / used).toFixed(2)}%`],
+    ["total_system_memory", totalmem()],
+    ["total_system_memory_human", human(totalmem())],
     ["mem_fragmentation_ratio", (rss / used).toFixed(2)],
+    ["mem_fragmentation_bytes", rss - used],
     ["crema_dataset_bytes", gauges.cache_accounted_bytes ?? 0],
     ["crema_dataset_keys", gauges.cache_replica_keys ?? 0],
     ["number_of_cached_scripts", services.scripts.count],
-    ["maxmemory", services.settings.get("maxmemory") ?? ""],
+    ["maxmemory", limit],
+    ["maxmemory_human", human(Number(limit))],
     ["maxmemory_policy", services.settings.get("maxmemory-policy") ?? ""],
   ];
 }
@@ -283,7 +301,13 @@ function statsFields({
     ["total_net_output_bytes", stats.bytesWritten],
     ["rejected_connections", stats.connectionsRejected],
     ["total_error_replies", stats.errorsTold],
+    ["total_reads_processed", stats.socketReads],
     ["total_writes_processed", stats.socketWrites],
+    ["total_client_processing_events", stats.socketReads],
+    ["avg_pipeline_length_sum", stats.requests],
+    ["avg_pipeline_length_cnt", stats.socketReads],
+    ["avg_pipeline_length", (stats.requests / Math.max(1, stats.socketReads)).toFixed(2)],
+    ["client_output_buffer_limit_disconnections", stats.slowReaders],
     ["expired_keys", counters.cache_expirations_total ?? 0],
     ["evicted_keys", counters.cache_evictions_total ?? 0],
     ["keyspace_hits", counters.cache_hits_total ?? 0],
@@ -313,6 +337,9 @@ function cpuFields(): readonly Field[] {
   return [
     ["used_cpu_sys", (system / 1e6).toFixed(6)],
     ["used_cpu_user", (user / 1e6).toFixed(6)],
+    // Node.js 20 has no figures for one thread.
+    ["used_cpu_sys_main_thread", (system / 1e6).toFixed(6)],
+    ["used_cpu_user_main_thread", (user / 1e6).toFixed(6)],
   ];
 }
 

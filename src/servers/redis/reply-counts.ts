@@ -38,6 +38,7 @@ export class ReplyCounts {
     const tookMs = nowMs - startedMs - waitedMs;
     services.stats.record(request, tookMs);
     rate.add(1, nowMs);
+    this.#client.traffic.requests++;
     if (entry.usesData) {
       const counts = services.meter.counts.redis;
       if (isFailure) counts.failures++;
@@ -83,6 +84,7 @@ export class ReplyCounts {
     stats.recordBytePath(multi, 0, 1);
     times.recordMany(multi.name, 0, 1);
     this.#client.rate.add(1, startedMs);
+    this.#client.traffic.requests++;
   }
 
   #count(): void {
@@ -93,6 +95,7 @@ export class ReplyCounts {
     stats.recordBytePath(entry, tookMs, this.#uncounted);
     meter.counts.redis.record(entry.writes || entry.name === "exec", tookMs, this.#uncounted);
     this.#client.rate.add(this.#uncounted, this.#nowMs);
+    this.#client.traffic.requests += this.#uncounted;
     times.recordMany(entry.name, tookMs, this.#uncounted);
     this.#uncounted = 0;
   }

@@ -568,6 +568,7 @@ export class RespConnection
     const { stats } = this.#owner.services;
     stats.socketWrites++;
     stats.bytesWritten += sentBytes;
+    this.client.traffic.bytesWritten += sentBytes;
     this.#claim.transferredBytes += sentBytes;
     if (this.#unsent.bytes > 0 && this.#unsent.hasRoom) this.#owner.flushSoon(this);
   }
@@ -583,6 +584,9 @@ export class RespConnection
   #onData(chunk: Buffer): void {
     const { services } = this.#owner;
     services.stats.bytesRead += chunk.length;
+    services.stats.socketReads++;
+    this.client.traffic.bytesRead += chunk.length;
+    this.client.traffic.reads++;
     this.#claim.transferredBytes += chunk.length;
     if (this.#finishing) return;
     this.#arrivedMs = services.clock.nowMs();

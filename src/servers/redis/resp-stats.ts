@@ -55,6 +55,7 @@ export class RespStats {
   denied: Record<DenialReason, number> = { auth: 0, channel: 0, command: 0, key: 0 };
   bytesRead = 0;
   bytesWritten = 0;
+  socketReads = 0;
   socketWrites = 0;
   /** Requests that were answered without leaving the byte path. */
   bytePathRequests = 0;
@@ -151,6 +152,7 @@ export class RespStats {
     this.denied = { auth: 0, channel: 0, command: 0, key: 0 };
     this.bytesRead = 0;
     this.bytesWritten = 0;
+    this.socketReads = 0;
     this.socketWrites = 0;
     this.bytePathRequests = 0;
     for (const counts of this.commands)

@@ -19,7 +19,7 @@ describe("CLIENT", () => {
     expect(await use.ask("CLIENT GETNAME")).toBe("me");
     const info = await use.ask("CLIENT INFO");
     expect(info).toMatch(
-      /^id=\d+ addr=127\.0\.0\.1:\d+ laddr=127\.0\.0\.1:\d+ name=me .*cmd=client\|info .*lib-name=lib lib-ver=1\.2\n$/,
+      /^id=\d+ addr=127\.0\.0\.1:\d+ laddr=127\.0\.0\.1:\d+ fd=-1 name=me .*cmd=client\|info .*lib-name=lib lib-ver=1\.2 .*\n$/,
     );
     expect(await use.ask("CLIENT LIST")).toContain(" name=me ");
     expect(await use.ask("CLIENT SETINFO LIB-FOO x")).toEqual(refusal("ERR Unrecognized option 'LIB-FOO'"));

@@ -38,7 +38,7 @@ export const SCAN = defineCommand({
   syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]",
   summary: "Iterates over the key names in the database.",
   differences:
-    "A cursor is valid on every node. A [cluster client](#cluster-clients) gets the keys of the node's slots. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan begins again when shards merge. It ends regardless of writes, unless its requests go to different nodes after READONLY.",
+    "A cursor is valid on every node. A [cluster client](#cluster-clients) gets the keys of the node's slots. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan begins again when shards merge. It ends regardless of writes, and is linearizable even after READONLY.",
   listsKeys: true,
   run(context) {
     const cursor = parseCursor(context.arg(1));
@@ -124,7 +124,7 @@ class ScanWalk implements ReplySink {
   }
 
   ask(shard: ShardId, position: number): void {
-    const { shardApi, consistency, timeoutMs } = this.#context;
+    const { shardApi, timeoutMs } = this.#context;
     const { pattern, kind } = this.#options;
     const count = Math.min(this.#wanted, LOOKED_AT_ONCE);
     this.#shard = shard;
@@ -132,7 +132,8 @@ class ScanWalk implements ReplySink {
     this.#looked += count;
     const scan = { type: "scan", position, count, pattern } as const;
     const query = inDatabase(this.#context, kind === null ? scan : { ...scan, kind });
-    shardApi.read(shard, query, consistency, timeoutMs, this);
+    // A scan ends under writes only if one replica sees all its requests, so READONLY does not apply.
+    shardApi.read(shard, query, "linearizable", timeoutMs, this);
   }
 
   reply(value: Reply): void {

@@ -20,6 +20,7 @@ import { PIECE_MEMBERS, type Work } from "../../../storage/store/work.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
 import { algebraPrice, type SetOperation } from "../shared/algebra-price.ts";
+import { inIntegerOrder } from "./integer-order.ts";
 
 /** Sets to be combined; undefined stands for an absent key. */
 type Sets = readonly (TextTable | undefined)[];
@@ -81,7 +82,7 @@ function combining(operation: SetOperation, summary: string): CommandSpec {
     price: (context) => algebraPrice(context, operation, context.args.slice(1)),
     ...inSteps(membersFrom(1), function* (context) {
       const sets = setsOf(context, context.args.slice(1));
-      return sets instanceof ErrorReply ? sets : yield* combine(sets);
+      return sets instanceof ErrorReply ? sets : inIntegerOrder(context, yield* combine(sets));
     }),
   });
 }

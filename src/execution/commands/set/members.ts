@@ -22,6 +22,7 @@ import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
 import { byName, forEachMember, listingPage, lookUpEach, setPacked } from "../shared/each-member.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
+import { inIntegerOrder } from "./integer-order.ts";
 
 export const SADD = defineCommand({
   name: "sadd",
@@ -138,6 +139,19 @@ export const SMISMEMBER = defineCommand({
   ...lookUpEach(setKind, (set, member) => Number(set?.has(member) ?? false)),
 });
 
+const LISTING = listingPage(
+  setKind,
+  inSteps(
+    sizeOfFirst,
+    function* (context) {
+      const set = context.find(context.arg(1), setKind);
+      if (set === undefined || set instanceof ErrorReply) return set ?? [];
+      return set.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* set.collecting("names");
+    },
+    EFFORT_OF_TOLD,
+  ),
+);
+
 export const SMEMBERS = defineCommand({
   name: "smembers",
   executes: "shard",
@@ -148,18 +162,8 @@ export const SMEMBERS = defineCommand({
   syntax: "key",
   summary: "Returns all members of a set.",
   form: "set",
-  ...listingPage(
-    setKind,
-    inSteps(
-      sizeOfFirst,
-      function* (context) {
-        const set = context.find(context.arg(1), setKind);
-        if (set === undefined || set instanceof ErrorReply) return set ?? [];
-        return set.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* set.collecting("names");
-      },
-      EFFORT_OF_TOLD,
-    ),
-  ),
+  ...LISTING,
+  run: (context) => inIntegerOrder(context, LISTING.run(context)),
 });
 
 export const SPOP = defineCommand({

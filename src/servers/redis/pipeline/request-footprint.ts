@@ -96,11 +96,11 @@ function scriptFootprint(
   return { path: "script", sequence: shardApi.shardOf(first), keys };
 }
 
-/** Returns false for a script whose source and arguments do not name PUBLISH. It need not wait for the messages of other connections. */
+/** Returns false for a script whose source names all its commands, and not PUBLISH. It need not wait for the messages of other connections. */
 function mayPublish({ services }: Client, command: string, args: readonly string[]): boolean {
   if (!command.startsWith("eval")) return true;
-  const namesIt = (arg: string): boolean => /publish(?![a-z])/i.test(arg);
-  return services.scripts.namesPublish(args[1] ?? "", command.startsWith("evalsha")) || args.some(namesIt);
+  const [script = "", isNamed] = [args[1], command.startsWith("evalsha")];
+  return services.scripts.namesPublish(script, isNamed) || services.scripts.computesCommands(script, isNamed);
 }
 
 function transactionFootprint(client: Client, { commands, bytes }: Transaction): Footprint {

@@ -13,6 +13,11 @@ import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 const SHA1_DIGITS = 40;
 const PARSED_COUNTS_MAX = 256;
 
+/** A use of the library `redis` that calls no command, or one whose name is a plain string. */
+const PLAIN_USE = /\bredis\.(?:p?call\s*\(\s*(["'])\w+\1\s*[,)]|(?!p?call\b)\w+)/g;
+/** The names through which a script can reach `redis.call` in any other way. */
+const OTHER_USE = /\b(?:redis|server|_G|getfenv|load|loadstring)\b/;
+
 interface KnownScript {
   readonly name: string;
   readonly source: string;
@@ -22,6 +27,7 @@ interface KnownScript {
   /** Absent until it is first needed. */
   usesOnlyDeclaredKeys?: boolean;
   namesPublish?: boolean;
+  computesCommands?: boolean;
 }
 
 export class KnownScripts {
@@ -72,6 +78,14 @@ export class KnownScripts {
     if (script === undefined) return true;
     script.namesPublish ??= /publish/i.test(script.source);
     return script.namesPublish;
+  }
+
+  /** Returns whether the source may call a command that it does not name, and true for a script that this node does not know. */
+  computesCommands(text: string, isNamed: boolean): boolean {
+    const script = isNamed ? this.#byName.get(text) : this.#bySource.get(text);
+    if (script === undefined) return true;
+    script.computesCommands ??= OTHER_USE.test(script.source.replace(PLAIN_USE, ""));
+    return script.computesCommands;
   }
 
   /** The text of the script with the SHA-1 `name`, if it came through this node. */

@@ -70,6 +70,8 @@ export class ClientTracking implements KeepingClient {
   readonly #scripts = new Map<TrackedRequest, TrackedRequest>();
   /** Keys that have changed since there were none: what a script reads is known only when it is over. */
   readonly #overheard = new Set<string>();
+  /** The keys of unanswered reads that may block, by what answers them. They are invalidated behind the reply, so that it is not cached. */
+  readonly #blockingKeys = new Map<TrackedRequest, string[]>();
   /** Below its prefixes much may change at once: what does in one turn is told together. */
   #told: string[] = [];
 
@@ -97,6 +99,16 @@ export class ClientTracking implements KeepingClient {
     const { spec } = request;
     if (mayWrite(spec)) this.#writes(request, answering);
     if (!mayBeKept(request)) {
+      if (
+        hasKeys(spec) &&
+        spec.flags.includes("readonly") &&
+        this.wishes.prefixes === null &&
+        this.#isKept()
+      ) {
+        const keys = this.#blockingKeys.get(answering) ?? [];
+        forEachKey(spec, request.args, (key) => keys.push(key));
+        this.#blockingKeys.set(answering, keys);
+      }
       if (answering === request && !KEEPS_CACHING.has(spec.name)) this.caching = null;
       return;
     }
@@ -138,6 +150,8 @@ export class ClientTracking implements KeepingClient {
   answered(request: TrackedRequest): void {
     if (request.spec.name === "exec") this.caching = null;
     this.#readsAnswered(request);
+    const blockingKeys = this.#blockingKeys.get(request);
+    if (this.#blockingKeys.delete(request)) this.#send([...new Set(blockingKeys)]);
     const write = this.#writing.get(request);
     if (write === undefined) return;
     this.#writing.delete(request);

@@ -2,6 +2,7 @@
 
 import { CounterProblems, requestCounts } from "../../control/status/problems/counter-problems.ts";
 import { listOwnProblems } from "../../control/status/problems/problem-list.ts";
+import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
@@ -109,6 +110,8 @@ export function replicaInterfaces(
     get clusterId() {
       return replica.copy.source?.clusterId ?? null;
     },
+    // Its scripts are local.
+    clusterVersion: CLUSTER_VERSION_MAX,
     replica: orders,
     placement: refusing<AdminApi["placement"]>({
       list: () => patternsOf(replica.copy.placement?.rules ?? ""),
@@ -125,6 +128,7 @@ export function replicaInterfaces(
       pause: membersOnly,
       unpause: membersOnly,
       redirect: async () => null,
+      monitor: async () => [],
     },
     notServingReason: () => replica.refusal?.message ?? null,
     notReadyReason: () => replica.refusal?.message ?? null,

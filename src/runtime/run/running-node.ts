@@ -493,6 +493,9 @@ export class RunningNode {
       get clusterId() {
         return current().clusterId;
       },
+      get clusterVersion() {
+        return current().version.current;
+      },
       settings: this.settings,
       replica: undefined,
       placement: placementApi(current),
@@ -509,6 +512,7 @@ export class RunningNode {
         return { ...verdict, reason: this.#named(verdict.reason) };
       },
       clusterStatus: () => this.node.view.status(),
+      replicaProgress: () => this.node.replicaProgress.gather(),
       members: () => this.node.view.members(),
       leaders: () => shardsOf(this.node.control.map).groups.map((group) => this.node.leaderOf(group)),
       metrics: () => this.node.metrics(),

@@ -52,11 +52,19 @@ export interface Saves {
   readonly savedChanges: number;
 }
 
+/** A shard's log on its leader, and how far each other replica has it. */
+export interface ShardProgress {
+  readonly lastIndex: number;
+  readonly matches: readonly number[];
+}
+
 /** Status and administration. Each change is logged with its origin (`by`): "over HTTP from 10.0.0.9:51234". */
 export interface AdminApi {
   readonly nodeId: NodeId;
   /** null until the node belongs to a cluster. */
   readonly clusterId: ClusterId | null;
+  /** The cluster version in force, as far as this node knows. */
+  readonly clusterVersion: number;
   readonly settings: SettingsApi;
   readonly placement: PlacementApi;
   /** Set if this process is a read replica, and no member. */
@@ -76,6 +84,8 @@ export interface AdminApi {
   /** Whether this node may be stopped now, and what that would cost. */
   safeToStop(): Promise<StopVerdict>;
   clusterStatus(): Promise<ClusterStatus>;
+  /** By shard; null where no current leader has responded. Needs `SINCE.replicaProgress`. */
+  replicaProgress(): Promise<readonly (ShardProgress | null)[]>;
   /** As far as this node knows, at once. */
   members(): readonly MemberStatus[];
   /** By shard: who leads it, as far as this node knows. */

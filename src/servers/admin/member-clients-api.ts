@@ -25,6 +25,12 @@ export interface Redirection {
   onBroken(): void;
 }
 
+/** The `MONITOR` lines that a member has kept for one client. `from` numbers the first, so that a lost response shows as a gap. */
+export interface MonitorLines {
+  readonly from: number;
+  readonly lines: readonly string[];
+}
+
 /** The connections of the other members. A member that is too old, or does not respond, counts as having none. */
 export interface MemberClientsApi {
   /**
@@ -39,6 +45,8 @@ export interface MemberClientsApi {
   /** Pauses the connections of all members, including this one. Resolves when their running writes have ended. */
   pause(mode: PauseMode, forMs: number, clientAddress: string): Promise<void>;
   unpause(): Promise<void>;
+  /** Returns the new lines of each member for the `MONITOR` client `id`. A member keeps them from the first call on. null: `user` may not see them. */
+  monitor(user: string, id: number): Promise<readonly (readonly [NodeId, MonitorLines | null])[]>;
   /** Returns a function that sends invalidations to the client `id` on another member, or null if there is no such client. */
   redirect(user: string, id: number, redirection: Redirection): Promise<Invalidate | null>;
 }
@@ -54,6 +62,7 @@ export interface ServedClientsApi {
   lines(filter: ClientFilter): readonly string[];
   activity(): readonly ActiveClient[];
   kill(args: readonly string[]): number;
+  monitor(user: string, id: number): MonitorLines | null;
   unblock(id: number, error: string | null): Promise<boolean>;
   /** Tells the client `id` to forget `keys` for a tracking client of the member `from`. Returns whether it exists. */
   invalidate(id: number, keys: readonly string[] | null, from: NodeId): boolean;

@@ -3,7 +3,7 @@ import type { CommandFacts } from "../../execution/commands/command-facts.ts";
 import type { PushLine } from "./messages/push-line.ts";
 
 export interface Watcher {
-  listening(): { readonly line: PushLine };
+  listening(): { readonly line: Pick<PushLine, "push"> };
 }
 
 /** What is told of a request. */

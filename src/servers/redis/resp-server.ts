@@ -30,6 +30,7 @@ import { refusalOfAccess } from "./access-check.ts";
 import { AccessLog } from "./access-log.ts";
 import type { Client, ClientServices } from "./client.ts";
 import { keepReadingAfterFailedWrite, type SocketOpener } from "./client-socket.ts";
+import { RemoteMonitors } from "./cluster/remote-monitors.ts";
 import { servedClients } from "./cluster/served-clients.ts";
 import { rightsOf } from "./command-rights.ts";
 import { COMMAND_SPECS } from "./command-specs.ts";
@@ -227,6 +228,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   /** null: nothing is encrypted. */
   readonly #tls: TlsListener | null;
   readonly #workerCalls: WorkerCallHandlers | null;
+  readonly #remoteMonitors: RemoteMonitors;
   #accepting: Accepting | null = null;
   readonly #clients = new Map<number, Client>();
   readonly #connections = new Set<RespConnection>();
@@ -315,7 +317,8 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       port: () => this.#address.port,
     };
     this.#nextClientId = options.firstClientId ?? 1;
-    this.servedClients = servedClients(this.services);
+    this.#remoteMonitors = new RemoteMonitors(this.services);
+    this.servedClients = servedClients(this.services, this.#remoteMonitors);
     this.#workerCalls =
       options.workers === undefined ? null : new WorkerCallHandlers(this.services, options.workers);
     this.#stopEnforcing = users.onChange((signedOut) => enforceUsers(this.#clients.values(), signedOut));
@@ -352,8 +355,9 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     if (sentinel === undefined) this.#sampler = setInterval(() => this.#sample(), SAMPLE_INTERVAL_MS).unref();
   }
 
-  /** For the request rate and the peak memory in INFO. */
+  /** For the request rate and the peak memory in INFO. It also ends the monitors of other members that have gone. */
   #sample(): void {
+    this.#remoteMonitors.sweep();
     this.services.rate.sample(this.stats.requests, this.services.clock.nowMs());
     processMemory();
   }

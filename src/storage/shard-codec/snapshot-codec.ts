@@ -62,6 +62,7 @@ const LOCK = 80;
 const TOKENS = 81;
 const SCRIPT = 120;
 const LIBRARY = 121;
+const PINNED_SCRIPT = 122;
 // All others belong to entries, by the kinds of their values.
 
 const CRC_BYTES = 4;
@@ -175,7 +176,7 @@ export function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       writer.varint(record.lastToken);
       return;
     case "script":
-      writer.u8(SCRIPT);
+      writer.u8(record.isPinned ? PINNED_SCRIPT : SCRIPT);
       writer.latin1(record.name);
       writer.latin1(record.source);
       return;
@@ -253,6 +254,13 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       return { type: "reply", sequence: reader.varint(), reply: decodeReply(reader) };
     case SCRIPT:
       return { type: "script", name: reader.latin1(), source: reader.latin1(SCRIPT_BYTES_MAX) };
+    case PINNED_SCRIPT:
+      return {
+        type: "script",
+        name: reader.latin1(),
+        source: reader.latin1(SCRIPT_BYTES_MAX),
+        isPinned: true,
+      };
     case LIBRARY:
       return { type: "library", source: reader.latin1(SCRIPT_BYTES_MAX) };
     case MORE:

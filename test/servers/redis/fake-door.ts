@@ -411,6 +411,7 @@ export class FakeTuning implements RuntimeConfig {
 export class FakeAdmin implements AdminApi {
   readonly nodeId: NodeId = SELF;
   clusterId: ClusterId | null = null;
+  clusterVersion = CLUSTER_VERSION_MAX;
   readonly settings = { sharesUsers: false, sharesParameter: () => false };
   notReady: string | null = null;
   wrong: readonly Finding[] = [];
@@ -498,6 +499,20 @@ export class FakeAdmin implements AdminApi {
     };
   }
 
+  /** The number of followers that have the whole log. The others lack its last entry. */
+  followersInStep = 0;
+
+  async replicaProgress() {
+    return [
+      {
+        lastIndex: 2,
+        matches: Array.from({ length: this.#votersPerShard - 1 }, (_, at) =>
+          at < this.followersInStep ? 2 : 1,
+        ),
+      },
+    ];
+  }
+
   known: readonly MemberStatus[] = [];
 
   members(): readonly MemberStatus[] {
@@ -562,6 +577,7 @@ export class FakeAdmin implements AdminApi {
     pause: async () => {},
     unpause: async () => {},
     redirect: async () => null,
+    monitor: async () => [],
   };
 
   takeCheckpoints(): boolean {

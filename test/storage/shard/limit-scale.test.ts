@@ -28,7 +28,7 @@ test("sessions and scripts follow the scale of the entry", () => {
 
   const scripts = new ScriptStore();
   for (let at = 0; at < 3 * SCRIPTS_KEPT_MAX; at++) scripts.add(`name-${at}`, "return 1", 2);
-  expect(scripts.entries()).toHaveLength(2 * SCRIPTS_KEPT_MAX);
+  expect(scripts.records()).toHaveLength(2 * SCRIPTS_KEPT_MAX);
 });
 
 test("one shard takes as many writes at once as sixteen, and keeps as many changes", async () => {

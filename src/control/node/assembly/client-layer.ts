@@ -2,6 +2,7 @@
 
 import type { Member } from "../../../fleet/member/member.ts";
 import { MemberClients } from "../../../servers/client-access/redis/member-clients.ts";
+import { ReplicaProgress } from "../../../servers/client-access/redis/replica-progress.ts";
 import { SentinelDirectory } from "../../../servers/client-access/redis/sentinel-directory.ts";
 import { ClusterActivity } from "../../status/activity/cluster-activity.ts";
 import { MemberActivity } from "../../status/activity/member-activity.ts";
@@ -13,12 +14,13 @@ export interface ClientLayer {
   readonly clients: MemberClients;
   readonly activity: ClusterActivity;
   readonly sentinels: SentinelDirectory;
+  readonly replicaProgress: ReplicaProgress;
 }
 
 export interface ClientLayerDeps {
   readonly node: Member &
     Pick<ConsensusLayer, "clockSkew"> &
-    Pick<RequestLayer, "meter" | "connectedClients">;
+    Pick<RequestLayer, "meter" | "connectedClients" | "router">;
 }
 
 export function createClientLayer({ node }: ClientLayerDeps): ClientLayer {
@@ -30,5 +32,6 @@ export function createClientLayer({ node }: ClientLayerDeps): ClientLayer {
     clients,
     activity: new ClusterActivity(member, ownActivity),
     sentinels: new SentinelDirectory(member),
+    replicaProgress: new ReplicaProgress(member, (shard) => node.router.floorOf(shard)),
   };
 }

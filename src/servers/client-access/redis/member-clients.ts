@@ -7,6 +7,7 @@
 
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineCall, defineQuery } from "../../../network/transport/call.ts";
@@ -32,6 +33,11 @@ const LIST = defineQuery("node.named-clients", {
 const FIND = defineQuery("node.find-client", {
   request: wire.number,
   response: wire.flag,
+});
+const MONITOR = defineCall("node.monitor", {
+  since: SINCE.clusterMonitors,
+  request: wire.tuple(wire.string, wire.number),
+  response: wire.nullable(wire.row({ from: wire.natural, lines: wire.strings })),
 });
 /** The request is the user, the id of the client, and a {@link ClientCommand}. */
 const COMMAND = defineCall("node.client-command", {
@@ -61,6 +67,10 @@ export class MemberClients implements MemberClientsApi {
     this.#pause = new ClusterPause(node, () => this.served());
     node.calls.handle(FIND, (id) => this.served()?.has(id) === true);
     node.calls.handle(LIST, ({ user, ...filter }) => this.#servedFor(user, "list")?.lines(filter) ?? []);
+    node.calls.handle(MONITOR, ([user, id]) => {
+      const served = this.served();
+      return served === null ? { from: 1, lines: [] } : served.monitor(user, id);
+    });
     node.calls.handle(COMMAND, (params, from) => this.#serve(params, from.node));
     node.links.addCloseListener(({ terms, remote }) => {
       if (terms.incoming) this.served()?.linkLost(remote.node);
@@ -97,6 +107,10 @@ export class MemberClients implements MemberClientsApi {
 
   unpause(): Promise<void> {
     return this.#pause.end();
+  }
+
+  monitor(user: string, id: number): ReturnType<MemberClientsApi["monitor"]> {
+    return askMembers(this.#node, MONITOR, [user, id]);
   }
 
   mapChanged(): void {

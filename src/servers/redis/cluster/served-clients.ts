@@ -6,15 +6,22 @@ import type { Client, ClientServices } from "../client.ts";
 import { clientLines, unblockClient } from "../commands/client.ts";
 import { killMatching } from "../commands/client-kill.ts";
 import { tell } from "../tracking/invalidation.ts";
+import type { RemoteMonitors } from "./remote-monitors.ts";
 
 /** The maximum size of the lines that this process returns for one `CLIENT LIST`. */
 const BYTES_MAX = 4 * 1024 * 1024;
 
-export function servedClients(services: ClientServices): ServedClientsApi {
+export function servedClients(services: ClientServices, monitors: RemoteMonitors): ServedClientsApi {
   const { clients, users } = services;
   /** The members whose tracking clients redirect to each client. */
   const sources = new WeakMap<Client, Set<NodeId>>();
   return {
+    monitor(name, id) {
+      const user = users.find(name);
+      return user?.isOn === true && someRules(user, (rules) => rules.mayRun("monitor"))
+        ? monitors.take(id)
+        : null;
+    },
     has: (id) => clients.has(id),
     permits(name, subcommand) {
       const user = users.find(name);

@@ -1,5 +1,6 @@
-/** MONITOR: what the clients of this node ask, as it comes. */
+/** MONITOR: what the Redis clients of all members ask, as it comes. */
 import { defineCommand, NO_KEYS } from "../../../execution/commands/define-command.ts";
+import { followMembers } from "../cluster/remote-monitors.ts";
 import type { Request } from "../request.ts";
 
 export const MONITOR = defineCommand<Request>({
@@ -12,12 +13,29 @@ export const MONITOR = defineCommand<Request>({
   order: "alone",
   group: "server",
   syntax: "",
-  summary: "Listens for all requests received by the node in real-time.",
+  summary: "Listens for all requests received by the cluster in real-time.",
   differences:
-    "Shows the requests that this node receives, including those of [scripts](#scripts). Lines are cut at 64 KiB.",
+    "Shows the Redis requests of all members, including those of [scripts](#scripts). Those of other members arrive about 20 ms late, and if some were lost, the connection is closed. Lines are cut at 64 KiB.",
   refusedInMulti: () => "ERR MONITOR isn't allowed inside MULTI",
   run(request) {
-    request.client.services.monitors.add(request.client);
-    request.ok();
+    if (request.client.services.monitors.has(request.client)) request.ok();
+    else begin(request).catch((error: unknown) => request.threw(error));
   },
 });
+
+async function begin(request: Request): Promise<void> {
+  const { client } = request;
+  const { admin, monitors } = client.services;
+  const responses = await admin.clients.monitor(client.user.name, client.id);
+  const refusing = responses.find(([, kept]) => kept === null)?.[0];
+  if (refusing !== undefined) {
+    request.refuse(
+      `NOPERM User ${client.user.name} has no permissions to run the 'monitor' command on node ${refusing}`,
+    );
+    return;
+  }
+  if (client.hasLeft) return;
+  monitors.add(client);
+  request.ok();
+  await followMembers(client, responses);
+}

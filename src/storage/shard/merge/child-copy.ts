@@ -8,7 +8,6 @@ import { NOBODY_WAITS, type WaitLine, type WaitRecord } from "../blocking/wait-l
 import { ChangeHistory } from "../change-history.ts";
 import { applyRecord } from "../changes/apply-record.ts";
 import type { ChangeRecord } from "../changes/change-record.ts";
-import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
 import { NO_COMPONENTS, ShardState } from "../shard-state.ts";
 import type { AbsenceRecord } from "../transactions/absence-marks.ts";
@@ -91,7 +90,7 @@ export function addToCopy(parent: ShardState, copy: ShardState, batch: CopyBatch
 function addSideRecords(copy: ShardState, records: readonly SideRecord[], offsetMs: number): void {
   const waits: WaitRecord[] = [];
   for (const record of records) {
-    if (record.type === "script") copy.scripts.add(record.name, record.source, LIMIT_SCALE_MAX);
+    if (record.type === "script") copy.scripts.restore(record);
     else if (record.type === "wait") waits.push({ ...record, sinceMs: record.sinceMs + offsetMs });
     else if (record.type === "absence") copy.absences.set(record.key, record.mark);
     else if (record.type === "tokens") copy.locks.restore(record);

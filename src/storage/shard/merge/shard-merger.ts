@@ -9,7 +9,6 @@ import { versionFloor } from "../../../foundation/base/version-floor.ts";
 import { copyKey, DividedKeyspace } from "../../store/engine/divided-keyspace.ts";
 import type { Keyspace } from "../../store/keyspace.ts";
 import type { BlockedClients } from "../blocking/blocked-clients.ts";
-import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import { type ShardPlacement, withNewestRules } from "../placement/shard-placement.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { SideRecord } from "./child-copy.ts";
@@ -82,8 +81,7 @@ export class ShardMerger {
   /** Returns the shard's state other than its keys: locks, blocked clients, scripts and absence marks. */
   sideRecords(): readonly SideRecord[] {
     const { locks, scripts, absences } = this.#shard;
-    const sources = scripts.entries().map(([name, source]) => ({ type: "script", name, source }) as const);
-    return [...locks.records(), ...this.#waits.records(), ...sources, ...absences.records()];
+    return [...locks.records(), ...this.#waits.records(), ...scripts.records(), ...absences.records()];
   }
 
   /** Whether the keys of the last child are in the shard's own keyspace. */
@@ -207,7 +205,7 @@ export class ShardMerger {
   #takeSideState({ locks, waits, scripts }: ShardState): void {
     const shard = this.#shard;
     for (const record of locks.records()) shard.locks.absorb(record);
-    for (const [name, source] of scripts.entries()) shard.scripts.add(name, source, LIMIT_SCALE_MAX);
+    for (const script of scripts.records()) shard.scripts.restore(script);
     this.#waits.absorb(waits.records());
   }
 

@@ -28,29 +28,43 @@ export interface LoadScriptOp {
   /** SHA-1 of the source, in lower case. */
   readonly name: string;
   readonly source: string;
+  /** Whether the script is never evicted. Needs `SINCE.pinnedScripts`. */
+  readonly isPinned?: boolean;
 }
 
 const LOAD_SCRIPT = 45;
+const PIN_SCRIPT = 49;
+
+const TOO_MANY_SCRIPTS = refusal(
+  "OOM the loaded scripts have reached their limit: run SCRIPT FLUSH, or send generated scripts with EVAL",
+);
 
 export const loadScriptOp: LogOpSpec<LoadScriptOp> = {
   type: "load-script",
-  tags: [LOAD_SCRIPT],
+  tags: [LOAD_SCRIPT, PIN_SCRIPT],
   applied: "once",
-  write(writer, { name, source }) {
-    writer.u8(LOAD_SCRIPT);
+  write(writer, { name, source, isPinned }) {
+    writer.u8(isPinned === true ? PIN_SCRIPT : LOAD_SCRIPT);
     writer.latin1(name);
     writer.latin1(source);
   },
-  read: (reader) => ({ type: "load-script", name: reader.latin1(), source: reader.latin1(SCRIPT_BYTES_MAX) }),
+  read: (reader, tag) => ({
+    type: "load-script",
+    name: reader.latin1(),
+    source: reader.latin1(SCRIPT_BYTES_MAX),
+    ...(tag === PIN_SCRIPT ? { isPinned: true } : {}),
+  }),
   carry: ({ source }, payload) => payload.value(source),
   growth: neverGrows,
   price: ({ scripts }, { name, source }) => (scripts.has(name) ? 0 : compileSteps(source)),
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
-  apply({ scripts, runner, entry }, { name, source }) {
+  apply({ scripts, runner, entry }, { name, source, isPinned }) {
     const fault = runner.check(name, source, entry.allows(STORED_SINCE.meteredEntries));
-    if (fault === null) scripts.add(name, source, entry.rules.limitScale);
-    return fault;
+    if (fault !== null) return fault;
+    if (isPinned === true) return scripts.pin(name, source, entry.rules.limitScale) ? null : TOO_MANY_SCRIPTS;
+    scripts.add(name, source, entry.rules.limitScale);
+    return null;
   },
 };
 

@@ -13,6 +13,7 @@ import type { LockTableRecord } from "../locks/lock-records.ts";
 import type { CopyProgress, MergeState } from "../merge/merge-state.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
 import type { Reply } from "../reply.ts";
+import type { StoredScript } from "../scripts/script-store.ts";
 import type { SplitState } from "../split/split-state.ts";
 import type { AbsenceRecord } from "../transactions/absence-marks.ts";
 import type { DecisionRecord, KeyLockRecord, StagedRecord } from "../transactions/transaction-records.ts";
@@ -79,13 +80,6 @@ export interface SnapshotReply {
   readonly reply: Reply;
 }
 
-/** A script that the shard knows, in the order of their last use. Only where there are any. */
-export interface SnapshotScript {
-  readonly type: "script";
-  readonly name: string;
-  readonly source: string;
-}
-
 /** A library of functions, in the order in which they came. Only where there are any. */
 export interface SnapshotLibrary {
   readonly type: "library";
@@ -139,7 +133,7 @@ export type SnapshotRecord =
   | WaitRecord
   | LockTableRecord
   | AbsenceRecord
-  | SnapshotScript
+  | StoredScript
   | SnapshotLibrary
   | SnapshotEntry
   | SnapshotMore

@@ -11,7 +11,6 @@ import type { Entry, Keyspace } from "../../store/keyspace.ts";
 import { type Collection, collectionKindOf, kindOf } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
-import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import { LockTable } from "../locks/lock-table.ts";
 import { createCopyState } from "../merge/child-copy.ts";
 import { type MergeState, NO_MERGES } from "../merge/merge-state.ts";
@@ -153,7 +152,7 @@ export class ShardSnapshotSink {
         this.#recordsUntilMs = record.untilMs;
         return;
       case "script":
-        this.#scripts.add(record.name, record.source, LIMIT_SCALE_MAX);
+        this.#scripts.restore(record);
         return;
       case "library":
         this.#takeLibrary(record);

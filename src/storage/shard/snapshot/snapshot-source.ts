@@ -61,7 +61,7 @@ export class ShardSnapshotSource implements ShardObserver {
   readonly #waits: readonly WaitRecord[];
   readonly #locks: readonly LockTableRecord[];
   readonly #absences: readonly AbsenceRecord[];
-  readonly #scripts: readonly (readonly [name: string, source: string])[];
+  readonly #scripts: readonly SnapshotRecord[];
   readonly #libraries: readonly Library[];
   readonly #form: SnapshotForm;
   readonly #partBytes: number;
@@ -102,7 +102,7 @@ export class ShardSnapshotSource implements ShardObserver {
     this.#locks = shard.locks.records();
     this.#absences = form === "plain" ? [] : shard.absences.records();
     this.#entries = shard.keyspace.snapshot();
-    this.#scripts = shard.scripts.entries();
+    this.#scripts = shard.scripts.records();
     this.#libraries = shard.libraries.all();
     this.#sessionsLeft = new Set(shard.sessions.values());
     this.#header = {
@@ -167,7 +167,7 @@ export class ShardSnapshotSource implements ShardObserver {
     if (this.#split !== NO_SPLITS && this.#add({ type: "splits", state: this.#split })) yield;
     if (this.#merge !== NO_MERGES && this.#add({ type: "merges", state: this.#merge })) yield;
     yield* this.#addChildCopy();
-    for (const [name, source] of this.#scripts) if (this.#add({ type: "script", name, source })) yield;
+    for (const script of this.#scripts) if (this.#add(script)) yield;
     for (const { source } of this.#libraries) if (this.#add({ type: "library", source })) yield;
     const sessions = this.#sessionsLeft.size;
     for (const session of this.#sessionsLeft) {

@@ -37,8 +37,8 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hash.text(stateDigest(shard.childCopy.state, []));
   }
   sums.add(hash);
-  for (const [at, [name]] of shard.scripts.entries().entries()) {
-    hash.number(at);
+  for (const [at, { name, isPinned }] of shard.scripts.records().entries()) {
+    hash.number(isPinned ? -1 : at);
     hash.text(name);
     sums.add(hash);
   }

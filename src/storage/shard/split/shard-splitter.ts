@@ -13,7 +13,6 @@ import type { Keyspace } from "../../store/keyspace.ts";
 import type { BlockedClients } from "../blocking/blocked-clients.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
-import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
 import { LockTable } from "../locks/lock-table.ts";
 import type { SessionOp } from "../log-op.ts";
@@ -173,7 +172,7 @@ export class ShardSplitter {
     shard.absences = new AbsenceMarks(absences);
     // After a forced recovery this child may replace a lost one, whose session ids routers still use.
     shard.sessions.raiseLastId(parent.sessions.lastId);
-    for (const [name, source] of parent.scripts.entries()) shard.scripts.add(name, source, LIMIT_SCALE_MAX);
+    for (const script of parent.scripts.records()) shard.scripts.restore(script);
     this.#restoreLocks(locks);
     this.#waits.restore(waits);
   }

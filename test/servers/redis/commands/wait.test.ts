@@ -33,6 +33,36 @@ describe("WAIT", () => {
   });
 });
 
+describe("WAIT for more than a majority", () => {
+  const use = useDoor({ voters: 3 });
+  const blocked = () => expect.poll(() => use.ask("INFO clients")).toContain("blocked_clients:1");
+
+  test("blocks until the last replica has the writes, but not in a transaction", async () => {
+    const client = await use.connect();
+    client.write("MULTI\r\nWAIT 2 0\r\nEXEC\r\nWAIT 2 0\r\n");
+    expect([await client.reply(), await client.reply(), await client.reply()].at(-1)).toEqual([1]);
+    await blocked();
+    use.admin.followersInStep = 2;
+    expect(await client.reply()).toBe(2);
+    use.admin.followersInStep = 0;
+  });
+
+  test("ends with CLIENT UNBLOCK, and with its connection", async () => {
+    const client = await use.connect();
+    const id = await client.ask("CLIENT", "ID");
+    client.write("WAIT 2 0\r\nWAIT 2 0\r\n");
+    await blocked();
+    expect([await use.ask(`CLIENT UNBLOCK ${id}`), await client.reply()]).toEqual([1, 1]);
+    await blocked();
+    client.destroy();
+    await expect.poll(() => use.ask("INFO clients")).toContain("blocked_clients:0");
+  });
+
+  test("is refused if it could never end", async () => {
+    expect(await use.ask("WAIT 3 0")).toEqual(refusal(expect.stringContaining("2 replicas besides")));
+  });
+});
+
 describe("WAIT on a node that does not know the cluster", () => {
   const use = useDoor();
 
@@ -51,9 +81,11 @@ describe.each([
   const use = useDoor({ facts });
 
   test("counts only copies that are surely synced", async () => {
-    expect(await use.ask("WAITAOF 0 5 0")).toEqual(copies);
+    const expected = copies[0] === 1 ? copies : refusal(expect.stringContaining("--fsync always"));
+    expect(await use.ask("WAITAOF 0 0 0")).toEqual(copies);
+    expect(await use.ask("WAITAOF 0 5 1")).toEqual(expected);
     expect(await use.ask("WAITAOF 1 0 0")).toEqual(
-      facts.durable ? copies : refusal(expect.stringContaining("appendonly is disabled")),
+      facts.durable ? expected : refusal(expect.stringContaining("appendonly is disabled")),
     );
     expect(await use.ask("WAITAOF 2 0 0")).toEqual(
       refusal("ERR value is out of range, value must between 0 and 1"),

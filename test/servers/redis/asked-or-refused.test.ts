@@ -140,7 +140,13 @@ describe.skipIf(servers.isMissing).each(servers.all)("$name", (server) => {
   test("one-off scripts evict no script of SCRIPT LOAD", async () => {
     const name = await server.ask("SCRIPT", "LOAD", "return 'loaded'");
     const padding = "x".repeat(1_000_000);
-    await repeat(server, 70, (at) => ["EVAL", `return ${at} --${padding}`, "1", "k"]);
+    // The cache of a single shard has 64 MiB, and that of one of four 16 MiB.
+    await repeat(server, server === servers.node ? 70 : 18, (at) => [
+      "EVAL",
+      `return ${at} --${padding}`,
+      "1",
+      "k",
+    ]);
     await repeat(server, 1_100, (at) => ["EVAL", `return ${at}`, "1", "k"]);
     expect(await (await server.connect(2)).ask("EVALSHA", name, "1", "k")).toBe("loaded");
   }, 60_000);

@@ -2,7 +2,6 @@
  * The two kinds of XREAD and XREADGROUP: a page, and a whole read. The spelling of the command's name tells them apart, because it is kept
  * wherever the arguments are, as in a blocked call, and replicas of every cluster version accept it.
  */
-// @public
 
 /** The limits at which a page ends. */
 export const STREAM_PAGE = Object.freeze({ entriesMax: 10_000, bytesMax: 8 * 1024 * 1024 });

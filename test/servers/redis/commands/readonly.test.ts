@@ -11,7 +11,6 @@ test("after READONLY the reads of this connection are local, after READWRITE lin
     "EXISTS k l",
     "TTL k",
     "STRLEN k",
-    "SCAN 0",
     "KEYS *",
     "DBSIZE",
     "RANDOMKEY",
@@ -34,4 +33,11 @@ test("after READONLY the reads of this connection are local, after READWRITE lin
 test("writes go on as before after READONLY", async () => {
   await use.ask("READONLY");
   expect(await use.ask("SET k v")).toEqual(OK);
+});
+
+test("SCAN is linearizable after READONLY too", async () => {
+  await use.ask("READONLY");
+  use.door.asked.length = 0;
+  await use.ask("SCAN 0");
+  expect(new Set(use.door.asked.map(({ consistency }) => consistency))).toEqual(new Set(["linearizable"]));
 });

@@ -56,7 +56,7 @@ const REFUSED_METHODS = words(`
   keys-used log.terms make-room node.accept-loss node.active-clients node.backup node.backup-collections node.backup-records
   node.client-command node.clocks node.cross-shard-prefixes node.delays
   node.events node.eventual-ids node.eventual-page node.export-problems node.figures node.find-client node.growth node.health
-  node.hot-keys node.locks node.named-clients node.sentinel node.set-expiring node.settings node.settle-pause
+  node.hot-keys node.locks node.monitor node.named-clients node.replica-progress node.sentinel node.set-expiring node.settings node.settle-pause
   node.splits node.starting-nodes node.stop-step node.trouble node.usage node.who quarantine.append quarantine.copy quarantine.health quarantine.skip raft.backlog relay.echo relay.reaches
   replicas.begin replicas.check replicas.digest replicas.schedule replicas.verdict service swim.exchange swim.ping
 `);

@@ -39,7 +39,8 @@ import {
   verificationLines,
 } from "./import-view.ts";
 
-const HELD_NOTE = "Imported keys do not expire until crema import --finish.";
+const HELD_NOTE =
+  "End the import with crema import --finish, or continue it soon: once the cluster has had to expire a key, it needs --resync.";
 
 /** Returns the exit code. */
 export async function runImport(
@@ -130,7 +131,7 @@ class ImportRun {
         this.exitNote =
           census.writes === null
             ? `The keys written so far remain; run again with --merge to import the rest${options.merges ? "" : ", or with --resync to start over"}.`
-            : "The keys written so far remain, and do not expire; run again with --resync to start over.";
+            : "The keys written so far remain; run again with --resync to start over.";
       }),
     );
     const elapsedMs = Math.round(performance.now() - startedAtMs);
@@ -199,7 +200,7 @@ class ImportRun {
         target,
         { acceptsPartial, isCaughtUp: this.#source !== undefined, isVerified: comparison !== null },
         (more) => {
-          this.exitNote = "Some keys do not expire yet; run crema import --finish again.";
+          this.exitNote = "The cut-over is not complete; run crema import --finish again.";
           keys += more;
         },
       ),

@@ -12,3 +12,19 @@ export function checkpointKey(index: number): string {
 export function isCheckpointKey(key: string): boolean {
   return key.startsWith(PREFIX) && INDEX.test(key.slice(PREFIX.length));
 }
+
+/** An importer that holds expiry looks at this interval whether it has written its checkpoints, and else rewrites them. */
+export const IMPORT_HEARTBEAT_MS = 2_000;
+
+/** The fields of a checkpoint that nodes read and write. The others belong to the importer. */
+export interface CheckpointHeader {
+  /** An id that is unique for each write. An importer stops when it finds one that it has not written. */
+  readonly commit: string;
+  readonly phase: string;
+  readonly layout: string;
+  readonly hasFieldExpiry: boolean;
+  /** Whether the importer sends heartbeats, which that of release 0.8.0 does not. */
+  readonly hasHeartbeat?: boolean;
+  /** The phase in which the cluster found the import abandoned, and resumed expiry. `phase` is then `diverged`. */
+  readonly abandonedIn?: string | null;
+}

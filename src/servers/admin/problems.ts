@@ -295,6 +295,13 @@ const DEFINITIONS = {
     meaning: "A cluster with the preset store has neither disks nor backups",
     remedy: "Give the nodes a --data-dir, or the cluster automatic backups with --backup-to.",
   },
+  "import-abandoned": {
+    severity: "warning",
+    alert: "CremaImportAbandoned",
+    alertAfter: "1m",
+    meaning: "An import is not finished, and no importer is running",
+    remedy: "Continue the import, or end it with crema import --finish.",
+  },
   "backups-stopped": {
     severity: "warning",
     alert: "CremaBackupsStopped",

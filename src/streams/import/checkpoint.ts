@@ -4,7 +4,8 @@
  * its condition. So does the next batch of an importer that another one has replaced.
  */
 import { randomUUID } from "node:crypto";
-import { checkpointKey } from "../../foundation/base/import-keys.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { checkpointKey, IMPORT_HEARTBEAT_MS } from "../../foundation/base/import-keys.ts";
 import { type Write, withSelects } from "./batch.ts";
 import type { Evictions } from "./evictions.ts";
 import { ImportFailed, quoted, Unavailable } from "./failures.ts";
@@ -17,7 +18,7 @@ import { ALL_KEYS, type Key, type KeyFilter } from "./selection.ts";
 export interface Checkpoint {
   /**
    * `snapshot`: an import of keys with their real expiry. In all other phases expiry is held: `copying` a full sync or an
-   * append-only file, `following` the stream, `diverged` after a partly applied batch, and `finishing` once the cut-over has begun.
+   * append-only file, `following` the stream, `diverged` after a partly applied batch or an abandonment, and `finishing` once the cut-over has begun.
    */
   readonly phase: "snapshot" | "copying" | "following" | "diverged" | "finishing";
   /** `Source.layout`, with one word for each checkpoint of the import. */
@@ -53,11 +54,24 @@ export interface Checkpoint {
   readonly differences: number;
   /** The eviction counters of the nodes when the copy began; null if unknown. */
   readonly evictions: Evictions | null;
+  /** The phase in which the cluster found the import abandoned, and resumed expiry. It counts only while `phase` is `diverged`. */
+  readonly abandonedIn: Checkpoint["phase"] | null;
+}
+
+/** Why an abandoned import cannot continue. */
+export const ABANDONED =
+  "the import was silent for so long that the cluster has resumed the expiry of its keys, so later writes of the source may miss them";
+
+/** Whether the cluster has resumed expiry, because no importer was running. */
+export function isAbandoned(checkpoint: Checkpoint | null): boolean {
+  return checkpoint?.phase === "diverged" && checkpoint.abandonedIn !== null;
 }
 
 interface StoredCheckpoint extends Checkpoint {
   /** A random id that is unique for each commit. */
   readonly commit: string;
+  /** @see CheckpointWriter.keepAlive */
+  readonly hasHeartbeat?: boolean;
 }
 
 export interface Transaction {
@@ -104,6 +118,7 @@ export const INITIAL_CHECKPOINT: Checkpoint = {
   gap: null,
   differences: 0,
   evictions: null,
+  abandonedIn: null,
 };
 
 export async function readCheckpoint(target: Client, index: number): Promise<Checkpoint | null> {
@@ -157,6 +172,15 @@ export class CheckpointWriter {
     return committed;
   }
 
+  /** Rewrites the checkpoint whenever nothing else has, so that the cluster keeps holding expiry. Rejects on a failure or when `signal` aborts. */
+  async keepAlive(signal: AbortSignal): Promise<never> {
+    for (;;) {
+      const before = this.#idle;
+      await sleep(IMPORT_HEARTBEAT_MS, undefined, { signal });
+      if (this.#idle === before) await this.commit([]);
+    }
+  }
+
   async remove(): Promise<void> {
     await this.#target.call("DEL", this.key);
     this.#target.close();
@@ -183,7 +207,7 @@ export class CheckpointWriter {
         }
         const { writes, change } = await prepare(connection);
         const hasFieldExpiry = this.checkpoint.hasFieldExpiry || writes.some(setsFieldExpiry);
-        const next = { ...this.checkpoint, ...change, hasFieldExpiry, commit };
+        const next = { ...this.checkpoint, ...change, hasFieldExpiry, commit, hasHeartbeat: true };
         // The checkpoint must not move to another database.
         const removal = writes.some(({ args }) => args[0] === "SWAPDB") ? [["DEL", this.key]] : [];
         const commands = [...removal, ...withSelects(writes), ["SET", this.key, encodeCheckpoint(next)]];
@@ -198,6 +222,7 @@ export class CheckpointWriter {
   }
 
   #lostCheckpointError(stored: Checkpoint | null): ImportFailed {
+    if (isAbandoned(stored)) return new ImportFailed(`${ABANDONED}. Run it again with --resync`);
     if (stored !== null) return new Superseded("another crema import has taken over");
     return new ImportFailed(
       `the checkpoint ${this.key} is gone: the import was finished, or a client of Crema deleted the key`,

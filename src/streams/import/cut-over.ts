@@ -1,6 +1,12 @@
 /** Ends an import that holds expiry. A copy that is known to be incomplete is finished only if the operator accepts that. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Checkpoint, CheckpointWriter, readCheckpoint, readCheckpoints } from "./checkpoint.ts";
+import {
+  type Checkpoint,
+  CheckpointWriter,
+  isAbandoned,
+  readCheckpoint,
+  readCheckpoints,
+} from "./checkpoint.ts";
 import { evictionSince } from "./evictions.ts";
 import { ImportFailed } from "./failures.ts";
 import { releaseExpiries } from "./held-expiry.ts";
@@ -127,7 +133,9 @@ function gapAmong(
 
 function gapOf(checkpoint: Checkpoint | null, isCaughtUp: boolean): string | null {
   if (checkpoint === null) return MISSING;
-  const { phase, gap, offset, sourceOffset, writesDone, isSourceCutOff } = checkpoint;
+  const { gap, offset, sourceOffset, writesDone, isSourceCutOff } = checkpoint;
+  // Expiry has only removed what the cut-over would remove too.
+  const phase = isAbandoned(checkpoint) ? checkpoint.abandonedIn : checkpoint.phase;
   if (gap !== null) return gap;
   if (phase === "diverged") return "a write has failed";
   if (phase !== "following") return "not all keys were copied";

@@ -93,7 +93,11 @@ export class Follower {
 
   /** Follows the primary. The promise never resolves, and rejects on a failure or when the session is aborted. */
   run(): Promise<never> {
-    return Promise.race([this.#follow(), this.#sample()]);
+    return Promise.race([
+      this.#follow(),
+      this.#sample(),
+      this.#writer.keepAlive(this.#target.session.signal),
+    ]);
   }
 
   async #follow(): Promise<never> {

@@ -3,23 +3,12 @@
  * import lags. Expiry times are therefore stored 2^45 ms (1,115 years) late, and the source's deletions remove the keys.
  * The shift keeps the order of times and moves with RENAME and COPY. The cut-over takes it back.
  */
+
 import { DATABASES } from "../../foundation/base/databases.ts";
+import { released } from "../../foundation/base/held-times.ts";
 import { Batch, type Write } from "./batch.ts";
 import type { CheckpointWriter } from "./checkpoint.ts";
 import type { Client } from "./resp/client.ts";
-
-/** The shift of a held expiry time. It is half of the limit for the expiry of a hash field. */
-const SHIFT_MS = 2 ** 45;
-
-/** Shifts an expiry time. Times in the years 3084 to 4199 would look shifted, so they are clamped first. Later ones stay unchanged. */
-export function held(atMs: number): number {
-  return atMs >= 2 * SHIFT_MS ? atMs : Math.min(Math.max(atMs, 1), SHIFT_MS - 1) + SHIFT_MS;
-}
-
-/** Reverses the shift of an expiry time. A time that is not shifted stays unchanged. */
-export function released(atMs: number): number {
-  return atMs > SHIFT_MS && atMs < 2 * SHIFT_MS ? atMs - SHIFT_MS : atMs;
-}
 
 /** Gives all keys and hash fields their real expiry. May be repeated. `onKeys` receives the number of keys examined. */
 export async function releaseExpiries(

@@ -1,7 +1,7 @@
 /** An import with --follow, from its start to the cut-over. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { type Checkpoint, CheckpointWriter, readCheckpoints } from "./checkpoint.ts";
+import { ABANDONED, type Checkpoint, CheckpointWriter, isAbandoned, readCheckpoints } from "./checkpoint.ts";
 import { lossOnTarget } from "./cut-over.ts";
 import { ImportFailed } from "./failures.ts";
 import { Follower, type FollowOptions, RESYNC_ADVICE } from "./follower.ts";
@@ -29,6 +29,10 @@ export async function claimFollowers(
   const mayDelete = options.mayResync || isDisposable;
   const mismatch = earlier === null ? null : mismatchOf(earlier, initial);
   if (mismatch !== null && !mayDelete) throw new ImportFailed(`${mismatch}. ${RESYNC_ADVICE}`);
+  if (isAbandoned(earlier) && !mayDelete)
+    throw new ImportFailed(
+      `${ABANDONED}. ${RESYNC_ADVICE}, or keep them with crema import --finish without a URL`,
+    );
   const checkpoints = await readCheckpoints(target);
   const interrupted = checkpoints.find(
     (checkpoint) =>
@@ -38,7 +42,10 @@ export async function claimFollowers(
     throw new ImportFailed(
       `${interrupted.phase === "diverged" ? "a write failed earlier" : "the copy was interrupted"}, so Crema differs from the source. ${RESYNC_ADVICE}`,
     );
-  const resets = mismatch !== null || (mayDelete && (await lossOnTarget(target, checkpoints)) !== null);
+  const resets =
+    mismatch !== null ||
+    isAbandoned(earlier) ||
+    (mayDelete && (await lossOnTarget(target, checkpoints)) !== null);
   const followers: Follower[] = [];
   for (const index of source.primaries.keys()) {
     const writer =

@@ -89,7 +89,7 @@ export async function importInput(
   onBegin();
   const loader = new SnapshotLoader(writer, { ...options, holdsExpiry: isLog }, census);
   let applier: StreamApplier | undefined;
-  await loader.load(records, async (commands) => {
+  const loading = loader.load(records, async (commands) => {
     if (!isLog)
       throw new UnreadableInput(
         "commands follow RDB data that does not announce them; import it from a file",
@@ -98,6 +98,10 @@ export async function importInput(
     applier ??= logApplier({ ...options, writer, notify: target.session.notify }, census);
     await applier.apply(commands);
   });
+  const loaded = new AbortController();
+  await Promise.race([loading, ...(isLog ? [writer.keepAlive(loaded.signal)] : [])]).finally(() =>
+    loaded.abort(),
+  );
   // The count reads every shard, after the evictions that its leader has committed.
   await countKeys(target);
   const loss = await evictionSince(target, writer.checkpoint.evictions, isLog);

@@ -1,11 +1,12 @@
 /** Writes the keys and libraries of an input to Crema. It parses the next batch while one is committed. */
+
+import { held } from "../../foundation/base/held-times.ts";
 import type { KeyRecord, RdbKey } from "../../storage/rdb/rdb-records.ts";
 import { TOO_LARGE } from "../../storage/rdb/value-parts.ts";
 import { Batch, type Write, withSelects } from "./batch.ts";
 import type { Census } from "./census.ts";
 import { type CheckpointWriter, isAboutWrite, PartlyApplied, type Transaction } from "./checkpoint.ts";
 import { ImportFailed, keyLabel, quoted, Refused } from "./failures.ts";
-import { held } from "./held-expiry.ts";
 import type { InputRecord } from "./input/input.ts";
 import { keyCommands } from "./key-commands.ts";
 import type { StreamedCommand } from "./replication-link.ts";

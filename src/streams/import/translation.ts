@@ -4,10 +4,10 @@
  * command, because a checkpoint may count them. Commands that are not listed here pass unchanged.
  */
 
+import { held } from "../../foundation/base/held-times.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { dumpRecords, EXPIRY_MS_MAX } from "../../storage/rdb/rdb-records.ts";
 import { quoted, UnreadableInput } from "./failures.ts";
-import { held } from "./held-expiry.ts";
 import { keyCommands } from "./key-commands.ts";
 import type { Command } from "./resp/connection.ts";
 

@@ -121,7 +121,7 @@ describe.each(SERVERS)("following %s", (program) => {
     importer.child.kill("SIGINT");
     expect(await importer.ended).toMatchObject({
       code: 130,
-      output: expect.stringContaining("do not expire until"),
+      output: expect.stringContaining("End the import with crema import --finish"),
     });
 
     await source.kill();

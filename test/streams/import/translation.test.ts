@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import { held, released } from "../../../src/foundation/base/held-times.ts";
 import { dumpOf } from "../../../src/storage/rdb/dump-payload.ts";
-import { held, released } from "../../../src/streams/import/held-expiry.ts";
 import { translated, UnsupportedWrite } from "../../../src/streams/import/translation.ts";
 
 const NOW_MS = 1_000_000;

@@ -11,6 +11,7 @@ import { MemberMetrics } from "../../status/member-metrics.ts";
 import { MemberReleases } from "../../status/member-releases.ts";
 import { OwnProblems } from "../../status/problems/own-problems.ts";
 import { SettingDifferences } from "../../status/setting-differences.ts";
+import { AbandonedImport } from "../imports/abandoned-import.ts";
 import { OrphanWatch } from "../joining/orphan-watch.ts";
 import type { BackupLayer } from "./backup-layer.ts";
 import type { BaseLayer } from "./base-layer.ts";
@@ -64,6 +65,7 @@ export function createStatusLayer({ node, above }: StatusLayerDeps): StatusLayer
     turns: node.turns,
     capacity: node.capacity,
     digests: node.digests,
+    abandonedImport: new AbandonedImport({ ...member, shards: node.shards, router }),
     transfers: node.transfers,
     connectedClients: node.connectedClients,
     meter: node.meter,

@@ -32,6 +32,7 @@ export interface ExaminedMember extends ServingMember {
   readonly ownAddress: { readonly problem: string | null };
   readonly clockSkew: { readonly problem: string | null };
   readonly digests: { readonly problem: string | null };
+  readonly abandonedImport: { readonly problem: string | null };
   readonly connectedClients: ConnectedClients;
   readonly router: Router;
   readonly meter: RequestMeter;
@@ -82,6 +83,7 @@ export class OwnProblems {
       ...findings("replicas-differ", [this.#node.digests.problem]),
       ...findings("clock-skew", [clockSkew.problem]),
       ...findings("name-shared", [sharedNameProblem(this.#node)]),
+      ...findings("import-abandoned", [this.#node.abandonedImport.problem]),
       ...findings("backups-stopped", [this.#backupProblem()]),
       ...findings("not-ready", [this.#startProblem()]),
       ...catchUpFindings(this.#node.groups.groups()),

@@ -142,6 +142,8 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
     clock.wallMs = () => wallMs() + 120_000;
   },
   "store-in-memory": reportedByProcess("store-in-memory"),
+  "import-abandoned": ({ fleet, asked }) =>
+    fleet.result(asked.cache.put("crema:import:0", '{"commit":"1","phase":"following","hasHeartbeat":true}')),
   "backups-stopped": ({ fleet, troubled }) =>
     fleet.result(
       troubled.control.settings.change(

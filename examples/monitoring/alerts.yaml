@@ -326,6 +326,15 @@ groups:
           summary: "A cluster with the preset store has neither disks nor backups{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
           description: "Give the nodes a --data-dir, or the cluster automatic backups with --backup-to."
 
+      - alert: CremaImportAbandoned
+        expr: max by (node) (crema_problems{job="crema",kind="import-abandoned"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An import is not finished, and no importer is running{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Continue the import, or end it with crema import --finish."
+
       - alert: CremaBackupsStopped
         expr: max by (node) (crema_problems{job="crema",kind="backups-stopped"}) > 0
         for: 5m

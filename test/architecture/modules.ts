@@ -96,7 +96,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      transport:public commands:public access shard-codec config logging scheduler ports sharding encoding base`),
 
   // Only assembles the modules below it, and runs a node's lifecycle and membership.
-  node: deterministic(`replica-check reshard status placement-rules client-access admin eventual-api services api backup changes routing cursor replica
+  node: deterministic(`replica-check reshard status placement-rules client-access admin eventual-api services api backup changes routing contracts cursor replica
      traffic pubsub eventual member cluster placement host log-store raft transport swim scripts commands:public shard config
      scheduler ports sharding encoding base`),
   "replica-check": deterministic("admin replica member cluster host transport scheduler ports encoding base"),

@@ -1,4 +1,7 @@
-/** The keys in which `crema import` keeps its position. Nodes never evict them, and an import never copies them. */
+/**
+ * What `crema import` stores in a cluster besides the data: the keys with its position, and shifted expiry times. Nodes never evict those
+ * keys, and an import never copies them. @see docs/decisions/0058-import.md
+ */
 
 const PREFIX = "crema:import:";
 const INDEX = /^\d{1,4}$/;
@@ -27,4 +30,17 @@ export interface CheckpointHeader {
   readonly hasHeartbeat?: boolean;
   /** The phase in which the cluster found the import abandoned, and resumed expiry. `phase` is then `diverged`. */
   readonly abandonedIn?: string | null;
+}
+
+/** The shift of a held expiry time. It is half of the limit for the expiry of a hash field. */
+export const SHIFT_MS = 2 ** 45;
+
+/** Shifts an expiry time. Times in the years 3084 to 4199 would look shifted, so they are clamped first. Later ones stay unchanged. */
+export function held(atMs: number): number {
+  return atMs >= 2 * SHIFT_MS ? atMs : Math.min(Math.max(atMs, 1), SHIFT_MS - 1) + SHIFT_MS;
+}
+
+/** Reverses the shift of an expiry time. A time that is not shifted stays unchanged. */
+export function released(atMs: number): number {
+  return atMs > SHIFT_MS && atMs < 2 * SHIFT_MS ? atMs - SHIFT_MS : atMs;
 }

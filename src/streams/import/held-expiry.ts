@@ -5,7 +5,7 @@
  */
 
 import { DATABASES } from "../../foundation/base/databases.ts";
-import { released } from "../../foundation/base/held-times.ts";
+import { released } from "../../foundation/base/import-keys.ts";
 import { Batch, type Write } from "./batch.ts";
 import type { CheckpointWriter } from "./checkpoint.ts";
 import type { Client } from "./resp/client.ts";

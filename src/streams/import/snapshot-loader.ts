@@ -1,6 +1,6 @@
 /** Writes the keys and libraries of an input to Crema. It parses the next batch while one is committed. */
 
-import { held } from "../../foundation/base/held-times.ts";
+import { held } from "../../foundation/base/import-keys.ts";
 import type { KeyRecord, RdbKey } from "../../storage/rdb/rdb-records.ts";
 import { TOO_LARGE } from "../../storage/rdb/value-parts.ts";
 import { Batch, type Write, withSelects } from "./batch.ts";

@@ -4,7 +4,7 @@
  * command, because a checkpoint may count them. Commands that are not listed here pass unchanged.
  */
 
-import { held } from "../../foundation/base/held-times.ts";
+import { held } from "../../foundation/base/import-keys.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { dumpRecords, EXPIRY_MS_MAX } from "../../storage/rdb/rdb-records.ts";
 import { quoted, UnreadableInput } from "./failures.ts";

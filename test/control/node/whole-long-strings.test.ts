@@ -109,7 +109,9 @@ test("a write is invisible until it is complete, and outlives its leader", async
   const { cluster, nodes, keys } = await fleet(4, {}, 3);
   const [{ cache, router }] = nodes;
   const [key] = keys;
+  for (const node of nodes) node.confirmations.runWithoutReads();
   const { version } = await cluster.settle(cache.put(key, "old"));
+  await cluster.run(500);
   const sent = vi.spyOn(router.writes, "send");
   const written = cache.cas(key, version, LONG);
   await untilUnderWay(cluster, sent, "stage");

@@ -31,7 +31,12 @@ it("the last of three nodes refuses writes and linearizable reads, and still rea
   expect(read instanceof RespError ? read.message : "").toMatch(/^(CLUSTERDOWN|TIMEOUT) /);
 
   expect(await client.ask("READONLY")).toBe("OK");
-  expect(await client.ask("GET", "known")).toBe("before");
+  await waitUntil(
+    "local reads are refused",
+    20_000,
+    async () => (await client.send("GET", "known")) instanceof RespError,
+  );
+  expect(await survivor.httpText("/kv/known?consistency=stale")).toBe("before");
   await waitUntil("the node says that it is not ready", 20_000, async () =>
     (await fetch(`http://${survivor.ready.http}/readyz`)).status === 503 ? true : null,
   );

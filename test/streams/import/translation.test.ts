@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { held, released } from "../../../src/foundation/base/held-times.ts";
+import { held, released } from "../../../src/foundation/base/import-keys.ts";
 import { dumpOf } from "../../../src/storage/rdb/dump-payload.ts";
 import { translated, UnsupportedWrite } from "../../../src/streams/import/translation.ts";
 

@@ -3,8 +3,8 @@
  * meanwhile, so a time is changed only if its key is still as it was read.
  */
 import { DATABASES, nameIn } from "../../../foundation/base/databases.ts";
-import { released, SHIFT_MS } from "../../../foundation/base/held-times.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { released, SHIFT_MS } from "../../../foundation/base/import-keys.ts";
 import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import type { RequestApi } from "../../../requests/contracts/request-api.ts";
 import type { Query } from "../../../storage/shard/query.ts";

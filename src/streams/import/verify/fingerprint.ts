@@ -1,6 +1,6 @@
 /** Reads a key page by page, with commands that Redis 5 and Crema both have, and reduces it to what can be compared. */
 
-import { held, released } from "../../../foundation/base/held-times.ts";
+import { held, released } from "../../../foundation/base/import-keys.ts";
 import { isHyperLogLog, mergeInto, REGISTERS } from "../../../storage/store/collections/register-text.ts";
 import { ImportFailed } from "../failures.ts";
 import type { Client } from "../resp/client.ts";

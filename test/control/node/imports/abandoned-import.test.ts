@@ -2,8 +2,7 @@
 // @tier main-compute
 import { expect, test } from "vitest";
 import { nameIn } from "../../../../src/foundation/base/databases.ts";
-import { held } from "../../../../src/foundation/base/held-times.ts";
-import { checkpointKey } from "../../../../src/foundation/base/import-keys.ts";
+import { checkpointKey, held } from "../../../../src/foundation/base/import-keys.ts";
 import { promisedReply } from "../../../../src/requests/contracts/promised-reply.ts";
 import { SimulatedFleet } from "../../../support/simulated-fleet.ts";
 

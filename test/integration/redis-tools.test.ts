@@ -74,7 +74,9 @@ it("counts expiring keys by database, and reports a save only once its checkpoin
   const checkpoints = node.metrics().counters.checkpoints_total;
   expect(await redis("BGSAVE now")).toBe("-ERR syntax error");
   expect(await redis("BGSAVE")).toBe("Background saving started");
-  await waitUntil("the save ends", 10_000, async () => /in_progress:0/.test(await redis("INFO persistence")));
+  await waitUntil("the save ends", 10_000, async () =>
+    /rdb_bgsave_in_progress:0/.test(await redis("INFO persistence")),
+  );
   expect(node.metrics().counters.checkpoints_total).toBeGreaterThan(checkpoints);
   expect(await redis("INFO persistence")).toMatch(/since_last_save:0\r.*bgsave_status:ok/s);
   expect(await redis("LASTSAVE")).toBeGreaterThanOrEqual(before);

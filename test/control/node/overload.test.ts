@@ -164,7 +164,7 @@ describe("long commands of many connections", () => {
     expect(ended).toEqual([2, 0, 1, 5, 4, 3]);
   });
 
-  test("are refused without an effect after half a minute of waiting, and free their turn when they close", async () => {
+  test("are refused without an effect after half a minute of waiting, and free their turn when they end", async () => {
     const { cluster, leader, connect } = await withLargeSet();
     const follower = cluster.members.find((each) => each !== leader);
     const writes = intercept(follower, "write", ({ type }) => type === "call");
@@ -174,12 +174,30 @@ describe("long commands of many connections", () => {
     const waiting = second.ask("SUNIONSTORE second set", "EXISTS second");
     await cluster.run(31_000);
     first.reset();
+    writes[0]();
     expect(JSON.stringify(await cluster.settle(waiting), ["message", "text", "error"])).toMatch(
       /BUSY too many long.*,0]$/,
     );
     void second.ask("SUNIONSTORE second set");
     await cluster.run(20);
     expect(writes).toHaveLength(2);
+  });
+
+  test("write in their turn although their clients have left", async () => {
+    const { cluster, leader, connect } = await withLargeSet();
+    const follower = cluster.members.find((each) => each !== leader);
+    const writes = intercept(follower, "write", ({ type }) => type === "call");
+    for (const at of range(3)) {
+      const connection = connect();
+      connection.ask(`SUNIONSTORE copy:${at} set`).catch(() => {});
+      await cluster.run(20);
+      connection.reset();
+    }
+    while (writes.length > 0) {
+      writes.shift()();
+      await cluster.run(1_000);
+    }
+    expect(await cluster.settle(connect().ask("EXISTS copy:0 copy:1 copy:2"))).toEqual([3]);
   });
 
   test("are refused by the leader if they come in transactions, and its log has seconds of such work", async () => {

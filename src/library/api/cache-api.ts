@@ -160,23 +160,16 @@ export class CacheApi {
   }
 
   /** Reads like {@link get}, and returns what `convert` makes of the reply. */
-  getAs<Result>(
+  async getAs<Result>(
     key: string,
     convert: (reply: Reply) => Result,
     options: GetOptions = NO_OPTIONS,
   ): Promise<Result> {
-    // An async function would add a tenth to a read that this node answers at once.
-    try {
-      const checked = options === NO_OPTIONS ? options : checkOptions(options, GET_OPTIONS, SHARED_OPTIONS);
-      const here = checked.allowStale === true || checked.signal?.aborted ? undefined : this.#peek(key);
-      return here === undefined ? this.#getLater(key, convert, checked) : Promise.resolve(this.pace.pass(convert(here)));
-    } catch (error) {
-      return Promise.reject(error);
-    }
-  }
-
-  async #getLater<Result>(key: string, convert: (reply: Reply) => Result, options: GetOptions): Promise<Result> {
-    return convert(await this.#readLocal(key, options));
+    const checked = checkOptions(options, GET_OPTIONS, SHARED_OPTIONS);
+    if (checked.allowStale === true) return convert(await this.#readLocal(key, checked));
+    const here = options.signal?.aborted ? undefined : this.#peek(key);
+    if (here !== undefined) return this.pace.pass(convert(here));
+    return convert(await this.#readLocal(key, checked));
   }
 
   /**

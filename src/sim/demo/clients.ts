@@ -77,11 +77,11 @@ export class Clients {
     }
   }
 
-  /** Of the node's own copy. */
+  /** Of the node's own copy, at any age. */
   async readLocal(via: FleetLife, key: string): Promise<void> {
-    const value = await via.node.cache.get(key);
+    const value = await via.node.cache.get(key, { allowStale: true });
     const isLatest = value === (this.#acknowledged.get(key) ?? null);
-    const answer = isLatest ? quoted(value) : `${quoted(value)}: stale, which a local read allows`;
+    const answer = isLatest ? quoted(value) : `${quoted(value)}: stale, which this read has allowed`;
     this.#answered(`local read of ${key} at ${via.name}`, answer, isLatest ? "ok" : "old");
   }
 

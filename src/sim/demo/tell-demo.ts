@@ -136,7 +136,7 @@ class Telling {
     yield* this.#told();
     yield {
       type: "remark",
-      text: `The write at ${old.name} was never acknowledged, and the linearizable read there was refused. A local read is allowed to be stale, and this one is.`,
+      text: `The write at ${old.name} was never acknowledged, and the linearizable read there was refused. A local read is refused after 5 s too, unless it allows any age, as this one does.`,
     };
     yield this.#nodes("after: the majority has moved on");
     return old;

@@ -124,6 +124,9 @@ test("after READONLY, a read behind a refused write of its key is answered witho
   await run("follower", [["SET key old"]]);
   for (const member of cluster.members) if (member.node !== nodes.follower) cluster.kill(member);
   await cluster.run(20_000);
+  // The replica stays within its bound, so that only the refused write could make the reads fail.
+  const { shards, router } = nodes.follower;
+  shards.machine(router.shardOf("key")).confirmedAtMs = Number.POSITIVE_INFINITY;
   for (const write of ["SET key new", "APPEND key new"]) {
     const [refusal, ...values] = await serve(cluster, connections.follower(write, "GET key", "GET key"));
     expect(JSON.stringify(refusal)).toMatch(/no majority/);

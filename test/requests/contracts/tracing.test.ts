@@ -67,7 +67,7 @@ test("a forwarded write is one trace on both nodes", async () => {
 test("a local read has no hops, and a failure is told", async () => {
   const [node] = caches as [SharedCache];
   const stop = traceCalls(node, { tracerProvider });
-  expect(await node.get("warm")).toBe("up");
+  expect(await cluster.settle(node.get("warm"))).toBe("up");
   expect(named("crema get")?.status.code).toBe(SpanStatusCode.UNSET);
   const client = await connected(cluster, 9);
   const traced = new SharedCache(client);

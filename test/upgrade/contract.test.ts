@@ -12,7 +12,12 @@ import { importFrom, LAST_RELEASE, oldRelease } from "./old-release.ts";
 import { runProgram } from "./program-of-0.1.0.ts";
 
 /** The defaults that the changelog lists as changed. */
-const CHANGED_DEFAULTS = { replicaMaxLagMs: 30_000, evictionPolicy: "none", clusterEnabled: "no" };
+const CHANGED_DEFAULTS = {
+  pipelineOrder: "redis",
+  replicaMaxLagMs: 30_000,
+  evictionPolicy: "none",
+  clusterEnabled: "no",
+};
 /** The routes that the changelog lists as removed. */
 const REMOVED_ROUTES = ["GET /backup/shards/<shard>"];
 

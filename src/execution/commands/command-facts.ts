@@ -24,7 +24,7 @@ export type CommandOrder = "free" | "keys" | "shard" | "cross-shard" | "alone";
 /** Stands for a password where requests are shown. */
 export const REDACTED = "(redacted)";
 
-/** Keys of one request that are asked for at once; more are taken in steps of so many. */
+/** The number of keys of one request that are handled in one turn of the event loop. */
 export const KEYS_AT_ONCE_MAX = 10_000;
 
 /** How a connection admits and schedules a command. For a command that executes in the shard it is derived from the declaration. */

@@ -1,5 +1,6 @@
 /** The table of data commands. The server adds the commands that need a connection. */
 // @public
+import { AWAIT_READY, AWAIT_TURN } from "../../storage/shard/blocking/wait-line.ts";
 import { CommandIndex, type ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import * as all from "./all-commands.ts";
 import type { CommandSpec } from "./command-spec.ts";
@@ -14,10 +15,10 @@ const redisCommands: ShardCommands = new CommandIndex(
   DATA_COMMANDS.flatMap(({ inShard }) => inShard ?? []),
   ({ name }) => name,
 );
-const internal = awaitReady(redisCommands);
+const internal = new Map([AWAIT_READY, AWAIT_TURN].map((name) => [name, awaitReady(name, redisCommands)]));
 
 /** The commands that execute in the shard, for the state machine and the router. `entries` lists only the Redis commands. */
 export const SHARD_COMMANDS: ShardCommands = Object.freeze({
   entries: redisCommands.entries,
-  find: (name: string) => redisCommands.find(name) ?? (name === internal.name ? internal : undefined),
+  find: (name: string) => redisCommands.find(name) ?? internal.get(name),
 });

@@ -29,6 +29,12 @@ export const SINCE = Object.freeze({
   replicaProgress: 9,
   /** Members pass their requests to the `MONITOR` clients of others. */
   clusterMonitors: 9,
+  /** The query `last-change`. */
+  lastChanges: 9,
+  /** Shards keep the key of a condition from expiring until its part has run, so the coordinator need not ask for that. */
+  conditionsAtVote: 9,
+  /** The internal command `await-turn`. */
+  reservedTurns: 9,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -96,4 +96,6 @@ export const STORED_SINCE = Object.freeze({
   exactPublishReplies: 9,
   /** Small sets of integers are returned in ascending order. */
   sortedIntegerSets: 9,
+  /** A prepared part with conditions runs at the machine time of its vote, so no key of a condition has expired. */
+  conditionsAtVote: 9,
 });

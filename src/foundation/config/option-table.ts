@@ -465,13 +465,13 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "request timeout, including forwarding and retries",
   }),
   /**
-   * Execution order of pipelined Redis commands. `shard`: concurrently, in order within each shard. `strict`: each waits for
-   * the reply to the previous one. `CLIENT ORDER` overrides this for one connection.
+   * The order in which pipelined Redis commands take effect. `redis`: as they were sent. `shard`: only within each shard, which is faster
+   * for bulk loads. `strict`: as `redis`, and a command also waits for every earlier read. `CLIENT ORDER` overrides this for one connection.
    */
-  pipelineOrder: choice(["shard", "strict"], {
+  pipelineOrder: choice(["redis", "shard", "strict"], {
     flag: "pipeline-order",
     group: "process",
-    meaning: "order of Redis pipelines: per shard, or strictly serial",
+    meaning: "order of Redis pipelines: as sent, only per shard, or strictly serial",
   }),
   /**
    * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks. The cluster setting `read-leases`

@@ -9,7 +9,6 @@
 // @public
 import { EventEmitter } from "node:events";
 import { errorCode } from "../../foundation/base/system-error.ts";
-import { readMany } from "./read-many.ts";
 
 /** Options of {@link KeyvCrema}. */
 export interface KeyvCremaOptions {
@@ -24,6 +23,10 @@ export interface KeyvBackend {
 
 /** The keys below one prefix. Any result may be a promise. */
 export interface KeyvEntries {
+  getMany(
+    keys: readonly string[],
+    options: { readonly consistency: "linearizable" },
+  ): unknown[] | Promise<unknown[]>;
   consistentGet(key: string): unknown;
   put(key: string, value: unknown, options: { readonly ttlMs?: number }): unknown;
   delete(key: string): boolean | Promise<boolean>;
@@ -67,9 +70,11 @@ export class KeyvCrema extends EventEmitter {
     return ((await this.#entries.consistentGet(this.#placeOf(key))) ?? undefined) as Value | undefined;
   }
 
-  /** Returns the values in the order of `keys`. */
+  /** Returns the values in the order of `keys`, as they were at one moment. */
   async getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
-    return readMany(keys, (key) => this.get<Value>(key));
+    const places = keys.map((key) => this.#placeOf(key));
+    const values = await this.#entries.getMany(places, { consistency: "linearizable" });
+    return values.map((value) => (value ?? undefined) as Value | undefined);
   }
 
   /** Stores a value. `ttl` is in milliseconds; if it is missing or 0, the default of the node or client applies. A refused value deletes the key. */

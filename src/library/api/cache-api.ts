@@ -5,7 +5,7 @@
 // @public
 
 import type { ShardId } from "../../foundation/base/ids.ts";
-import { allWrites, mayHaveChanged } from "../../foundation/base/partial-writes.ts";
+import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
 import { packValue, unpackValue } from "../../foundation/encoding/packed-values.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { ReadPace } from "../../foundation/scheduler/read-pace.ts";
@@ -54,6 +54,7 @@ import {
 import { CollectionCommands } from "./collections/collection-commands.ts";
 import type { Connecting } from "./connecting.ts";
 import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
+import { clearAllShards, readSnapshot } from "./whole-cluster.ts";
 
 /** Converts between a program's values and stored bytes. */
 export interface Codec<Value> {
@@ -208,6 +209,16 @@ export class CacheApi {
     return convert(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
   }
 
+  /** Reads the strings of `keys` linearizably, as they were at one moment. */
+  async snapshotOf(keys: readonly string[], options: CallOptions = NO_OPTIONS): Promise<Reply[]> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) => this.snapshotOf(keys, { ...options, timeoutMs }));
+    const limits = { timeoutMs: this.#timeoutMs(options), signal: options.signal };
+    const binaryKeys = keys.map((key) => binaryFromText(key));
+    for (const key of binaryKeys) this.#shardOf(key);
+    return keys.length === 0 ? [] : readSnapshot(this.#shardApi, binaryKeys, limits);
+  }
+
   /** Linearizable read of value, version and remaining time-to-live. */
   async getVersioned(key: string, options: CallOptions = NO_OPTIONS): Promise<Versioned | null> {
     const binaryKey = binaryFromText(key);
@@ -342,16 +353,8 @@ export class CacheApi {
   async clear(options: CallOptions = NO_OPTIONS): Promise<number> {
     if (this.connecting !== null)
       return this.connecting.run(options, (timeoutMs) => this.clear({ ...options, timeoutMs }));
-    const command = { type: "clear-database", database: 0 } as const;
-    const removed = await allWrites(
-      this.#shardApi.shardMap.ids.map((shard) =>
-        promisedReply(
-          (sink) => this.#shardApi.write(shard, command, this.#timeoutMs(options), sink),
-          options.signal,
-        ),
-      ),
-    ).finally(() => this.#tellWritten(null));
-    return removed.reduce<number>((sum, count) => sum + (count as number), 0);
+    const limits = { timeoutMs: this.#timeoutMs(options), signal: options.signal };
+    return clearAllShards(this.#shardApi, limits).finally(() => this.#tellWritten(null));
   }
 
   /** Keys of the whole cluster, in database 0. */

@@ -193,8 +193,8 @@ export abstract class CremaCache {
   }
 
   /**
-   * Deletes all keys of Redis database 0, which this API uses, and returns their number. Atomic per shard, but not
-   * across shards.
+   * Deletes all keys of Redis database 0, which this API uses, and returns their number. It is atomic across
+   * shards.
    */
   clear(options?: CallOptions): Promise<number> {
     return this.#source().cache.clear(options);

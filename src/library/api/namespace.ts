@@ -222,14 +222,29 @@ export class Namespace<Value, Input = Value> {
     return this.#source().cache.delete(this.keyOf(key), options);
   }
 
-  /** Reads each key separately, like `get`. Returns the values in the order of `keys`. */
-  async getMany(keys: readonly NamespaceKey[], options?: GetOptions): Promise<(Value | null)[]> {
+  /**
+   * Returns the values in the order of `keys`. It reads each key separately, like `get`. With `consistency: "linearizable"`, it reads
+   * like `consistentGet`, and all values are from one moment.
+   */
+  async getMany(
+    keys: readonly NamespaceKey[],
+    options?: GetOptions & { readonly consistency?: "linearizable" | "local" | undefined },
+  ): Promise<(Value | null)[]> {
     if (!Array.isArray(keys)) throw new TypeError("keys must be an array");
+    const { consistency = "local", ...rest } = options ?? {};
+    if (consistency !== "linearizable" && consistency !== "local")
+      throw new TypeError(`consistency must be 'linearizable' or 'local', got '${consistency}'`);
+    const others = options?.consistency === undefined ? options : rest;
+    if (consistency === "linearizable") {
+      const names = keys.map((key) => this.keyOf(key));
+      const replies = await this.#source().cache.snapshotOf(names, others);
+      return names.map((name, at) => this.#valueOf(name, replies[at] ?? null));
+    }
     const values: (Value | null)[] = [];
     for (let at = 0; at < keys.length; at += AT_ONCE) {
       // A local replica responds at once, so the loop would otherwise never yield.
       if (at > 0) await nextTurn(this.#source().clock);
-      values.push(...(await Promise.all(keys.slice(at, at + AT_ONCE).map((key) => this.get(key, options)))));
+      values.push(...(await Promise.all(keys.slice(at, at + AT_ONCE).map((key) => this.get(key, others)))));
     }
     return values;
   }

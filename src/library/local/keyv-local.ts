@@ -18,6 +18,7 @@ function entriesOf(store: EmbeddedStore, prefix: string): KeyvEntries {
   }
   return {
     consistentGet: (key) => values.get(prefix + key),
+    getMany: (keys) => keys.map((key) => values.get(prefix + key)),
     put: (key, value, options) => values.set(prefix + key, value, options),
     delete: (key) => store.delete(prefix + key),
     keys,

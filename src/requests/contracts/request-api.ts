@@ -24,6 +24,8 @@ export const LOGGED_REPLY_BYTES_MAX = 4 * 1024;
 export interface RequestApi extends ShardApi {
   /** The fast path for undecoded requests. It is absent where requests have to be inspected or rewritten. */
   readonly byBytes?: ByteRequests | undefined;
+  /** Absent where reads are answered at once, as on a read replica. */
+  readonly readChecks?: ReadChecker | undefined;
   transact(
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[],
@@ -40,6 +42,25 @@ export interface RequestApi extends ShardApi {
   ): WaitingCall;
   /** Runs a `stats` query for a backup. It works even on a node that refuses other requests, so that its data can be saved. */
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
+}
+
+/** Stands for the mark of a read that cannot be checked. */
+export const NO_MARK = -1;
+
+/** Checks whether a linearizable read has returned the state at the moment when it was sent. @see routing/read-checks.ts */
+export interface ReadChecker {
+  /** Returns the mark for a read that is sent now, or {@link NO_MARK}. */
+  markOf(shard: ShardId): number;
+  /** Whether it is known at once that no key has changed between `mark` and the reads that have their replies. */
+  isShardUnchanged(shard: ShardId, mark: number): boolean;
+  /** Finds out the same for `keys`. `done` gets false in case of doubt, and may be called before this returns. */
+  checkKeys(
+    shard: ShardId,
+    keys: readonly string[],
+    mark: number,
+    timeoutMs: number,
+    done: (areUnchanged: boolean) => void,
+  ): void;
 }
 
 /** The API for a program in the same process, which can get a synchronous result. */

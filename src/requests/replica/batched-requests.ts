@@ -63,7 +63,12 @@ export function proposeSingly(
 /** Whether `query` is one of the frequent reads of named keys. */
 export function isKeyRead({ type }: Query): boolean {
   return (
-    isGet(type) || type === "call" || type === "get-many" || type === "marked-get-many" || type === "exists"
+    isGet(type) ||
+    type === "last-change" ||
+    type === "call" ||
+    type === "get-many" ||
+    type === "marked-get-many" ||
+    type === "exists"
   );
 }
 

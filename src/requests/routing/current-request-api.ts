@@ -18,7 +18,7 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "../../storage/shard/shard-api.ts";
-import type { ByteRequests, RequestApi } from "../contracts/request-api.ts";
+import type { ByteRequests, ReadChecker, RequestApi } from "../contracts/request-api.ts";
 
 export class CurrentRequestApi implements RequestApi {
   current: RequestApi;
@@ -33,6 +33,10 @@ export class CurrentRequestApi implements RequestApi {
 
   get byBytes(): ByteRequests | undefined {
     return this.current.byBytes;
+  }
+
+  get readChecks(): ReadChecker | undefined {
+    return this.current.readChecks;
   }
 
   shardOf(key: string): ShardId {

@@ -1,3 +1,4 @@
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { HashModulo } from "../../foundation/sharding/shard-map.ts";
 import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
@@ -12,6 +13,8 @@ export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "fi
   graceMs?(nowMs: number): number;
   /** Marks the router of a `CremaClient`. */
   readonly isClient?: true;
+  /** The cluster version, on a member. */
+  readonly version?: VersionGate;
   readonly commands: ShardCommands;
   /** Returns the shard layout, or null until the cluster map is known. */
   layout(): KnownLayout | null;

@@ -4,6 +4,7 @@
  */
 
 import type { ArgumentBytes, SpanWriter } from "../../foundation/base/argument-bytes.ts";
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import {
   ANY_SHARD,
@@ -44,6 +45,7 @@ import { Lanes, SWEEP_MS } from "./lanes.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import { Downloads, mayReturnLongString } from "./long-strings/downloads.ts";
 import { barredError, type CommandNumber, closedError, overloadError } from "./pending-request.ts";
+import { ReadChecks } from "./read-checks.ts";
 import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
 import { LeasedReads } from "./replica-reads/leased-reads.ts";
 import type { RouterDeps } from "./router-deps.ts";
@@ -52,7 +54,7 @@ import { mergeOf } from "./splits/replan.ts";
 import { RoutingLayout } from "./splits/routing-layout.ts";
 import { CompletedTransactions } from "./transactions/completed-transactions.ts";
 import type { CrossShardApi } from "./transactions/cross-shard-api.ts";
-import { CrossShardRead, type KnownEntries } from "./transactions/cross-shard-read.ts";
+import { CrossShardRead } from "./transactions/cross-shard-read.ts";
 import { PromisedParts } from "./transactions/promised-parts.ts";
 import type { ShardWrites } from "./transactions/shard-writes.ts";
 import {
@@ -87,7 +89,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   readonly #leased: LeasedReads;
   /** Calls of clients that wait until somebody writes. */
   readonly #waits: BlockingCalls;
-  readonly #knownEntries: KnownEntries = new Map();
+  readonly readChecks: ReadChecks;
   /** For transactions, which finish what they have begun. */
   readonly writes: ShardWrites;
   /** The locks that this process holds or waits for. */
@@ -141,6 +143,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     });
     this.handover = this.#lanes.handover;
     this.#leased = new LeasedReads(node.shards, this.#lanes, clock, this.counters);
+    this.readChecks = new ReadChecks(node, this.#lanes, this);
     const layout = this.#layout;
     this.writes = {
       get nowMs() {
@@ -170,6 +173,11 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   get shardMap(): ShardMap {
     return this.#layout.map;
+  }
+
+  /** The cluster version, on a member. */
+  get version(): VersionGate | undefined {
+    return this.#node.version;
   }
 
   /** Draws traces of what is asked here, and of what this node serves; null: nobody does. */
@@ -317,7 +325,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     const sink = steps.some(({ command, query }) => mayReturnLongString(command ?? query))
       ? this.#downloads.completing(caller, timeoutMs, null)
       : caller;
-    const job = { steps, conditions };
+    const job = caller.isPipeline ? { steps, conditions, isPipeline: true } : { steps, conditions };
     let refused = this.#refusal();
     if (refused === null && !this.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
       refused = startTransaction(this, job, timeoutMs, sink);
@@ -354,7 +362,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     const sink = this.#downloads.completing(caller, timeoutMs, (leftMs) =>
       this.readAcrossShards(questions, leftMs, caller),
     );
-    new CrossShardRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin(
+    new CrossShardRead(this, this.readChecks, questions, this.nowMs() + timeoutMs, sink).begin(
       caller.mayOvertake,
     );
   }

@@ -108,6 +108,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
   routedBy = 0;
   /** The log index at which the latest linearizable read was answered. */
   lastReadIndex = 0;
+  /** The highest such index. A read that was sent again can be answered at a lower one than a read before it. */
+  highestReadIndex = 0;
   readonly #search: LeaderSearch;
   readonly #node: LaneDeps;
   readonly #session: SenderSession;
@@ -142,6 +144,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.zoneReads = new ZoneReads(shard, node, {
       answered: (request, reply, index) => {
         this.localReads.floor.admits(index);
+        this.highestReadIndex = Math.max(this.highestReadIndex, index);
         this.#finish(request, reply, null);
       },
       sendToLeader: (request) => this.#dispatch(batchOf(request)),
@@ -391,6 +394,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #noteIndex(batch: RequestBatch, index: number, hasSucceeded: boolean): void {
     if (batch.kind === "write") this.localReads.floor.acknowledged(index);
     else if (batch.kind === "read") this.lastReadIndex = index;
+    if (batch.kind !== "write" && index > this.highestReadIndex) this.highestReadIndex = index;
     if (batch.kind === "write" && hasSucceeded) batch.appliedIndex = index;
   }
 

@@ -46,8 +46,10 @@ const COLLECTION_GROUPS: ReadonlySet<string> = new Set(["hash", "list", "set", "
 /** Allows a request that concerns only the client's own state. */
 const ownState = (): Denial => null;
 
-/** Operations on named keys. Only these can be steps of a transaction: any other step would lock a whole shard. */
+/** The operations that can be steps of a transaction. They name their keys, or need the right to all, because they lock a whole shard. */
 const KEY_OPS: Rules<LogOp> = {
+  "clear-database": (user, { database }) =>
+    database === 0 ? needsPrefix(user, "flushdb", "", "write") : notAvailable(`database ${database}`),
   set: (user, { key, returnOld }) => needsKey(user, "set", key, returnOld ? "read-write" : "write"),
   delete: (user, { keys }) => needsKeys(user, "del", keys, "write"),
   "delete-if-version": (user, { key }) => needsKey(user, "del", key, "write"),
@@ -59,6 +61,7 @@ const KEY_OPS: Rules<LogOp> = {
 const KEY_QUERIES: Rules<Query> = {
   get: (user, { key }) => needsKey(user, "get", key, "read"),
   "get-versioned": (user, { key }) => needsKey(user, "get", key, "read"),
+  "get-many": denialOfGetMany,
   exists: (user, { keys }) => needsKeys(user, "exists", keys, "exists"),
   call: denialOfCall,
 };
@@ -66,8 +69,6 @@ const KEY_QUERIES: Rules<Query> = {
 export const USER_OPS: Rules<LogOp> = {
   ...KEY_OPS,
   "take-tokens": (user, { key }) => needsKey(user, "incrby", key, "read-write"),
-  "clear-database": (user, { database }) =>
-    database === 0 ? needsPrefix(user, "flushdb", "", "write") : notAvailable(`database ${database}`),
   transaction: denialOfPart,
   prepare: denialOfPart,
   commit: denialOfPart,
@@ -88,6 +89,7 @@ export const USER_OPS: Rules<LogOp> = {
 
 export const USER_QUERIES: Rules<Query> = {
   ...KEY_QUERIES,
+  "marked-get-many": denialOfGetMany,
   uncounted: (user, { query }) => denialBy(KEY_QUERIES, user, query),
   "string-piece": (user, { key }) => needsKey(user, "get", key, "read"),
   "tag-age": (user, { key }) => needsKey(user, "get", key, "read"),
@@ -177,6 +179,11 @@ function denialBy<Request extends { readonly type: string }>(
     | ((user: UserRights, request: Request) => Denial)
     | undefined;
   return rule === undefined ? notAvailable(`'${request.type}'`) : rule(user, request);
+}
+
+/** A step without keys would lock its whole shard. */
+function denialOfGetMany(user: UserRights, { keys }: { readonly keys: readonly string[] }): Denial {
+  return keys.length === 0 ? MALFORMED : needsKeys(user, "get", keys, "read");
 }
 
 function denialOfPart(user: UserRights, { steps, conditions }: Part): Denial {

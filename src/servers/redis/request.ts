@@ -11,7 +11,8 @@ import { failureText, faultText } from "../../execution/commands/replies/error-t
 import { plainForm, type ReplyForm } from "../../execution/commands/replies/reply-forms.ts";
 import type { LongArguments } from "../../execution/resp/long-arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { ShardId } from "../../foundation/base/ids.ts";
+import { ANY_SHARD, type ShardId } from "../../foundation/base/ids.ts";
+import { NO_MARK } from "../../requests/contracts/request-api.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { EncodingLimits, Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
@@ -65,6 +66,12 @@ export class Request extends CommandCall implements CommandContext {
   steps: ShardApi | null = null;
   /** Set before it starts. */
   footprint: Footprint = EXCLUSIVE;
+  /** The shard that has all its keys, or `ANY_SHARD`. The general path sets it only where the order across shards needs it. */
+  shard: ShardId = ANY_SHARD;
+  /** The mark of a read that may run beside reads of other shards. @see ReadChecker */
+  mark = NO_MARK;
+  /** Whether its reply waits for the check of that mark. */
+  isBeingChecked = false;
   /** The next younger request of the connection. */
   next: Request | null = null;
   /** Whether it is a read with a write of one of its keys queued behind it. null: the queue has not looked ahead. */
@@ -127,6 +134,11 @@ export class Request extends CommandCall implements CommandContext {
     return this.longArguments?.get(index) ?? this.arg(index);
   }
 
+  /** The same as {@link sent}, but also for a request that the byte path has not decoded. */
+  get received(): readonly string[] {
+    return this.sent;
+  }
+
   get spec(): ServerCommand {
     return this.entry.spec;
   }
@@ -153,6 +165,10 @@ export class Request extends CommandCall implements CommandContext {
 
   get trimmedEntries(): number | null {
     return this.client.services.settings.encodings.trimmedEntries;
+  }
+
+  get origin(): object | undefined {
+    return this.client.order === "shard" ? undefined : this.client;
   }
 
   get timeoutMs(): number {
@@ -262,6 +278,7 @@ export class Request extends CommandCall implements CommandContext {
   /** Discards the reply of a read, and runs it again. */
   repeat(): void {
     this.isOutdated = false;
+    this.hasReadLate = false;
     this.settled = false;
     this.#arrayBytes = -1;
     this.value = null;

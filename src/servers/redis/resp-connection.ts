@@ -309,7 +309,7 @@ export class RespConnection
       request.silent = true;
       if (client.replyMode === "skip-next") client.replyMode = "on";
     }
-    const refusal = this.#longTurn.refusalOf(request);
+    const refusal = this.#longTurn.refusalOf(request) ?? this.#queue.refusalOf(request);
     if (refusal === null) request.attempt(admit);
     else request.fail(refusal);
   }

@@ -44,6 +44,7 @@ import { PublisherTurns } from "./messages/publisher-turns.ts";
 import { Monitors } from "./monitors.ts";
 import { PauseGate } from "./pause-gate.ts";
 import { LongRequests } from "./pipeline/long-requests.ts";
+import { SharedCommits } from "./pipeline/shared-commits.ts";
 import { processMemory } from "./process-memory.ts";
 import { ReplicationStreams } from "./replicas/replication-stream.ts";
 import { RequestRate, SAMPLE_INTERVAL_MS } from "./request-rate.ts";
@@ -308,11 +309,12 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       times: new CommandTimes(),
       monitors: new Monitors(),
       pause: new PauseGate(clock),
+      sharedCommits: new SharedCommits(options.shardApi, clock, requestTimeoutMs),
       replicationStreams: new ReplicationStreams(),
       logger: options.logger,
       clients: this.#clients,
       requestTimeoutMs,
-      pipelineOrder: options.pipelineOrder ?? "shard",
+      pipelineOrder: options.pipelineOrder ?? "redis",
       cremaVersion: options.cremaVersion,
       port: () => this.#address.port,
     };

@@ -25,6 +25,7 @@ import type { PublisherTurns } from "./messages/publisher-turns.ts";
 import type { PushLimits } from "./messages/push-line.ts";
 import type { Monitors } from "./monitors.ts";
 import type { PauseGate } from "./pause-gate.ts";
+import type { SharedCommits } from "./pipeline/shared-commits.ts";
 import type { ReplicationStreams } from "./replicas/replication-stream.ts";
 import type { RequestRate } from "./request-rate.ts";
 import type { RespStats } from "./resp-stats.ts";
@@ -37,8 +38,14 @@ export function redisModeOf({ mode, settings }: RespServices): RespServices["mod
   return mode === "standalone" && settings.clusterEnabled === "yes" ? "cluster" : mode;
 }
 
-/** `shard`: requests of a connection keep their order within each shard. `strict`: also across shards. */
-export type PipelineOrder = "shard" | "strict";
+/**
+ * The order in which the requests of a connection take effect.
+ * - `redis`: as they were sent, on any number of shards.
+ * - `shard`: as they were sent within each shard.
+ * - `strict`: as `redis`, and a request also waits for every earlier read.
+ */
+export const PIPELINE_ORDERS = ["redis", "shard", "strict"] as const;
+export type PipelineOrder = (typeof PIPELINE_ORDERS)[number];
 
 export interface RespServices {
   /** A Sentinel port has no data, so every authenticated user may use all its commands and channels. */
@@ -75,6 +82,7 @@ export interface RespServices {
   readonly times: CommandTimes;
   readonly monitors: Monitors;
   readonly pause: PauseGate;
+  readonly sharedCommits: SharedCommits;
   readonly replicationStreams: ReplicationStreams;
   readonly logger: Logger;
   /** One deadline for everything a request sets in motion. */

@@ -19,6 +19,7 @@ import type { Feature } from "../mix/features.ts";
 import { pick } from "../pick.ts";
 import { ClusterUser } from "./cluster-user.ts";
 import { mismatch, type Operation, outcomeOfReply, textOf } from "./operation.ts";
+import { OrderedKeys } from "./ordered-keys.ts";
 import { PrivateKeys, TIGHT_SCRIPT_STEPS } from "./private-keys.ts";
 import { RedisConnection, RedisPort } from "./redis-port.ts";
 import { type SeenCounts, SHARED_PREFIX, SharedCounters } from "./shared-counters.ts";
@@ -35,7 +36,8 @@ const SHOWN_OPERATIONS = 25;
 const MODES = [
   "READWRITE",
   "READWRITE",
-  "READWRITE",
+  "CLIENT ORDER SHARD",
+  "CLIENT ORDER SHARD",
   "CLIENT ORDER STRICT",
   "CLIENT TRACKING ON NOLOOP OPTIN",
 ];
@@ -64,6 +66,7 @@ export class RedisWorkload {
   readonly #counters = new SharedCounters();
   /** The keys whose contents are known, each with its last operations for the failure report. */
   readonly #histories = new Map<PrivateKeys, string[]>();
+  readonly #ordered = new Set<OrderedKeys>();
   readonly #idle: PrivateKeys[] = [];
   readonly #inFlight = new Set<Promise<unknown>>();
   #lastId = 0;
@@ -78,7 +81,8 @@ export class RedisWorkload {
   /** Called when a leader has evicted the key with this name. */
   evicted(name: string): void {
     if (name.startsWith(SHARED_PREFIX)) this.#counters.isUnknown = true;
-    for (const keys of this.#histories.keys()) if (name.includes(keys.prefix)) keys.isUnknown = true;
+    for (const keys of [...this.#histories.keys(), ...this.#ordered])
+      if (name.includes(keys.prefix)) keys.isUnknown = true;
   }
 
   lifeEnded(life: Life): void {
@@ -104,6 +108,7 @@ export class RedisWorkload {
         connection.reset();
       });
     }
+    void this.#checkOrder(life, [life]);
   }
 
   /** Waits for all replies, and reads everything back through `life`. */
@@ -129,7 +134,24 @@ export class RedisWorkload {
       () => drawMember(tools) ?? admin,
     );
     for (const life of lives) void this.#runClient(this.#connect(life), admin, competes);
+    if (!competes) void this.#checkOrder(admin, lives.slice(0, 2));
     return `clients of ${lives.map(({ name }) => name).join(", ")} send pipelines`;
+  }
+
+  /** Checks that clients of `readers` see the pipelines of a client of `writer` in order. */
+  async #checkOrder(writer: Life, readers: readonly Life[]): Promise<void> {
+    const { fleet, random, onViolation } = this.#deps;
+    const keys = new OrderedKeys(++this.#lastId, random, fleet.clock);
+    const writing = this.#connect(writer);
+    const reading = readers.map((life) => this.#connect(life));
+    const running = keys.run(writing, reading);
+    this.#ordered.add(keys);
+    this.#inFlight.add(running);
+    const violation = await running;
+    this.#inFlight.delete(running);
+    this.#ordered.delete(keys);
+    for (const connection of [writing, ...reading]) connection.reset();
+    if (violation !== null) onViolation(violation, writer);
   }
 
   #lowerStepLimit(admin: Life): void {

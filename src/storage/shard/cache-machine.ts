@@ -438,6 +438,11 @@ export class CacheMachine {
     return this.#shard.revision;
   }
 
+  /** @see LastChanges.of */
+  lastChangeOf(keys: readonly string[]): number {
+    return this.#shard.lastChanges.of(this.#shard, keys);
+  }
+
   get pinned(): ShardState["pinned"] {
     return this.#shard.pinned;
   }

@@ -25,6 +25,10 @@ export interface ReplySink {
   readonly isAuxiliary?: boolean;
   /** Whether the parts of a read across shards may use {@link ShardApi.readLeased}. */
   readonly mayOvertake?: boolean;
+  /** Identifies a caller whose requests must stay in order if a split divides their shard. */
+  readonly origin?: object | undefined;
+  /** Marks a transaction that only orders independent requests, and so says nothing about which keys belong together. */
+  readonly isPipeline?: true;
   /** Whether the local replica may answer a read with a `PackedReply`. */
   readonly acceptsPacked?: boolean;
   reply(value: Reply): void;
@@ -36,7 +40,7 @@ export interface ReplySink {
   overdue?(error: CremaError): void;
   /** Called with the number of a write when it joins a batch or is sent, and again for each retry. */
   readonly onAttempt?: ((number: CommandNumber) => void) | undefined;
-  /** Called before the reply to a read across shards if a retry has found other values. Reads that were sent later may have older ones. */
+  /** Called before the reply to a read that has been retried. Reads that were sent later may show an earlier moment. */
   onLateRead?(): void;
   /** Whether the caller no longer waits. A long read is then cancelled, and fails. */
   isAbandoned?(): boolean;
@@ -47,6 +51,8 @@ export interface ReplySink {
   copyFrom?(source: StringSource, shard: ShardId): boolean;
   /** For a blocking call: its caller sends nothing else until the reply, so later requests of this process may overtake it. */
   readonly runsAlone?: true;
+  /** For `await-turn`: called instead of `reply` if the shard may have reserved the key. The caller must call `release` when it is done. */
+  onTurn?(release: () => void): void;
 }
 
 /** Answers GET and MGET from the bytes of the request and of the local replica. */
@@ -94,10 +100,7 @@ export interface KeysQuestion {
   readonly query: GetManyQuery | ExistsQuery;
 }
 
-/**
- * The answers to `questions` in an array. Never stale, and none of them shows a transaction that another one does not show yet; single writes
- * may come between them.
- */
+/** The answers to `questions` in an array, as they all were at one moment during the call. */
 export type ReadAcrossShards = (
   questions: readonly KeysQuestion[],
   timeoutMs: number,

@@ -20,6 +20,7 @@ import { KeyUsage } from "./eviction/key-usage.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { settleFields } from "./field-expiry.ts";
+import { LastChanges } from "./last-changes.ts";
 import { LockTable } from "./locks/lock-table.ts";
 import { PinnedStrings } from "./long-strings/pinned-strings.ts";
 import { type CopyProgress, type MergeState, NO_MERGES } from "./merge/merge-state.ts";
@@ -135,6 +136,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   appliedIndex = 0;
   /** Since this entry, or an earlier one, no transaction over several shards has changed this one. A replica's own. */
   widelyChangedIndex = 0;
+  readonly lastChanges = new LastChanges();
   /** No tag mark that was set after this machine time has been evicted. Each replica has its own value. */
   marksCompleteSinceMs = Number.NEGATIVE_INFINITY;
   /** Keys removed because their time was over, on this replica since it started. */
@@ -458,7 +460,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   /** Removes every key of every database, in O(1): running snapshots keep the old keyspace. */
   clear(): void {
     this.observers.beforeClear(null);
-    this.#record("clear", "", null);
+    this.lastChanges.replacedAll(this.#record("clear", "", null));
     this.keyspace = this.keyspace.createEmpty();
   }
 
@@ -466,7 +468,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   clearDatabase(database: number): void {
     const { keyspace } = this;
     this.observers.beforeClear(database);
-    this.#record("clear", nameIn(database, ""), null);
+    this.lastChanges.replacedAll(this.#record("clear", nameIn(database, ""), null));
     if (keyspace.sizeOf(database) === keyspace.size) {
       this.keyspace = keyspace.createEmpty();
       return;
@@ -492,6 +494,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
       Math.max(floor, versionFloor(this.revision)),
     );
     this.absences = new AbsenceMarks();
+    this.lastChanges.replacedAll(this.revision);
     this.observers.historyLost();
   }
 
@@ -508,7 +511,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   #remove(key: string, entry: Entry, type: "delete" | "expire" | "evict", event?: string): void {
     this.observers.beforeChange(this.keyspace, key, entry);
-    this.#record(type, key, null, event);
+    this.lastChanges.removed(key, this.#record(type, key, null, event));
     if (!this.observers.detach(this.keyspace, key, entry)) this.keyspace.remove(key, entry);
   }
 

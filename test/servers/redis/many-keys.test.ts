@@ -46,10 +46,9 @@ describe("a request with many keys", () => {
     ["EXISTS", [...KEYS, "absent"], KEYS.length],
     ["DEL", [...KEYS, "absent"], KEYS.length],
     ["MSET", KEYS.flatMap((key) => [key, "new"]), OK],
-  ])("%s is taken in steps, each in a turn of its own", async (name, args, expected) => {
+  ])("%s is asked for at one moment", async (name, args, expected) => {
     expect(await client.ask(name, ...args)).toEqual(expected);
-    expect(mostInOneTurn()).toBe(KEYS_AT_ONCE_MAX);
-    expect(askedIn.size).toBe(3);
+    expect(askedIn.size).toBe(1);
   });
 
   test("holds up what follows on its connection until it is done", async () => {
@@ -62,17 +61,12 @@ describe("a request with many keys", () => {
     expect([await client.reply(), await client.reply(), await client.reply()]).toEqual([OK, OK, "late"]);
   });
 
-  test("says that it may have happened in part when a later step fails", async () => {
-    let steps = 0;
-    use.door.failWith((what) =>
-      what.type === "transaction" && ++steps > use.door.shardMap.count
-        ? clusterError("CREMA_NO_LEADER")
-        : null,
-    );
+  test("changes nothing when a shard fails", async () => {
+    use.door.failWith((_, shard) => (shard === 2 ? clusterError("CREMA_NO_LEADER") : null));
     const reply = await client.ask("MSET", ...KEYS.flatMap((key) => [key, "new"]));
-    expect(reply).toBeInstanceOf(ErrorReply);
-    expect((reply as ErrorReply).text).toContain("other shards of this request answered");
-    expect(await client.ask("GET", KEYS[0] ?? "")).toBe("new");
+    expect((reply as ErrorReply).text).toMatch(/^CLUSTERDOWN /);
+    use.door.failWith(null);
+    expect(await client.ask("MGET", ...KEYS)).not.toContain("new");
   });
 
   test("MSETNX promises all or nothing, and refuses more than fit one step", async () => {
@@ -123,12 +117,10 @@ describe("KEYS", () => {
     counted.mockRestore();
     const page = Array.from({ length: 5_000 }, (_, at) => `${at}`);
     let pages = 0;
-    const listed = vi
-      .spyOn(use.door, "read")
-      .mockImplementation((_shard, _query, _consistency, _ms, sink) => {
-        pages++;
-        sink.reply([0, page]);
-      });
+    const listed = vi.spyOn(use.door, "read").mockImplementation((_shard, query, _consistency, _ms, sink) => {
+      if (query.type === "scan") pages++;
+      sink.reply([0, page]);
+    });
     vi.spyOn(use.door, "shardMap", "get").mockReturnValue(fakeShardMap(4_096));
     expect(await client.ask("KEYS", "?*")).toEqual(tooMany);
     expect(pages).toBe(201);

@@ -139,7 +139,37 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     {
       file: "src/requests/routing/transactions/cross-shard-read.ts",
       find: "this.#sink.onLateRead?.();",
-      replace: "this.#firstAnswers = null;",
+      replace: "this.#isWhole = false;",
+    },
+  ),
+  mutant(
+    "write-overtakes-on-another-shard",
+    "A request starts although an earlier write of its connection to another shard is unanswered, so other clients see it first.",
+    "redis-contention",
+    {
+      file: "src/servers/redis/pipeline/wave.ts",
+      find: "if (map !== this.#map) return false;",
+      replace: "if (map !== this.#map) return false;\n    if (!isCheckedRead) return true;",
+    },
+  ),
+  mutant(
+    "pipelined-reads-are-not-checked",
+    "Reads of several shards keep their replies although an earlier one has seen a later moment.",
+    "redis-contention",
+    {
+      file: "src/servers/redis/pipeline/checked-reads.ts",
+      find: "read.hasReadLate ||= !areUnchanged;",
+      replace: "read.hasReadLate ||= !areUnchanged && isLater;",
+    },
+  ),
+  mutant(
+    "overwrite-is-no-change",
+    "A key that is still present counts as unchanged, so MGET shows a later write without an earlier one.",
+    "redis-contention",
+    {
+      file: "src/storage/shard/last-changes.ts",
+      find: "last = Math.max(last, entry.version);",
+      replace: "last = Math.max(last, entry.createdRevision);",
     },
   ),
   mutant(

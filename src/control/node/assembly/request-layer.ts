@@ -164,6 +164,7 @@ export function createRequestLayer({
         leaders,
         forwarding,
         commands: SHARD_COMMANDS,
+        version: node.version,
         layout: () => control.map,
         whyNoLayout: () => (node.options.weight === 0 ? NOT_JOINED_WITHOUT_DATA : undefined),
         hashModulo: ports.keyHash.modulo,

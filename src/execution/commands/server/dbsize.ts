@@ -1,9 +1,11 @@
 /** DBSIZE: how many keys the database has in all shards. */
 
+import type { Reply } from "../../../storage/shard/reply.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
-import { gatherAll, sumOf } from "../shared/scatter-gather.ts";
+import { commitSteps, needsSnapshot, readWhileUnchanged } from "../shared/cross-shard.ts";
+import { allShards, gatherAll, sumOf } from "../shared/scatter-gather.ts";
 
 export const DBSIZE = defineCommand({
   name: "dbsize",
@@ -17,10 +19,22 @@ export const DBSIZE = defineCommand({
   categories: ["keyspace"],
   syntax: "",
   summary: "Returns the number of keys in the database.",
-  differences: "Counts the shards one after another, not at one moment.",
   run(context) {
-    gatherAll(context, inDatabase(context, { type: "count" }), (counts) =>
-      context.answer(integerForm, sumOf(counts)),
-    );
+    const query = inDatabase(context, { type: "count" });
+    const answer = (counts: readonly Reply[]): void => context.answer(integerForm, sumOf(counts));
+    const countUnderLocks = (): void =>
+      commitSteps(
+        context,
+        allShards(context.shardApi).map((shard) => ({ shard, command: null, query })),
+        answer,
+      );
+    if (!needsSnapshot(context) || allShards(context.shardApi).length === 1)
+      gatherAll(context, query, answer);
+    else
+      readWhileUnchanged(context, (check) =>
+        gatherAll(context, query, (counts) =>
+          check((isUnchanged) => (isUnchanged ? answer(counts) : countUnderLocks())),
+        ),
+      );
   },
 });

@@ -1,9 +1,10 @@
-/** FLUSHALL and FLUSHDB: remove every key, or every key of one database, on every shard. ASYNC and SYNC are accepted; the answer always means done. */
+/** FLUSHALL and FLUSHDB: remove every key, or every key of one database, on all shards at one moment. ASYNC and SYNC are accepted; the answer always means done. */
 
-import type { LogOp } from "../../../storage/shard/log-op.ts";
+import type { SingleOp } from "../../../storage/shard/transactions/step.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { SYNTAX_ERROR } from "../replies/error-text.ts";
+import { commitSteps } from "../shared/cross-shard.ts";
 import { allShards, gather } from "../shared/scatter-gather.ts";
 
 export const FLUSHALL = flushSpec("flushall", "Removes all keys from all databases.");
@@ -22,7 +23,6 @@ function flushSpec(name: string, summary: string): CommandSpec {
     categories: ["keyspace", "dangerous"],
     syntax: "[ASYNC|SYNC]",
     summary,
-    differences: "Atomic per shard. OK means that every shard was flushed.",
     run(context) {
       const option = context.args[1]?.toUpperCase();
       if (context.args.length > 2 || (option !== undefined && option !== "ASYNC" && option !== "SYNC")) {
@@ -30,14 +30,18 @@ function flushSpec(name: string, summary: string): CommandSpec {
         return;
       }
       const { shardApi, database, timeoutMs } = context;
-      const command: LogOp =
+      const command: SingleOp =
         name === "flushdb" ? { type: "clear-database", database } : { type: "clear-all" };
-      gather(
-        context,
-        allShards(shardApi),
-        (shard, sink) => shardApi.write(shard, command, timeoutMs, sink),
-        () => context.ok(),
-      );
+      const ok = (): void => context.ok();
+      const shards = allShards(shardApi);
+      if (shardApi.transact === null)
+        gather(context, shards, (shard, sink) => shardApi.write(shard, command, timeoutMs, sink), ok);
+      else
+        commitSteps(
+          context,
+          shards.map((shard) => ({ shard, command, query: null })),
+          ok,
+        );
     },
   });
 }

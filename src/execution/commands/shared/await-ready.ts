@@ -1,16 +1,17 @@
 /**
  * `await-ready key command [argument ...]` waits until the blocking `command` would be served from `key`, and takes nothing. Clients cannot send
  * it: a node uses it for blocking commands whose keys are on several shards. Needs `STORED_SINCE.crossShardExecution`.
+ *
+ * `await-turn` does the same, and its answer also reserves the key. Needs `SINCE.reservedTurns`. @see blocked-clients.ts
  */
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
-import { AWAIT_READY } from "../../../storage/shard/blocking/wait-line.ts";
 import { checkedCommand, type ShardCommands } from "../../../storage/shard/execution/command-table.ts";
 import { READ_ONLY_EFFECTS, type ShardCommand } from "../../../storage/shard/execution/shard-command.ts";
 import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
 import { ErrorReply } from "../../../storage/shard/reply.ts";
 
-/** Creates the `await-ready` command, which can wait for any blocking command in `commands`. */
-export function awaitReady(commands: ShardCommands): ShardCommand {
+/** Creates the command `await-ready` or `await-turn`, which can wait for any blocking command in `commands`. */
+export function awaitReady(name: string, commands: ShardCommands): ShardCommand {
   const isServed = (context: ShardContext): boolean => {
     const args = context.args.slice(2);
     const spec = checkedCommand(commands, { args });
@@ -19,7 +20,7 @@ export function awaitReady(commands: ShardCommands): ShardCommand {
   };
   return {
     ...READ_ONLY_EFFECTS,
-    name: AWAIT_READY,
+    name,
     arity: -3,
     flags: ["readonly", "blocking"],
     group: "generic",

@@ -11,7 +11,7 @@ export const SORT_ORDER =
   "Compares strings byte by byte. Refuses a number with a zero byte, as Redis 8.8 does.";
 export const MULTI_KEY_WRITE = "Atomic [across shards](#keys-on-several-shards).";
 export const MULTI_KEY_READ =
-  "Never shows part of a transaction, but [across shards](#keys-on-several-shards) may show a later single write without an earlier one.";
+  "One snapshot [across shards](#keys-on-several-shards), except after `READONLY`.";
 export const SEE_TRANSACTIONS = "See [transactions](#transactions).";
 export const SEE_DATABASES = "See [databases](#databases).";
 export const SEE_REPLICAS = "See [Redis replicas](../guides/redis-replicas.md).";

@@ -1,6 +1,6 @@
 /**
- * One request over several shards, whose answers are merged. What it does to keys happens at one moment on all of them. Where it goes shard by shard
- * or in steps, as FLUSHALL does, a write that only some shards took is reported as ambiguous.
+ * One request over several shards, whose answers are merged. What it does to keys happens at one moment on all of them. Where it goes shard by
+ * shard, as SCRIPT LOAD does, a write that only some shards took is reported as ambiguous.
  */
 
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -127,9 +127,8 @@ export function gatherAll(
 }
 
 /**
- * Does `work` on the shards of `keys`, gives every answer to `take`, and calls `done` after the last. Where there are more than
- * {@link KEYS_AT_ONCE_MAX} it goes on in steps, each in a turn of its own and at a moment of its own, until `take` has settled the request.
- * `keys` is not empty.
+ * Does `work` on the shards of `keys` at one moment, gives every answer to `take`, and calls `done` after the last, unless `take` has settled
+ * the request. `keys` is not empty. Each turn handles {@link KEYS_AT_ONCE_MAX} of them. Without `askAll`, it also asks for them.
  */
 export function gatherByKey(
   context: CommandContext,
@@ -138,40 +137,53 @@ export function gatherByKey(
   take: (answer: Reply, part: ShardPart) => void,
   done: () => void,
 ): void {
+  const { askAll } = work;
+  let parts: readonly ShardPart[] = [];
+  let shardMap: ShardMap | null = null;
   const step = (first: number): void => {
+    const { shardApi } = context;
+    // The parts of one transaction must be addressed by one layout.
+    if (first > 0 && askAll !== null && shardApi.shardMap !== shardMap) {
+      step(0);
+      return;
+    }
     const end = Math.min(keys.count, first + KEYS_AT_ONCE_MAX);
-    const parts = splitByShard(context.shardApi, keys, first, end);
+    const added = splitByShard(shardApi, keys, first, end);
+    parts = first === 0 || askAll === null ? added : [...parts, ...added];
     const merge = (answers: readonly Reply[]): void => {
-      for (let at = 0; at < parts.length; at++) take(answers[at] ?? null, parts[at] as ShardPart);
+      for (let at = 0; at < parts.length && !context.settled; at++)
+        take(answers[at] ?? null, parts[at] as ShardPart);
       if (context.settled) return;
       if (end === keys.count) done();
       else context.later(() => step(end));
     };
-    const { askAll } = work;
-    if (parts.length === 1 || askAll === null)
-      gather(context, parts, (part, sink) => work.ask(part, sink), merge, first > 0);
+    if (askAll !== null && end < keys.count) {
+      shardMap = shardApi.shardMap;
+      context.later(() => step(end));
+    } else if (parts.length === 1 || askAll === null || parts.every(({ shard }) => shard === NO_SHARD))
+      gather(context, parts, (part, sink) => work.ask(part, sink), merge, first > 0 && askAll === null);
     else
-      gather(
-        context,
-        [parts],
-        askAll,
-        ([answers = null]) => mergeUnlessRefused(context, replyArray(answers), merge, first > 0),
-        first > 0,
+      gather(context, [parts], askAll, ([answers = null]) =>
+        mergeUnlessRefused(context, replyArray(answers), merge),
       );
   };
   step(0);
 }
 
-/** Calls `merge` unless one of the `answers` of a transaction is a fault. `hasBegun`: earlier steps of the request were applied. */
+/** Calls `merge` unless one of the `answers` of a transaction is a fault. */
 export function mergeUnlessRefused(
   context: CommandContext,
   answers: readonly Reply[],
   merge: (answers: readonly Reply[]) => void,
-  hasBegun = false,
 ): void {
   const fault = answers.find((answer) => answer instanceof ErrorReply);
   if (fault === undefined) merge(answers);
-  else refuse(context, fault, hasBegun || answers.some((answer) => !(answer instanceof ErrorReply)));
+  else
+    refuse(
+      context,
+      fault,
+      answers.some((answer) => !(answer instanceof ErrorReply)),
+    );
 }
 
 /** A plain error reply means that nothing changed, so a write that other shards have applied fails as ambiguous instead. */
@@ -226,6 +238,10 @@ class Gathering {
     this.#left = parts;
   }
 
+  get origin(): object | undefined {
+    return this.#context.origin;
+  }
+
   answered(index: number, value: Reply): void {
     this.#values[index] = value;
     if (value instanceof ErrorReply) this.#fault ??= value;
@@ -262,6 +278,10 @@ class GatheringPart implements ReplySink {
   constructor(gathering: Gathering, index: number) {
     this.#gathering = gathering;
     this.#index = index;
+  }
+
+  get origin(): object | undefined {
+    return this.#gathering.origin;
   }
 
   reply(value: Reply): void {

@@ -104,6 +104,17 @@ export class BlockedClient implements WaitingCall, ReplySink {
     else this.answered(value);
   }
 
+  /** Whether the shard's answer is a reservation, which fetching it would end. */
+  get awaitsTurn(): boolean {
+    return this.#sink.onTurn !== undefined && this.waits && this.#end === "none";
+  }
+
+  /** @see ReplySink.onTurn */
+  takeTurn(release: () => void): void {
+    this.#finish();
+    this.#sink.onTurn?.(release);
+  }
+
   /** It will not be answered any more. */
   fail(error: CremaError): void {
     const isAwaited = this.#end === "none" || this.#end === "time";

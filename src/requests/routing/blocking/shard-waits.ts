@@ -314,7 +314,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     for (const ticket of unknown) if (this.#lines.has(ticket)) this.#foreign.add(ticket);
     // Their clients were told that nobody knows what became of their calls.
     const strange = unknown.filter((ticket) => !this.#foreign.has(ticket));
-    if (awaited.length > 0) this.#fetch(awaited, PATIENCE_MS);
+    this.#onAnswered(awaited);
     if (strange.length > 0) this.#giveBack(strange);
     this.#ask();
   }
@@ -325,7 +325,21 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     const { shards, boot: owner } = this.#node;
     const news = shards.machine(this.#shard)?.cache.waits.news({ owner, oldest: 0, ending: [] }) ?? [];
     const awaited = news.filter((ticket) => this.#waiting.get(ticket)?.waits && !this.#ending.has(ticket));
-    if (awaited.length > 0) this.#fetch(awaited, PATIENCE_MS);
+    this.#onAnswered(awaited);
+  }
+
+  /** Fetches the answers of `tickets`, except those that reserve a key. Their calls end when their clients have had their turns. */
+  #onAnswered(tickets: readonly number[]): void {
+    const turns = tickets
+      .flatMap((ticket) => this.#waiting.get(ticket) ?? [])
+      .filter(({ awaitsTurn }) => awaitsTurn);
+    for (const { ticket } of turns) {
+      this.#waiting.delete(ticket);
+      this.#ending.add(ticket);
+    }
+    const others = tickets.filter((ticket) => this.#waiting.has(ticket));
+    if (others.length > 0) this.#fetch(others, PATIENCE_MS);
+    for (const client of turns) client.takeTurn(() => this.#giveBack([client.ticket]));
   }
 
   onAttemptFailed(request: PendingRequest): void {

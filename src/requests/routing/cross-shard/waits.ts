@@ -1,17 +1,18 @@
 /**
  * Blocking commands whose keys are on several shards. No shard can serve one by itself, so the command is tried as a cross-shard job, and tried
- * again when a shard reports that one of its keys is ready. Clients of this node that wait for the same thing share one `await-ready`, and are
- * tried oldest first.
+ * again when a shard reports that one of its keys is ready. Each client has a place in the line of each key, where the shard reserves
+ * the key when it is that client's turn. If many wait on this node, those that wait for the same thing share a place, and are tried oldest first.
  *
  * With many idle clients, a call that repeats a known one is not tried on arrival, because its keys are being watched already. It may time
  * out only when a linearizable check of its keys, begun after its arrival, has found nothing. One check thus serves all these clients.
  */
 
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import { undoing } from "../../../storage/shard/blocking/blocked-clients.ts";
-import { AWAIT_READY } from "../../../storage/shard/blocking/wait-line.ts";
+import { AWAIT_READY, AWAIT_TURN } from "../../../storage/shard/blocking/wait-line.ts";
 import { waitForStreams } from "../../../storage/shard/cross-shard/stream-waits.ts";
 import { keyPositions } from "../../../storage/shard/execution/command-metadata.ts";
 import type { ShardCommand, Waiting } from "../../../storage/shard/execution/shard-command.ts";
@@ -22,6 +23,9 @@ import type { ReplySink, WaitingCall } from "../../../storage/shard/shard-api.ts
 import { faultError, promisedReply } from "../../contracts/promised-reply.ts";
 import { RETURN_MS, Timeouts } from "../blocking/timeouts.ts";
 import type { Router } from "../router.ts";
+
+/** Up to this many clients have places of their own, each of which costs two log entries per key and call. */
+const OWN_PLACES_MAX = 64;
 
 /** The calls that have the same arguments. */
 interface CallGroup {
@@ -56,12 +60,14 @@ interface Waiter {
 
 interface KeyQueue {
   readonly name: string;
-  /** The arguments of `await-ready`. */
+  /** The arguments of `await-turn` or `await-ready`. */
   readonly args: readonly string[];
   readonly waiters: Set<Waiter>;
   /** The number of groups that wait in this queue. */
   groups: number;
   probe: WaitingCall | null;
+  /** Ends the reservation of the key, if there is one. */
+  release: (() => void) | null;
   /** `ready`: the key may have data, and a waiter is to be tried. `serving`: one is being tried. */
   state: "idle" | "waiting" | "ready" | "serving";
 }
@@ -74,6 +80,7 @@ export class CrossShardWaits {
   readonly #timeouts: Timeouts;
   /** The calls that have an attempt whose outcome is not known yet. */
   readonly #unanswered = new Set<Waiter>();
+  #lastPlace = 0;
 
   constructor(router: Router, clock: Clock) {
     this.#router = router;
@@ -118,12 +125,17 @@ export class CrossShardWaits {
   }
 
   #groupOf(spec: ShardCommand, args: readonly string[]): CallGroup {
-    const name = JSON.stringify(args);
+    const hasTurns = this.#router.version?.allows(SINCE.reservedTurns) === true;
+    const hasOwnPlace = hasTurns && this.#groups.size < OWN_PLACES_MAX && !this.#timeouts.isCrowded;
+    const place = hasOwnPlace ? ++this.#lastPlace : 0;
+    const name = JSON.stringify([place, args]);
     const known = this.#groups.get(name);
     if (known !== undefined) return known;
     const waits = spec.waits as Waiting;
     const keys = new Set((waits.keys?.(args) ?? keyPositions(spec, args)).map((at) => args[at] as string));
-    const queues = [...keys].map((key) => this.#joinQueue([AWAIT_READY, key, ...waits.ofKey(args, key)]));
+    const queues = [...keys].map((key) =>
+      this.#joinQueue(place, [hasTurns ? AWAIT_TURN : AWAIT_READY, key, ...waits.ofKey(args, key)]),
+    );
     const group: CallGroup = {
       name,
       queues,
@@ -140,14 +152,16 @@ export class CrossShardWaits {
     return group;
   }
 
-  #joinQueue(args: readonly string[]): KeyQueue {
-    const name = JSON.stringify(args);
+  /** `place` is 0 for the queue that clients share. */
+  #joinQueue(place: number, args: readonly string[]): KeyQueue {
+    const name = JSON.stringify([place, args]);
     const queue = this.#queues.get(name) ?? {
       name,
       args,
       waiters: new Set(),
       groups: 0,
       probe: null,
+      release: null,
       state: "idle",
     };
     this.#queues.set(name, queue);
@@ -167,6 +181,7 @@ export class CrossShardWaits {
       group.attempts--;
       // The next waiter may find something too.
       if (cause !== null) cause.state = isServed ? "ready" : "idle";
+      if (cause !== null) endTurn(cause);
       if (settle !== null) this.#finish(waiter);
       for (const queue of group.queues) this.#advance(queue);
       settle?.();
@@ -210,8 +225,10 @@ export class CrossShardWaits {
       if (this.#queues.get(queue.name) === queue) this.#queues.delete(queue.name);
       queue.probe?.leave();
       queue.probe = null;
+      if (queue.state !== "serving") endTurn(queue);
       return;
     }
+    if (queue.waiters.size === 0 && queue.state === "ready") endTurn(queue);
     if (queue.state === "waiting" || queue.state === "serving") return;
     for (const waiter of queue.waiters) {
       if (waiter.isTrying) continue;
@@ -236,16 +253,15 @@ export class CrossShardWaits {
         error,
       );
     };
+    const onReady = (release: KeyQueue["release"]): void => {
+      queue.probe = null;
+      queue.release = release;
+      queue.state = "ready";
+      this.#advance(queue);
+    };
     const probe = this.#router.wait(this.#router.shardOf(args[1] as string), { args }, 0, timeoutMs, {
-      reply: (value) => {
-        if (value instanceof ErrorReply) {
-          fail(faultError(value));
-          return;
-        }
-        queue.probe = null;
-        queue.state = "ready";
-        this.#advance(queue);
-      },
+      reply: (value) => (value instanceof ErrorReply ? fail(faultError(value)) : onReady(null)),
+      ...(args[0] === AWAIT_TURN && { onTurn: onReady }),
       fail,
     });
     if (queue.state === "waiting") queue.probe = probe;
@@ -334,4 +350,10 @@ export class CrossShardWaits {
     const key = undoing(this.#router.commands, args, answer)?.[1];
     if (key !== undefined) this.#router.putBack(this.#router.shardOf(key), args, answer);
   }
+}
+
+function endTurn(queue: KeyQueue): void {
+  const { release } = queue;
+  queue.release = null;
+  release?.();
 }

@@ -186,6 +186,10 @@ class CompletingSink implements ReplySink {
     this.#repeat = repeat;
   }
 
+  get origin(): object | undefined {
+    return this.#sink.origin;
+  }
+
   reply(value: Reply): void {
     if (hasReference(value)) this.#downloads.complete(value, this.#timeoutMs, this.#sink, this.#repeat);
     else this.#sink.reply(value);

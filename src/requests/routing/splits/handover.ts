@@ -4,6 +4,7 @@
  *
  * Invariants:
  * - Ordered requests to a shard and its descendants are decided in the order in which they were made.
+ * - The requests of one `origin` that a split has separated are sent to one of the new shards at a time.
  * - A transaction that a split has interrupted begins again only behind the requests that are held here.
  * - A routed request is sent to a shard only when that shard has confirmed the layout by which it was addressed. Otherwise a
  *   count would include the keys of a child twice or never, and a transaction could hold the parent while it waits for the child.
@@ -65,6 +66,8 @@ interface Held {
   readonly count: number;
   /** `sent`: the request may have reached its shard. `running`: the request runs as a transaction. */
   state: "sent" | "waiting" | "running" | "done";
+  /** Set if a split has addressed the request anew, and it must follow the earlier requests of its caller. @see ReplySink.origin */
+  readonly origin?: object | undefined;
 }
 
 export class Handover {
@@ -81,6 +84,9 @@ export class Handover {
   #isDrainDue = false;
   /** Whether a held request waits for writes that are in their lanes. */
   #awaitsLanes = false;
+  /** Whether a request that follows its origin has been let through since the last sweep, and when that sweep was. */
+  #hasFollowed = false;
+  #sweptMs = 0;
 
   constructor(deps: HandoverDeps) {
     this.#deps = deps;
@@ -170,6 +176,12 @@ export class Handover {
 
   /** Fails the requests whose deadline has passed. `lateMs` is the time for which a client's event loop was blocked. */
   sweep(nowMs: number, lateMs: number): void {
+    // The time in which the requests of one origin take turns does not count, because a long pipeline needs many round trips.
+    const pausedMs = this.#hasFollowed ? Math.min(nowMs - this.#sweptMs, CONFIRMATION_TIMEOUT_MS) : 0;
+    for (const held of pausedMs > 0 ? this.#held : [])
+      held.request = { ...held.request, deadlineMs: held.request.deadlineMs + pausedMs };
+    this.#hasFollowed = false;
+    this.#sweptMs = nowMs;
     const late = (held: Held): boolean => held.request.deadlineMs <= nowMs;
     if (this.#held.length > 0) this.#fail(late, attributeTimeout(noLeaderError(), lateMs));
   }
@@ -242,23 +254,38 @@ export class Handover {
       if ("job" in request) this.#deps.transact(request.job, count, request.deadlineMs, request.sink, false);
       else if (count !== layout.map.count || layout.isMerged(request.shard))
         parts = this.#replan(held, request);
-      else this.#sendIfConfirmed(held, request, busyShards);
+      else if (!this.#awaitsOrigin(held, request)) this.#sendIfConfirmed(held, request, busyShards);
     }
     if (held.state !== "done") {
       kept.push(held);
       this.#block(held);
     }
+    const origin = count < layout.map.count ? (held.origin ?? request.sink.origin) : undefined;
     for (const part of parts)
-      this.#dispatch({ request: part, count: layout.map.count, state: "waiting" }, kept, busyShards);
+      this.#dispatch({ request: part, count: layout.map.count, state: "waiting", origin }, kept, busyShards);
   }
 
   #isBehind(request: RoutedRequest | HeldJob): boolean {
     return isOrdered(request) && this.#familiesOf(request).some((family) => this.#blocked.has(family));
   }
 
+  /** Lets `held` wait if its caller has an unanswered request on another shard of the family, and returns whether it did. */
+  #awaitsOrigin(held: Held, { shard }: RoutedRequest): boolean {
+    if (held.origin === undefined) return false;
+    const isEarlier = (lane: ShardLane): boolean =>
+      lane.shard !== shard &&
+      lane.shard % this.#familyCount === shard % this.#familyCount &&
+      lane.unanswered().some(({ sink }) => sink.origin === held.origin);
+    if (![...this.#deps.lanes()].some(isEarlier)) return false;
+    held.state = "waiting";
+    this.#awaitsLanes = true;
+    return true;
+  }
+
   #sendIfConfirmed(held: Held, request: RoutedRequest, busyShards: ReadonlySet<ShardId>): void {
     const lane = this.#deps.lane(request.shard);
     if (lane.routedBy === this.#deps.layout.version || !this.#needsLayout(request)) {
+      this.#hasFollowed ||= held.origin !== undefined;
       this.#deps.submit(request);
       return;
     }

@@ -1,46 +1,57 @@
 /**
- * Reads from several shards that never show half of a transaction. It is an ordinary read of each, as long as no transaction over several
- * shards interferes: nobody is locked, and nothing is written.
- *
- * Each shard says since which entry no such transaction has changed it. Was that entry applied before this read began, then every transaction
- * whose effects are in the answers had been decided before, and from its decision on a shard answers with its effects or lets who asks wait:
- * so the others show them, too. Else all are asked once more, and in the end they are read by a transaction.
+ * Reads keys of several shards as one snapshot. It is an ordinary read of each shard, which locks and writes nothing, as long as none of
+ * the keys changes meanwhile: all replies then show the moment at which the round began. Otherwise all shards are asked again, and in the
+ * end they are read by a transaction.
+ * @see src/requests/routing/read-checks.ts
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { Reply } from "../../../storage/shard/reply.ts";
+import { type Reply, replyBytes } from "../../../storage/shard/reply.ts";
 import type { KeysQuestion, ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
+import { isUnchanged, type ReadChecks, type ShardPosition } from "../read-checks.ts";
 
 /** Each is cheaper than to hold all keys. */
-const ROUNDS = 4;
+const ROUNDS = 3;
+/** A round asks for further keys only when these have their values, so that other requests get their turn. */
+const ASKED_KEYS_MAX = 10_000;
+const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 const MARKED = Object.freeze({ "get-many": "marked-get-many", exists: "marked-exists" } as const);
 
 export interface CrossShardReadDeps extends Pick<RequestApi, "read" | "readLeased" | "transact"> {
   nowMs(): number;
 }
 
-/** By shard, an entry that it had applied when it was last asked. */
-export type KnownEntries = Map<ShardId, number>;
+type Positions = Pick<ReadChecks, "positionOf" | "noteReported">;
+
+/** @see MarkedQuery */
+type MarkedReply = readonly [
+  index: number,
+  unused: number,
+  answer: Reply,
+  revision?: number,
+  lastChange?: number,
+];
 
 export class CrossShardRead {
   readonly #shardApi: CrossShardReadDeps;
-  readonly #known: KnownEntries;
+  readonly #known: Positions;
   readonly #questions: readonly KeysQuestion[];
   readonly #deadlineMs: number;
   readonly #sink: ReplySink;
   #rounds = 0;
   /** Of the current round. */
   #answers: Reply[] = [];
+  #sinks: PartSink[] = [];
+  /** The number of questions that have been sent, and of those that are unanswered. */
+  #asked = 0;
   #left = 0;
+  #bytes = 0;
   #isWhole = true;
   #failure: CremaError | null = null;
-  /** Of the first round, which alone has its place among the requests of the caller; null if it has failed. */
-  #firstAnswers: Reply = null;
 
   constructor(
     shardApi: CrossShardReadDeps,
-    known: KnownEntries,
+    known: Positions,
     questions: readonly KeysQuestion[],
     deadlineMs: number,
     sink: ReplySink,
@@ -55,14 +66,27 @@ export class CrossShardRead {
   /** `mayOvertake`: this round need not wait for other requests of the node. */
   begin(mayOvertake = false): void {
     const questions = this.#questions;
-    const leftMs = this.#leftMs;
     this.#rounds++;
     this.#answers = new Array<Reply>(questions.length).fill(null);
-    this.#left = questions.length;
+    this.#asked = 0;
+    this.#bytes = 0;
     this.#isWhole = true;
     // All sinks come first, because an answer at once raises what is known.
-    const sinks = questions.map(({ shard }, at) => new PartSink(this, at, this.#known.get(shard) ?? 0));
-    for (let at = 0; at < questions.length; at++) {
+    this.#sinks = questions.map(({ shard }, at) => new PartSink(this, at, this.#known.positionOf(shard)));
+    this.#askMore(mayOvertake);
+  }
+
+  #askMore(mayOvertake: boolean): void {
+    const questions = this.#questions;
+    const sinks = this.#sinks;
+    const leftMs = this.#leftMs;
+    const first = this.#asked;
+    let end = first;
+    for (let keys = 0; end < questions.length && keys < ASKED_KEYS_MAX; end++)
+      keys += (questions[end] as KeysQuestion).query.keys.length;
+    this.#asked = end;
+    this.#left = end - first;
+    for (let at = first; at < end; at++) {
       const { shard, query } = questions[at] as KeysQuestion;
       const marked = { type: MARKED[query.type], keys: query.keys };
       const reply = mayOvertake ? this.#shardApi.readLeased?.(shard, marked, false) : undefined;
@@ -71,13 +95,17 @@ export class CrossShardRead {
     }
   }
 
-  /** The question at `at` has its reply. Its shard had applied the entry at `before` when this round began. */
-  onPartReply(at: number, before: number, reply: Reply): void {
-    const [applied, changed, answer] = reply as readonly [number, number, Reply];
+  /** The question at `at` has its reply. Its shard had reached `before` when this round began. */
+  onPartReply(at: number, before: ShardPosition, reply: Reply): void {
+    const [index, , answer, revision, lastChange] = reply as MarkedReply;
     this.#answers[at] = answer;
-    // After a recovery by force a shard may number its entries from an earlier one on.
-    if (changed > before || applied < before) this.#isWhole = false;
-    this.#known.set((this.#questions[at] as KeysQuestion).shard, applied);
+    if (this.#asked < this.#questions.length) this.#bytes += replyBytes(answer);
+    const isCurrent =
+      index === before.index ||
+      (revision !== undefined && isUnchanged(before.revision, revision, lastChange as number));
+    if (!isCurrent) this.#isWhole = false;
+    const { shard } = this.#questions[at] as KeysQuestion;
+    this.#known.noteReported(shard, { index, revision: revision ?? before.revision });
     this.#endPart();
   }
 
@@ -89,11 +117,13 @@ export class CrossShardRead {
   #endPart(): void {
     if (--this.#left > 0) return;
     const failure = this.#failure;
-    if (this.#rounds === 1 && failure === null) this.#firstAnswers = this.#answers;
+    if (this.#rounds === 1 && (failure !== null || !this.#isWhole)) this.#sink.onLateRead?.();
     // A transaction follows its keys over a split.
     if (failure?.code === "CREMA_MISPLACED") this.#transact();
     else if (failure !== null) this.#sink.fail(failure);
-    else if (this.#isWhole) this.#reply(this.#answers);
+    else if (this.#bytes > ANSWER_BYTES_MAX) this.#sink.fail(tooManyBytes());
+    else if (this.#isWhole && this.#asked < this.#questions.length) this.#askMore(false);
+    else if (this.#isWhole) this.#sink.reply(this.#answers);
     else if (this.#rounds < ROUNDS) this.begin();
     else this.#transact();
   }
@@ -101,14 +131,9 @@ export class CrossShardRead {
   #transact(): void {
     const steps = this.#questions.map(({ shard, query }) => ({ shard, command: null, query }));
     this.#shardApi.transact(steps, [], this.#leftMs, {
-      reply: (replies) => this.#reply(replies),
+      reply: (replies) => this.#sink.reply(replies),
       fail: (error) => this.#sink.fail(error.ambiguous ? unanswered(error) : error),
     });
-  }
-
-  #reply(answers: Reply): void {
-    if (!areEqual(answers, this.#firstAnswers)) this.#sink.onLateRead?.();
-    this.#sink.reply(answers);
   }
 
   get #leftMs(): number {
@@ -119,9 +144,9 @@ export class CrossShardRead {
 class PartSink implements ReplySink {
   readonly #read: CrossShardRead;
   readonly #at: number;
-  readonly #before: number;
+  readonly #before: ShardPosition;
 
-  constructor(read: CrossShardRead, at: number, before: number) {
+  constructor(read: CrossShardRead, at: number, before: ShardPosition) {
     this.#read = read;
     this.#at = at;
     this.#before = before;
@@ -136,9 +161,9 @@ class PartSink implements ReplySink {
   }
 }
 
-function areEqual(one: Reply, other: Reply): boolean {
-  if (one === other) return true;
-  return Array.isArray(one) && Array.isArray(other) && one.every((each, at) => areEqual(each, other[at]));
+function tooManyBytes(): CremaError {
+  const message = `the values have more than ${ANSWER_BYTES_MAX} bytes, ask for fewer keys at a time`;
+  return new CremaError("CREMA_VALUE_TOO_LARGE", message);
 }
 
 /** Whatever became of the transaction, it has changed nothing. */

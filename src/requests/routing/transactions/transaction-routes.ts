@@ -1,4 +1,5 @@
 /** Chooses how a transaction is committed: as one log entry, by two-phase commit, or by cross-shard execution. */
+import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -6,7 +7,7 @@ import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
 import { detachValues, hasLongValue } from "../../../storage/shard/long-strings/op-values.ts";
 import { needsOtherShards } from "../../../storage/shard/reply.ts";
 import { overdueOf, type ReplySink, type TransactionStep } from "../../../storage/shard/shard-api.ts";
-import { extraTimeMs } from "../../../storage/shard/transactions/extra-time.ts";
+import { extraTimeMs, operationsIn } from "../../../storage/shard/transactions/extra-time.ts";
 import { isBounded } from "../../../storage/shard/transactions/journaling.ts";
 import { EXTRA_MS_MAX, type PartOptions } from "../../../storage/shard/transactions/part-options.ts";
 import { isScript, keysOfSteps, type Step } from "../../../storage/shard/transactions/step.ts";
@@ -24,6 +25,8 @@ export interface RouteDeps extends Pick<RequestApi, "write">, UploadDeps {
   readonly handover: Pick<Handover, "readdress">;
   readonly crossShard: CrossShardApi | null;
   readonly prefixes: CrossShardPrefixes;
+  /** The cluster version, on a member. */
+  readonly version: VersionGate | undefined;
 }
 
 /** Starts `job`, or returns why it cannot. `isExclusive`: see `HandoverDeps.transact`. */
@@ -67,6 +70,7 @@ export function startTransaction(
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const again = (): void => router.crossShard?.run(job, false, deadlineMs - router.writes.nowMs, sink);
     const checking: ReplySink = {
+      origin: sink.origin,
       reply: (reply) => (needsOtherShards(reply) ? again() : sink.reply(reply)),
       fail: (error) => sink.fail(error),
     };
@@ -84,13 +88,22 @@ export function startTransaction(
   } else {
     const refused = firstLimitError(router, parts);
     if (refused !== null) return refused;
-    router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
+    if (job.isPipeline !== true) router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const retrying = retryingSink(router, job, deadlineMs, sink, isExclusive);
     const options = optionsOf(steps, sizes);
-    new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying, null, options).begin();
+    const sent = router.version?.allows(SINCE.conditionsAtVote) === false ? parts.map(atTimeOfVote) : parts;
+    new TwoPhaseCoordinator(router.writes, steps, sent, deadlineMs, retrying, null, options).begin();
   }
   return null;
+}
+
+/** Makes a prepared part run at the time of its vote if a watched key could expire in between. Any replayed step has that effect. */
+function atTimeOfVote(part: ShardPart, at: number): ShardPart {
+  const expiring = part.conditions.find(({ expiresAtMs = 0 }) => expiresAtMs !== 0);
+  if (at === 0 || expiring === undefined || part.steps.length === 0) return part;
+  const command = { type: "hold", keys: [expiring.key], isDeciding: false } as const;
+  return { ...part, steps: [...part.steps, { command, query: null, seed: 0 }] };
 }
 
 function firstLimitError(router: RouteDeps, parts: readonly ShardPart[]): CremaError | null {
@@ -112,7 +125,7 @@ function confineScript(step: TransactionStep): TransactionStep {
 function optionsOf(steps: readonly Step[], partSizes: readonly number[]): Partial<PartOptions> {
   const bytes = partSizes.reduce((sum, each) => sum + each, 0);
   return {
-    extraMs: extraTimeMs(steps.length, bytes),
+    extraMs: extraTimeMs(operationsIn(steps), bytes),
     checksLimits:
       steps.some(({ command }) => command !== null) &&
       !steps.every((step) => isBounded(step) || step.command?.type === "set-many"),

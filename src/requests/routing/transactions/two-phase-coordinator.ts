@@ -2,9 +2,9 @@
  * The coordinator of two-phase commit, on the node that received a cross-shard transaction. Every shard but the lowest
  * prepares: it locks its keys and changes nothing. The lowest shard then decides, and the others commit or abort.
  *
- * All participants first prepare at once, without waiting for locks. If that fails, they prepare one after the other
- * from the highest shard down, and wait. A waiting transaction therefore holds only higher shards, which rules out
- * deadlock.
+ * All participants first prepare at once, without waiting for locks. If some are refused, the transaction releases the shards below
+ * the highest of those, waits for that one, and goes on with the lower ones in the same way. A waiting transaction therefore holds only
+ * higher shards, which rules out deadlock.
  *
  * If all participants can predict their replies, the caller is answered at the decision instead of after the last
  * commit.
@@ -27,6 +27,8 @@ import type { ShardWrites } from "./shard-writes.ts";
 const FREEING_MS = 5_000;
 /** A prediction runs every step twice, which for more steps takes longer than the round that it saves. */
 const PREDICTED_STEPS_MAX = 1_000;
+/** After this many refused rounds the remaining shards prepare one by one, which wastes no log entries. */
+const REFUSALS_MAX = 4;
 
 /** What one shard said when it was asked to prepare. An error reply is that of a limit. */
 type Vote = number | CremaError | ErrorReply;
@@ -61,6 +63,8 @@ export class TwoPhaseCoordinator {
   readonly #prepared = new Set<ShardId>();
   /** What shards that are prepared will answer, where they know it. */
   readonly #predicted = new Map<ShardId, readonly Reply[]>();
+  /** The number of rounds in which a shard has refused to prepare without waiting. */
+  #refusals = 0;
   readonly #predicts: boolean;
   readonly #options: Partial<PartOptions>;
   readonly #tried: TriedTransaction | null;
@@ -102,8 +106,8 @@ export class TwoPhaseCoordinator {
     if (number !== null) {
       this.#id = { shard, ...number };
       if (this.#others.length === 0) this.#commit();
-      else if (this.#others.length === 1 && this.#tried === null) this.#prepareFrom(0);
-      else this.#prepareAll();
+      else if (this.#tried === null) this.#prepareBelow(this.#others.length);
+      else this.#prepareAtOnce(this.#others);
       return;
     }
     this.#send(shard, OPEN_SESSION, {
@@ -112,22 +116,37 @@ export class TwoPhaseCoordinator {
     });
   }
 
-  #prepareAll(): void {
+  /** Prepares the first `count` of the other parts. All behind them hold their keys. */
+  #prepareBelow(count: number): void {
+    if (count === 0) this.#commit();
+    else if (count === 1 || this.#refusals >= REFUSALS_MAX) this.#awaitPart(count - 1, []);
+    else this.#prepareAtOnce(this.#others.slice(0, count));
+  }
+
+  #prepareAtOnce(parts: readonly ShardPart[]): void {
     const votes: Vote[] = [];
-    for (const part of this.#others)
+    let left = parts.length;
+    for (const [at, part] of parts.entries())
       this.#prepare(part, false, (vote) => {
-        votes.push(vote);
-        if (votes.length === this.#others.length) this.#count(votes);
+        votes[at] = vote;
+        if (--left === 0) this.#count(votes);
       });
   }
 
+  /** `votes` are those of the lowest parts, in their order. */
   #count(votes: readonly Vote[]): void {
     const failure = votes.find((vote) => typeof vote !== "number");
+    const refusedAt = votes.lastIndexOf(VOTE.claimed);
+    if (refusedAt >= 0) this.#refusals++;
     if (failure !== undefined) this.#giveUp(failure);
     else if (votes.includes(VOTE.no)) this.#refuse();
-    else if (!votes.includes(VOTE.claimed)) this.#commitIfConfirmed();
+    else if (refusedAt < 0) this.#commitIfConfirmed();
     else if (this.#tried !== null) this.#refuse();
-    else this.#beginAgain();
+    else
+      this.#awaitPart(
+        refusedAt,
+        this.#others.filter((_, at) => at < refusedAt && votes[at] === VOTE.yes),
+      );
   }
 
   #commitIfConfirmed(): void {
@@ -136,46 +155,28 @@ export class TwoPhaseCoordinator {
     else void confirmed.then((holds) => (holds ? this.#commit() : this.#refuse()));
   }
 
-  /** Some shard would have had to wait. First all others let go, and say so: what comes late must not free keys that are held anew. */
-  #beginAgain(): void {
-    const held = [...this.#prepared];
-    let left = held.length;
-    let failure: CremaError | null = null;
-    const freed = (): void => {
+  /**
+   * Waits for the keys of the part at `at`, and meanwhile releases those of the lower parts `tooEarly`. These are prepared again only after
+   * their release is confirmed, because a late one would free keys that are held anew.
+   */
+  #awaitPart(at: number, tooEarly: readonly ShardPart[]): void {
+    let left = tooEarly.length + 1;
+    let outcome: Vote = VOTE.yes;
+    const ended = (vote: Vote): void => {
+      if (outcome === VOTE.yes) outcome = vote;
       if (--left > 0) return;
-      if (failure === null) this.#prepareFrom(this.#others.length - 1);
-      else this.#giveUp(failure);
+      if (outcome === VOTE.yes) this.#prepareBelow(at);
+      else if (outcome === VOTE.no) this.#refuse();
+      else this.#giveUp(typeof outcome === "number" ? inUse() : outcome);
     };
-    if (held.length === 0) this.#prepareFrom(this.#others.length - 1);
-    for (const shard of held)
-      this.#send(
-        shard,
-        { type: "end", id: this.#name, commits: false },
-        {
-          reply: () => {
-            this.#prepared.delete(shard);
-            freed();
-          },
-          fail: (error) => {
-            failure ??= error;
-            freed();
-          },
-        },
-      );
-  }
-
-  /** Prepares the part at `at`, and then those below it. */
-  #prepareFrom(at: number): void {
-    const part = this.#others[at];
-    if (part === undefined) {
-      this.#commit();
-      return;
+    for (const { shard } of tooEarly) {
+      const reply = (): void => {
+        this.#prepared.delete(shard);
+        ended(VOTE.yes);
+      };
+      this.#send(shard, { type: "end", id: this.#name, commits: false }, { reply, fail: ended });
     }
-    this.#prepare(part, true, (vote) => {
-      if (vote === VOTE.yes) this.#prepareFrom(at - 1);
-      else if (vote === VOTE.no) this.#refuse();
-      else this.#giveUp(typeof vote === "number" ? inUse() : vote);
-    });
+    this.#prepare(this.#others[at] as ShardPart, true, ended);
   }
 
   #fieldsOf({

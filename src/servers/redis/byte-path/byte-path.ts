@@ -18,13 +18,19 @@ import { type ArgumentBytes, BYTE_REQUEST_BYTES_MAX } from "../../../foundation/
 import { nameIn } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
-import { type ByteRequests, LOGGED_REPLY_BYTES_MAX } from "../../../requests/contracts/request-api.ts";
+import {
+  type ByteRequests,
+  LOGGED_REPLY_BYTES_MAX,
+  NO_MARK,
+} from "../../../requests/contracts/request-api.ts";
 import type { StringSource } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { lateMs } from "../late-commands.ts";
+import { markFor } from "../pipeline/checked-reads.ts";
 import type { RequestQueue } from "../pipeline/request-queue.ts";
+import { isCheckable } from "../pipeline/wave.ts";
 import { FIRST_KEY } from "../scripts/script-orders.ts";
 import { ByteRequest, type ByteRequestKind, type ByteRequestOwner } from "./byte-request.ts";
 import { encodeScript, scanScript } from "./byte-script.ts";
@@ -81,7 +87,7 @@ export class BytePath implements ByteRequestOwner {
   take(args: ArgumentBytes): ByteVerdict {
     const client = this.#client;
     const { size, isEncoded } = this.queue;
-    if ((size !== 0 && !isEncoded) || !isPlain(client)) return "declined";
+    if ((size !== 0 && !isEncoded) || this.queue.expectsRun || !isPlain(client)) return "declined";
     const { commands, shardApi } = client.services;
     const entry = commands.find(args.name);
     const requests = shardApi.byBytes;
@@ -120,6 +126,9 @@ export class BytePath implements ByteRequestOwner {
     const lastKey = lastKeyOf(client, command, args);
     const shard = admittedShard(client, entry, args, 1, lastKey);
     if (shard === null) return "declined";
+    const isOrdered = entry.writes || client.consistency !== "local";
+    const mark = isOrdered && !entry.writes ? this.#markFor(entry, shard) : NO_MARK;
+    if (isOrdered && !this.#fitsWave(shard, mark)) return "declined";
     if (!this.#admits(entry, args.count)) return this.#whenFull;
     if (entry.writes) {
       const write = this.#newWrite("write", shard, entry, args, 1, lastKey);
@@ -131,13 +140,13 @@ export class BytePath implements ByteRequestOwner {
       this.#push(write, args);
       return this.#noteTaken(entry, write.outline?.args ?? args);
     }
-    if (!this.#read(requests, shard, entry, command, args, lastKey)) return "declined";
+    if (!this.#read(requests, shard, entry, command, args, lastKey, mark)) return "declined";
     return this.#noteTaken(entry, args);
   }
 
   #takeScript(requests: ByteRequests, entry: CommandEntry, args: ArgumentBytes): ByteVerdict {
     const script = scanScript(this.#client, entry, args);
-    if (script === null) return "declined";
+    if (script === null || !this.#fitsWave(script.shard, NO_MARK)) return "declined";
     if (!this.#admits(entry, args.count)) return this.#whenFull;
     const { shard, lastKey } = script;
     const write = this.#newWrite("script", shard, entry, args, FIRST_KEY, lastKey);
@@ -157,7 +166,7 @@ export class BytePath implements ByteRequestOwner {
     if (lateMs(client.services) < SLOW_MS_MIN) return "declined";
     const keys = new KeyHashes();
     const transaction = scanTransaction(client, multi, args, keys);
-    if (transaction === null) return "declined";
+    if (transaction === null || !this.#fitsWave(transaction.shard, NO_MARK)) return "declined";
     const { exec, steps, shard, argumentCount } = transaction;
     args.offset = offset;
     if (!this.#admits(exec, argumentCount)) return this.#whenFull;
@@ -174,6 +183,19 @@ export class BytePath implements ByteRequestOwner {
     if (meter.sampler.isDue()) meter.sampler.sample([], true);
     client.lastCommand = exec.name;
     return "taken";
+  }
+
+  /** Returns the mark for a linearizable read, if reads of other shards may have to follow it. */
+  #markFor(entry: CommandEntry, shard: ShardId): number {
+    const client = this.#client;
+    const needsMark = client.order === "redis" && client.shardApi.shardMap.count > 1 && isCheckable(entry);
+    return needsMark ? markFor(client, shard) : NO_MARK;
+  }
+
+  /** Whether a request to `shard` may start beside the running ones. If not, it waits on the general path, where it can join a run. */
+  #fitsWave(shard: ShardId, mark: number): boolean {
+    const { order, shardApi } = this.#client;
+    return order === "shard" || this.queue.wave.admits(shardApi.shardMap, shard, mark !== NO_MARK);
   }
 
   /** Returns whether the limits of the connection and of the turn allow another request, and if so charges it. */
@@ -246,6 +268,7 @@ export class BytePath implements ByteRequestOwner {
     command: ByteCommand,
     args: ArgumentBytes,
     lastKey: number,
+    mark: number,
   ): boolean {
     const client = this.#client;
     const { oldest } = this.queue;
@@ -256,6 +279,7 @@ export class BytePath implements ByteRequestOwner {
     const isCopied = source !== undefined && oldest === null && command.readsStrings === true;
     if (isCopied && args.database === 0 && this.#answerAtOnce(source, shard, entry, args)) return true;
     const read = new ByteRequest(client, entry, "read", shard, this.#arrivedMs, this);
+    read.mark = mark;
     const reply = leased?.readEncoded(shard, command.encode, args);
     if (reply !== undefined) {
       this.#push(read, args);
@@ -299,6 +323,9 @@ export class BytePath implements ByteRequestOwner {
     const bytes = args.end - args.offset;
     // Small requests are limited by their number alone.
     if (bytes > BYTE_REQUEST_BYTES_MAX) request.argumentBytes = bytes;
+    const { order, consistency, shardApi } = this.#client;
+    if (order !== "shard" && (request.writes || request.kind === "script" || consistency !== "local"))
+      this.queue.wave.add(shardApi.shardMap, request.shard, request.mark !== NO_MARK);
     this.queue.pushEncoded(request);
   }
 

@@ -53,7 +53,6 @@ export interface ByteRequestOwner {
 export class ByteRequest extends Request implements EncodedRequest {
   readonly acceptsPacked = true;
   kind: ByteRequestKind;
-  readonly shard: ShardId;
   /** Set if this EXEC stands for all requests from MULTI on. */
   transaction: ByteTransaction | null = null;
   /** The request as it was received lies at `offset` of `source`. */
@@ -83,7 +82,7 @@ export class ByteRequest extends Request implements EncodedRequest {
   }
 
   /** The arguments of the request, or of the EXEC of a transaction. Each use decodes them. */
-  get received(): readonly string[] {
+  override get received(): readonly string[] {
     return this.outline?.args ?? argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
   }
 

@@ -10,6 +10,7 @@ import type { ClientFilter } from "../../admin/member-clients-api.ts";
 import type { Client, ClientServices } from "../client.ts";
 import { workersOfSelf } from "../cluster/served-slots.ts";
 import type { Request } from "../request.ts";
+import { PIPELINE_ORDERS } from "../resp-services.ts";
 import { KILL } from "./client-kill.ts";
 import { PAUSE, UNPAUSE } from "./client-pause.ts";
 import { CACHING, GETREDIR, TRACKING, TRACKINGINFO } from "./client-tracking.ts";
@@ -84,8 +85,8 @@ const SUBCOMMANDS: Subcommands<Request> = {
   },
   order: {
     arity: 3,
-    usage: "ORDER (SHARD|STRICT)",
-    summary: "Not in Redis: run pipelined requests concurrently or strictly in order.",
+    usage: "ORDER (REDIS|SHARD|STRICT)",
+    summary: "Not in Redis: choose the order in which pipelined requests take effect.",
     run: setOrder,
   },
   pause: PAUSE,
@@ -220,8 +221,8 @@ function setNoEvict(request: Request): void {
 }
 
 function setOrder(request: Request): void {
-  const word = request.arg(2).toLowerCase();
-  if (word !== "shard" && word !== "strict") {
+  const word = PIPELINE_ORDERS.find((order) => order === request.arg(2).toLowerCase());
+  if (word === undefined) {
     request.refuse(SYNTAX_ERROR);
     return;
   }

@@ -21,12 +21,14 @@ export function runLoggedRead(request: Request): void {
 /** Returns the sink for the transaction of `read`. Its failure is never ambiguous, because it changes nothing. */
 export function loggedReadSink(read: ReplySink, onReplies: (replies: readonly Reply[]) => void): ReplySink {
   return {
+    origin: read.origin,
     reply: (replies) => (Array.isArray(replies) ? onReplies(replies) : read.reply(replies)),
-    fail: (error) =>
-      read.fail(
-        error.ambiguous
-          ? new CremaError(error.code, "the read was not answered in time", { retryable: true, cause: error })
-          : error,
-      ),
+    fail: (error) => read.fail(asFailureOfRead(error)),
   };
+}
+
+/** Returns the error of a transaction as it applies to a read among its steps. */
+export function asFailureOfRead(error: CremaError): CremaError {
+  if (!error.ambiguous) return error;
+  return new CremaError(error.code, "the read was not answered in time", { retryable: true, cause: error });
 }

@@ -1,18 +1,31 @@
 /**
  * The requests of one connection, in order of arrival. They start in this order, as soon as their footprints allow, and their replies are
- * written in this order. @see footprint.ts
+ * written in this order. With several shards, they also wait for their wave. @see footprint.ts, wave.ts
  *
  * The byte path starts and orders its requests itself, and adds them while the queue has no others. They get footprints only when a request
  * of the general path follows them.
  */
+import { knownShardMap } from "../../../execution/commands/shared/scatter-gather.ts";
+import type { CremaError } from "../../../foundation/base/errors.ts";
+import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import { LOGGED_REPLY_BYTES_MAX } from "../../../requests/contracts/request-api.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
+import { LOGGED_REPLY_BYTES_MAX, NO_MARK } from "../../../requests/contracts/request-api.ts";
 import type { Request, RequestOwner } from "../request.ts";
+import { RecordedSteps } from "../transactions/recorded-steps.ts";
 import { requestSteps, TurnAllowance } from "../turn-allowance.ts";
+import { checkRead, markFor, RepeatWindow, repeatable } from "./checked-reads.ts";
 import type { Footprint, Path } from "./footprint.ts";
+import { asFailureOfRead } from "./logged-read.ts";
 import { markReadsBeforeWrites, outdatedBy, wasOvertaken } from "./read-order.ts";
-import { footprintOf } from "./request-footprint.ts";
+import { commandFootprint, footprintOf } from "./request-footprint.ts";
 import { RunningFootprints } from "./running-footprints.ts";
+import { runLength } from "./runs.ts";
+import { TimedOutShards } from "./timed-out-shards.ts";
+import { isCheckable, type Sequence, sequenceOf, Wave } from "./wave.ts";
+
+/** The footprint of the requests of a run. Their wave admits nothing else. */
+const IN_RUN: Footprint = Object.freeze({ path: "unordered", sequence: null, keys: null });
 
 const COPY_WINDOW_INITIAL_SIZE = 2;
 /** A reply that takes longer than this halves the window. */
@@ -115,6 +128,10 @@ export class RequestQueue implements RequestOwner {
   oldest: Request | null = null;
   /** Whether all of them are {@link EncodedRequest}s that have not been decoded. */
   isEncoded = false;
+  /** The running requests, as far as their order across shards is concerned. */
+  readonly wave = new Wave();
+  /** Whether the last pipeline had a run. The first request of the next one then waits until the rest of its input has been parsed. */
+  expectsRun = false;
   readonly #handler: RequestHandler;
   readonly #limits: RequestQueueLimits;
   readonly #allowance: TurnAllowance;
@@ -130,6 +147,15 @@ export class RequestQueue implements RequestOwner {
   #isExclusiveRunning = false;
   /** The request at the cursor has had to wait for a conflict. */
   #hasWaited = false;
+  /** The request at the cursor waits for the end of the wave. */
+  #awaitsWave = false;
+  /** Whether the requests that arrived together with the one at the cursor are in the queue. */
+  #hasWholeInput = false;
+  #hasHadRun = false;
+  readonly #repeats = new RepeatWindow();
+  readonly #timedOut = new TimedOutShards();
+  /** The last request that was refused for that reason. */
+  #refused: Request | null = null;
   /** The youngest script on the path `script`; null: there is none. */
   #chainEnd: Request | null = null;
   readonly #resends = new Map<Request, () => void>();
@@ -208,18 +234,45 @@ export class RequestQueue implements RequestOwner {
     this.#answerBytesLately = Math.max(bytes, this.#answerBytesLately * 0.75);
     this.#answerBytes += bytes;
     if (this.#answerBytes > this.#limits.outputBytesMax) this.#handler.overflow();
+    if (request.footprint === IN_RUN && !request.writes) this.#readBytes = bytes;
     if (request.footprint.path === "read") {
       this.#readBytes = bytes;
       if (this.#settledReads > 0 && request.footprint.keys?.length !== 1)
         request.hasReadLate ||= wasOvertaken(request, this.#started(request.next));
     }
+    if (this.wave.isSpread) this.#check(request);
+    if (request.outcome === "failed") this.#noteFailure(request);
     if (!request.writes) this.#settledReads++;
     if (request !== this.oldest || this.#handler.outputFull) this.#handler.holdReply?.(request);
     if (request === this.oldest) this.advance();
     else request.answeredMs = this.#allowance.turnTimeMs();
   }
 
+  /** Checks a read of a spread wave, unless no request was sent behind it before its reply. */
+  #check(read: Request): void {
+    if (read.mark === NO_MARK || read.isOutdated || read.next === null || read.next === this.#cursor) return;
+    if (this.wave.hasLayout(knownShardMap(read.client.shardApi))) checkRead(read, this.#advanceNow);
+    else read.hasReadLate = true;
+  }
+
+  readonly #advanceNow = (): void => this.advance();
+
+  #noteFailure(request: Request): void {
+    if (request !== this.#refused && (knownShardMap(request.client.shardApi)?.count ?? 1) > 1)
+      this.#timedOut.noteFailure(request, request.client.services.clock.nowMs());
+  }
+
+  /** Returns the error for a request that is about to start, if it would only time out like an earlier one. */
+  refusalOf(request: Request): CremaError | null {
+    if (this.#timedOut.isEmpty || request.client.order !== "redis") return null;
+    const { path } = request.footprint;
+    const refusal = path === "none" || path === "exclusive" ? null : this.#timedOut.refusalOf(request);
+    if (refusal !== null) this.#refused = request;
+    return refusal;
+  }
+
   reroute(request: Request, path: Path): void {
+    this.wave.close();
     this.#footprints.delete(request.footprint);
     request.footprint = { ...request.footprint, path };
     this.#footprints.add(request.footprint);
@@ -233,6 +286,7 @@ export class RequestQueue implements RequestOwner {
   /** Resets this connection's use of the allowance for a new turn of the event loop, and continues with its requests. */
   beginTurn(): void {
     this.#steps = 0;
+    this.#hasWholeInput = this.oldest !== null;
     if (this.oldest !== null) this.advance();
   }
 
@@ -261,6 +315,7 @@ export class RequestQueue implements RequestOwner {
     this.#tail = last;
     this.#cursor = null;
     this.#hasWaited = false;
+    this.#awaitsWave = false;
     this.size = kept;
   }
 
@@ -279,7 +334,7 @@ export class RequestQueue implements RequestOwner {
   }
 
   #deliverSettled(): void {
-    while (this.oldest?.settled && this.oldest !== this.#cursor) {
+    while (this.oldest?.settled && this.oldest !== this.#cursor && !this.oldest.isBeingChecked) {
       const request = this.oldest;
       if (this.#handler.outputFull) {
         // The time that a client takes to read does not count as latency.
@@ -288,23 +343,23 @@ export class RequestQueue implements RequestOwner {
       }
       if (!this.#turnHasTime()) return;
       this.#spendOn(request);
-      this.#answerBytes -= request.answerBytes;
-      if (!request.writes) this.#settledReads--;
       if (request.isOutdated && request.outcome === "ok") {
-        request.repeat();
+        this.#repeatFrom(request);
         continue;
       }
+      this.#forgetReply(request);
+      if (this.wave.isSpread) this.#repeats.count(request);
       if (request.hasReadLate) this.#repeatReadsBehind(request);
       this.oldest = request.next;
       // A request that the garbage collector has promoted would keep all later ones alive.
       request.next = null;
       if (this.oldest === null) {
         this.#tail = null;
-        this.#copies.reset();
+        this.#endPipeline();
       }
       this.size--;
       this.argumentBytes -= request.argumentBytes;
-      this.#running--;
+      if (--this.#running === 0) this.wave.clear();
       this.#isExclusiveRunning = false;
       if (request === this.#chainEnd) this.#chainEnd = null;
       if (!this.isEncoded) this.#footprints.delete(request.footprint);
@@ -312,11 +367,59 @@ export class RequestQueue implements RequestOwner {
     }
   }
 
-  /** Marks the reads that `late` has outdated. Each runs again when it is the oldest request, and until then nothing else may start on its keys. */
+  #forgetReply(request: Request): void {
+    this.#answerBytes -= request.answerBytes;
+    if (!request.writes) this.#settledReads--;
+  }
+
+  #endPipeline(): void {
+    this.#copies.reset();
+    this.expectsRun = this.#hasHadRun;
+    this.#hasHadRun = false;
+    this.#hasWholeInput = false;
+    if (this.#timedOut.isEmpty) return;
+    this.#timedOut.clear();
+    this.#refused = null;
+  }
+
+  /** Marks the reads that `late` has outdated. They run again when they are the oldest, and until then nothing else may start on their keys. */
   #repeatReadsBehind(late: Request): void {
-    for (const read of outdatedBy(late, this.#started(late.next))) {
-      read.isOutdated = true;
-      this.reroute(read, "unordered");
+    const later = this.#started(late.next);
+    if (!this.wave.isSpread) {
+      for (const read of outdatedBy(late, later)) {
+        read.isOutdated = true;
+        this.reroute(read, "unordered");
+      }
+    } else if (later.length > 0) {
+      this.decode();
+      this.wave.close();
+      for (const read of later) read.isOutdated ||= read.footprint.path === "read";
+    }
+  }
+
+  /** Runs the outdated read `oldest` again. In a spread wave, those behind it follow at once, and are checked again or form a run. */
+  #repeatFrom(oldest: Request): void {
+    const { isSpread } = this.wave;
+    const map = isSpread && this.#repeats.isContended ? knownShardMap(oldest.client.shardApi) : null;
+    const small = map === null ? [] : repeatable(oldest, Number.POSITIVE_INFINITY, LOGGED_REPLY_BYTES_MAX);
+    if (map !== null && small.length > this.#repeats.size && oldest.client.tracking === null) {
+      const steps = new RecordedSteps(oldest.client.shardApi);
+      for (const read of small) {
+        this.#forgetReply(read);
+        read.mark = NO_MARK;
+        read.steps = steps;
+        read.repeat();
+      }
+      this.#commit(small, steps, map);
+      return;
+    }
+    for (const read of repeatable(oldest, isSpread ? this.#repeats.size : 1, Number.POSITIVE_INFINITY)) {
+      this.#forgetReply(read);
+      if (read.mark !== NO_MARK) read.mark = markFor(read.client, read.shard);
+      // A read that has lost its mark cannot be checked, so it counts as late.
+      const isUnchecked = isSpread && read.mark === NO_MARK && read.shard !== ANY_SHARD;
+      read.repeat();
+      read.hasReadLate ||= isUnchecked;
     }
   }
 
@@ -333,8 +436,96 @@ export class RequestQueue implements RequestOwner {
   #startNext(): boolean {
     const request = this.#cursor;
     if (request === null || this.#isExclusiveRunning || !this.#copies.admits(request)) return false;
-    if (!this.#hasRoom() || !this.#turnHasTime() || this.#mustWait(request)) return false;
-    if (this.#handler.holdsBack?.(request) === true) return false;
+    if (this.#awaitsWave && this.#running > 0) return false;
+    if (!this.#hasRoom() || !this.#turnHasTime()) return false;
+    const { client } = request;
+    const map = client.order === "redis" ? knownShardMap(client.shardApi) : null;
+    if (map !== null && map.count > 1 && this.#running === 0) {
+      if (this.expectsRun && !this.#hasWholeInput) {
+        this.#handler.advanceLater();
+        return false;
+      }
+      const hasStarted = this.#startRun(request, map);
+      if (hasStarted !== null) return hasStarted;
+    }
+    if (this.#mustWait(request)) return false;
+    const sequence = map === null || request.followsWrite ? null : sequenceOf(client, map, request.footprint);
+    const isCheckedRead = map !== null && sequence !== null && this.#mark(request, map, sequence);
+    this.#awaitsWave = map !== null && sequence !== null && !this.wave.admits(map, sequence, isCheckedRead);
+    if (this.#awaitsWave || this.#handler.holdsBack?.(request) === true) return false;
+    if (map !== null && sequence !== null) this.wave.add(map, sequence, isCheckedRead);
+    this.#start(request);
+    return true;
+  }
+
+  /** Gives `request` its shard and, if it is a read, its mark. Returns whether it may run beside reads of other shards. */
+  #mark(request: Request, map: ShardMap, sequence: Sequence): boolean {
+    const { client, footprint, entry } = request;
+    request.shard = typeof sequence === "string" ? ANY_SHARD : (sequence as ShardId);
+    const isRead = map.count > 1 && footprint.path === "read" && isCheckable(entry);
+    request.mark = isRead ? markFor(client, request.shard) : NO_MARK;
+    return isRead && (request.mark !== NO_MARK || sequence === ANY_SHARD);
+  }
+
+  /** Starts the requests from `first` on as a run, and returns whether any has started. Returns null if they form none. */
+  #startRun(first: Request, map: ShardMap): boolean | null {
+    const { client } = first;
+    if (client.shardApi.readChecks === undefined || !this.#timedOut.isEmpty) return null;
+    const length = runLength(first, map, this.#runningMax, this.#readBytes <= LOGGED_REPLY_BYTES_MAX);
+    if (length === 0) return null;
+    const steps = new RecordedSteps(client.shardApi);
+    const requests: Request[] = [];
+    for (let at = this.#cursor; at !== null && requests.length < length; at = this.#cursor) {
+      at.footprint = IN_RUN;
+      if (this.#handler.holdsBack?.(at) === true) break;
+      at.steps = steps;
+      requests.push(at);
+      this.#start(at);
+    }
+    if (requests.length === 0) return false;
+    this.#hasHadRun = true;
+    this.#hasWaited = false;
+    this.wave.add(map, ANY_SHARD, false);
+    this.#commit(requests, steps, map);
+    return true;
+  }
+
+  #commit(requests: readonly Request[], steps: RecordedSteps, map: ShardMap): void {
+    if (steps.steps.length === 0) return;
+    const bytes = requests.reduce((sum, { argumentBytes }) => sum + argumentBytes, 0);
+    requests[0]?.client.services.sharedCommits.add({
+      steps,
+      map,
+      bytes,
+      runSingly: () => this.#runSingly(requests),
+      fail(error) {
+        for (const request of requests) request.fail(request.writes ? error : asFailureOfRead(error));
+      },
+    });
+  }
+
+  /** Runs the requests of a run that was not committed, each when all before it are answered. */
+  #runSingly(requests: readonly Request[]): void {
+    for (const request of requests) {
+      if (request.settled) continue;
+      const { client, entry, sent, writes } = request;
+      request.steps = null;
+      this.#resends.set(request, () => {
+        const sequence = sequenceOf(
+          client,
+          client.shardApi.shardMap,
+          commandFootprint(client, entry, sent, writes),
+        );
+        request.shard = typeof sequence === "number" ? sequence : ANY_SHARD;
+        const refusal = this.refusalOf(request);
+        if (refusal === null) request.run();
+        else request.fail(refusal);
+      });
+    }
+    this.advance();
+  }
+
+  #start(request: Request): void {
     const { footprint } = request;
     this.#isExclusiveRunning = footprint.path === "exclusive";
     if (footprint.path === "script") {
@@ -347,7 +538,6 @@ export class RequestQueue implements RequestOwner {
     this.#spendOn(request);
     this.#copies.started(request);
     this.#handler.start(request);
-    return true;
   }
 
   #mustWait(request: Request): boolean {
@@ -391,13 +581,15 @@ export class RequestQueue implements RequestOwner {
   }
 
   #hasRoom(): boolean {
-    const running = this.#running;
-    if (running === 0) return true;
+    return this.#running === 0 || this.#running < this.#runningMax;
+  }
+
+  get #runningMax(): number {
     const { runningRequestsMax, outputHighWaterBytes, outputBytesMax } = this.#limits;
-    return (
-      running < runningRequestsMax &&
-      running * this.#answerBytesLately < outputHighWaterBytes &&
-      running * this.#answerBytesPeak * 2 < outputBytesMax
+    return Math.min(
+      runningRequestsMax,
+      outputHighWaterBytes / this.#answerBytesLately,
+      outputBytesMax / (2 * this.#answerBytesPeak),
     );
   }
 }

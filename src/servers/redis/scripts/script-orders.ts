@@ -201,6 +201,7 @@ function send(
   };
   const command = commandOf(after === undefined ? order : { ...order, after }, shard);
   request.shardApi.write(shard, command, request.timeoutMs, {
+    origin: request.origin,
     onAttempt: request.footprint.path === "log" ? undefined : onAttempt,
     reply(value) {
       inFlight = null;

@@ -55,6 +55,7 @@ export class OwnWrites extends CurrentRequestApi {
   override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     assert(isSingle(command), "clients ask for single commands");
     this.#transactWithRevisions([{ shard, command, query: null }], [], timeoutMs, {
+      origin: sink.origin,
       reply: (value) => sink.reply(value instanceof ErrorReply ? value : (replyArray(value)[0] ?? null)),
       fail: (error) => sink.fail(error),
     });
@@ -88,6 +89,7 @@ export class OwnWrites extends CurrentRequestApi {
     for (const shard of shards) this.#unanswered.set(shard, (this.#unanswered.get(shard) ?? 0) + 1);
     const { version } = this.shardMap;
     super.transact([...questions, ...steps, ...questions], conditions, timeoutMs, {
+      origin: sink.origin,
       reply: (value) => {
         const answers = value === null || value instanceof ErrorReply ? null : replyArray(value);
         const after = steps.length + shards.length;

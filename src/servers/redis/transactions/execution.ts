@@ -51,6 +51,10 @@ export class Execution implements RequestOwner, ReplySink {
     this.#unsettled = commands.length;
   }
 
+  get origin(): object | undefined {
+    return this.#exec.origin;
+  }
+
   /** Answers EXEC, if all `conditions` hold when the shards decide. Throws when nothing can be asked now. */
   begin(conditions: readonly TransactionCondition[]): void {
     const { client, timeoutMs } = this.#exec;

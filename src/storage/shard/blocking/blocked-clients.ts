@@ -4,6 +4,9 @@
  *
  * When a command, a transaction or a script is done, those that wait for the keys it changed are served, the oldest first. An answer is kept until
  * its owner has fetched it.
+ *
+ * A client that waits on several shards has an `await-turn` in the line of each key. Its answer reserves the key: no other waiter takes from
+ * it until the owner has run the client's command and ended the call, or until {@link RESERVED_MS} have passed.
  */
 
 import type { BootNonce } from "../../../foundation/base/ids.ts";
@@ -17,10 +20,13 @@ import { ShardContext } from "../execution/shard-context.ts";
 import type { ShardObserver } from "../observers/shard-observer.ts";
 import { ErrorReply, isShardSplit, type Reply, refusal, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import type { NewsWanted, WaitLine, WaitRecord } from "./wait-line.ts";
+import { AWAIT_TURN, type NewsWanted, type WaitLine, type WaitRecord } from "./wait-line.ts";
 
 /** What `end` answers for a ticket that is not known. */
 export const UNKNOWN_TICKET = 0;
+
+/** How long an owner that may have died can keep a key from the other waiters. It decides results, so it must not change. */
+const RESERVED_MS = 1_000;
 
 interface Waiter {
   readonly record: WaitRecord;
@@ -45,6 +51,8 @@ export class BlockedClients implements WaitLine, ShardObserver {
   #waiting = new Map<string, Waiter>();
   #answered = new Map<string, WaitRecord>();
   #byKey = new Map<string, KeyQueue>();
+  /** The answered calls that reserve a key, by key. */
+  readonly #turns = new Map<string, Set<WaitRecord>>();
   /** The number of waiters of each owner. */
   readonly #owners = new Map<BootNonce, number>();
   /** Keys that have changed since their waiters were last looked at. */
@@ -78,6 +86,12 @@ export class BlockedClients implements WaitLine, ShardObserver {
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
     const call = new ShardContext(this.#shard, { args, atMs }, true);
     const sinceMs = this.#shard.machineTimeMs;
+    const reserved = this.#turns.size === 0 ? undefined : this.#reservedKeyOf(spec, call);
+    if (reserved !== undefined) {
+      this.#add({ type: "wait", owner, ticket, args, atMs, sinceMs, answer: null }, count);
+      this.#changed.add(reserved);
+      return null;
+    }
     for (let at = 0; at < count; at++) {
       const answer = this.#recorded(args, runCall(this.#shard, spec, { args, atMs }, true), atMs);
       if (answer !== null && count === 1) return answer;
@@ -88,11 +102,32 @@ export class BlockedClients implements WaitLine, ShardObserver {
         this.#add(record, count - at);
         break;
       }
-      this.#answered.set(nameOf(owner, record.ticket), record);
+      this.#keepAnswer(record);
       this.#shard.observers.commandEnded();
       this.#shard.entryMeter.beginAccepted();
     }
     return null;
+  }
+
+  /** Returns the only key of a new call if it would take what is reserved there. With further keys, it must not pass over that one. */
+  #reservedKeyOf(spec: ShardCommand, call: ShardContext): string | undefined {
+    const [key, other] = waitedKeys(spec, call.args);
+    if (key === undefined || other !== undefined || !this.#mustYield(spec, key)) return undefined;
+    const waiting = spec.waits as Waiting;
+    return waiting.isServed(call.withArguments(waiting.ofKey(call.args, key)), key) ? key : undefined;
+  }
+
+  /** Whether a call of `spec` has to wait because `key` is reserved. One that only reads does not. */
+  #mustYield(spec: ShardCommand, key: string): boolean {
+    const turns = this.#turns.get(key);
+    if (turns === undefined || !(spec.name === AWAIT_TURN || spec.flags.includes("write"))) return false;
+    return [...turns].some(({ sinceMs }) => this.#shard.machineTimeMs - sinceMs < RESERVED_MS);
+  }
+
+  #keepAnswer(record: WaitRecord): void {
+    this.#answered.set(nameOf(record.owner, record.ticket), record);
+    const key = reservedBy(record);
+    if (key !== undefined) this.#turns.set(key, (this.#turns.get(key) ?? new Set()).add(record));
   }
 
   /** Serves whoever waits for what has changed. To be called between two commands. */
@@ -140,7 +175,9 @@ export class BlockedClients implements WaitLine, ShardObserver {
     };
     const take = ({ owner, ticket }: WaitRecord): WaitRecord | undefined => this.#end(nameOf(owner, ticket));
     const torn = this.records().filter(
-      (record) => sidesOf(record).size > 1 && (record.answer === null || canBeginAnew(commands, record)),
+      (record) =>
+        (sidesOf(record).size > 1 && (record.answer === null || canBeginAnew(commands, record))) ||
+        (reservedBy(record) !== undefined && sidesOf(record).has(true)),
     );
     this.#giveBack(torn.map(take));
     this.#shard.observers.commandEnded();
@@ -193,13 +230,14 @@ export class BlockedClients implements WaitLine, ShardObserver {
     this.#byKey = new Map();
     this.#changed = new Set();
     this.#owners.clear();
+    this.#turns.clear();
     this.count = 0;
     this.#shard.observers.remove(this);
     for (const record of records) {
       if (record.answer === null) this.#add(record);
-      else this.#answered.set(nameOf(record.owner, record.ticket), record);
+      else this.#keepAnswer(record);
     }
-    // Nobody waits for what is there, unless a transaction claims it.
+    // Nobody waits for what is there, unless a transaction claims it or it is reserved.
     const claimed = [...this.#byKey].filter(([key, { waiters }]) =>
       [...waiters].some((waiter) => waiter.waiting.isServed(this.#callOf(waiter, key, false), key)),
     );
@@ -217,8 +255,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
   #add(record: WaitRecord, count = 1): void {
     const spec = checkedCommand(this.#shard.commands, record);
     if (spec instanceof ErrorReply || spec.waits === undefined) return;
-    const positions = spec.waits.keys?.(record.args) ?? keyPositions(spec, record.args);
-    const keys = [...new Set(positions.map((at) => record.args[at] as string))];
+    const keys = waitedKeys(spec, record.args);
     const { owner, args, atMs, sinceMs } = record;
     const condition = `${spec.name} ${spec.waits.condition?.(args) ?? JSON.stringify(args)}`;
     const queues = keys.map((key) => {
@@ -250,7 +287,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
     if (--this.count === 0) this.#shard.observers.remove(this);
   }
 
-  /** False when an undecided transaction claims what would be changed: then they are served after it. */
+  /** False when an undecided transaction claims what would be changed, or the key is reserved: then they are served after it. */
   #serveKey(key: string): boolean {
     // A prepared transaction relies on its keys staying as they are, even past their expiry.
     const mayExpire = !this.#shard.entry.allows(STORED_SINCE.exactKeyLocks) || !this.#shard.isClaimed(key);
@@ -266,6 +303,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
         continue;
       }
       unmet.clear();
+      if (this.#mustYield(waiter.spec, key)) return false;
       const { args } = call;
       if (
         this.#shard.claimed.count !== 0 &&
@@ -283,7 +321,8 @@ export class BlockedClients implements WaitLine, ShardObserver {
       this.#remove(waiter);
       this.served++;
       const { record } = waiter;
-      this.#answered.set(nameOf(record.owner, record.ticket), { ...record, answer });
+      const sinceMs = waiter.spec.name === AWAIT_TURN ? this.#shard.machineTimeMs : record.sinceMs;
+      this.#keepAnswer({ ...record, sinceMs, answer });
     }
     return true;
   }
@@ -309,7 +348,11 @@ export class BlockedClients implements WaitLine, ShardObserver {
       return waiter.record;
     }
     const answered = this.#answered.get(name);
+    if (answered === undefined) return undefined;
     this.#answered.delete(name);
+    const key = reservedBy(answered);
+    const turns = key === undefined ? undefined : this.#turns.get(key);
+    if (turns?.delete(answered) === true && turns.size === 0) this.#turns.delete(key as string);
     return answered;
   }
 
@@ -371,7 +414,17 @@ export function isReversible(commands: ShardCommands, args: readonly string[]): 
 function canBeginAnew(commands: ShardCommands, { args, answer }: WaitRecord): boolean {
   const waiting = waitingOf(commands, args);
   if (answer === null) return waiting?.kept === undefined;
-  return (waiting?.undo ?? waiting?.moveBack) !== undefined;
+  return args[0] === AWAIT_TURN || (waiting?.undo ?? waiting?.moveBack) !== undefined;
+}
+
+/** Returns the key that `record` reserves, if it is an answered `await-turn`. */
+function reservedBy({ args, answer }: WaitRecord): string | undefined {
+  return args[0] === AWAIT_TURN && typeof answer === "number" ? args[1] : undefined;
+}
+
+function waitedKeys(spec: ShardCommand, args: readonly string[]): string[] {
+  const positions = spec.waits?.keys?.(args) ?? keyPositions(spec, args);
+  return [...new Set(positions.map((at) => args[at] as string))];
 }
 
 function waitingOf(commands: ShardCommands, args: readonly string[]): Waiting | undefined {

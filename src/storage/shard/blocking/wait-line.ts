@@ -4,6 +4,8 @@ import type { Reply } from "../reply.ts";
 
 /** The internal command that waits for a key without taking from it. @see commands/shared/await-ready.ts */
 export const AWAIT_READY = "await-ready";
+/** The same, but its answer reserves the key for its owner. */
+export const AWAIT_TURN = "await-turn";
 
 /** A call that found nothing. Told by a snapshot in the order of arrival, and those that have their answer in the order in which they got it. */
 export interface WaitRecord {
@@ -16,7 +18,7 @@ export interface WaitRecord {
   readonly args: readonly string[];
   /** When it was called, in milliseconds since 1970; 0 unless it is timed. */
   readonly atMs: number;
-  /** Machine time at which it began to wait. */
+  /** Machine time at which it began to wait. For an answered `await-turn`, that of the answer. */
   readonly sinceMs: number;
   /** What it was answered; null: nothing yet. */
   readonly answer: Reply;

@@ -171,6 +171,7 @@ export class ShardMerger {
     }
     shard.sessions.raiseLastId(child.lastSessionId + RETIRED_ENTRIES_MAX);
     shard.widelyChangedIndex = shard.appliedIndex;
+    shard.lastChanges.replacedAll(shard.revision);
     shard.marksCompleteSinceMs = shard.machineTimeMs;
     const splitRevision = split.past.find((each) => each.shardCount === 2 * shardCount)?.revision ?? null;
     const done = { halvings, shardCount, revision, childRevision: child.revision, splitRevision };

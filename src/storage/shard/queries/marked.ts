@@ -7,7 +7,8 @@ import { getManyQuery } from "./strings.ts";
 
 /**
  * A question about `keys` for who asks several shards at one moment. Reply: the entry that was applied last; that one or an earlier one
- * since which no transaction over several shards has changed this shard; and the answer.
+ * since which no transaction over several shards has changed this shard, which only senders of 0.8.0 use; and the answer. Outside a log
+ * entry, the reply of `last-change` follows. Replicas of 0.8.0 omit that.
  * @see src/requests/routing/transactions/cross-shard-read.ts
  */
 export interface MarkedQuery<Type extends string> {
@@ -42,9 +43,11 @@ function markedSpec<Type extends string>(
     answer(asked, { keys }, nowMs) {
       const found = answer(asked, keys, nowMs);
       if (found instanceof ExpiredFirst) return found;
-      const { appliedIndex, widelyChangedIndex } = asked.shard;
+      const { shard } = asked;
+      const { appliedIndex, widelyChangedIndex, revision, lastChanges } = shard;
       // Replicas that began with a snapshot know less of the past, and must answer as the others do.
-      return [appliedIndex, asked.isAlone ? widelyChangedIndex : appliedIndex, found];
+      if (!asked.isAlone) return [appliedIndex, appliedIndex, found];
+      return [appliedIndex, widelyChangedIndex, found, revision, lastChanges.of(shard, keys)];
     },
   };
 }

@@ -114,6 +114,7 @@ export class ShardSnapshotSink {
     shard.split = this.#split;
     shard.appliedIndex = header.appliedIndex;
     shard.widelyChangedIndex = header.appliedIndex;
+    shard.lastChanges.replacedAll(header.revision);
     shard.marksCompleteSinceMs = header.machineTimeMs;
     shard.waits.restore(this.#waits);
     const { changeHistoryMax, changeHistoryBytesMax } = this.#options;

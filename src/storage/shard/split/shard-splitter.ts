@@ -163,6 +163,7 @@ export class ShardSplitter {
     shard.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, parent.revision);
     shard.appliedIndex = parent.appliedIndex;
     shard.widelyChangedIndex = parent.appliedIndex;
+    shard.lastChanges.replacedAll(parent.revision);
     shard.machineTimeMs = parent.machineTimeMs;
     shard.clockMarks = parent.clockMarks;
     shard.recordsUntilMs = parent.recordsUntilMs;

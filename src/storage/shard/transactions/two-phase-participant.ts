@@ -463,11 +463,12 @@ export class TwoPhaseParticipant implements WaitingCalls {
     return this.#doPart(command, index);
   }
 
-  /** Replayed steps rely on the keys that their conditions saw, so they run at that machine time: none of these keys expires in between. */
+  /** Steps rely on the keys that their conditions saw, so they run at that machine time: none of these keys expires in between. */
   #doPreparedPart(part: PrepareOp, heldSinceMs: number, index: number): Reply[] {
     const shard = this.#shard;
     const { machineTimeMs } = shard;
-    if (part.options?.staged != null || part.steps.some(({ seed }) => seed !== undefined))
+    const hasConditions = part.conditions.length > 0 && shard.entry.allows(STORED_SINCE.conditionsAtVote);
+    if (hasConditions || part.options?.staged != null || part.steps.some(({ seed }) => seed !== undefined))
       shard.machineTimeMs = heldSinceMs;
     const replies = this.#doPart(part, index);
     shard.machineTimeMs = machineTimeMs;

@@ -14,18 +14,10 @@ test.each(["FLUSHALL", "FLUSHDB", "FLUSHALL ASYNC", "FLUSHDB sync"])(
   },
 );
 
-test("FLUSHALL sends one command to every shard", async () => {
-  expect(await use.ask("FLUSHALL")).toEqual(OK);
-  expect(use.door.asked.map(({ what }) => what.type)).toEqual(
-    new Array(use.door.shardMap.count).fill("clear-all"),
-  );
-});
-
-test("FLUSHALL that one shard did not take says so", async () => {
+test("FLUSHALL changes nothing if one shard does not take it", async () => {
+  for (let n = 0; n < 25; n++) await use.ask(`SET k${n} v`);
   use.door.failWith((_, shard) => (shard === 2 ? clusterError("CREMA_NO_QUORUM") : null));
-  expect(await use.ask("FLUSHALL")).toEqual(
-    refusal(
-      "TIMEOUT crema_no_quorum for a test; other shards of this request answered (ambiguous: the write may have been applied)",
-    ),
-  );
+  expect(await use.ask("FLUSHALL")).toEqual(refusal("CLUSTERDOWN crema_no_quorum for a test"));
+  use.door.failWith(null);
+  expect(await use.ask("DBSIZE")).toBe(25);
 });

@@ -43,9 +43,14 @@ const PIPELINE = [
   "SET {a}3 v",
 ];
 
-test("side by side, unless the connection asked for more", async () => {
-  const client = await use.connect();
-  expect(await rounds(client, PIPELINE)).toHaveLength(1);
+const SHARD_AFTER_SHARD = [
+  ["set {a}1", "set {a}2", "get {a}1"],
+  ["get {b}1", "set {b}2", "delete"],
+  ["set {a}3"],
+];
+
+test("one shard after the other, unless the connection asked for something else", async () => {
+  expect(await rounds(await use.connect(), PIPELINE)).toEqual(SHARD_AFTER_SHARD);
 });
 
 test("CLIENT ORDER STRICT: each for the one before, save where one shard keeps the order of its writes", async () => {
@@ -63,6 +68,7 @@ test("CLIENT ORDER STRICT: each for the one before, save where one shard keeps t
 
 test("after READONLY, only a read behind a write of its key is linearizable, and none waits", async () => {
   const client = await use.connect();
+  await client.ask("CLIENT", "ORDER", "SHARD");
   await client.ask("READONLY");
   expect(await rounds(client, ["SET a v", "GET e", "SET b v", "GET a", "GET c", "SET d v"])).toEqual([
     ["set a", "get e", "set b", "get a", "get c", "set d"],
@@ -78,7 +84,7 @@ test("RESET goes back to the order that the node has for everybody", async () =>
   const client = await use.connect();
   await client.ask("CLIENT", "ORDER", "STRICT");
   await client.ask("RESET");
-  expect(await rounds(client, PIPELINE)).toHaveLength(1);
+  expect(await rounds(client, PIPELINE)).toEqual(SHARD_AFTER_SHARD);
 });
 
 test("a request that no command takes, or that no member can place, is answered in strict order as well", async () => {

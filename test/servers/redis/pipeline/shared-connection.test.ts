@@ -1,4 +1,4 @@
-/** Requests that share one connection take about as long as they do on a connection each, in virtual time. */
+/** Requests that share one connection take about as long as they do on a connection each, in virtual time, unless shards have to take turns. */
 import { expect, test } from "vitest";
 import { COMMAND_SPECS } from "../../../../src/servers/redis/command-specs.ts";
 import { fleet } from "../../../control/reshard/split-fleet.ts";
@@ -12,11 +12,13 @@ const REQUESTS = 20;
 const DECLARED = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])";
 let nextId = 0;
 
-async function virtualMs(connections, commandsOf) {
+async function virtualMs(connections, commandsOf, order = "shard") {
   const startMs = cluster.clock.nowMs();
   const perConnection = () =>
     Array.from({ length: REQUESTS / connections }, () => commandsOf(nextId++)).flat();
-  const sent = Array.from({ length: connections }, () => connect()(...perConnection()));
+  const sent = Array.from({ length: connections }, () =>
+    connect()(`CLIENT ORDER ${order}`, ...perConnection()),
+  );
   const replies = (await serve(cluster, Promise.all(sent))).flat(2);
   expect(replies.filter((reply) => reply instanceof ErrorReply)).toEqual([]);
   return cluster.clock.nowMs() - startMs;
@@ -34,9 +36,19 @@ test.each([
   ["scripts on unrelated keys of two shards", (id) => [["EVAL", DECLARED, 2, `x${id}:a`, `y${id}:b`]]],
   ["local reads beside writes", (id) => ["READONLY", `SET a${id} x`, `GET page${id}`]],
   ["a local read and a write of a key each", (id) => ["READONLY", `GET n${id}`, `INCR n${id}`]],
-])("%s", async (_, commandsOf) => {
+])("in order per shard: %s", async (_, commandsOf) => {
   await virtualMs(REQUESTS, commandsOf);
   expect(await virtualMs(1, commandsOf)).toBeLessThanOrEqual(3 * (await virtualMs(REQUESTS, commandsOf)));
+});
+
+test.each([
+  ["writes", (id) => [`SET a${id} x`, `HSET b${id} f x`, `DEL c${id} d${id}`]],
+  ["reads", (id) => [`GET a${id}`, `MGET b${id} c${id}`]],
+  ["reads and writes", (id) => [`HGETALL user${id}`, `INCR n${id}`]],
+])("in Redis' order, %s across shards take a few round trips together", async (_, commandsOf) => {
+  await virtualMs(REQUESTS, commandsOf, "redis");
+  const roundTripMs = 10;
+  expect(await virtualMs(1, commandsOf, "redis")).toBeLessThanOrEqual(10 * roundTripMs);
 });
 
 const READS =
@@ -57,7 +69,8 @@ test.each([0, 3])(
     const listed = new Set(READS.map((read) => read.split(" ")[0].toLowerCase()));
     expect(eligible.map(({ name }) => name).filter((name) => !listed.has(name))).toEqual([]);
 
-    const send = (...commands) => serve(cluster, connect()(`SELECT ${database}`, ...commands));
+    const send = (...commands) =>
+      serve(cluster, connect()("CLIENT ORDER SHARD", `SELECT ${database}`, ...commands));
     const fill = [
       "SET s text PXAT 4000000000000",
       "HSET h a 1",
@@ -67,7 +80,7 @@ test.each([0, 3])(
       "XADD x 1-1 a 1",
     ];
     await send(...fill, "XGROUP CREATE x c 0");
-    const outside = (await send(...READS)).slice(1);
+    const outside = (await send(...READS)).slice(2);
     const readsBefore = node.router.counters.reads;
     const logged = await send(
       "PTTL first",
@@ -75,7 +88,7 @@ test.each([0, 3])(
       ...READS,
       ...[..."shgltx"].map((key) => `DEL ${key}`),
     );
-    expect(logged.slice(3, 3 + READS.length)).toEqual(outside);
+    expect(logged.slice(4, 4 + READS.length)).toEqual(outside);
     expect(node.router.counters.reads - readsBefore).toBe(1);
   },
 );

@@ -1,0 +1,104 @@
+/**
+ * The order of one connection's requests, as other connections see it. A writer sets a row of keys to the number of its round, from the
+ * first key to the last, in one pipeline. These checks hold for every round whose writes have all succeeded:
+ * - a reader that goes from the last key to the first never finds a lower number than before;
+ * - MGET finds the numbers of one moment, which descend, and differ by one at most;
+ * - of two connections that each write a key and then read the other's, at least one sees the other's write.
+ */
+import type { Random } from "../../foundation/base/random.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
+import { type Reply, ReplyError } from "../../streams/import/resp/reply-parser.ts";
+import { pick } from "../pick.ts";
+import type { Command } from "./redis-model.ts";
+import type { RedisConnection } from "./redis-port.ts";
+
+const ORDERED_PREFIX = "redis-ordered:";
+const ROUNDS_MAX = 12;
+const READS_MAX = 60;
+/** Short rows run in waves, and long ones as runs. */
+const LENGTHS = [2, 3, 3, 8, 12];
+
+export class OrderedKeys {
+  /** Whether one of the keys was evicted. */
+  isUnknown = false;
+  readonly prefix: string;
+  readonly #keys: readonly string[];
+  readonly #random: Random;
+  readonly #clock: Clock;
+  /** All writes of the rounds up to this one have succeeded. */
+  #completed = 0;
+  #isWriting = true;
+  /** Each is a violation if the writes of its `round` succeed. */
+  readonly #suspicions: { readonly round: number; readonly details: string }[] = [];
+
+  constructor(id: number, random: Random, clock: Clock) {
+    this.prefix = `${ORDERED_PREFIX}${id}:`;
+    this.#keys = Array.from({ length: pick(random, LENGTHS) }, (_, at) => `${this.prefix}${at}`);
+    this.#random = random;
+    this.#clock = clock;
+  }
+
+  /** Runs the writer beside the readers, and returns what is wrong, or null. There must be a reader. */
+  async run(writer: RedisConnection, readers: readonly RedisConnection[]): Promise<string | null> {
+    await Promise.all([this.#write(writer), ...readers.map((reader) => this.#read(reader))]);
+    const disorder = this.#suspicions.find(({ round }) => round <= this.#completed)?.details;
+    const violation = disorder ?? (await this.#cross(writer, readers[0] as RedisConnection));
+    return this.isUnknown ? null : violation;
+  }
+
+  async #write(writer: RedisConnection): Promise<void> {
+    const random = this.#random;
+    const rounds = random.nextBetween(2, ROUNDS_MAX);
+    for (let round = 1; round <= rounds; round++) {
+      const hasTransactions = round % 3 === 0;
+      const commands = this.#keys.flatMap((key): Command[] => {
+        const set = ["SET", key, `${round}`];
+        if (hasTransactions && random.nextBelow(4) === 0) return [["MULTI"], set, ["EXEC"]];
+        return pick(random, [[set], [set], [["INCR", key]], [set, ["GET", key]]]);
+      });
+      if (!hasSucceeded(await writer.send(commands), commands)) break;
+      this.#completed = round;
+      await sleep(this.#clock, random.nextFloat() * pick(random, [0, 5, 30]));
+    }
+    this.#isWriting = false;
+  }
+
+  async #read(reader: RedisConnection): Promise<void> {
+    const backwards = this.#keys.toReversed();
+    const way = pick(this.#random, ["GET", "GET", "MGET", "EXISTS"]);
+    const commands = way === "MGET" ? [["MGET", ...backwards]] : backwards.map((key) => [way, key]);
+    for (let reads = 0; reads < READS_MAX && this.#isWriting; reads++) {
+      const replies = await reader.send(commands);
+      if (!hasSucceeded(replies, commands)) return;
+      const rounds = replies.flat().map(Number);
+      const highest = Math.max(...rounds);
+      const descends = rounds.some((round, at) => round < (rounds[at - 1] ?? 0));
+      if (descends || (way === "MGET" && highest - Math.min(...rounds) > 1)) {
+        const details = `${way} of ${backwards.join(", ")} returned ${rounds.join(", ")}; they are written in the opposite order`;
+        this.#suspicions.push({ round: highest, details });
+      }
+      await sleep(this.#clock, this.#random.nextFloat() * 3);
+    }
+  }
+
+  async #cross(one: RedisConnection, other: RedisConnection): Promise<string | null> {
+    const keys = [`${this.prefix}left`, `${this.prefix}right`];
+    const missed = await Promise.all(
+      [one, other].map(async (connection, at) => {
+        const commands = [
+          ["SET", keys[at] as string, "1"],
+          ["GET", keys[1 - at] as string],
+        ];
+        const replies = await connection.send(commands);
+        return hasSucceeded(replies, commands) && replies[1] === null;
+      }),
+    );
+    return missed.every(Boolean)
+      ? `both writers of ${keys.join(" and ")} have then read the other key as absent`
+      : null;
+  }
+}
+
+function hasSucceeded(replies: readonly Reply[], commands: readonly Command[]): boolean {
+  return replies.length === commands.length && !replies.flat().some((reply) => reply instanceof ReplyError);
+}

@@ -48,7 +48,7 @@ export class ChildNode {
       "drain-timeout": 0,
       "log-format": "json",
       // The first one begins a new cluster, whoever had its port before: there is nobody to listen for.
-      ...(seeds.length === 0 ? { bootstrap: "force", shards: "auto" } : {}),
+      ...(seeds.length === 0 ? { bootstrap: "force" } : {}),
       ...further,
     };
     const flags = Object.entries(settings).flatMap(([flag, value]) => [`--${flag}`, String(value)]);

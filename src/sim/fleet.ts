@@ -44,6 +44,8 @@ import { type CrashManner, VirtualNetwork } from "./virtual-network.ts";
 import type { ProcessClockOptions, VirtualProcess } from "./virtual-process.ts";
 
 const PORT = 7_946;
+/** A fleet has many shards unless its options say otherwise, because one shard would hide the faults between shards. */
+const SHARDS = 16;
 /** Small, so that files are rewritten now and then. */
 const REWRITE_BYTES_MIN = 256 * 1024;
 /** What an operating system waits for DNS servers that do not answer. */
@@ -226,6 +228,7 @@ export class Fleet {
     machine.worker = worker ?? this.#parts.workerAt?.(machine);
     machine.seedProviders = provider === undefined ? [] : [provider];
     const resolved = resolveNodeOptions({
+      shards: SHARDS,
       ...this.#parts.nodeOptions,
       ...(machine.isWithoutData === true ? { weight: 0 } : {}),
       ...this.zoneOption(

@@ -277,7 +277,10 @@ describe("crema-node --print-config", () => {
   it("prints JSON with origins that is still a configuration file", async () => {
     const path = join(await testFolder(), "printed.json");
     writeFileSync(path, print("json"));
-    expect(JSON.parse(print("json")).origins).toMatchObject({ shards: "preset cache", port: "default" });
+    expect(JSON.parse(print("json")).origins).toMatchObject({
+      "max-memory": "preset cache",
+      port: "default",
+    });
     const read = resolveDaemonSettings({ argv: ["--config", path], environment: {}, onTerminal: false });
     expect(read.node).toMatchObject({ preset: "cache", evictionPolicy: "lfu" });
     expect(read.origins.get("eviction")).toBe(`file ${path}`);

@@ -22,7 +22,7 @@ const RELEASES = isAll ? { 5: Keyv5, 6: load("keyv6").Keyv } : { 5: Keyv5 };
 
 let node: CremaNode;
 beforeAll(async () => {
-  node = await CremaNode.open({ port: 0, defaultTtlMs: 600_000 });
+  node = await CremaNode.open({ port: 0, shards: 16, defaultTtlMs: 600_000 });
 });
 afterAll(() => node.close());
 

@@ -60,7 +60,7 @@ describe.skipIf(lacks("Next.js", existsSync(NEXT))).each([
   };
 
   beforeAll(async () => {
-    node = await CremaNode.open({ port: 0 });
+    node = await CremaNode.open({ port: 0, shards: 16 });
     await once(origin.listen(0, "127.0.0.1"), "listening");
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(folder, { recursive: true });

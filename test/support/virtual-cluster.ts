@@ -105,6 +105,7 @@ export class VirtualCluster {
     const resolved = resolveNodeOptions({
       seeds: seeds.map((seed) => formatAddress(this.address(seed))),
       insecure: true,
+      shards: 16,
       name: `m${machine}`,
       // A node with a limit is a cache, unless the test names another policy.
       evictionPolicy: options.maxMemoryBytes || options.maxEntries ? "lru" : "none",

@@ -17,6 +17,7 @@ const CHANGED_DEFAULTS = {
   replicaMaxLagMs: 30_000,
   evictionPolicy: "none",
   clusterEnabled: "no",
+  shards: "auto",
 };
 /** The routes that the changelog lists as removed. */
 const REMOVED_ROUTES = ["GET /backup/shards/<shard>"];

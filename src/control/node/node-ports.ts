@@ -49,6 +49,8 @@ export interface NodePorts {
   readonly seedProviders?: readonly SeedProvider[];
   /** The port of provided addresses that name none. Default 7946. */
   readonly providedPort?: number;
+  /** Whether `shards` is only the default, which leaves an existing cluster its number of shards. Default: false. */
+  readonly hasDefaultShards?: boolean;
   /** Default: one that knows neither its name nor its addresses. */
   readonly machine?: Machine;
   /** Absent: this node is alone on its machine. */

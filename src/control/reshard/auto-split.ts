@@ -3,8 +3,9 @@
  * split or merge, as `crema reshard` would. It never changes a running split or anything that is paused. It cancels a merge that
  * is blocked, or whose result would no longer hold the data.
  *
- * The mode is a cluster setting. It is first stored when a founder has the flag, or when all members have it. The limits are
- * stored too, and stay in effect after the members that set them have left.
+ * The mode is a cluster setting, which the founder of a new cluster stores. An existing cluster without one keeps its shards, unless a
+ * founder or all members have the flag or a preset. The limits are stored too, and stay in effect after the members that set them
+ * have left.
  */
 
 import type { FleetUsage } from "../../fleet/cluster/capacity/fleet-usage.ts";
@@ -46,6 +47,8 @@ export interface AutoSplitDeps {
   readonly resharding: Pick<Resharding, "plan">;
   readonly meter: LoadMeter;
   readonly splits: Pick<SplitDriver, "mergeProgress">;
+  /** Whether the node was given `--shards auto`, or a preset without `--shards`. */
+  readonly hasFlag: boolean;
 }
 
 export class AutoSplit {
@@ -80,7 +83,7 @@ export class AutoSplit {
       perShard * map.shardCount;
     const isFounder = findMember(map, nodeId)?.joinedAtVersion === 1;
     if (shardModeOf(map) === undefined && isFounder)
-      this.#run(this.#store(map, combineLimits([this.#ownReport().limits])));
+      this.#run(this.#store(map, (stored) => combineLimits([this.#ownReport().limits], stored)));
     else if (control.system.isLeader && (map.split === undefined || isMerging(map)) && !isRestoring(map))
       this.#run(this.#round(map, null));
     return this.#nextRoundMs - clock.nowMs();
@@ -98,15 +101,20 @@ export class AutoSplit {
 
   #mayBeAuto(map: ClusterMap): boolean {
     const mode = shardModeOf(map);
-    return mode === undefined ? this.#node.options.shards === "auto" : mode === "auto";
+    if (mode !== undefined) return mode === "auto";
+    const { control, options } = this.#node;
+    // Another founder may have proposed its own number.
+    const isOwnChoice =
+      control.hasFounded && options.shards === "auto" && map.shardCount === options.shardsMin;
+    return this.#deps.hasFlag || isOwnChoice;
   }
 
-  /** Stores `limits`, and the mode `auto` unless an operator has chosen one. */
-  async #store(map: ClusterMap, limits: ShardLimits): Promise<void> {
+  /** Stores the limits that `limitsFrom` derives from the stored ones, and the mode `auto` unless an operator has chosen one. */
+  async #store(map: ClusterMap, limitsFrom: (stored: ShardLimits | undefined) => ShardLimits): Promise<void> {
     const { control, options } = this.#node;
     const changes = (known: Pick<ClusterMap, "shared">): readonly SettingChange[] => [
       ...(shardModeOf(known) === undefined ? [shardModeChange("auto")] : []),
-      ...shardLimitsChanges(known, limits),
+      ...shardLimitsChanges(known, limitsFrom(shardLimitsOf(known))),
     ];
     if (changes(map).length > 0)
       await control.settings.change((shared) => changes({ shared }), options.requestTimeoutMs);
@@ -146,7 +154,7 @@ export class AutoSplit {
       shardModeOf(map) === "auto"
         ? undefined
         : aliveIn(map).find((member) => reports.get(member)?.limits.hasFlag !== true);
-    if (lacking === undefined) await this.#store(map, limits);
+    if (lacking === undefined) await this.#store(map, () => limits);
     if (map.split !== undefined) {
       await this.#reviewMerge(map, usage, limits);
       return false;
@@ -245,7 +253,7 @@ export class AutoSplit {
   }
 
   #ownReport(): GrowthReport {
-    const { shards, shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs } = this.#node.options;
+    const { shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs } = this.#node.options;
     return {
       limits: {
         shardsMin,
@@ -253,7 +261,7 @@ export class AutoSplit {
         splitSizeBytes,
         splitAfterMs,
         mergeAfterMs,
-        hasFlag: shards === "auto",
+        hasFlag: this.#deps.hasFlag,
       },
       load: this.#deps.meter.measure(),
     };

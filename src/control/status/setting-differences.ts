@@ -118,10 +118,7 @@ function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): P
     ["--pipeline-order", options.pipelineOrder],
     ["--rebalance-moves", String(options.rebalanceMovesMax)],
     ["--trust-seed-provider", options.trustSeedProvider ? "on" : "off"],
-    ...(shardMode === undefined
-      ? ([["--shards auto", options.shards === "auto" ? "on" : "off"]] as const)
-      : []),
-    ...(options.shards === "auto"
+    ...(options.shards === "auto" && shardMode === "auto"
       ? ([
           ["--shards-min", String(options.shardsMin)],
           ["--shards-max", String(options.shardsMax)],

@@ -115,6 +115,8 @@ export class ControlPlane {
   readonly #groupLinks: GroupLinks;
   /** When this process entered its cluster, on the monotonic clock. */
   enteredAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether this instance of the node has founded its cluster. */
+  hasFounded = false;
   #clusterId: ClusterId | null = null;
   /** The map with which this node enters its cluster, until the store has one. */
   #firstMap: ClusterMap | null = null;
@@ -512,6 +514,7 @@ export class ControlPlane {
     }
     this.#clusterId = clusterId;
     this.enteredAtMs = this.#parts.clock.nowMs();
+    this.hasFounded = founded;
     this.#parts.onCluster(clusterId, founded);
   }
 

@@ -169,7 +169,6 @@ export function integer<const Flag extends string | null>(
 }
 
 export function integerOrAuto<const Flag extends string | null>(
-  byDefault: number,
   [least, most]: readonly [least: number, most: number],
   words: OptionWords<Flag>,
 ): OptionSpec<number | "auto", Flag> {
@@ -178,7 +177,7 @@ export function integerOrAuto<const Flag extends string | null>(
     if (typeof value === "string") throw new TypeError(`option ${name} must be a number or "auto"`);
     checkInteger(name, value, least, most);
   };
-  return { ...words, type: { kind: "integer-or-auto", least, most }, default: byDefault, check };
+  return { ...words, type: { kind: "integer-or-auto", least, most }, default: "auto", check };
 }
 
 /** A port; 0 = any free one. */

@@ -52,8 +52,8 @@ const DAY_MS = 24 * HOUR_MS;
 /** In the order of `--help` and the reference. */
 export const NODE_OPTIONS = Object.freeze({
   /**
-   * Defaults for a `cache`, which evicts by `lfu`, or for a `store`, which never evicts. Both choose automatic shards, appear to Redis
-   * clients as one server, and derive each node's memory limit. The founder's preset becomes the cluster's, so nodes that join need none.
+   * Defaults for a `cache`, which evicts by `lfu`, or for a `store`, which never evicts and keeps its data on disk. Both derive each
+   * node's memory limit. The founder's preset becomes the cluster's, so nodes that join need none.
    * @see docs/guides/cluster-settings.md
    */
   preset: choice(["none", "cache", "store"], {

@@ -13,7 +13,6 @@ import { checkBackupOptions } from "./backup-options.ts";
 import { checkExportOptions } from "./export-options.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
-import { isPresetName, PRESETS } from "./presets.ts";
 import { checkRecoveryOptions } from "./recovery-options.ts";
 import type { REPLICA_OPTIONS } from "./replica-option-table.ts";
 import type { SeedProvider } from "./seed-provider.ts";
@@ -67,8 +66,6 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   if (Array.isArray(given.seeds)) defined.seeds = given.seeds.map(seedText);
   if (Array.isArray(defined.replicaOf)) defined.replicaOf = defined.replicaOf.map(seedText);
   if (typeof given.advertise === "string") defined.advertise = bracketIpv6(given.advertise);
-  // The other values of a preset apply while the node runs, because the cluster may have another preset.
-  if (isPresetName(given.preset)) defined.shards ??= PRESETS[given.preset].shards;
   const options: NodeOptions = { ...DEFAULT_NODE_OPTIONS, ...defined };
   for (const name of Object.keys(NODE_OPTIONS) as OptionName[]) checkOption(name, options[name]);
   if (options.shardsMin > options.shardsMax)

@@ -7,8 +7,8 @@
 
 /** The options that each preset chooses. */
 export const PRESETS = Object.freeze({
-  cache: { shards: "auto", evictionPolicy: "lfu" },
-  store: { shards: "auto", evictionPolicy: "none" },
+  cache: { evictionPolicy: "lfu" },
+  store: { evictionPolicy: "none" },
 } as const);
 
 /** The name of a preset. */

@@ -3,7 +3,6 @@
 import { SHARDS_MAX } from "../../foundation/base/ids.ts";
 import { bytes, duration, integer, integerOrAuto } from "./option-kinds.ts";
 
-const DEFAULT_SHARDS = 16;
 const MIB = 1024 * 1024;
 
 export const SHARD_OPTIONS = Object.freeze({
@@ -11,10 +10,11 @@ export const SHARD_OPTIONS = Object.freeze({
    * Number of shards when the cluster is founded; `reshard` changes it later. With `"auto"` the cluster begins with `shardsMin`,
    * splits when its data or load need more machines, and merges when they no longer do. That belongs to the cluster, so nodes that join need no value.
    */
-  shards: integerOrAuto(DEFAULT_SHARDS, [1, SHARDS_MAX], {
+  shards: integerOrAuto([1, SHARDS_MAX], {
     flag: "shards",
     group: "cluster",
     meaning: "shards at founding; auto: as few as the data and load need",
+    defaultText: "auto",
   }),
   /** With `shards: "auto"`, the fewest shards. A cluster is founded with them. */
   shardsMin: integer(1, [1, SHARDS_MAX], {

@@ -18,7 +18,7 @@ import {
   isRestoring,
   RESTORING,
 } from "../../fleet/cluster/settings/restore-state.ts";
-import { restoredShardMode } from "../../fleet/cluster/settings/shard-mode.ts";
+import { restoredShardLimits } from "../../fleet/cluster/settings/shard-mode.ts";
 import {
   NO_SHARED_SETTINGS,
   type SettingChange,
@@ -73,8 +73,6 @@ export interface ClusterSettingsDeps {
   readonly flags?: ReadonlyMap<string, GivenFlag>;
   /** The node's own preset. By default it has none, and the cluster's preset sets no memory limit. */
   readonly preset?: NodePreset;
-  /** Whether the node was started without `--shards`, so that a restored preset makes the shards automatic. */
-  readonly restoresShardMode?: boolean;
   readonly orders: OrderLog;
   readonly log: NodeLog;
 }
@@ -348,10 +346,10 @@ export class ClusterSettings implements SettingsApi {
           (kind === "user" || kind === "config") && present !== value && (overwrites || present === undefined)
         );
       });
-      const { map } = this.#deps.current().control;
-      const mode =
-        map !== null && this.#deps.restoresShardMode === true ? restoredShardMode(map, different) : [];
-      return [...different.filter((entry) => !isKept(entry)), ...mode];
+      return [
+        ...different.filter((entry) => !isKept(entry)),
+        ...restoredShardLimits({ shared: settings }, entries),
+      ];
     });
     const isUser = ({ kind, value }: SettingChange): boolean => kind === "user" && value !== DELETED;
     const names = different.filter((each) => isUser(each) && !isKept(each)).map(({ name }) => name);

@@ -113,6 +113,7 @@ async function open(
       seedProviders: world.seedProviders,
       providedPort: world.providedPort,
       backupStores: world.backupStores,
+      hasDefaultShards: world.hasDefaultShards,
       openSpill: new SpillFiles().open,
       machine: SYSTEM_MACHINE,
       busyMs: () => performance.eventLoopUtilization().active,

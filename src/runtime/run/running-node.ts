@@ -183,7 +183,6 @@ export class RunningNode {
       slowLog: world.meter.slowLog,
       flags: givenFlags(given),
       preset: { own: givenPreset(given), memoryBytes },
-      restoresShardMode: given.shards === undefined,
       orders: this.#orders,
       log: world.log,
     });

@@ -82,6 +82,8 @@ export interface World {
   /** The configured cluster port. The options of a later instance name the bound port instead, even if the system chose it. */
   readonly providedPort: number;
   readonly backupStores: BackupStores;
+  /** @see NodePorts.hasDefaultShards */
+  readonly hasDefaultShards: boolean;
   /** null: others dial what the user has said. */
   readonly whereabouts: MachineWhereabouts | null;
   readonly keyHash: KeyHash;
@@ -170,9 +172,9 @@ export async function openWorld(
     seedProviders,
     backupStores: {
       ...(await openBackupStores(options, log, resources)),
-      restoresShardMode: given.shards === undefined,
       refusesEviction: (given.evictionPolicy ?? (given.preset === "store" ? "none" : null)) === "none",
     },
+    hasDefaultShards: given.shards === undefined && options.preset === "none",
     providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
     whereabouts,
     keyHash: await loadKeyHash(),

@@ -3,7 +3,7 @@ import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { POLICY, PRESET } from "../../fleet/cluster/settings/preset.ts";
 import { repairChange, repairStateOf } from "../../fleet/cluster/settings/repair-state.ts";
 import { PENDING, RESTORED_AT, restoreSetting } from "../../fleet/cluster/settings/restore-state.ts";
-import { isShardSetting, restoredShardMode } from "../../fleet/cluster/settings/shard-mode.ts";
+import { isShardSetting, restoredShardLimits } from "../../fleet/cluster/settings/shard-mode.ts";
 import { entriesOf, type SettingChange } from "../../fleet/cluster/settings/shared-settings.ts";
 import { isSplitting, mayDouble } from "../../fleet/cluster/split-commands.ts";
 import type { KeyedRecord } from "../../keyspaces/eventual/replica.ts";
@@ -160,9 +160,7 @@ export class FoundingRestore {
       return [
         ...outdated.filter((entry) => !wanted.has(idOf(entry))).map((entry) => ({ ...entry, value: null })),
         ...restored.filter((entry) => !present.has(idOf(entry))),
-        ...(this.#choices.restoresShardMode === true
-          ? restoredShardMode(this.#node.control.map as ClusterMap, point.settings)
-          : []),
+        ...restoredShardLimits({ shared: settings }, point.settings),
         { kind: "restore", name: PENDING, value: String(this.#limit) },
       ];
     });

@@ -44,8 +44,6 @@ export interface BackupTarget extends ObjectStore {
 export interface BackupStores {
   readonly backupTo: BackupTarget | null;
   readonly restoreFrom: ObjectStore | null;
-  /** Whether the node was started without `--shards`, so that the restored backup decides whether shards are automatic. */
-  readonly restoresShardMode?: boolean;
   /** Whether the node was started with `--eviction none` or `--preset store`, so that a backup's eviction policy is not restored. */
   readonly refusesEviction?: boolean;
 }

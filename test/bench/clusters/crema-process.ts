@@ -69,6 +69,8 @@ export class CremaProcess {
         : createWriteStream(join(profileDirectory, "node-1.log"), { flags: "a" });
     const defaults = {
       ...("replica-of" in flags ? {} : { port: "0", "drain-timeout": "0" }),
+      // A benchmark that names neither shards nor a preset measures the paths between many shards.
+      ...(["replica-of", "preset", "seed"].some((name) => name in flags) ? {} : { shards: "16" }),
       "resp-port": "0",
       "http-port": "0",
       "log-format": "json",

@@ -155,26 +155,23 @@ describe("the founder's choices", () => {
       expect((await parameters(node))["maxmemory-policy"]).toBe("noeviction (preset store)");
   });
 
-  it.each([{ preset: "store" }, { shards: "auto" }])(
-    "of %o give a restored cluster automatic shards, unless it has --shards",
-    async (chosen) => {
-      const location = await testFolder();
-      const source = await open({ ...chosen, backupTo: location });
-      await waitUntil(
-        "the shards are automatic",
-        10_000,
-        async () => (await source.reshardStatus()).autoShards === true,
-      );
-      await source.put("key", "value");
-      await source.stop();
-      const fixed = await open({ restoreFrom: location, shards: 16 });
-      expect((await fixed.reshardStatus()).autoShards).not.toBe(true);
-      const restored = await open({ restoreFrom: location });
-      expect((await restored.reshardStatus()).autoShards).toBe(true);
-      expect(await restored.consistentGet("key")).toBe("value");
-      expect(await problems(restored, "backups-stopped")).toEqual([]);
-    },
-  );
+  it("of limits for automatic shards return with a backup, unless the new founder has its own", async () => {
+    const location = await testFolder();
+    const source = await open({ shardsMin: 2, backupTo: location });
+    await waitUntil(
+      "the shards are automatic",
+      10_000,
+      async () => (await source.reshardStatus()).autoShards,
+    );
+    await source.put("key", "value");
+    await source.stop();
+    const fixed = await open({ restoreFrom: location, shards: 4 });
+    expect((await fixed.reshardStatus()).autoShards).not.toBe(true);
+    const restored = await open({ restoreFrom: location });
+    await waitUntil("the shards have split", 30_000, async () => (await restored.status()).shardCount === 2);
+    expect(await restored.consistentGet("key")).toBe("value");
+    expect(await problems(restored, "backups-stopped")).toEqual([]);
+  });
 
   it("include backups, whose end is a problem until an operator accepts it", async () => {
     const founder = await open({ shards: 1, backupTo: await testFolder() });

@@ -221,6 +221,7 @@ export class WatchedCluster {
     const resolved = resolveNodeOptions({
       seeds: seeds.map((seed) => formatAddress(this.address(seed))),
       insecure: true,
+      shards: 16,
       name,
       ...this.#options,
     });

@@ -32,7 +32,7 @@ export interface ReshardingLayerDeps {
     Pick<DataLayer, "capacity"> &
     Pick<RequestLayer, "router" | "changeServer"> &
     Pick<StatusLayer, "view">;
-  readonly ports: Pick<NodePorts, "keyHash" | "busyMs">;
+  readonly ports: Pick<NodePorts, "keyHash" | "busyMs" | "hasDefaultShards">;
   /** The slot through which the layers below reach this one. */
   readonly below: ListenerSlot<ReshardingListener>;
 }
@@ -51,7 +51,8 @@ export function createReshardingLayer({ node, ports, below }: ReshardingLayerDep
     hashModulo: ports.keyHash.modulo,
     busyMs: ports.busyMs ?? (() => 0),
   });
-  const autoSplit = new AutoSplit(member, { resharding, meter, splits });
+  const hasFlag = node.options.shards === "auto" && ports.hasDefaultShards !== true;
+  const autoSplit = new AutoSplit(member, { resharding, meter, splits, hasFlag });
   const placing = { ...member, router };
   const ruleSweep = new RuleSweep(placing);
   node.tasks.add(() => ruleSweep.run());

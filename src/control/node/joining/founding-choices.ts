@@ -26,9 +26,9 @@ export function choicesOf({ control: { map, clusterId }, options }: Member): Fou
   }
   const { user, config, placement } = map.shared ?? NO_SHARED_SETTINGS;
   const preset = presetIn(config);
-  const { shards, replicationFactor } = DEFAULT_NODE_OPTIONS;
+  const { shardsMin, replicationFactor } = DEFAULT_NODE_OPTIONS;
   const changed = [
-    map.shardCount !== shards,
+    map.shardCount !== shardsMin,
     map.replicationFactor !== replicationFactor,
     map.keyHash !== undefined,
   ];

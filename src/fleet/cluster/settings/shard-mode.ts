@@ -3,7 +3,6 @@
 import { SHARD_OPTIONS } from "../../../foundation/config/shard-options.ts";
 import type { ShardLimits } from "../../placement/planner.ts";
 import type { ClusterMap } from "../cluster-map.ts";
-import { PRESET } from "./preset.ts";
 import { restoreSetting } from "./restore-state.ts";
 import type { SettingChange } from "./shared-settings.ts";
 
@@ -47,20 +46,12 @@ export function isShardSetting({ kind, name }: SettingChange): boolean {
   return kind === "restore" && (name === NAME || name === LIMITS_NAME);
 }
 
-/**
- * Returns the changes that give a cluster the automatic shards of a backup with the settings `restored`. The result is empty if the
- * cluster has a mode, or another number of shards than the default. In a backup without a mode, a preset stands for `auto`.
- */
-export function restoredShardMode(
-  map: ClusterMap,
+/** Returns the change that gives a cluster the limits among the `restored` settings of a backup, unless it has chosen its own. */
+export function restoredShardLimits(
+  map: Pick<ClusterMap, "shared">,
   restored: readonly SettingChange[],
 ): readonly SettingChange[] {
-  const isChosen = shardModeOf(map) !== undefined || map.shardCount !== SHARD_OPTIONS.shards.default;
-  if (isChosen) return [];
-  const stored = restored.filter(isShardSetting);
-  const mode = stored.find(({ name }) => name === NAME)?.value;
-  if (mode !== undefined) return mode === "auto" ? stored : [];
-  return restored.some(({ kind, name }) => kind === "config" && name === PRESET)
-    ? [shardModeChange("auto")]
-    : [];
+  const own = Object.entries(shardLimitsOf(map) ?? {}) as [keyof ShardLimits, number][];
+  if (own.some(([name, value]) => value !== SHARD_OPTIONS[name].default)) return [];
+  return restored.filter((entry) => isShardSetting(entry) && entry.name === LIMITS_NAME);
 }

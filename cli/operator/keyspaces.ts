@@ -22,12 +22,12 @@ export const keyspaceCreateCommand: OperatorCommand = {
     },
     {
       name: "storage",
-      meaning: "memory, or disk to also store it in the data directories",
+      meaning: "disk also stores it in the data directories [default: disk]",
       placeholder: "memory|disk",
     },
     {
       name: "consistency",
-      meaning: "default consistency: none, one, two, three, quorum, local-quorum, each-quorum or all",
+      meaning: "level of calls without one, such as none, quorum or all [default: one-if-reachable]",
       placeholder: "level",
     },
     JSON_FLAG,

@@ -1,4 +1,4 @@
-/** The eventual keyspaces of a node on its disk, in LevelDB. What is confirmed outlives the process; a loss of power may cost the last seconds. */
+/** The eventual keyspaces of a node on its disk, in LevelDB. What is confirmed outlives the process, and a loss of power if it is synced. */
 
 import { access } from "node:fs/promises";
 import { Level } from "level";
@@ -20,6 +20,7 @@ const [FIRST_KEY, LAST_KEY] = [Uint8Array.of(0), new Uint8Array(8).fill(0xff)];
 /** Makes its folder when something is to be stored: most nodes have nothing. */
 export class LevelEventualStorage implements EventualStorage {
   readonly #path: string;
+  readonly #syncs: boolean;
   #level: Promise<Opened> | null = null;
   #dataBytes = 0;
   /** The bytes that were written or deleted since the tables were last measured. */
@@ -30,8 +31,10 @@ export class LevelEventualStorage implements EventualStorage {
   /** The failure of a compaction, which the next call of `trim` reports. */
   #failure: Error | null = null;
 
-  constructor(path: string) {
+  /** With `syncs`, each write is synced before it resolves. */
+  constructor(path: string, syncs = true) {
     this.#path = path;
+    this.#syncs = syncs;
   }
 
   async *load(): AsyncGenerator<readonly [key: Uint8Array, value: Uint8Array], void, undefined> {
@@ -51,6 +54,7 @@ export class LevelEventualStorage implements EventualStorage {
         changes.map(({ key, value }) =>
           value === null ? ({ type: "del", key } as const) : ({ type: "put", key, value } as const),
         ),
+        { sync: this.#syncs },
       );
       for (const { key, value } of changes) this.#changedBytes += key.length + (value?.length ?? 0);
     } catch (error) {

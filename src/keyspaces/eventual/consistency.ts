@@ -5,6 +5,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
 /**
  * The members that a call on an eventual keyspace waits for. Members that are declared dead do not count.
  *
+ * - `one-if-reachable`: a write waits for one other member, unless none can be reached. A read is local.
  * - `none`: only this node.
  * - `one`, `two`, `three`: that many other members.
  * - `quorum`: a majority of the replicas, including this node's.
@@ -13,6 +14,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
  * - `all`: every replica.
  */
 export type Consistency =
+  | "one-if-reachable"
   | "none"
   | "one"
   | "two"
@@ -34,6 +36,7 @@ export function remainingDemand({ consistency, timeoutMs }: Demand, elapsedMs: n
 }
 
 export const CONSISTENCIES: readonly Consistency[] = Object.freeze([
+  "one-if-reachable",
   "none",
   "one",
   "two",
@@ -44,11 +47,19 @@ export const CONSISTENCIES: readonly Consistency[] = Object.freeze([
   "all",
 ]);
 
+/** Whether a call at this level fails if too few other members can be reached. */
+export function needsOthers(consistency: Consistency): boolean {
+  return consistency !== "none" && consistency !== "one-if-reachable";
+}
+
 /** Throws `TypeError` for what is no level. */
 export function checkConsistency(consistency: Consistency): void {
   if (!CONSISTENCIES.includes(consistency))
     throw new TypeError(`consistency must be one of ${CONSISTENCIES.join(", ")}, got ${String(consistency)}`);
 }
+
+/** Describes the outcome of a write that was not confirmed. */
+export const APPLIED_HERE = "this node has applied the write and will replicate it";
 
 /** Too few members responded in time. A write remains on this node and is replicated when possible. */
 export class TooFewAnswersError extends CremaError {

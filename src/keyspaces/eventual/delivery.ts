@@ -89,7 +89,8 @@ export class Delivery {
     const { id, settings } = collection;
     const terms = { ...payload, id, branch, isFarewell: this.#isFarewell };
     const offer = { ...terms, syncedMs: replica.syncedMs, settings: replica.settingsOf(id) };
-    const timeoutMs = settings.storage === "disk" ? DISK_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
+    const waitsForDisk = settings.storage === "disk" && replica.keeping !== null;
+    const timeoutMs = waitsForDisk ? DISK_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
     return (await exchanges.ask(peer, ASK_TAKE, offer, { timeoutMs })) ?? SILENCE;
   }
 }

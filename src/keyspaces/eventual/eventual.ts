@@ -1,5 +1,5 @@
 /**
- * The eventual keyspaces of one node: beside the strong path, and without a leader. A write gets a stamp above what its replicas hold, and is done as soon as it is in
+ * The eventual keyspaces of one node: beside the strong path, and without a leader. A write gets a stamp above what its replicas hold, and takes effect as soon as it is in
  * this node's memory. The other replicas are told at once, and fetch later what they have missed.
  */
 
@@ -308,6 +308,7 @@ export class Eventual {
 
   /** There is a new connection with `peer`, whoever dialled: both may have missed something. */
   met(peer: NodeId): void {
+    this.#spreading.met(peer);
     if (this.replica.isUnused || !this.#neighbourhood.others.includes(peer)) return;
     // When whoever waits for this connection has heard of it, too.
     this.#node.clock.defer(() => void this.#repair.fetchFrom(peer));

@@ -85,6 +85,8 @@ export class Keeping implements ReplicaKeeper {
     onFailed: (error: unknown) => void,
   ): Keeping {
     const keeping = new Keeping(replica, storage, clock, onFailed);
+    // A node that has run in memory mode already holds records.
+    const held = [...replica.collections.values()].map((each) => [each, [...each.map.records()]] as const);
     const records: KeyedRecord[] = [];
     for (const value of values) {
       const reader = new ByteReader(value);
@@ -105,6 +107,8 @@ export class Keeping implements ReplicaKeeper {
       keeping.#add({ id: keyed.id, key: keyed.key, record: undefined });
     }
     for (const [name] of replica.collections.get(SETTINGS_ID)?.map.records() ?? []) keeping.#settle(name);
+    for (const [collection, entries] of held)
+      for (const [key] of entries) keeping.#heard(collection, key, collection.map.get(key));
     replica.listen((collection, key, record) => keeping.#heard(collection, key, record));
     replica.keeping = keeping;
     return keeping;

@@ -10,6 +10,7 @@ export interface Need {
 
 const NOBODY: readonly Need[] = Object.freeze([]);
 const NEEDS: Readonly<Record<Consistency, (place: Place) => readonly Need[]>> = Object.freeze({
+  "one-if-reachable": () => NOBODY,
   none: () => NOBODY,
   one: () => [{ count: 1, zone: null }],
   two: () => [{ count: 2, zone: null }],

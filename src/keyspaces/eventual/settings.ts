@@ -9,9 +9,9 @@ export interface KeyspaceSettings {
   readonly zones: readonly string[];
   /** Maximum lifetime of a value after it is written, in milliseconds; 0 for no limit. */
   readonly ttlMs: number;
-  /** With `disk`, members that have a data directory also store the keyspace there. Default `memory`. */
+  /** With `disk`, members that have a data directory also store the keyspace there. Default `disk`. */
   readonly storage: "memory" | "disk";
-  /** The default consistency of calls. Default `none`. */
+  /** The default consistency of calls. Default `one-if-reachable`. */
   readonly consistency: Consistency;
 }
 
@@ -19,8 +19,8 @@ export const DEFAULT_SETTINGS: KeyspaceSettings = Object.freeze({
   replicas: "all",
   zones: Object.freeze([]),
   ttlMs: 0,
-  storage: "memory",
-  consistency: "none",
+  storage: "disk",
+  consistency: "one-if-reachable",
 });
 
 export const REPLICAS_MAX = 64;
@@ -78,8 +78,8 @@ export function decodeSettings(text: string): KeyspaceRecord {
     replicas: typeof replicas === "number" ? replicas : "all",
     zones: Array.isArray(zones) ? zones.map((zone) => decodeURIComponent(String(zone))) : [],
     ttlMs: typeof ttlMs === "number" ? ttlMs : 0,
-    storage: storage === "disk" ? "disk" : "memory",
-    consistency: CONSISTENCIES.find((level) => level === consistency) ?? "none",
+    storage: storage === "memory" ? "memory" : "disk",
+    consistency: CONSISTENCIES.find((level) => level === consistency) ?? DEFAULT_SETTINGS.consistency,
   };
   return { settings, erasedMs, expiredMs };
 }

@@ -5,7 +5,7 @@
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
-import { type Demand, TooFewAnswersError } from "./consistency.ts";
+import { APPLIED_HERE, type Demand, TooFewAnswersError } from "./consistency.ts";
 import { ANSWER_TIMEOUT_MS, type EventualPeers, type Exchanges } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
@@ -13,6 +13,7 @@ import { ASK_KEEP } from "./questions.ts";
 import { Quota } from "./quota.ts";
 import { RecordWriter } from "./record-codec.ts";
 import type { KeyedRecord } from "./replica.ts";
+import { SecondCopies, type SecondCopy } from "./second-copies.ts";
 
 /** A message of more is not added to. */
 const MESSAGE_BYTES_AIM = 128 * 1024;
@@ -30,6 +31,8 @@ class Parcel {
   readonly bytes = new ByteWriter();
   readonly records = new RecordWriter(this.bytes);
   readonly waiters: Confirmations[] = [];
+  /** The waits of writes at the level `one-if-reachable`. null: the message has no such write. */
+  secondCopies: SecondCopy[] | null = null;
   /** Keyspaces whose settings are in the message. */
   readonly introduced = new Set<string>();
 
@@ -44,6 +47,7 @@ export class Spreading {
   /** Of this turn. */
   #parcels: Parcel[] = [];
   readonly #open = new Set<Quota>();
+  readonly #secondCopies: SecondCopies;
   #closed = false;
   readonly #send = (): void => {
     const parcels = this.#parcels;
@@ -55,6 +59,7 @@ export class Spreading {
   constructor(node: EventualPeers, exchanges: Exchanges) {
     this.#node = node;
     this.#exchanges = exchanges;
+    this.#secondCopies = new SecondCopies(node);
   }
 
   /**
@@ -79,6 +84,7 @@ export class Spreading {
     }
     parcel.records.write(id, key, record);
     if (demand.consistency === "none") return null;
+    if (demand.consistency === "one-if-reachable") return this.#secondCopy(parcel, demand.timeoutMs);
     for (const each of parcel.waiters)
       if (each.consistency === demand.consistency && each.timeoutMs === demand.timeoutMs)
         return each.confirmed;
@@ -89,11 +95,27 @@ export class Spreading {
     return waiters.confirmed;
   }
 
+  /** @see SecondCopies.met */
+  met(peer: NodeId): void {
+    this.#secondCopies.met(peer);
+  }
+
   /** Whoever waits has waited in vain. Idempotent. */
   close(): void {
     this.#closed = true;
     for (const quota of this.#open) quota.end();
     this.#open.clear();
+    this.#secondCopies.close();
+  }
+
+  #secondCopy(parcel: Parcel, timeoutMs: number): Promise<void> | null {
+    // Unreachable holders are asked too, because a confirmation shows that they are back.
+    parcel.secondCopies ??= [];
+    const shared = parcel.secondCopies.find((each) => each.timeoutMs === timeoutMs);
+    if (shared !== undefined) return shared.confirmed;
+    const wait = this.#secondCopies.begin(parcel.place, timeoutMs);
+    if (wait !== null) parcel.secondCopies.push(wait);
+    return wait?.confirmed ?? null;
   }
 
   #parcelTo(place: Place): Parcel {
@@ -107,9 +129,9 @@ export class Spreading {
     return parcel;
   }
 
-  #spread({ place, bytes, waiters }: Parcel): void {
+  #spread({ place, bytes, waiters, secondCopies }: Parcel): void {
     const message = bytes.take();
-    if (waiters.length === 0) {
+    if (waiters.length === 0 && secondCopies === null) {
       for (const peer of place.others) this.#exchanges.tell(peer, message);
       return;
     }
@@ -119,22 +141,29 @@ export class Spreading {
         this.#open.delete(quota);
       }),
     );
-    const isOver = (): boolean => waiters.every(({ quota }) => quota.isOver);
+    const copies = secondCopies ?? [];
+    const isOver = (): boolean =>
+      waiters.every(({ quota }) => quota.isOver) && copies.every(({ awaited }) => awaited.size === 0);
     const confirmed = (peer: NodeId): void => {
+      this.#secondCopies.confirmed(peer, copies);
       for (const { quota } of waiters) {
         quota.answer(peer);
         if (quota.isOver) this.#open.delete(quota);
       }
-      if (isOver()) for (const timer of timers) timer.cancel();
+      if (waiters.every(({ quota }) => quota.isOver)) for (const timer of timers) timer.cancel();
     };
     // A confirmation waits for the peer's disk, so it gets as long as the caller allows.
-    const timeoutMs = Math.max(ANSWER_TIMEOUT_MS, ...waiters.map((each) => each.timeoutMs));
+    const timeoutMs = Math.max(ANSWER_TIMEOUT_MS, ...[...waiters, ...copies].map((each) => each.timeoutMs));
     const insist = async (peer: NodeId): Promise<void> => {
-      if (await this.#exchanges.ask(peer, ASK_KEEP, message, { timeoutMs })) confirmed(peer);
-      else if (!isOver() && !this.#closed)
-        this.#node.clock.setTimer(RETRY_MS.link, () => {
-          if (!isOver() && !this.#closed) void insist(peer);
-        });
+      if (await this.#exchanges.ask(peer, ASK_KEEP, message, { timeoutMs })) {
+        confirmed(peer);
+        return;
+      }
+      if (isOver() || this.#closed) return;
+      if (copies.length > 0) this.#secondCopies.missed(peer);
+      this.#node.clock.setTimer(RETRY_MS.link, () => {
+        if (!isOver() && !this.#closed) void insist(peer);
+      });
     };
     for (const peer of place.others) void insist(peer);
   }
@@ -150,10 +179,5 @@ function confirmationsFor(place: Place, { consistency, timeoutMs }: Demand): Con
 
 async function confirmedBy(quota: Quota): Promise<void> {
   if (await quota.over) return;
-  throw new TooFewAnswersError(
-    "this node has applied the write and will replicate it",
-    quota.answered,
-    quota.needed,
-    false,
-  );
+  throw new TooFewAnswersError(APPLIED_HERE, quota.answered, quota.needed, false);
 }

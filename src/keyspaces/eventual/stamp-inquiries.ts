@@ -12,7 +12,7 @@ import { type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { branchOf } from "../crdt/range-digests.ts";
 import type { Stamp } from "../crdt/stamp.ts";
 import type { Collection } from "./collection.ts";
-import { type Consistency, type Demand, TooFewAnswersError } from "./consistency.ts";
+import { type Consistency, type Demand, needsOthers, TooFewAnswersError } from "./consistency.ts";
 import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
@@ -180,7 +180,7 @@ export class StampInquiries {
     if (place.others.length === 0) return false;
     // Counters and sets usually need no inquiry, because each process writes its own records of them. Only a drop or a purge can
     // override those.
-    if (!collection.isGrouped && (!place.isOwn || consistency !== "none")) return true;
+    if (!collection.isGrouped && (!place.isOwn || needsOthers(consistency))) return true;
     if (!this.#isIntroduced(place)) return true;
     const { replica, node } = this.#parts;
     const limitMs = replica.clock.read(node.clock.wallMs()) + TOLERANCE_MS;

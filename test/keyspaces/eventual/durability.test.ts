@@ -169,7 +169,7 @@ describe("a node that ends in order", () => {
     "hands over writes from the last moment of its %s, and refuses later ones",
     async (how) => {
       await start(4);
-      await create({ replicas: 1 });
+      await create({ replicas: 1, storage: "memory" });
       const lastWrites = async () => {
         isolate(3);
         cluster.clock.setTimer(1_500, () => cluster.network.heal());
@@ -190,7 +190,7 @@ describe("a node that ends in order", () => {
 
 test("a fleet that stops as a whole does not spend its drain timeout on members that have gone", async () => {
   await start(3);
-  await create({ replicas: 1 });
+  await create({ replicas: 1, storage: "memory" });
   await cluster.settle(space(0).putMany(ENTRIES));
   const delayed = (delayMs: number) => () =>
     new Promise<void>((resolve) => cluster.clock.setTimer(delayMs, resolve));

@@ -78,7 +78,7 @@ describe("an eventual keyspace", () => {
       expect(await profiles(at).getBytes("bob")).toEqual(new Uint8Array([0, 255]));
     }
     expect(await cluster.settle(profiles(2).delete("ann"))).toBe(true);
-    expect(await profiles(2).delete("ann")).toBe(false);
+    expect(await cluster.settle(profiles(2).delete("ann"))).toBe(false);
     await cluster.run(100);
     expect([0, 1, 2].map((at) => Object.keys(entries(at)))).toEqual([["bob"], ["bob"], ["bob"]]);
     expect(await keyspace("others", 0).get("bob")).toBeNull();
@@ -116,7 +116,7 @@ describe("an eventual keyspace", () => {
       writtenAtNextTurn = written;
     });
     await putMany(1_000, async (key) => {
-      await profiles(0).put(`key${key}`, "v");
+      await profiles(0).put(`key${key}`, "v", { consistency: "none" });
       written++;
     });
     expect(writtenAtNextTurn).toBeGreaterThan(0);

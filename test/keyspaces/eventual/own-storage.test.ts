@@ -30,7 +30,7 @@ test("what a node had is there when it is opened with the same storage", async (
   const open = (): Promise<CremaNode> =>
     CremaNode.open({ port: 0, shards: 1, drainTimeoutMs: 0 }, { eventualStorage: new MapStorage(medium) });
   const first = await open();
-  await first.keyspaces.create("kept", { storage: "disk" });
+  await first.keyspaces.create("forgotten", { storage: "memory" });
   await first.eventual("kept").put("k", "v");
   await first.eventual("kept").counter("hits").add(4);
   await first.eventual("forgotten").put("k", "v");

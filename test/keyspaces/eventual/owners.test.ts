@@ -79,6 +79,7 @@ describe("the replicas of a part of a keyspace", () => {
 describe("a call waits", () => {
   /** Others that have to answer, asked from a1 in a fleet of two in zone a, two in b and one in c. */
   const OTHERS: Readonly<Record<Consistency, readonly string[]>> = {
+    "one-if-reachable": [],
     none: [],
     one: ["1"],
     two: ["2"],

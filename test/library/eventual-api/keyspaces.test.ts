@@ -154,7 +154,7 @@ describe("counters and sets", () => {
     for (const { address } of members.slice(0, 3)) cluster.network.partition(last.address, address);
     expect(await cluster.settle(keyspace(0).counter("hits").add(5))).toBe(5);
     expect(await cluster.settle(keyspace(3).counter("hits").add(-2))).toBe(-2);
-    expect(await keyspace(0).set("tags").delete(["red", "green"])).toBe(2);
+    expect(await cluster.settle(keyspace(0).set("tags").delete(["red", "green"]))).toBe(2);
     await cluster.settle(keyspace(3).set("tags").add("red"));
     cluster.network.heal();
     await cluster.run(REPAIR_INTERVAL_MS);
@@ -255,6 +255,7 @@ describe("a keyspace on disk", () => {
     replica.write("vdisk", "k", "v", 0, 1_000);
     replica.write("vdisk", "gone", "v", 0, 1_000);
     replica.write("vdisk", "gone", null, 0, 1_001);
+    replica.write("k", "other", '{"settings":{"storage":"memory"},"erasedMs":0}', 0, 1_000);
     replica.write("vother", "k", "v", 0, 1_000);
     await cluster.settle(keeping.close());
     const next = new Replica(writer(2));
@@ -265,7 +266,7 @@ describe("a keyspace on disk", () => {
     expect(next.write("vdisk", "k", "w", 0, 0).record.stamp.ms).toBeGreaterThanOrEqual(1_000);
     next.write("k", "disk", '{"settings":{"storage":"memory"},"erasedMs":0}', 0, 2_000);
     await cluster.settle(again.close());
-    expect(storage.medium.size).toBe(1);
+    expect(storage.medium.size).toBe(2);
   });
 });
 

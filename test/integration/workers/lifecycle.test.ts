@@ -22,11 +22,12 @@ import {
 } from "./machines.ts";
 
 const TWO = { ...QUIET, workers: "2" };
+const CACHE = { ...TWO, preset: "cache" };
 
 it.each([1, 2])(
-  "a lone machine without a disk loses only the keys of worker %i, and serves again by itself",
+  "a lone cache without a disk loses only the keys of worker %i, and serves again by itself",
   async (number) => {
-    const machine = new TestCluster().launch(TWO);
+    const machine = new TestCluster().launch(CACHE);
     const { clusterId } = await machine.untilReady();
     const client = await connectTo(machine, 3 - number);
     await untilSpread(machine, 2);
@@ -45,6 +46,29 @@ it.each([1, 2])(
   },
 );
 
+it.each([1, 2])(
+  "any other cluster discards the keys of worker %i only on an operator's word",
+  async (number) => {
+    const machine = new TestCluster().launch(TWO);
+    await machine.untilReady();
+    const client = await connectTo(machine, 3 - number);
+    await untilSpread(machine, 2);
+    await waitUntil("the replicas that moved are closed", 10_000, async () => {
+      const held = (await machine.httpText("/metrics")).match(/(?<=^crema_groups_hosted\S* )\d+/gm);
+      return held?.join() === "3,2";
+    });
+    await fill(client, 400);
+    signalWorker(machine, number);
+    await untilLogged(machine, "'crema recover' shows which writes");
+    const keys = Array.from({ length: 400 }, (_, at) => `key:${at}`);
+    expect(await client.send("EXISTS", ...keys)).toBeInstanceOf(RespError);
+    expect((await crema(machine, "status", "--check")).code).not.toBe(0);
+    expect(await crema(machine, "recover", "--force")).toMatchObject({ code: 0 });
+    await untilSpread(machine, 2);
+    expect(await kept(client, 400)).toBeGreaterThan(150);
+  },
+);
+
 it("a machine without a disk whose workers all die starts again", async () => {
   const machine = new TestCluster().launch(TWO);
   await machine.untilReady();
@@ -56,9 +80,9 @@ it("a machine without a disk whose workers all die starts again", async () => {
   await fill(await connectTo(machine, 2), 50);
 });
 
-it("of two machines without disks, the standby takes over from a worker of the deciding one with nothing lost", async () => {
+it("in a cache of two machines without disks, the standby takes over from a worker of the deciding one with nothing lost", async () => {
   const cluster = new TestCluster();
-  const deciding = cluster.launch(TWO);
+  const deciding = cluster.launch(CACHE);
   await deciding.untilReady();
   const standby = await cluster.add(TWO);
   const { shards, members } = await untilSpread(standby, 4);

@@ -19,7 +19,7 @@ async function scan(redis): Promise<string[]> {
 it("splits the scan of cluster clients, and lists the named clients of other nodes to users who may see them", async () => {
   const aclFile = join(newFolder(), "users.acl");
   writeFileSync(aclFile, "user default on nopass ~* +@all\nuser local on nopass +@all\n", { mode: 0o600 });
-  const first = await openNode({ aclFile });
+  const first = await openNode({ aclFile, insecure: true });
   const second = await openNode({ seeds: [first.clusterAddress] });
   await first.config.set({ "cluster-enabled": "yes" });
   const [one, other, plain] = [await redisOf(first), await redisOf(second), await redisOf(second)];

@@ -39,12 +39,39 @@ export async function bindClusterAddress(
   }
 }
 
-/** Beyond this machine nodes encrypt, and clients need a password, unless somebody demands it otherwise. */
+/** Whether the cluster port admits programs without a key, although nobody has accepted that with `insecure`. */
+export function isUnprotected({ insecure }: { readonly insecure: boolean }, ring: KeyRing | null): boolean {
+  return !insecure && ring?.opensPlain !== false;
+}
+
+/**
+ * Beyond this machine nodes encrypt, and clients need a password, unless somebody demands it otherwise. A password is no protection while
+ * the cluster port admits everybody.
+ */
 export function refuseInsecureHost(
-  { host, insecure }: { readonly host: string; readonly insecure: boolean },
+  options: {
+    readonly host: string;
+    readonly insecure: boolean;
+    readonly password?: string;
+    readonly passwordFile?: string | null;
+    readonly aclFile?: string | null;
+  },
   ring: KeyRing | null,
 ): void {
-  if (isLoopbackHost(host) || insecure || ring?.opensPlain === false) return;
+  const { host, password, passwordFile, aclFile } = options;
+  if (!isUnprotected(options, ring)) return;
+  if (isLoopbackHost(host)) {
+    if (!(password || passwordFile || aclFile)) return;
+    const remedy =
+      ring === null
+        ? "run 'crema secret > cluster.key' and start every node with --secret-file cluster.key"
+        : "remove 'plain' from the secret";
+    throw new CremaError(
+      "CREMA_INSECURE_HOST",
+      `this node has passwords, but its cluster port would admit every program on this machine without one: ${remedy}; ` +
+        "or add --insecure if all of them are trusted",
+    );
+  }
   const why =
     ring === null
       ? "and traffic is not encrypted without a secret: generate one with 'crema secret' and pass it to every node (--secret-file)"

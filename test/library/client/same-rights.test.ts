@@ -23,7 +23,7 @@ beforeAll(async () => {
   root = await cluster.connect("default");
   await root.put("app:fed", "1");
   const { cert: serverCert, key: serverKey } = cluster.certificate;
-  const own = { respPort: 0, httpPort: 0, password: "root", serverCert, serverKey };
+  const own = { respPort: 0, httpPort: 0, password: "root", insecure: true, serverCert, serverKey };
   replica = await CremaReplica.open({ replicaOf: cluster.addresses, secret: SECRET, ...own });
 });
 afterAll(async () => {

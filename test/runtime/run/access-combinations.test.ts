@@ -115,7 +115,10 @@ it.each(ROWS)(
   "$source, secret $secretName, insecure $insecure: $expected",
   async ({ files, secret, insecure, expected }) => {
     const opening = open({ ...(await withFiles(files)), secret, insecure });
-    if (expected === "no start") await expect(opening).rejects.toThrow(/mutually exclusive|no password/);
+    if (expected === "no start")
+      await expect(opening).rejects.toThrow(/mutually exclusive|no password|--insecure/);
+    else if (!insecure && secret !== KEY && Object.values(await withFiles(files)).some(Boolean))
+      await expect(opening).rejects.toMatchObject({ code: "CREMA_INSECURE_HOST" });
     else expect(await whatOpens(await opening)).toBe(expected);
   },
 );
@@ -165,7 +168,7 @@ describe("a default user that the ACL file does not name", () => {
 
   it("stays closed when ACL LOAD finds its line removed", async () => {
     const files = await withFiles({ aclFile: `user default off\n${APP}` });
-    const opened = await open(files);
+    const opened = await open({ ...files, insecure: true });
     writeFileSync(files.aclFile, APP);
     await opened.client.ask("AUTH", "app", "app");
     expect(await opened.client.ask("ACL", "LOAD")).toBe("OK");

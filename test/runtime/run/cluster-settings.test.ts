@@ -14,7 +14,10 @@ const APP = ["on", ">pw", "~app:*", "&news", "+@all", "-@dangerous"];
 const ADMIN = ["on", ">root", "~*", "&*", "+@all"];
 
 async function open(options = {}, hooks = {}) {
-  const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, shards: 2, ...options }, hooks);
+  const node = await CremaNode.open(
+    { port: 0, respPort: 0, httpPort: 0, shards: 2, insecure: true, ...options },
+    hooks,
+  );
   onTestFinished(() => node.terminate());
   await node.waitUntilReady();
   return node;

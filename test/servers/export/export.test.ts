@@ -22,7 +22,7 @@ user plain on >plain's ~* +@read
 `;
 
 async function openNode(options = {}): Promise<CremaNode> {
-  const node = await CremaNode.open({ port: 0, shards: 2, ...options });
+  const node = await CremaNode.open({ port: 0, shards: 2, insecure: true, ...options });
   onTestFinished(() => node.close());
   return node;
 }

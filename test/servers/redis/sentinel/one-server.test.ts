@@ -70,7 +70,7 @@ it("a user needs the right on the member that has the connection", async () => {
   const withRules = async (rules: string, seeds: unknown[]) => {
     const aclFile = join(await testFolder(), "users.acl");
     writeFileSync(aclFile, `user default on nopass +@all\nuser local on nopass ${rules}\n`, { mode: 0o600 });
-    const node = await CremaNode.open({ port: 0, respPort: 0, shards: 1, aclFile, seeds });
+    const node = await CremaNode.open({ port: 0, respPort: 0, shards: 1, aclFile, insecure: true, seeds });
     onTestFinished(() => node.terminate());
     return node;
   };

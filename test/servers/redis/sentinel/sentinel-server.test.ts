@@ -37,7 +37,7 @@ it.each([
 });
 
 it("answers any authenticated user for its name, and serves no data", async () => {
-  const node = await open({ password: "secret", sentinelName: "jobs" });
+  const node = await open({ password: "secret", insecure: true, sentinelName: "jobs" });
   const [admin, client] = await Promise.all([node.respAddress, node.sentinelAddress].map(connect));
   await admin.ask("AUTH", "secret");
   await admin.ask("ACL", "SETUSER", "app", "on", ">word", "+get");

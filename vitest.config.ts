@@ -85,6 +85,7 @@ export default defineConfig({
       "test/support/poison-buffers.ts",
       "test/support/property-seed.ts",
       "test/support/remove-folders.ts",
+      "test/support/state-home.ts",
     ],
     server: { deps: { external: [/\/dist\/(src|cli)\//] } },
     sequence: { sequencer: LongestFirst },

@@ -9,7 +9,14 @@ import { CremaNode } from "crema-node";
 
 /** One program: a node, and an HTTP server on any free port. */
 async function open(seeds: readonly string[]) {
-  const node = await CremaNode.open({ preset: "store", port: 0, seeds, maxMemoryBytes: 64 * 2 ** 20 });
+  // A real store has a dataDir instead of inMemory.
+  const node = await CremaNode.open({
+    preset: "store",
+    inMemory: true,
+    port: 0,
+    seeds,
+    maxMemoryBytes: 64 * 2 ** 20,
+  });
   const store = node.eventual("store");
   let requests = 0;
   node.serve("statistics", { requests: () => requests });

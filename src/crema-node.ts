@@ -84,8 +84,8 @@ export class CremaNode extends CremaCache {
    * and the node rejoins as a new member, which requires another member.
    *
    * Rejects with `TypeError` or `RangeError` for invalid options, and with CREMA_ADDRESS_IN_USE,
-   * CREMA_ADDRESS_UNAVAILABLE, CREMA_INSECURE_HOST, CREMA_ABORTED, CREMA_ID_CONFLICT, CREMA_STORE_LOCKED,
-   * CREMA_STORE_FORMAT, CREMA_STORE_UNWRITABLE, CREMA_STORE_DAMAGED or CREMA_DISK_FULL.
+   * CREMA_ADDRESS_UNAVAILABLE, CREMA_INSECURE_HOST, CREMA_ABORTED, CREMA_CLUSTER_MISMATCH, CREMA_DATA_DIR_REQUIRED,
+   * CREMA_ID_CONFLICT, CREMA_STORE_LOCKED, CREMA_STORE_FORMAT, CREMA_STORE_UNWRITABLE, CREMA_STORE_DAMAGED or CREMA_DISK_FULL.
    */
   static async open(given: GivenNodeOptions = {}, hooks: OpenHooks = {}): Promise<CremaNode> {
     const { RunningNode } = await import("./runtime/run/running-node.ts");

@@ -7,6 +7,7 @@ import { replicaGaugesOf } from "../../src/crema-node.ts";
 import { withoutArguments } from "../../src/foundation/config/seed-source.ts";
 import { CremaNode, formatAddress, type LogEntry, type NodeEvent } from "../../src/index.ts";
 import { eventLevel } from "../event-level.ts";
+import { spareDirectory } from "./default-directory.ts";
 import { errorFields, exitOnFailures, startFailed } from "./failures.ts";
 import { HeapGrowth } from "./heap-growth.ts";
 import { entryFields, type Logger, openLog } from "./log.ts";
@@ -46,7 +47,15 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   };
   const onLogEntry = (entry: LogEntry): void =>
     log["event" in entry ? eventLevel(entry.event) : entry.level](entryFields(entry), entry.message);
-  const hooks = { onEvent, onLogEntry, onFatal, ownsMachine: true };
+  const spare = spareDirectory(settings, log);
+  const spareDataDir =
+    spare &&
+    ((): string => {
+      const dataDir = spare();
+      stop.limitStop({ ...settings.node, dataDir });
+      return dataDir;
+    });
+  const hooks = { onEvent, onLogEntry, onFatal, ownsMachine: true, spareDataDir };
   const opening =
     replicaOf.length > 0
       ? runReplica({ ...settings.node, replicaOf }, hooks, log, stop.requested)

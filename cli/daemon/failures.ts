@@ -6,6 +6,8 @@ import type { Logger } from "./log.ts";
 /** Errors that the settings cause, so that a restart with the same settings would fail again. */
 const SETTINGS_AT_FAULT: ReadonlySet<CremaErrorCode> = new Set([
   "CREMA_CERTIFICATE_INVALID",
+  "CREMA_CLUSTER_MISMATCH",
+  "CREMA_DATA_DIR_REQUIRED",
   "CREMA_INSECURE_HOST",
   "CREMA_SECRET_INVALID",
   "CREMA_USERS_INVALID",

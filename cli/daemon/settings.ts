@@ -3,6 +3,7 @@
  * The command line wins over the environment, the environment over the file, the file over the defaults.
  */
 
+import { existsSync } from "node:fs";
 import { checkRestoreTime } from "../../src/foundation/config/backup-options.ts";
 import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
 import {
@@ -12,7 +13,9 @@ import {
   type NodeOptions,
   resolveNodeOptions,
 } from "../../src/foundation/config/options.ts";
+import { storeNeedsDisk } from "../../src/foundation/config/presets.ts";
 import { misplacedOption, resolveReplicaOptions } from "../../src/foundation/config/replica-options.ts";
+import { defaultDataDir } from "../../src/runtime/run/state-folder.ts";
 import { UsageError } from "../usage-error.ts";
 import { readCommandLine } from "./command-line.ts";
 import { readConfigFile } from "./config-file.ts";
@@ -25,6 +28,8 @@ export type LogFormat = NonNullable<FlagValues["log-format"]>;
 
 export interface DaemonSettings {
   readonly node: Partial<NodeOptions>;
+  /** The default data directory, which `node.dataDir` names if the node uses it from its start. null: the node must not use one. */
+  readonly defaultDataDir: string | null;
   readonly workers: number | "auto";
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
@@ -51,11 +56,16 @@ export function resolveDaemonSettings(sources: SettingSources): DaemonSettings {
   const configPath = commandLine.config ?? environment.values.config;
   const file = configPath === undefined ? {} : readConfigFile(configPath);
   const values: FlagValues = { ...file, ...environment.values, ...commandLine };
-  const node = nodeOptions(values);
+  const given = nodeOptions(values);
+  const mayUseDefault =
+    given.dataDir === undefined && given.inMemory !== true && given.replicaOf === undefined;
+  const spare = mayUseDefault ? defaultDataDir(given, sources.environment) : null;
+  const node = withDataDir(given, spare);
   checkAsNodeWould(node);
   const isEmpty = configPath !== undefined && Object.keys(file).length === 0;
   return {
     node,
+    defaultDataDir: spare,
     workers: values.workers ?? 1,
     logLevel: values["log-level"] ?? "info",
     logFormat: values["log-format"] ?? (sources.onTerminal ? "pretty" : "json"),
@@ -71,6 +81,21 @@ export function resolveDaemonSettings(sources: SettingSources): DaemonSettings {
     ]),
     printFormat: values["print-config"] ?? null,
   };
+}
+
+/** Adds the default data directory `spare` if the node needs one from its start, or has used it before. */
+function withDataDir(given: Partial<NodeOptions>, spare: string | null): Partial<NodeOptions> {
+  if (given.dataDir !== undefined) return given;
+  // Nothing connects a node without a fixed port and without seeds to an earlier one.
+  const mayResume = given.port !== 0 || given.seeds !== undefined;
+  if (spare !== null && (storeNeedsDisk(given) || (mayResume && existsSync(spare))))
+    return { ...given, dataDir: spare };
+  if (storeNeedsDisk(given))
+    throw new UsageError("--preset store needs --data-dir, because this user has no home directory");
+  for (const [name, { flag, group }] of Object.entries(NODE_OPTIONS))
+    if (group === "disk" && name in given)
+      throw new UsageError(`--${flag} needs --data-dir: without it this node stores nothing on disk`);
+  return given;
 }
 
 /** So that `--print-config` refuses what a start would, and both exit with 2. Files that options name are read only by a start. */
@@ -110,10 +135,8 @@ function nodeOptions(values: FlagValues): Partial<NodeOptions> {
   if (isReplica && (values.workers ?? 1) !== 1)
     throw new UsageError("--workers does not apply to a read replica");
   const options: Record<string, unknown> = {};
-  for (const [name, { flag, group }] of Object.entries(NODE_OPTIONS)) {
+  for (const [name, { flag }] of Object.entries(NODE_OPTIONS)) {
     if (flag === null || values[flag] === undefined) continue;
-    if (group === "disk" && values["data-dir"] === undefined)
-      throw new UsageError(`--${flag} needs --data-dir: without it this node stores nothing on disk`);
     options[name] = values[flag];
   }
   const misplaced = misplacedOption(options, isReplica);

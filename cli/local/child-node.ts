@@ -55,6 +55,7 @@ export class ChildNode {
     const argv = [
       DAEMON_PROGRAM,
       ...flags,
+      "--in-memory",
       "--exit-with-parent",
       ...seeds.flatMap((seed) => ["--seed", seed]),
     ];

@@ -3,6 +3,7 @@ import cluster from "node:cluster";
 import { formatAddress } from "../../src/foundation/base/address.ts";
 import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";
 import { Supervisor } from "../../src/runtime/run/workers/supervisor.ts";
+import { spareDirectory } from "../daemon/default-directory.ts";
 import { exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { openLog } from "../daemon/log.ts";
 import { announceReady } from "../daemon/ready-line.ts";
@@ -22,7 +23,10 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   const stop = new StopRequest(log);
   stop.watchSignals();
   // Only the workers know when their wait for the majority is over, so they then limit their own stops.
-  if (!waitsForMajority(settings.node)) stop.limitStop(settings.node, () => process.exit(1));
+  const limitStop = (node: DaemonSettings["node"]): void => {
+    if (!waitsForMajority(node)) stop.limitStop(node, () => process.exit(1));
+  };
+  limitStop(settings.node);
   if (settings.exitWithParent) stop.watchParent();
   // The parent accepts each connection and hands it to the next idle worker.
   cluster.schedulingPolicy = cluster.SCHED_RR;
@@ -33,11 +37,19 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   const at = (port: number | null): string | null => (port === null ? null : formatAddress({ host, port }));
   log.info(`starting ${count} ${count === 1 ? "worker" : "workers"}`);
   const machineLog = new MachineLog(log);
+  const spare = spareDirectory(settings, log);
   const supervisor = new Supervisor({
     options,
     count,
     stored,
     waitsForMajority: waitsForMajority(settings.node),
+    withDataDir:
+      spare &&
+      (() => {
+        const durable = { ...options, dataDir: spare() };
+        limitStop(durable);
+        return { options: durable, waitsForMajority: waitsForMajority(durable) };
+      }),
     start: (launch, listener) => forkWorker({ launch, logFormat, logLevel }, listener, log, machineLog),
     log: (level, message) => log[level](message),
     onReady: ({ nodeId, clusterId, address }, workers) => {

@@ -2,7 +2,7 @@
 
 import { eventSubject } from "../../src/control/status/events/event-subject.ts";
 import type { LogEntry } from "../../src/index.ts";
-import type { ToWorker } from "../../src/runtime/run/workers/messages.ts";
+import { NEEDS_DATA_DIR, type ToWorker } from "../../src/runtime/run/workers/messages.ts";
 import { RunningWorker } from "../../src/runtime/run/workers/running-worker.ts";
 import { type Order, WorkerLink } from "../../src/runtime/run/workers/worker-link.ts";
 import { errorFields, exitOnFailures, startFailed } from "../daemon/failures.ts";
@@ -49,6 +49,7 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
     onEvent: (event) => stop.follow(event),
     onLogEntry: entryLogger(log, link.number),
     onFatal,
+    spareDataDir: link.launch.canGetDisk ? () => process.exit(NEEDS_DATA_DIR) : undefined,
   }).catch((error: unknown) => startFailed(log, error));
   new MemoryWatch(growth).watch(() => worker.replicaGauges());
   link.onOrder = (order) => {

@@ -114,6 +114,10 @@ write_files:
       # 10,000 clients, links and files; the default of 1,024 is not enough.
       LimitNOFILE=65536
 
+      # The node remembers its cluster there. It also keeps its data there if the cluster is a store, or has disks.
+      StateDirectory=crema
+      StateDirectoryMode=0700
+
       # It needs no privilege, no device, and no file but its own.
       DynamicUser=yes
       UMask=0077

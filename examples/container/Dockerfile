@@ -30,6 +30,8 @@ ENV NODE_ENV=production
 ENV MALLOC_MMAP_THRESHOLD_=2097152
 # The first setting would otherwise make glibc shrink and regrow its heap all the time.
 ENV MALLOC_TRIM_THRESHOLD_=16777216
+# Mount a volume here. Without --data-dir, a store keeps its data below this directory.
+ENV STATE_DIRECTORY=/var/lib/crema
 WORKDIR /opt/crema-node
 COPY --from=build /build/package.json ./package.json
 COPY --from=build /build/node_modules ./node_modules

@@ -272,6 +272,8 @@ export class Fleet {
         ...(machine.worker === undefined ? {} : { worker: machine.worker }),
         ...memory,
         notes: machine.notes,
+        ...(machine.formerCluster === undefined ? {} : { formerCluster: machine.formerCluster }),
+        canGetDisk: machine.hasNoDirectory === true,
         ...releaseOn(machine),
         ...(this.replicaFor === null ? {} : { replica: this.replicaFor(machine, isSuccessor) }),
         ...(this.bucket === null ? {} : { backupStores: this.bucket.storesFor(process, options) }),
@@ -313,6 +315,10 @@ export class Fleet {
   #begins(life: FleetLife): void {
     life.node.hooks.onDrainAsked = () => void this.leave(life, async () => {}, { policy: "until-safe" });
     life.node.hooks.onDisplaced = () => this.#exit(life);
+    life.node.hooks.onRefused = ({ message }) => {
+      this.#logged(life.name, "error", message);
+      void life.node.close().then(() => this.#exit(life));
+    };
     life.node.serversOpened(0, 0);
   }
 
@@ -332,6 +338,10 @@ export class Fleet {
       open: async (options) => {
         life = this.#open(machine, options, true);
         return life.node;
+      },
+      dataDir: () => {
+        machine.hasNoDirectory = false;
+        return "state";
       },
       begins: () => {
         if (life !== null) this.#begins(life);
@@ -480,7 +490,8 @@ export class Fleet {
     name: string,
     options: NodeOptions,
   ): Pick<NodePorts, "store" | "past" | "journal"> & { readonly options: NodeOptions } {
-    if (machine.disk === null) return { options, store: new VolatileLogStore() };
+    if (machine.disk === null || machine.hasNoDirectory === true)
+      return { options, store: new VolatileLogStore() };
     try {
       const fsync = parseFsync(options.fsync) ?? { type: "always" };
       const disk = { rewriteBytesMin: REWRITE_BYTES_MIN, fsync };

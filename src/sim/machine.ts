@@ -50,6 +50,10 @@ export interface Machine {
   worker?: WorkerContext | undefined;
   /** Its processes are started with weight 0. */
   isWithoutData?: boolean;
+  /** Its processes are started without a data directory, until their cluster needs one. */
+  hasNoDirectory?: boolean;
+  /** Where a process without a data directory remembers its cluster. Absent: it forgets it. */
+  formerCluster?: NoteFile;
   /** How its clocks go; obeyed by lives that begin afterwards. */
   clocks: ProcessClockOptions;
 }

@@ -3,7 +3,10 @@
  * Everything a test learns from it comes from its ready line, its HTTP door and its exit code.
  */
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { ClusterStatus, NodeEvent } from "../../src/index.ts";
 import { ROOT } from "../architecture/imports.ts";
@@ -72,6 +75,9 @@ export class NodeProcess {
   ) {
     this.label = label;
     const all = Object.entries({ ...DEFAULT_FLAGS, ...flags }).filter(([, value]) => value !== "");
+    // Tests of passwords need no secret, unless that is their subject.
+    const hasPassword = /acl-file|password-file|CREMA_PASSWORD=/.test([...all.flat(), ...via].join(" "));
+    const isInsecure = hasPassword && !("secret-file" in flags) && !("replica-of" in flags);
     const [program = "", ...argv] = [
       ...via,
       process.execPath,
@@ -79,15 +85,23 @@ export class NodeProcess {
       packageProgram(folder, "crema-node"),
       ...all.flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",
+      ...(isInsecure ? ["--insecure"] : []),
       ...extra,
     ];
     // The IPC channel ends with this process, and the node with the channel: nothing is left behind.
     this.#child = spawn(program, argv, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       // Nodes reach only loopback, and loading the machine's extra certificates would take a tenth of their start.
-      env: Object.fromEntries(
-        Object.entries(process.env).filter(([name]) => !/^(CREMA_|NODE_EXTRA_CA_CERTS$)/.test(name)),
-      ),
+      env: {
+        ...Object.fromEntries(
+          Object.entries(process.env).filter(([name]) => !/^(CREMA_|NODE_EXTRA_CA_CERTS$)/.test(name)),
+        ),
+        // A node at a fixed address finds its state again. Every other one stands for a new machine.
+        XDG_STATE_HOME: join(
+          process.env.XDG_STATE_HOME ?? tmpdir(),
+          (flags.port ?? "0") === "0" ? randomUUID() : (flags.host ?? "local"),
+        ),
+      },
     });
     living.add(this.#child);
     const allRead = [this.#child.stdout, this.#child.stderr].map(async (stream) => {

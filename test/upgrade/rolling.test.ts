@@ -11,6 +11,7 @@ import { WriteLoad } from "../integration/load.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
+import { connect } from "../integration/workers/machines.ts";
 import { amount } from "../support/amount.ts";
 import { LAST_RELEASE, NEW_RELEASE, oldRelease } from "./old-release.ts";
 import { ReadBackLoad } from "./read-back-load.ts";
@@ -53,8 +54,12 @@ class Clients {
     }
   }
 
-  async end(nodes: readonly NodeProcess[]): Promise<void> {
+  async stop(): Promise<void> {
     await Promise.all([this.#writes.stop(), this.#readsBack.stop()]);
+  }
+
+  async end(nodes: readonly NodeProcess[]): Promise<void> {
+    await this.stop();
     for (const { refused, unknown } of [this.#writes, this.#readsBack])
       expect({ refused, unknown }).toEqual({ refused: [], unknown: [] });
     expect(this.#readsBack.stale).toEqual([]);
@@ -138,5 +143,49 @@ it(`three machines of ${LAST_RELEASE} without disks are replaced one by one unde
   expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
   await clients.goOn();
   await expectRefusal(fleet.cluster, fleet.node(0), old);
+  await clients.end([0, 1, 2].map((member) => fleet.node(member)));
+});
+
+it(`a cache of ${LAST_RELEASE} without a preset keeps its shards and its eviction by the steps of the changelog`, async (context) => {
+  const flags = { ...FLAGS, shards: "", "data-dir": "", "max-memory": "256mb" };
+  const fleet = await DurableFleet.start(3, flags, oldRelease(context));
+  expect(await crema(fleet.node(0), "config", "set", "cluster-wide-commands", "yes")).toMatchObject({
+    code: 0,
+  });
+  const clients = new Clients(fleet.respPorts);
+  for (const step of ["set maxmemory-policy allkeys-lru", "unset cluster-wide-commands"])
+    expect(await crema(fleet.node(0), "config", ...step.split(" "))).toMatchObject({ code: 0 });
+  await roll(fleet, clients, undefined);
+  expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
+  await clients.goOn();
+  const nodes = [0, 1, 2].map((member) => fleet.node(member));
+  await clients.end(nodes);
+  expect(JSON.parse(await nodes[0].httpText("/admin/reshard"))).toMatchObject({
+    shardCount: 16,
+    autoShards: false,
+  });
+  for (const node of nodes) {
+    const client = await connect(node);
+    expect(await client.ask("CONFIG", "GET", "maxmemory-policy")).toEqual([
+      "maxmemory-policy",
+      "allkeys-lru",
+    ]);
+    expect(await client.ask("CONFIG", "GET", "appendonly")).toEqual(["appendonly", "no"]);
+  }
+});
+
+it(`a store of ${LAST_RELEASE} in memory moves to default directories under load, and then survives a kill of all`, async (context) => {
+  const flags = { ...FLAGS, shards: "", "data-dir": "", preset: "store", "max-memory": "256mb" };
+  const fleet = await DurableFleet.start(3, flags, oldRelease(context));
+  const clients = new Clients(fleet.respPorts);
+  await roll(fleet, clients, undefined);
+  expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
+  await waitUntil("the cluster is durable", 30_000, async () =>
+    /disk/.test((await crema(fleet.node(0), "config", "get", "durability")).output),
+  );
+  await clients.goOn();
+  await clients.stop();
+  await fleet.kill([0, 1, 2]);
+  await fleet.startStopped();
   await clients.end([0, 1, 2].map((member) => fleet.node(member)));
 });

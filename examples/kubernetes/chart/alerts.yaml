@@ -323,8 +323,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A cluster with the preset store has neither disks nor backups{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
-          description: "Give the nodes a --data-dir, or the cluster automatic backups with --backup-to."
+          summary: "A node holds data in memory that its cluster should keep on disk{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Restart the nodes one at a time with a --data-dir, or accept it with 'crema config set durability memory'."
 
       - alert: CremaImportAbandoned
         expr: max by (node) (crema_problems{job="crema",kind="import-abandoned"}) > 0

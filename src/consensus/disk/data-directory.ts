@@ -26,7 +26,7 @@ import {
   firstRelease,
 } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { isIncidentalFile } from "../../foundation/base/incidental-files.ts";
+import { FORMER_CLUSTER_PREFIX, isIncidentalFile } from "../../foundation/base/incidental-files.ts";
 import { errorCode } from "../../foundation/base/system-error.ts";
 import type { StoreFormat } from "../log-store/log-store.ts";
 import { syncFolder } from "./checkpoint-files.ts";
@@ -181,7 +181,8 @@ async function formatOf(path: string, role: DirectoryRole): Promise<number | nul
   const text = await readFile(join(path, DESCRIPTION), "utf8").catch(ignoreMissing);
   if (text === undefined) {
     const found = (await readdir(path)).filter(
-      (name) => !MAY_BE_THERE.includes(name) && !isIncidentalFile(name),
+      (name) =>
+        !MAY_BE_THERE.includes(name) && !isIncidentalFile(name) && !name.startsWith(FORMER_CLUSTER_PREFIX),
     );
     if (found.length === 0) return null;
     throw new CremaError(

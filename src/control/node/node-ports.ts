@@ -72,6 +72,10 @@ export interface NodePorts {
   readonly openSpill?: () => SpillQueue;
   /** Shared by the successive instances of a node. Default: one that ends with this instance. */
   readonly notes?: NoteFile;
+  /** Where a node without a disk remembers its cluster across restarts. Absent: it forgets it. */
+  readonly formerCluster?: NoteFile;
+  /** Whether the next instance of a node without a disk can have one. Default: false. */
+  readonly canGetDisk?: boolean;
   /** What `store.load()` answered: this node is the one it tells of. Absent, or without a node in it: a new node. */
   past?: StoredPast;
   /** For a node that founds a cluster alone. It removes each state when it has used it. Absent: shards begin empty. */

@@ -345,9 +345,10 @@ export class ControlPlane {
     return this.#admission.pending > 0;
   }
 
-  /** Asks the node at `address` to have this one admitted; resolves when the map lists it. */
-  async join(address: Address): Promise<void> {
+  /** Asks the node at `address` to have this one admitted; resolves when the map lists it. If `check` throws, the node does not enter. */
+  async join(address: Address, check: (map: ClusterMap) => void): Promise<void> {
     const map = await this.#admission.ask(address, this.#parts.identity(), this.#parts.formerBoots());
+    check(map);
     // What is written from here on belongs to that cluster.
     if (!this.#parts.storeVersion.has(map.clusterVersion))
       await this.#parts.storeVersion.reach(map.clusterVersion);

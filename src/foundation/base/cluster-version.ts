@@ -35,6 +35,8 @@ export const SINCE = Object.freeze({
   conditionsAtVote: 9,
   /** The internal command `await-turn`. */
   reservedTurns: 9,
+  /** Members say whether they have a data directory. */
+  durability: 9,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

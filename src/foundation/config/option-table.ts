@@ -356,11 +356,21 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "ticks without a leader before an election; randomized from n to 2n",
   }),
 
-  /** Directory for persistent data. null: nothing is stored, and every start creates a new node. */
+  /**
+   * Directory for persistent data. A founder with one makes its cluster keep the data on disk, and every member with data then needs one:
+   * `crema-node` takes a default directory, and `CremaNode.open` rejects. Otherwise null means that every start creates a new node.
+   * @see docs/guides/durability.md
+   */
   dataDir: folder({
     flag: "data-dir",
     group: "disk",
-    meaning: "data directory; without it a restarted node is new and empty",
+    meaning: "data directory; a store or a durable cluster takes a default one",
+  }),
+  /** The node never uses a data directory, even with the preset `store`. It cannot hold data in a cluster that keeps its data on disk. */
+  inMemory: toggle({
+    flag: "in-memory",
+    group: "holding",
+    meaning: "use no data directory, even for a store; a restart loses the data",
   }),
   /**
    * When writes are synced to disk: `always` (before they are acknowledged), `interval:<ms>` (periodically), or `never` (left

@@ -66,6 +66,9 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   if (Array.isArray(given.seeds)) defined.seeds = given.seeds.map(seedText);
   if (Array.isArray(defined.replicaOf)) defined.replicaOf = defined.replicaOf.map(seedText);
   if (typeof given.advertise === "string") defined.advertise = bracketIpv6(given.advertise);
+  // A store that relies on its backups must not come back empty.
+  if (given.preset === "store" && given.dataDir == null && given.inMemory !== true && given.backupTo)
+    defined.restoreFrom ||= given.backupTo;
   const options: NodeOptions = { ...DEFAULT_NODE_OPTIONS, ...defined };
   for (const name of Object.keys(NODE_OPTIONS) as OptionName[]) checkOption(name, options[name]);
   if (options.shardsMin > options.shardsMax)
@@ -97,6 +100,8 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
     throw new TypeError("option sentinelPort needs respPort, to which it sends clients");
   if (options.sentinelPort === null && options.sentinelName !== DEFAULT_NODE_OPTIONS.sentinelName)
     throw new TypeError("option sentinelName needs sentinelPort");
+  if (options.inMemory && options.dataDir !== null)
+    throw new TypeError("options inMemory and dataDir are mutually exclusive");
   if (options.replaceNamesake && options.name === "")
     throw new TypeError("option replaceNamesake needs name, by which it finds the member to replace");
   if (options.weight === 0 && options.bootstrap === "force")

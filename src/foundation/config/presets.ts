@@ -18,3 +18,13 @@ export type PresetName = keyof typeof PRESETS;
 export function isPresetName(name: unknown): name is PresetName {
   return typeof name === "string" && Object.hasOwn(PRESETS, name);
 }
+
+/** Whether a node with these options must have a data directory before it starts, because it may found a `store`. */
+export function storeNeedsDisk(options: {
+  readonly preset?: string;
+  readonly weight?: number;
+  readonly inMemory?: boolean;
+  readonly backupTo?: string;
+}): boolean {
+  return options.preset === "store" && options.weight !== 0 && options.inMemory !== true && !options.backupTo;
+}

@@ -19,6 +19,8 @@ export interface WorkerContext {
   readonly number: number;
   /** The number of workers that the machine should run. A worker with a higher number only hands over its data, and leaves alone. */
   readonly count: number;
+  /** Whether the worker was started to join other workers of its machine, which are members already. Default: false. */
+  readonly joinsSiblings?: boolean;
   /** Absent if no parent process coordinates the workers. */
   readonly stopConsent?: StopConsent;
   /** Resolves when every worker that is shutting down has reached `step`. Until then they need each other's shards. */

@@ -51,6 +51,8 @@ export interface AcceptorEvents {
   logins(): Logins | null;
   /** May refuse a hello that the rules allow (too many channels, nobody serves this purpose). Null: let it in. */
   objection(remote: Identity, purpose: Purpose): Objection | null;
+  /** May refuse a hello that comes without a user login. */
+  objectionWithoutLogin(remote: Identity, purpose: Purpose): Objection | null;
   /** A handshaken channel; set its callbacks before returning. */
   onChannel(channel: Channel): void;
   /** A node of another cluster dialled. */
@@ -130,6 +132,7 @@ export class Acceptor {
     }
     const objection =
       objectionToLoopback(hello.identity.address, connection) ??
+      this.#events.objectionWithoutLogin(hello.identity, hello.purpose) ??
       this.#events.objection(hello.identity, hello.purpose);
     if (objection === null) this.#welcome(frames, local, hello, verdict.protocol);
     else this.#refuse(frames, local, objection);

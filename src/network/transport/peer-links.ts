@@ -17,7 +17,7 @@ import { type Dial, type DialDone, Dialler, type DialTarget } from "./dialler.ts
 import { FlushQueue } from "./flush-queue.ts";
 import type { Identity, Proof, Purpose } from "./format/handshake-codec.ts";
 import type { LinkContext } from "./frame-stream.ts";
-import { type Objection, sameIdentity, tooOld } from "./handshake.ts";
+import { errorOfObjection, type Objection, sameIdentity, tooOld } from "./handshake.ts";
 import { type LinkCounters, newLinkCounters } from "./link-counters.ts";
 import { type LinkOptions, resolveLinkOptions } from "./link-options.ts";
 import type { Logins } from "./logins.ts";
@@ -105,6 +105,8 @@ export class PeerLinks {
 
   /** Called for each handshake in either direction that the rules allow. Returns the owner's reason to refuse it, such as `CREMA_REMOVED`, or null. */
   objection: (remote: Identity, purpose: Purpose) => Objection | null = () => null;
+  /** Like {@link objection}, for an incoming handshake without a user login. @see dismissVisitors */
+  objectionWithoutLogin: (remote: Identity, purpose: Purpose) => Objection | null = () => null;
 
   constructor(config: PeerLinksConfig) {
     this.clock = config.clock;
@@ -131,6 +133,7 @@ export class PeerLinks {
     });
     this.#acceptor = new Acceptor(this.#context, config.identity, {
       objection: (remote, purpose) => this.objection(remote, purpose) ?? this.#objection(purpose),
+      objectionWithoutLogin: (remote, purpose) => this.objectionWithoutLogin(remote, purpose),
       logins: () => this.logins(),
       onChannel: (channel) => this.#admit(channel),
       onForeignCluster: (remote) => this.onForeignCluster(remote, null),
@@ -140,6 +143,15 @@ export class PeerLinks {
     config.streams.onConnection = (connection) => this.accept(connection);
     this.#lastKeepAliveMs = config.clock.nowMs();
     this.#scheduleKeepAlive();
+  }
+
+  /** Closes the connections of clients and callers that {@link objectionWithoutLogin} would now refuse. */
+  dismissVisitors(): void {
+    for (const channel of [...this.#visitors]) {
+      const { login, purpose } = channel.terms;
+      const objection = login === undefined ? this.objectionWithoutLogin(channel.remote, purpose) : null;
+      if (objection !== null) channel.destroy(errorOfObjection(objection));
+    }
   }
 
   /** Begins the handshake on an incoming connection. */

@@ -5,6 +5,7 @@
  */
 
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
+import { DURABILITIES, DURABILITY } from "../../fleet/cluster/settings/durability.ts";
 import { POLICY, PRESET, type Preset, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import {
@@ -42,6 +43,14 @@ const SWITCH: ClusterParameter = {
 const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
   [READ_LEASES, SWITCH],
   [BACKUPS_EXPECTED, SWITCH],
+  [
+    DURABILITY,
+    {
+      defaultValue: "memory",
+      parse: (text) => DURABILITIES.find((each) => each === text) ?? null,
+      expected: "'disk' or 'memory'",
+    },
+  ],
   [
     PRESET,
     {

@@ -12,6 +12,7 @@ import { DEFAULT_USER } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
 import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
+import { DURABILITY, durabilityOf } from "../../fleet/cluster/settings/durability.ts";
 import { POLICY, PRESET, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import {
   awaitsRestoredSettings,
@@ -27,6 +28,7 @@ import {
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
+import { storeNeedsDisk } from "../../foundation/config/presets.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import {
   BY_PROGRAM,
@@ -232,6 +234,13 @@ export class ClusterSettings implements SettingsApi {
     }
   }
 
+  /** Whether a client without a password lacks any right. A process without users assumes that if the cluster defines the default user. */
+  get restrictsAnonymous(): boolean {
+    if (this.#users === null) return this.#applied?.user.has(DEFAULT_USER) === true;
+    const { isOpen, isUnrestricted } = this.#users.defaultUser;
+    return !isOpen || !isUnrestricted;
+  }
+
   /** Whether the memory limit in force is the one that a preset has derived. */
   get hasDerivedLimit(): boolean {
     return (
@@ -239,10 +248,17 @@ export class ClusterSettings implements SettingsApi {
     );
   }
 
-  /** Describes the risk if this node holds data of a `store` only in memory, and writes no backups. */
+  /** Describes the risk if this node holds data only in memory, although the cluster keeps its data on disk or is a `store` without backups. */
   get storeRisk(): string | null {
-    const { dataDir, backupTo, weight } = this.#deps.current().options;
-    return this.#config.preset === "store" && weight > 0 && dataDir === null && !backupTo
+    const { control, durable, options } = this.#deps.current();
+    if (durable || options.weight === 0) return null;
+    const durability = durabilityOf(control.map);
+    if (durability === "disk")
+      return "the cluster keeps its data on disk, but this node holds its replicas in memory until it is restarted";
+    const hasBackups = this.#applied?.config.get(BACKUPS_EXPECTED) === "yes";
+    return durability === null &&
+      !hasBackups &&
+      storeNeedsDisk({ ...options, preset: this.#config.preset ?? "none" })
       ? "the preset is store, but without --data-dir or --backup-to the data exists only in memory"
       : null;
   }
@@ -340,6 +356,7 @@ export class ClusterSettings implements SettingsApi {
       different = entries.filter(({ kind, name, value }) => {
         const present = settings[kind].get(name);
         if (kind === "user" && present !== undefined && [present, value].includes(DELETED)) return false;
+        if (kind === "config" && name === DURABILITY) return false;
         if (kind === "config" && name === PRESET && present !== undefined) return false;
         if (kind === "config" && name === POLICY && presetIn(settings.config)?.name === "store") return false;
         return (

@@ -125,6 +125,8 @@ async function open(
       store,
       past,
       notes: world.notes,
+      ...(world.formerCluster === null ? {} : { formerCluster: world.formerCluster }),
+      canGetDisk: world.canGetDisk,
       leaseClock: UNCORRECTED_CLOCK,
       keyHash,
       events,

@@ -23,8 +23,8 @@ export interface Promotion {
   readonly directory: DataDirectory | null;
   /** Returns the states that the shards are founded with. */
   prepare(store: LogStore): Promise<Map<ShardId, InitialShard>>;
-  /** Resolves when the node may open its servers. */
-  commit(node: ClusterNode): Promise<void>;
+  /** Resolves when the node may open its servers. Calls `onDurable` before anybody is told of the new cluster. */
+  commit(node: ClusterNode, onDurable: () => void): Promise<void>;
 }
 
 export function promotionOf(
@@ -48,7 +48,7 @@ export function promotionOf(
       }
       return initial;
     },
-    async commit(node) {
+    async commit(node, onDurable) {
       // Fencing tokens are times in microseconds, and the source's clock may have been ahead of this one.
       const wallMs = Math.ceil(Math.max(clock.wallMs(), copy.timeMsMax + 1));
       const raise = { type: "raise-counters", revision: revisionFloor(copy), wallMs } as const;
@@ -59,6 +59,7 @@ export function promotionOf(
         ),
       );
       await directory?.becomeMember();
+      onDurable();
       await handOver({ clusterId: node.clusterId as ClusterId, address: node.address });
     },
   };

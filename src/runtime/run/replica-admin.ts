@@ -103,7 +103,7 @@ export function replicaInterfaces(
   nodeId: NodeId,
   problems: ReplicaProblems,
   orders: ReplicaAdmin,
-): Omit<ServersDeps, "world" | "options" | "durable" | "settings"> {
+): Omit<ServersDeps, "world" | "options" | "dataDir" | "settings"> {
   const messages = refusing<ServersDeps["messages"]>({ names: () => new Set(), count: () => 0 });
   const admin = refusing<AdminApi>({
     nodeId,

@@ -24,12 +24,14 @@ import type { SettingChange, SharedSettings } from "../../fleet/cluster/settings
 import type { UpgradePlan } from "../../fleet/cluster/upgrade.ts";
 import type { NodeEvents } from "../../fleet/member/node-events.ts";
 import type { Address } from "../../foundation/base/address.ts";
+import { assert } from "../../foundation/base/assert.ts";
 import { CloseStack, openOrClose } from "../../foundation/base/close-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../../foundation/base/ids.ts";
 import { portToAdvertise } from "../../foundation/config/advertised-ports.ts";
 import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../../foundation/config/options.ts";
+import { storeNeedsDisk } from "../../foundation/config/presets.ts";
 import { misplacedOption } from "../../foundation/config/replica-options.ts";
 import type { MemoryClaim } from "../../foundation/ports/machine.ts";
 import { shardsOf } from "../../foundation/sharding/shard-map.ts";
@@ -37,6 +39,7 @@ import { Lock } from "../../library/api/locks/lock.ts";
 import type { KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
 import { meteredKeyspaces } from "../../library/eventual-api/metered-keyspaces.ts";
 import type { ServiceRegistry } from "../../library/services/service-registry.ts";
+import { isUnprotected } from "../../network/net/cluster-address.ts";
 import { derivedMemoryClaim, derivedMemoryLimit } from "../../network/net/data-memory.ts";
 import { refuseLoopbackHost } from "../../network/net/loopback-host.ts";
 import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
@@ -54,6 +57,7 @@ import { ChangeTap } from "../../streams/changes/change-tap.ts";
 import { KeyspaceEvents } from "../../streams/changes/keyspace-events.ts";
 import { BackgroundSaves } from "./background-saves.ts";
 import { backupApi, openFeed } from "./backup-api.ts";
+import { guardClusterPort } from "./cluster-port-guard.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
 import { EventHistory } from "./event-history.ts";
 import { givenFlags } from "./flag-overrides.ts";
@@ -104,6 +108,8 @@ export class RunningNode {
   readonly #lives: NodeSupervisor;
   /** The request to leave was made on this node, and is logged already. */
   #isToldToLeave = false;
+  /** @see PortState.isPromoting */
+  #isPromoting: boolean;
   #failure: CremaError | null = null;
   /** Of the current instance. */
   #history: EventHistory;
@@ -114,8 +120,9 @@ export class RunningNode {
     first: ClusterNode,
     resources: CloseStack,
     given: GivenNodeOptions,
-    ownsMachine: boolean,
+    hooks: RunningNodeHooks,
   ) {
+    const ownsMachine = hooks.ownsMachine ?? hooks.worker !== undefined;
     const lifecycle = new Lifecycle(resources);
     const servers = resources.add(new Servers());
     // The supervisor calls these only when an instance ends, and the first one has not started yet.
@@ -124,14 +131,22 @@ export class RunningNode {
       mayGoOn: () => !lifecycle.isEnding,
       ending: () => {},
       putAside: (old) => this.#putAside(old),
-      open: (options) => {
+      open: async (options) => {
+        if (options.dataDir !== null && world.directory === null) await world.useDirectory(options.dataDir);
         world.replica.resetFloor();
         return openClusterNode(world, options);
       },
+      dataDir: () => {
+        assert(hooks.spareDataDir !== undefined, "only a node that can get a disk asks for one");
+        return hooks.spareDataDir();
+      },
       begins: (next) => this.#begins(next),
       failed: (error) => {
-        world.log("error", `failed to rejoin: ${String(error)}`);
-        void this.#terminate();
+        const message = `failed to rejoin: ${String(error)}`;
+        world.log("error", message);
+        void this.#fail(
+          error instanceof CremaError ? error : new CremaError("CREMA_INTERNAL", message, { cause: error }),
+        );
       },
     });
     const current = (): ClusterNode => lives.node;
@@ -147,6 +162,7 @@ export class RunningNode {
     resources.defer(async () => void (await lives.change));
 
     this.servers = servers;
+    this.#isPromoting = hooks.promotion !== undefined;
     this.shutdown = new ShutdownRequests({
       lifecycle,
       current,
@@ -166,14 +182,18 @@ export class RunningNode {
     this.#messages = new CurrentPubSub(first.messages);
     this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes, SHARD_COMMANDS);
     this.#keyspaceEvents.flags = keyspaceFlags(first.options.keyspaceEvents) ?? "";
-    const memoryBytes = derivedMemoryLimit({
-      workers: world.worker?.count ?? 1,
-      hasDisk: world.directory !== null,
-      isEmbedded: !ownsMachine,
-    });
+    const [inMemory, onDisk] = [false, true].map((hasDisk) =>
+      derivedMemoryLimit({ workers: world.worker?.count ?? 1, hasDisk, isEmbedded: !ownsMachine }),
+    ) as [number, number];
+    const preset = {
+      own: givenPreset(given),
+      get memoryBytes(): number {
+        return world.directory === null ? inMemory : onDisk;
+      },
+    };
     this.#isEmbedded = !ownsMachine;
     this.#memoryClaim = derivedMemoryClaim(!ownsMachine);
-    this.#tuning = new NodeRuntimeConfig(first, memoryBytes);
+    this.#tuning = new NodeRuntimeConfig(first, preset);
     this.#history = new EventHistory(first);
     world.events.add((event) => this.#history.record(event));
     this.settings = new ClusterSettings({
@@ -182,7 +202,7 @@ export class RunningNode {
       keyspaceEvents: this.#keyspaceEvents,
       slowLog: world.meter.slowLog,
       flags: givenFlags(given),
-      preset: { own: givenPreset(given), memoryBytes },
+      preset,
       orders: this.#orders,
       log: world.log,
     });
@@ -193,6 +213,11 @@ export class RunningNode {
     const options = resolveNodeOptions(given);
     const misplaced = misplacedOption(given, false);
     if (misplaced !== undefined) throw new TypeError(`option ${misplaced} needs CremaReplica.open`);
+    if (options.dataDir === null && storeNeedsDisk(options))
+      throw new CremaError(
+        "CREMA_DATA_DIR_REQUIRED",
+        "the preset store keeps its data on disk: set dataDir, or backupTo, or inMemory to accept that a restart loses the data",
+      );
     const { promotion, signal } = hooks;
     return openOrClose(async (onFailure) => {
       const resources = onFailure.add(new CloseStack());
@@ -206,7 +231,7 @@ export class RunningNode {
         }),
         resources,
         given,
-        hooks.ownsMachine ?? hooks.worker !== undefined,
+        hooks,
       );
       onFailure.add(running.#lifecycle);
       running.#listen(running.node);
@@ -218,7 +243,9 @@ export class RunningNode {
       await running.#membership(hooks);
       await running.settings.presetStored;
       if (promotion === undefined) return running;
-      await promotion.commit(running.node);
+      await promotion.commit(running.node, () => {
+        running.#isPromoting = false;
+      });
       await running.#openServers();
       return running;
     });
@@ -367,8 +394,16 @@ export class RunningNode {
     node.hooks.onMap = () => {
       node.clients.mapChanged();
       this.settings.mapChanged();
+      node.links.dismissVisitors();
     };
+    node.links.objectionWithoutLogin = guardClusterPort({
+      isPromoting: () => this.#isPromoting,
+      lacksSecret: () =>
+        this.settings.restrictsAnonymous &&
+        isUnprotected(node.options, this.#world.secret?.security.secret.ring ?? null),
+    });
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
+    node.hooks.onRefused = (error) => void this.#fail(error);
   }
 
   #notInOrder(error: unknown): void {
@@ -406,7 +441,7 @@ export class RunningNode {
 
   async #openServers(): Promise<void> {
     const { node } = this;
-    const { options, groups } = node;
+    const { options } = node;
     await this.servers.open({
       world: this.#world,
       options,
@@ -417,7 +452,7 @@ export class RunningNode {
       tuning: this.#tuning,
       admin: this.#adminApi(),
       keyspaces: this.#keyspaces,
-      durable: groups.durable,
+      dataDir: () => this.node.options.dataDir,
       settings: this.settings,
       lock: (name, signal) => Lock.acquire(this.node, name, "exclusive", { ttlMs: EXPORT_LOCK_MS, signal }),
       sentinels: {
@@ -485,6 +520,7 @@ export class RunningNode {
   #adminApi(): AdminApi {
     const current = (): ClusterNode => this.node;
     const { worker } = this.#world;
+    const saves = new BackgroundSaves(current);
     return {
       get nodeId() {
         return current().nodeId;
@@ -550,7 +586,9 @@ export class RunningNode {
       reshardStatus: () => this.node.resharding.status(),
       setSplitPaused: (paused, by) => this.setSplitPaused(paused, by),
       setExpiring: (isOn) => switchExpiry(this.node, isOn),
-      saves: this.node.groups.durable ? new BackgroundSaves(current) : null,
+      get saves() {
+        return current().groups.durable ? saves : null;
+      },
       takeCheckpoints: () => {
         const { groups } = this.node;
         for (const group of groups.groups()) group.takeCheckpoint();

@@ -103,7 +103,7 @@ export class RunningReplica {
         settings: { known: Promise.resolve(), attach: (users) => attachUsers(users, replica, world) },
         world,
         options: { ...options, fsync: "interval:100" },
-        durable: files !== null,
+        dataDir: () => options.dataDir,
       });
       return running;
     });
@@ -185,9 +185,9 @@ export class RunningReplica {
       await directory?.discardMemberData();
       // The copy may have split since the options were checked.
       const shards = promotedShardCount(replica.copy);
-      const commit: typeof promotion.commit = async (node) => {
+      const commit: typeof promotion.commit = async (node, onDurable) => {
         await handOverUsers(replica.users, node);
-        await promotion.commit(node);
+        await promotion.commit(node, onDurable);
       };
       return await RunningNode.open(
         { ...options, shards },

@@ -2,19 +2,20 @@
 
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import type { RuntimeConfig } from "../../servers/admin/admin-api.ts";
+import type { NodePreset } from "./node-preset.ts";
 
 type Limits = Pick<RuntimeConfig, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">;
 
 export class NodeRuntimeConfig implements RuntimeConfig {
   #node: ClusterNode;
   #limits: Limits;
-  readonly #derivedBytes: number | null;
+  readonly #preset: Pick<NodePreset, "memoryBytes"> | null;
   #isChanged = false;
   limitKnown: Promise<void> = Promise.resolve();
 
-  /** `derivedBytes` is the memory limit that a preset gives the node. */
-  constructor(node: ClusterNode, derivedBytes: number | null = null) {
-    this.#derivedBytes = derivedBytes;
+  /** `preset` has the memory limit that a preset gives the node. */
+  constructor(node: ClusterNode, preset: Pick<NodePreset, "memoryBytes"> | null = null) {
+    this.#preset = preset;
     this.#node = node;
     const { maxMemoryBytes, maxEntries, evictionPolicy } = node.options;
     this.#limits = { maxMemoryBytes, maxEntries, evictionPolicy };
@@ -57,7 +58,7 @@ export class NodeRuntimeConfig implements RuntimeConfig {
   #change(changed: Partial<Limits>): void {
     this.#isChanged = true;
     this.#limits = { ...this.#limits, ...changed };
-    const isDerived = this.#limits.maxMemoryBytes === this.#derivedBytes;
+    const isDerived = this.#limits.maxMemoryBytes === this.#preset?.memoryBytes;
     this.limitKnown = this.#node.capacity.changeLimits(this.#limits, isDerived);
   }
 }

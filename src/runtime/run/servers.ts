@@ -41,7 +41,8 @@ export interface ServersDeps {
   readonly admin: AdminApi;
   readonly tuning: RuntimeConfig;
   readonly keyspaces: KeyspaceApi;
-  readonly durable: boolean;
+  /** Returns the data directory, which a node can get while its servers run. */
+  readonly dataDir: () => string | null;
   readonly settings: Pick<ClusterSettings, "attach" | "known">;
   readonly lock: ChangeExportDeps["lock"];
   readonly isClusterStopping?: () => boolean;
@@ -96,7 +97,7 @@ export class Servers {
     admin,
     tuning,
     keyspaces,
-    durable,
+    dataDir,
     settings,
     lock,
     isClusterStopping = () => false,
@@ -152,7 +153,13 @@ export class Servers {
         keyspaceEvents,
         tuning,
         cremaVersion: VERSION,
-        facts: { durable, fsync: fsyncPolicy(fsync).type, clusterEnabled: options.clusterEnabled },
+        facts: {
+          get durable() {
+            return dataDir() !== null;
+          },
+          fsync: fsyncPolicy(fsync).type,
+          clusterEnabled: options.clusterEnabled,
+        },
         pipelineOrder,
         users: access.users,
         userStore: access.store,
@@ -189,7 +196,7 @@ export class Servers {
         users: access.users,
         names: { own: ownNames(options), added: options.httpNames },
         connectionsMax: connections.http,
-        dataDir: options.dataDir,
+        dataDir,
         respStats: this.#resp?.stats ?? null,
         processFacts: () => ({
           ...processFacts(options, world.recent),

@@ -51,8 +51,9 @@ import type { BackupStores } from "../../streams/backup/object-store.ts";
 import { loadAtStart } from "./accepted-files.ts";
 import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
+import { FormerClusterFile } from "./former-cluster-file.ts";
 import type { NodeLog } from "./node-log.ts";
-import { openReplica } from "./open-replica.ts";
+import { newReplica, storageIn, storeReplica } from "./open-replica.ts";
 import type { Promotion } from "./promotion.ts";
 import { RecentPast } from "./recent-past.ts";
 import type { WorkerLink } from "./workers/worker-link.ts";
@@ -69,6 +70,8 @@ export interface WorldHooks {
   readonly promotion?: Promotion;
   /** Set if the node is a worker of `crema-node --workers`. */
   readonly worker?: WorkerLink;
+  /** Returns a data directory for a node that has none, when its cluster needs one. Absent: the node cannot join such a cluster. */
+  readonly spareDataDir?: (() => string) | undefined;
 }
 
 /** What a node keeps when it comes back under a new id. */
@@ -102,9 +105,15 @@ export interface World {
   readonly memory: DataBounds | null;
   /** What the process can hold. null: the user wants no limit. */
   readonly processMemory: DataBounds | null;
-  /** Held from `open` to `close`; null in memory mode. */
-  readonly directory: DataDirectory | null;
-  readonly notes: NoteFile;
+  /** Held until `close`; null in memory mode. */
+  directory: DataDirectory | null;
+  notes: NoteFile;
+  /** null: this node does not remember its cluster without a directory. */
+  readonly formerCluster: NoteFile | null;
+  /** Whether a node in memory mode gets a data directory when its cluster needs one. */
+  readonly canGetDisk: boolean;
+  /** Leaves memory mode between two instances of the node. */
+  useDirectory(path: string): Promise<void>;
   /** null: the cluster has none. */
   readonly secret: FollowedSecret | null;
   /** undefined: the node is alone on its machine. */
@@ -157,15 +166,19 @@ export async function openWorld(
   const requestLog = resources.add(new RequestLog(clock, (line) => log("warn", line)));
   const secret = await openSecret(options, log, resources);
   const serverCertificate = resources.add(await openServerCertificate(options, log));
-  const directory = hooks.promotion?.directory ?? (await openDirectory(options.dataDir));
+  let directory = hooks.promotion?.directory ?? (await openDirectory(options.dataDir));
   // Until a promotion is committed, the directory belongs to the replica.
   resources.defer(() => (directory?.role === "member" ? directory.close() : undefined));
+  const formerCluster = resources.add(
+    options.replicaOf.length > 0 ? null : await FormerClusterFile.open(options),
+  );
   const { worker } = hooks;
   if (worker !== undefined) await worker.identifyMachine(directory?.path ?? null);
   else if (directory !== null) await refuseStoredWorkers(directory.path);
   const bounds = boundsOfData(undefined, worker?.count);
-  const replica = await openReplica(clock, directory, hooks.eventualStorage ?? null, log);
+  const replica = newReplica();
   resources.defer(() => replica.keeping?.close());
+  await storeReplica(replica, hooks.eventualStorage ?? (await storageIn(directory, options)), clock, log);
   const world: World = {
     clock,
     resolver,
@@ -192,6 +205,15 @@ export async function openWorld(
     worker,
     directory,
     notes: directory?.notes ?? new VolatileNoteFile(),
+    formerCluster,
+    canGetDisk: hooks.spareDataDir !== undefined,
+    async useDirectory(path) {
+      directory = await openDirectory(path);
+      world.directory = directory;
+      world.notes = directory?.notes ?? world.notes;
+      if (replica.keeping === null)
+        await storeReplica(replica, await storageIn(directory, options), clock, log);
+    },
     secret,
     serverCertificate,
     turns,

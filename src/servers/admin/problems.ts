@@ -292,8 +292,9 @@ const DEFINITIONS = {
     severity: "warning",
     alert: "CremaStoreInMemory",
     alertAfter: "10m",
-    meaning: "A cluster with the preset store has neither disks nor backups",
-    remedy: "Give the nodes a --data-dir, or the cluster automatic backups with --backup-to.",
+    meaning: "A node holds data in memory that its cluster should keep on disk",
+    remedy:
+      "Restart the nodes one at a time with a --data-dir, or accept it with 'crema config set durability memory'.",
   },
   "import-abandoned": {
     severity: "warning",

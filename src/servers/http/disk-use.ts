@@ -4,11 +4,11 @@
 import { statfs } from "node:fs/promises";
 
 export class DiskUse {
-  readonly #folder: string | null;
+  readonly #folder: () => string | null;
   #share: number | null = null;
 
-  /** null: the node keeps nothing on a disk. */
-  constructor(folder: string | null) {
+  /** `folder` returns null while the node keeps nothing on a disk. */
+  constructor(folder: () => string | null = () => null) {
     this.#folder = folder;
     void this.look();
   }
@@ -20,9 +20,10 @@ export class DiskUse {
 
   /** Resolves when the disk has answered, or cannot. */
   async look(): Promise<void> {
-    if (this.#folder === null) return;
+    const folder = this.#folder();
+    if (folder === null) return;
     try {
-      const { bavail, bfree, blocks } = await statfs(this.#folder);
+      const { bavail, bfree, blocks } = await statfs(folder);
       // As df says it: of what this node may use, which can be less than the disk has.
       const used = blocks - bfree;
       this.#share = used + bavail === 0 ? null : used / (used + bavail);

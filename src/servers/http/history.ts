@@ -27,7 +27,7 @@ export class History {
   #latencies: readonly number[];
 
   /** Begins to count. `resp` returns null when the Redis port is closed, `disk` when the node has no data directory. */
-  constructor(admin: AdminApi, resp: () => RespStats | null, meter: RequestMeter, disk = new DiskUse(null)) {
+  constructor(admin: AdminApi, resp: () => RespStats | null, meter: RequestMeter, disk = new DiskUse()) {
     this.#disk = disk;
     this.#admin = admin;
     this.#resp = resp;

@@ -72,7 +72,7 @@ export interface HttpServerOptions {
   /** What the Redis door counts; null when it is closed. */
   readonly respStats: RespStats | null;
   /** Whose disk the dashboard shows. Default: none. */
-  readonly dataDir?: string | null;
+  readonly dataDir?: () => string | null;
   readonly logger: Logger;
   /** One deadline for everything a request on keys sets in motion. Default 5,000 ms. */
   readonly requestTimeoutMs?: number;
@@ -120,7 +120,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     changeFeeds: new Set(),
     history: new FleetHistory(
       options.admin,
-      new History(options.admin, () => options.respStats, meter, new DiskUse(options.dataDir ?? null)),
+      new History(options.admin, () => options.respStats, meter, new DiskUse(options.dataDir)),
     ),
     logger: options.logger,
     requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,

@@ -133,7 +133,7 @@ export class ServerSettings {
   readonly encodings = new EncodingSettings();
   readonly replicas = new ReplicaSettings();
   readonly #clientsPossible: number;
-  readonly #fixed: ReadonlyMap<string, string>;
+  readonly #facts: NodeFacts;
   readonly #changeable: ReadonlyMap<string, Changeable>;
   readonly #texts: ReadonlyMap<string, ChangeableText>;
 
@@ -247,7 +247,12 @@ export class ServerSettings {
         },
       ],
     ]);
-    this.#fixed = new Map([
+    this.#facts = facts;
+  }
+
+  get #fixed(): ReadonlyMap<string, string> {
+    const facts = this.#facts;
+    return new Map([
       ["appendfsync", facts.durable ? APPEND_FSYNC[facts.fsync ?? "always"] : "no"],
       ["appendonly", facts.durable ? "yes" : "no"],
       ["aof-use-rdb-preamble", "no"],

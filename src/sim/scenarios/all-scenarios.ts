@@ -12,6 +12,8 @@ import { staggeredStop } from "./backups/staggered-stop.ts";
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clientOutlivesCluster } from "./client-outlives.ts";
 import { clonedDisk } from "./cloned-disk.ts";
+import { defaultDirectories } from "./defaults/default-directories.ts";
+import { eventualDefault } from "./defaults/eventual-default.ts";
 import { downtime } from "./downtime.ts";
 import { emptySeed } from "./empty-seed.ts";
 import { eventualKeyspaces } from "./eventual-keyspaces.ts";
@@ -39,7 +41,7 @@ import { rebalancing } from "./rebalancing.ts";
 import { rollingReplacement, safeToStop } from "./rolling-replacement.ts";
 import { loseSixOfNine, scaleOutAndIn } from "./scaling.ts";
 import type { Scenario } from "./scenario.ts";
-import { foreignDisk, founderReturns } from "./second-clusters.ts";
+import { foreignDisk, founderRemembers, founderReturns } from "./second-clusters.ts";
 import { seedsDown } from "./seeds-down.ts";
 import { silentLeaver } from "./silent-leaver.ts";
 import { bulkPipelines } from "./sized/bulk-pipelines.ts";
@@ -70,6 +72,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   disjointLists,
   overlappingLists,
   founderReturns,
+  founderRemembers,
   foreignDisk,
   wholeFleetMoves,
   wholeFleetForgets,
@@ -112,6 +115,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   bulkPipelines,
   powerCut,
   onePowerCut,
+  defaultDirectories,
   twoReleases,
   failingEntry,
   badMemory,
@@ -126,6 +130,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   busyBackup,
   busyConsumer,
   eventualKeyspaces,
+  eventualDefault,
   eventualClocks,
   workers,
   membersWithoutData,

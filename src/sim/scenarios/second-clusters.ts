@@ -2,11 +2,12 @@
  * Ways to two clusters for one fleet: the first machine is started again by its command, which names no seed, and a machine is started with
  * the disk of another cluster. Only one may answer.
  *
- * A founder listens for a second, and then joins as any other does. Where it was cut off it founds anew, and somebody has to start it
- * again; the members reach it within a moment of the healing.
+ * A founder that remembers its cluster waits for it. One that has lost its state folder listens for a second, and then joins as any other
+ * does. Where it was cut off it founds anew, and somebody has to start it again; the members reach it within a moment of the healing.
  */
 import type { Address } from "../../foundation/base/address.ts";
-import type { FleetLife } from "../machine.ts";
+import { VolatileNoteFile } from "../../foundation/ports/note-file.ts";
+import type { FleetLife, Machine } from "../machine.ts";
 import { StrayClusters } from "../stray-clusters.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
@@ -82,6 +83,43 @@ export const founderReturns: Scenario = {
     for (const { node, name } of fleet.lives)
       world.demand(node.clusterId === clusterId, "there is one cluster", () => name);
     await world.whole("the cluster is healthy after its founder returns", WHOLE_LIMIT_MS);
+  },
+};
+
+export const founderRemembers: Scenario = {
+  name: "founder-remembers",
+  meaning: "founders in memory mode restart while the others are unreachable: they found no second cluster",
+  storage: "memory",
+  oneCluster: false,
+  async run(world) {
+    const { fleet, random } = world;
+    const machines = Array.from({ length: random.nextBetween(3, 5) }, () =>
+      Object.assign(fleet.addMachine(), { formerCluster: new VolatileNoteFile() }),
+    );
+    // Two seeds of three could found a cluster. With five machines, the other three keep the old one running.
+    const hasSeedList = machines.length === 5;
+    const seeds = machines.slice(0, hasSeedList ? 3 : 1).map(({ name }) => name);
+    const boot = (machine: Machine): FleetLife =>
+      fleet.boot(machine, !hasSeedList && machine === machines[0] ? [] : seeds, { replicationFactor: 5 });
+    for (const machine of machines) boot(machine);
+    await world.whole("the nodes form a healthy cluster", WHOLE_LIMIT_MS);
+    const restarted = fleet.lives.slice(0, hasSeedList ? 2 : 1);
+    for (const life of restarted) fleet.kill(life, world.drawManner());
+    for (const { address } of restarted)
+      for (const other of fleet.lives) fleet.network.partition(address, other.address);
+    const again = restarted.map(({ host }) => boot(host));
+    await world.pass(5_000 + world.drawMs(CUT_MS_MAX));
+    for (const { node, name } of again)
+      world.demand(node.clusterId === null, "a restarted founder waits for its cluster", () => name);
+    fleet.network.heal();
+    await world.whole("the founder rejoins its cluster", WHOLE_LIMIT_MS);
+    for (const life of fleet.lives)
+      world.demand(!fleet.isStray(life), "there is one cluster", () => life.name);
+
+    for (const life of [...fleet.lives]) fleet.kill(life, "killed");
+    world.watchAnew();
+    for (const machine of machines) boot(machine);
+    await world.whole("a fleet that has restarted as a whole founds a new cluster", WHOLE_LIMIT_MS);
   },
 };
 

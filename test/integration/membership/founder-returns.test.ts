@@ -4,9 +4,11 @@
  */
 import { expect, it } from "vitest";
 import { CremaError, CremaNode, formatAddress } from "../../../src/index.ts";
+import { crema, testFolder } from "../durability/backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
+import { connect, untilLogged } from "../workers/machines.ts";
 
 it("a founder that is started again answers nobody before it has joined its old cluster, under a new id", async () => {
   const cluster = new TestCluster();
@@ -34,6 +36,50 @@ it("a founder that is started again answers nobody before it has joined its old 
   });
   client.close();
   direct.close();
+});
+
+/** A founder at a fixed port with two further members, and one key. */
+async function threeNodes(flags = {}) {
+  const cluster = new TestCluster();
+  const [port, httpPort] = (await freePorts(2)).map(String);
+  const fixed = { port, "http-port": httpPort, ...flags };
+  const [founder] = await cluster.start(1, fixed);
+  const others = await Promise.all([cluster.add(), cluster.add()]);
+  await cluster.untilSettled();
+  await (await connect(founder)).ask("SET", "kept", "value");
+  return { cluster, fixed, founder, others };
+}
+
+it("a founder waits for silent members, and founds a new cluster once they are gone", async () => {
+  const { cluster, fixed, founder, others } = await threeNodes();
+  await founder.kill();
+  for (const other of others) other.signal("SIGSTOP");
+  const again = cluster.launch(fixed);
+  await untilLogged(again, "--bootstrap force");
+  expect((await fetch(`http://127.0.0.1:${fixed["http-port"]}/kv/kept`)).status).toBe(503);
+  for (const other of others) other.signal("SIGCONT");
+  await again.untilReady();
+  expect(await again.httpText("/kv/kept")).toBe("value");
+
+  await Promise.all(cluster.running.map((node) => node.kill()));
+  expect((await cluster.launch(fixed).untilReady()).clusterId).not.toBe(founder.ready.clusterId);
+});
+
+it("a node with another preset at a dead member's address does not join, but the member itself does", async () => {
+  const { cluster, fixed, founder, others } = await threeNodes();
+  expect(await crema(founder, "config", "set", "preset", "store")).toMatchObject({ code: 0 });
+  await founder.kill();
+  const elsewhere = ["env", `XDG_STATE_HOME=${await testFolder()}`];
+  for (const [flags, via] of [
+    [{ preset: "cache" }, []],
+    [{}, elsewhere],
+  ]) {
+    const stranger = cluster.launch({ ...fixed, ...flags }, [], via);
+    expect(await stranger.exited).toMatchObject({ code: 2 });
+    await untilLogged(stranger, "expects a member at this address, but has the preset store");
+  }
+  expect((await cluster.launch(fixed).untilReady()).clusterId).toBe(founder.ready.clusterId);
+  expect(await others[0].httpText("/kv/kept")).toBe("value");
 });
 
 it("a node is made to join by command only while it is alone and was never written to", async () => {

@@ -1,8 +1,11 @@
 /** The data directory of a read replica, and its promotion. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { DataDirectory } from "../../../src/consensus/disk/data-directory.ts";
+import { CremaClient } from "../../../src/crema-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { newFolder, openNode, openReplica, redisOf } from "./sources.ts";
 
 const REFUSED = (text: string) => ({
@@ -92,4 +95,21 @@ it("keeps its stored copy when the source is founded again, and refuses a direct
   await waitUntil("the replica has noticed", 10_000, () => replica.status().state === "source-replaced");
   expect(replica.status().problems.join()).toContain("crema promote");
   expect(await replica.get("a")).toBe("1");
+});
+
+it("admits no client before its directory is that of a member", async () => {
+  const replica = await openReplica(await openNode(), { dataDir: newFolder() });
+  const [port] = await freePorts(1);
+  const connect = () => CremaClient.connect({ nodes: [`127.0.0.1:${port}`], connectTimeoutMs: 1_000 });
+  const { becomeMember } = DataDirectory.prototype;
+  let early: unknown;
+  const spy = vi.spyOn(DataDirectory.prototype, "becomeMember").mockImplementation(async function () {
+    early = await connect().then((client) => client.close(), String);
+    await becomeMember.call(this);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const node = await replica.promote({ force: true, port });
+  onTestFinished(() => node.terminate());
+  expect(early).toContain("being promoted");
+  await (await connect()).close();
 });

@@ -9,7 +9,7 @@ const LIMIT = { maxEntries: 20 };
 async function open(options = {}) {
   const lines: string[] = [];
   const node = await CremaNode.open(
-    { port: 0, shards: 1, gossip: "local", ...options },
+    { port: 0, shards: 1, gossip: "local", inMemory: !("dataDir" in options), ...options },
     { onLog: (_, line) => lines.push(line) },
   );
   onTestFinished(() => node.close());

@@ -95,7 +95,7 @@ describe("a preset", () => {
   });
 
   it("of the cluster keeps a store from evicting through a node that names another one", async () => {
-    const founder = await open({ preset: "store", maxEntries: 20 });
+    const founder = await open({ preset: "store", inMemory: true, maxEntries: 20 });
     const other = await joinTo(founder, { preset: "cache", maxEntries: 20 });
     const stored = [];
     for (let at = 0; at < 40; at++)
@@ -109,9 +109,6 @@ describe("a preset", () => {
       {
         text: expect.stringContaining("--preset cache is not in force: the cluster setting preset is store"),
       },
-    ]);
-    expect(await problems(founder, "store-in-memory")).toMatchObject([
-      { failsCheck: true, nodes: expect.arrayContaining([founder.nodeId, other.nodeId]) },
     ]);
   });
 
@@ -129,10 +126,6 @@ describe("a preset", () => {
     await (await open({ ...options, preset: "store", bootstrap: "force" })).stop();
     const restarted = await open(options);
     expect((await parameters(restarted))["maxmemory-policy"]).toBe("noeviction (preset store)");
-    await joinTo(restarted).then(async (inMemory) => {
-      expect(await problems(restarted, "store-in-memory")).toEqual([]);
-      await inMemory.leave();
-    });
     await restarted.put("key", "value");
     await restarted.stop();
     const restored = await open({ preset: "cache", restoreFrom: options.backupTo });
@@ -144,7 +137,7 @@ describe("a preset", () => {
 describe("the founder's choices", () => {
   it("survive its own call of join, and yield to another preset only by force", async () => {
     const [store, plain, cache] = await Promise.all([
-      open({ preset: "store" }),
+      open({ preset: "store", inMemory: true }),
       open(),
       open({ preset: "cache" }),
     ]);

@@ -80,7 +80,7 @@ test("an hour is kept", async () => {
 });
 
 test("of the disks in a fleet the fullest one is shown, and none where there is no data directory", async () => {
-  const disk = new DiskUse(tmpdir());
+  const disk = new DiskUse(tmpdir);
   await disk.look();
   const durable = new History(other.admin, () => null, other.meter, disk);
   durable.step(BEGUN_MS);

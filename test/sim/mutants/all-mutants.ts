@@ -13,6 +13,7 @@ import { COLLECTION_MUTANTS } from "./collection-mutants.ts";
 import { COMPUTED_MUTANTS } from "./computed-mutants.ts";
 import { CROSS_SHARD_MUTANTS } from "./cross-shard-mutants.ts";
 import { DATA_MUTANTS } from "./data-mutants.ts";
+import { DEFAULT_MUTANTS } from "./default-mutants.ts";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.ts";
 import { DRAIN_MUTANTS } from "./drain-mutants.ts";
 import { EVENTUAL_MUTANTS } from "./eventual-mutants.ts";
@@ -88,5 +89,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...PLANNER_MUTANTS,
   ...ASSURANCE_MUTANTS,
   ...SLOW_MUTANTS,
+  ...DEFAULT_MUTANTS,
   ...FOUND_BUGS,
 ]);

@@ -9,6 +9,7 @@ import type { Address } from "../../../foundation/base/address.ts";
 import { formatAddress } from "../../../foundation/base/address.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
 import { ClusterVersion } from "../../../foundation/base/cluster-version.ts";
+import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { BootNonce, ClusterId, NodeId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { NodeOptions } from "../../../foundation/config/options.ts";
@@ -38,6 +39,10 @@ export interface NodeHooks {
   onOrphaned: (addresses: readonly Address[]) => void;
   /** Another process holds the node's id. The node has closed itself, because two voters with one id break Raft. */
   onDisplaced: (reason: string) => void;
+  /** The cluster of `member` keeps its data on disk. The node should start again with a data directory, and with `seeds` added. */
+  onNeedsDisk: (member: Address, seeds: readonly Address[]) => void;
+  /** The node must not join the cluster that it has found, and must found none. It should end with `error`. */
+  onRefused: (error: CremaError) => void;
   /** The cluster map marks the node as draining, and the node has not begun to drain. */
   onDrainAsked: () => void;
   /** The node has a new cluster map, and has served no request under it yet. */
@@ -157,6 +162,8 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
       onRemoved: () => {},
       onOrphaned: () => {},
       onDisplaced: () => {},
+      onNeedsDisk: () => {},
+      onRefused: () => {},
       onDrainAsked: () => {},
       onMap: () => {},
     },

@@ -11,8 +11,11 @@ import { MemberEvents } from "../../status/events/member-events.ts";
 import { OutageWatch } from "../../status/outage-watch.ts";
 import { PortWatch } from "../../status/port-watch.ts";
 import { ShardMoves } from "../../status/shard-moves.ts";
+import { ClusterDurability } from "../joining/cluster-durability.ts";
 import { ClusterProbe, listenMs } from "../joining/cluster-probe.ts";
+import { FormerCluster } from "../joining/former-cluster.ts";
 import { Invitations } from "../joining/invitations.ts";
+import { JoinCheck } from "../joining/join-check.ts";
 import { OtherClusters } from "../joining/other-clusters.ts";
 import { ownStart, SeedlessStarts } from "../joining/seedless-starts.ts";
 import { MemberAddresses } from "../membership/member-addresses.ts";
@@ -34,6 +37,8 @@ export interface MembershipLayer {
   readonly otherClusters: OtherClusters;
   readonly lostWorkers: LostWorkers;
   readonly invitations: Invitations;
+  readonly durability: ClusterDurability;
+  readonly joinCheck: JoinCheck;
   readonly portWatch: PortWatch;
   readonly relays: Relays;
   readonly moves: ShardMoves;
@@ -81,11 +86,27 @@ export function createMembershipLayer({
       clusterId: () => control.clusterId,
     }),
   );
-  const listening = resources.add(new Listening(clock, listenMs(options.port, options.gossip)));
-  const otherClusters = new OtherClusters({ ...member, hooks }, listening, random.otherClusters, (reason) => {
-    router.bar(reason);
-    node.watches.bar(reason);
+  const formerCluster = new FormerCluster(member, ports.formerCluster ?? null);
+  const durability = new ClusterDurability(member);
+  const joinCheck: JoinCheck = new JoinCheck({
+    ...member,
+    hooks,
+    formerCluster,
+    canGetDisk: ports.canGetDisk === true,
+    ask: (address) => invitations.ask(address),
   });
+  const listening = resources.add(
+    new Listening(clock, listenMs(options.port, options.gossip), formerCluster.delaysFounding),
+  );
+  const otherClusters = new OtherClusters(
+    { ...member, hooks, joinCheck },
+    listening,
+    random.otherClusters,
+    (reason) => {
+      router.bar(reason);
+      node.watches.bar(reason);
+    },
+  );
   const loneStarts = new SeedlessStarts({
     gossip,
     own: () => ownStart({ options, control, ownAddress }),
@@ -103,11 +124,22 @@ export function createMembershipLayer({
       calls,
       places: memberAddresses,
       listening,
+      formerCluster,
+      joinCheck,
       storeVersion: node.storeVersion,
       speaks: version.speaks.max,
       random: random.membership,
     }),
   );
+  const invitations = new Invitations({
+    ...member,
+    ownAddress,
+    hooks,
+    membership,
+    otherClusters,
+    durability,
+    joinCheck,
+  });
   if (options.trustSeedProvider)
     resources.add(
       new SystemRecovery({
@@ -129,7 +161,9 @@ export function createMembershipLayer({
     loneStarts,
     otherClusters,
     lostWorkers: new LostWorkers(member),
-    invitations: new Invitations({ ...member, ownAddress, hooks, membership, otherClusters }),
+    invitations,
+    durability,
+    joinCheck,
     portWatch,
     relays,
     moves,

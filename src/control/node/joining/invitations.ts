@@ -5,6 +5,7 @@
  * The calls are anonymous, so they pass between clusters and change nothing by themselves. @see join.ts
  */
 
+import { DURABILITIES, type Durability } from "../../../fleet/cluster/settings/durability.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
 import { CLUSTER_VERSION_MAX } from "../../../foundation/base/cluster-version.ts";
@@ -16,6 +17,7 @@ import type { Rpc } from "../../../network/transport/rpc.ts";
 import { lostSystemMajority } from "../../status/loss-advice.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
 import type { OwnAddress } from "../membership/own-address.ts";
+import type { ClusterDurability } from "./cluster-durability.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./cluster-switch.ts";
 import { choicesOf, type FoundingChoices } from "./founding-choices.ts";
 import { refuseOldCluster } from "./old-clusters.ts";
@@ -27,6 +29,8 @@ const JOIN_STATE = defineCall("cluster.join-state", {
     followsInvitation: wire.nullable(wire.flag),
     obstacle: wire.nullable(wire.string),
     choices: wire.row({ preset: wire.nullable(wire.string), count: wire.natural }),
+    durability: wire.optional(wire.nullable(wire.oneOf(DURABILITIES))),
+    isMemoryOnly: wire.optional(wire.flag),
   }),
 });
 /** Invites a node to join through the given address. */
@@ -52,6 +56,10 @@ export interface NamedNode {
   readonly obstacle: string | null;
   /** The choices of the node's cluster. */
   readonly choices: FoundingChoices;
+  /** @see ClusterDurability.current. A node of the previous release omits it, and the next field. */
+  readonly durability?: Durability | null | undefined;
+  /** @see JoinCheck.isMemoryOnly */
+  readonly isMemoryOnly?: boolean | undefined;
 }
 
 /** An address at which no node could be asked. */
@@ -69,6 +77,8 @@ export interface InvitationsDeps extends Member {
   readonly hooks: Pick<NodeHooks, "onGiveUp">;
   readonly membership: { invited(member: Address): boolean };
   readonly otherClusters: { readonly refusal: string | null };
+  readonly durability: Pick<ClusterDurability, "current">;
+  readonly joinCheck: { readonly isMemoryOnly: boolean };
 }
 
 export class Invitations {
@@ -80,9 +90,12 @@ export class Invitations {
   constructor(node: InvitationsDeps) {
     this.#node = node;
     node.calls.handle(WHO, () => node.nodeId);
-    node.calls.handle(JOIN_STATE, (hold, from) => {
+    node.calls.handle(JOIN_STATE, async (hold, from) => {
+      const durability = await node.durability.current();
       const obstacle = this.obstacle ?? (hold ? this.#holdFor(from.node) : null);
-      return { followsInvitation: this.followsInvitation, obstacle, choices: choicesOf(node) };
+      const { followsInvitation } = this;
+      const { isMemoryOnly } = node.joinCheck;
+      return { followsInvitation, obstacle, choices: choicesOf(node), durability, isMemoryOnly };
     });
     node.calls.handle(INVITE, (address) => {
       const member = parseAddress(address);

@@ -21,6 +21,7 @@ import { waitFor } from "../wait-for.ts";
 import { isLoneAndEmpty, isWritten, mayGiveUp, refusalToGiveUp, wasAlwaysAlone } from "./cluster-switch.ts";
 import { choicesOf, compareChoices, type JoinedCluster, presetConflict } from "./founding-choices.ts";
 import type { NamedNode, SilentAddress } from "./invitations.ts";
+import { diskRequired } from "./join-check.ts";
 
 const ROUND_MS = 50;
 /** The pause between rounds grows up to this limit. */
@@ -40,8 +41,9 @@ export interface JoinOrder {
 }
 
 /**
- * Joins the node with the nodes that `order` names. Rejects with CREMA_CLUSTER_MISMATCH, CREMA_UNREACHABLE, CREMA_TIMEOUT or
- * CREMA_CLOSED. The error is ambiguous if a failure in the middle of the join has left some node in another cluster than before.
+ * Joins the node with the nodes that `order` names. Rejects with CREMA_CLUSTER_MISMATCH, CREMA_DATA_DIR_REQUIRED,
+ * CREMA_UNREACHABLE, CREMA_TIMEOUT or CREMA_CLOSED.
+ * The error is ambiguous if a failure in the middle of the join has left some node in another cluster than before.
  * `clock` must outlive the instances of the node.
  */
 export function joinNamed(lives: NodeSupervisor, clock: Clock, order: JoinOrder): Promise<void> {
@@ -109,6 +111,7 @@ class Join {
     if (foreign.length > 0 && wasAlwaysAlone(node) && isWritten(node) === null) return false;
     const target = await this.#targetAmong(node, foreign, others.length < named.length);
     this.#refuseLostPreset(node, foreign, target);
+    await this.#refuseMemoryOnly(node, others, target);
     if (target !== null) return this.#moveTo(node, target);
     const missing = others.filter(
       ({ nodeId }) => node.control.map === null || !findMember(node.control.map, nodeId),
@@ -175,6 +178,24 @@ class Join {
     if (!this.#order.force) discarded.push(own);
     const conflict = presetConflict(target === null ? own : clusterOf(target), discarded);
     if (conflict !== null) throw this.#error("CREMA_CLUSTER_MISMATCH", conflict);
+  }
+
+  /** Throws if a node that cannot have a data directory would join a cluster that keeps its data on disk. */
+  async #refuseMemoryOnly(
+    node: ClusterNode,
+    others: readonly NamedNode[],
+    target: NamedNode | null,
+  ): Promise<void> {
+    const { clusterId } = target ?? node;
+    const other = others.find((each) => each.isMemoryOnly === true && each.clusterId !== clusterId);
+    const isSelf = target !== null && node.joinCheck.isMemoryOnly;
+    const mover = isSelf ? "this node" : other && formatAddress(other.address);
+    if (mover === undefined) return;
+    if ((target === null ? await node.durability.current() : target.durability) !== "disk") return;
+    const cluster =
+      target === null ? "this node's cluster" : `the cluster of ${formatAddress(target.address)}`;
+    const { code, message } = diskRequired(cluster, mover);
+    throw this.#error(code, message);
   }
 
   async #moveTo(node: ClusterNode, { address, clusterId }: NamedNode): Promise<false> {

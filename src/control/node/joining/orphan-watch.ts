@@ -135,6 +135,7 @@ export async function isOrphanedMember(
   }
 }
 
-function isRefused({ message }: CremaError): boolean {
+/** Whether the machine was reached, and nothing listens at the port. */
+export function isRefused({ message }: CremaError): boolean {
   return message.includes("ECONNREFUSED");
 }

@@ -7,7 +7,8 @@
  * - that has met nobody of its own cluster since it started, when a seed it was given belongs to another one. This is a disk, or a
  *   command line, of another cluster.
  *
- * It stops answering at once, and says once what to do. An empty cluster is given up instead, and the node joins the other one.
+ * It stops answering at once, and says once what to do. An empty cluster is given up instead, and the node joins the other one,
+ * unless it has no seeds and another preset (`join-check.ts`).
  * `bootstrap: force` gives way to nobody. @see docs/decisions/0006-cluster-founding.md
  */
 
@@ -18,8 +19,9 @@ import { type Address, formatAddress, sameAddress } from "../../../foundation/ba
 import type { ClusterId, NodeId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { IDLE, SOON } from "../../../foundation/scheduler/tasks.ts";
-import type { Rpc } from "../../../network/transport/rpc.ts";
+import { noResponse } from "../../../network/transport/call.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone, wasAlwaysOneMachine } from "./cluster-switch.ts";
+import type { JoinCheck } from "./join-check.ts";
 import { isOrphanedMember } from "./orphan-watch.ts";
 
 /**
@@ -44,8 +46,13 @@ export interface Encounter {
   readonly dialled: Address | null;
 }
 
+export interface OtherClustersDeps extends Member {
+  readonly hooks: { onGiveUp(successor: Address): void };
+  readonly joinCheck: Pick<JoinCheck, "mayFollow">;
+}
+
 export class OtherClusters {
-  readonly #node: Member & { readonly calls: Rpc };
+  readonly #node: OtherClustersDeps;
   readonly #listening: Listening;
   readonly #pauseMs: number;
   readonly #onRefusal: (reason: string | null) => void;
@@ -70,10 +77,13 @@ export class OtherClusters {
   #refusal: string | null = null;
   /** People were told what to do about it. */
   #told = false;
+  #isCheckingPreset = false;
+  /** A cluster that this node has met has another preset, so the node keeps its own even if that is empty. */
+  #hasOtherPreset = false;
 
   /** `onRefusal`: clients must be refused for this reason from now on, or served again (null). */
   constructor(
-    node: Member & { readonly calls: Rpc; readonly hooks: { onGiveUp(successor: Address): void } },
+    node: OtherClustersDeps,
     listening: Listening,
     random: Random,
     onRefusal: (reason: string | null) => void,
@@ -84,7 +94,7 @@ export class OtherClusters {
     this.#onRefusal = onRefusal;
     node.tasks.add(() => {
       const successor = this.#successor();
-      if (successor !== null && !node.lifecycle.leavesForGood) node.hooks.onGiveUp(successor);
+      if (successor !== null) this.#giveUp(successor);
       return this.givesWay && !this.#told ? SOON : IDLE;
     });
     void listening.over.then(() => this.#look());
@@ -154,18 +164,37 @@ export class OtherClusters {
     return addresses.filter((address) => !this.#foreignSeeds.has(formatAddress(address)));
   }
 
-  /** Where to go if this node should give up its own cluster now; null: it stays. */
-  met(encounter: Encounter): Address | null {
+  /** A member of another cluster was met. This node may give up its own cluster for that one. */
+  met(encounter: Encounter): void {
     const { clusterId, from, seeks, dialled } = encounter;
     this.#announce(clusterId, from);
-    if (this.#node.options.bootstrap === "force") return null;
+    if (this.#node.options.bootstrap === "force") return;
     const isSeed = this.#seeds.some((seed) => sameAddress(seed, dialled ?? from));
     if (dialled !== null && isSeed && this.#told)
       this.#foreignSeeds.set(formatAddress(dialled), this.#node.clock.nowMs());
     if (seeks !== null && this.#owner === null && wasAlwaysOneMachine(this.#node)) this.#claimedBy(encounter);
     if (isSeed) this.#atSeed ??= encounter;
     this.#look();
-    return this.#mayJoin(isSeed) ? from : null;
+    if (this.#mayJoin(isSeed)) this.#giveUp(from);
+  }
+
+  #giveUp(successor: Address): void {
+    const { hooks, joinCheck, lifecycle, options } = this.#node;
+    if (lifecycle.leavesForGood || this.#isCheckingPreset || this.#hasOtherPreset) return;
+    if (options.seeds.length > 0) {
+      hooks.onGiveUp(successor);
+      return;
+    }
+    this.#isCheckingPreset = true;
+    void joinCheck
+      .mayFollow(successor)
+      .catch(noResponse)
+      .then((mayFollow) => {
+        this.#isCheckingPreset = false;
+        this.#hasOtherPreset = mayFollow === false;
+        if (mayFollow === true && isLoneAndEmpty(this.#node) && !lifecycle.isEnding)
+          hooks.onGiveUp(successor);
+      });
   }
 
   /**
@@ -174,7 +203,7 @@ export class OtherClusters {
    */
   #successor(): Address | null {
     if (this.#told || !this.givesWay) return null;
-    const written = wasAlwaysAlone(this.#node) ? isWritten(this.#node) : true;
+    const written = wasAlwaysAlone(this.#node) && !this.#hasOtherPreset ? isWritten(this.#node) : true;
     if (written === false) return this.#owner?.from ?? null;
     if (written === true && this.#refusal !== null) {
       this.#told = true;

@@ -23,6 +23,8 @@ export interface SupervisorDeps {
   /** `node` has closed itself: what it had stored is of no use to the next life. */
   putAside(node: ClusterNode): Promise<void>;
   open(options: NodeOptions): Promise<ClusterNode>;
+  /** Returns the data directory for the next life of a node that has had none. Called only if `NodePorts.canGetDisk` is set. */
+  dataDir(): string;
   /** `node` is the one that runs here from now on. It starts after this. */
   begins(node: ClusterNode): void;
   /** There is no next life. */
@@ -59,17 +61,22 @@ export class NodeSupervisor {
 
   /** Ends this life, and begins the next with the `options` of an earlier one. */
   restart(why: string, options: NodeOptions): void {
-    this.#replace(`${why}: starting again under a new id`, { ...options, port: this.#node.boundPort });
+    const { boundPort, options: present } = this.#node;
+    this.#replace(`${why}: starting again under a new id`, {
+      ...options,
+      port: boundPort,
+      dataDir: present.dataDir,
+    });
   }
 
-  #replace(message: string, options: NodeOptions): void {
+  #replace(message: string, options: NodeOptions, level: LogLevel = "warn"): void {
     if (this.#change !== null || !this.#support.mayGoOn()) return;
     const old = this.#node;
     old.watches.suspend(old.clusterId);
     old.messageApi.suspend();
     // From here on it takes no write: what was empty stays empty.
     const closed = old.close();
-    this.#support.log("warn", message);
+    this.#support.log(level, message);
     this.#support.ending(old);
     this.#change = closed
       .then(() => this.#begin(old, options))
@@ -98,6 +105,15 @@ export class NodeSupervisor {
   #adopt(node: ClusterNode): void {
     node.hooks.onGiveUp = (address) => this.succeed("this node's cluster is empty", [address]);
     node.hooks.onRemoved = (addresses) => this.succeed("the cluster has removed this node", addresses);
+    node.hooks.onNeedsDisk = (member, seeds) =>
+      this.#replace(
+        `the cluster of ${formatAddress(member)} needs a data directory: starting again with one`,
+        {
+          ...(seeds.length === 0 ? { ...node.options, port: node.boundPort } : nextOptions(node, seeds)),
+          dataDir: this.#support.dataDir(),
+        },
+        "info",
+      );
     node.hooks.onOrphaned = (addresses) =>
       this.restart("all members that held data are gone", nextOptions(node, addresses));
   }

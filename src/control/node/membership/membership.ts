@@ -27,6 +27,8 @@ import type { Finding } from "../../../servers/admin/problems.ts";
 import type { OutageWatch } from "../../status/outage-watch.ts";
 import type { ShardMoves } from "../../status/shard-moves.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
+import type { FormerCluster } from "../joining/former-cluster.ts";
+import type { JoinCheck } from "../joining/join-check.ts";
 import { refuseOldCluster } from "../joining/old-clusters.ts";
 import type { Encounter } from "../joining/other-clusters.ts";
 import { SeedWatch } from "../joining/seed-watch.ts";
@@ -61,6 +63,8 @@ export interface MembershipDeps {
   readonly calls: Rpc;
   readonly places: MemberAddresses;
   readonly listening: Listening;
+  readonly formerCluster: FormerCluster;
+  readonly joinCheck: JoinCheck;
   readonly storeVersion: StoreVersion;
   readonly speaks: number;
   readonly random: Random;
@@ -84,7 +88,7 @@ export class Membership {
   #entered = false;
 
   constructor(parts: MembershipDeps) {
-    const { node, ports, calls, places, listening, storeVersion, speaks, random } = parts;
+    const { node, ports, calls, places, listening, joinCheck, storeVersion, speaks, random } = parts;
     const { options, clock, control } = node;
     const past = ports.past?.node ?? null;
     const identity = (): MemberIdentity => node.identity();
@@ -119,7 +123,10 @@ export class Membership {
       checkCluster: async (address) => {
         await refuseOldCluster(calls, address);
         await this.timelines.refuseSuperseded(address);
+        await joinCheck.beforeJoin(address, !this.#joining.hasSeeds);
       },
+      checkMap: (map, address) => joinCheck.beforeEntering(map, address),
+      checkFounder: joinCheck.lacksDisk ? (address) => joinCheck.beforeFounding(address) : null,
       onRefusedForEver: (address) => this.outcast([address]),
     });
     this.startingNodes = new StartingNodes(node, this.#joining);
@@ -157,7 +164,7 @@ export class Membership {
 
   /** What stands between this node and a cluster, for people. */
   get waitingFor(): string {
-    return this.timelines.waitingFor ?? this.#joining.waitingFor;
+    return this.timelines.waitingFor ?? this.#parts.formerCluster.waitingFor ?? this.#joining.waitingFor;
   }
 
   /** @see ListedMembers.omitted */
@@ -216,6 +223,11 @@ export class Membership {
   enter(isBack: boolean): void {
     this.#entered = true;
     this.#joining.start();
+    const { formerCluster, listening, ports } = this.#parts;
+    if (formerCluster.delaysFounding)
+      void formerCluster
+        .untilGone(ports.resolver, (member, clusterId) => this.spokenTo(member, clusterId))
+        .then(() => listening.release());
     if (!isBack) return;
     this.#returning.start();
     this.#cloneWatch.start();
@@ -241,10 +253,8 @@ export class Membership {
 
   /** A member of another cluster was met. The node may give up its own cluster for that one. */
   foreignClusterMet(encounter: Encounter): void {
-    const { lifecycle, otherClusters, hooks } = this.#parts.node;
-    if (lifecycle.isClosed) return;
-    const successor = otherClusters.met(encounter);
-    if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
+    const { lifecycle, otherClusters } = this.#parts.node;
+    if (!lifecycle.isClosed) otherClusters.met(encounter);
   }
 
   /** Has the cluster map follow this node's identity. */
@@ -294,7 +304,10 @@ export class Membership {
       );
       return;
     }
-    if (listed !== null) this.timelines.listedIn(map);
+    if (listed !== null) {
+      this.timelines.listedIn(map);
+      this.#parts.formerCluster.remember(map);
+    }
     if (map.recoveries !== undefined) this.#parts.places.mapChanged(map);
     if (this.#entered && listed !== null && listed.boot !== node.boot) this.#returning.start();
     this.#relocation.look();

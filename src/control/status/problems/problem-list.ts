@@ -49,8 +49,7 @@ export function listProblems(facts: ProblemFacts): ListedProblems {
   const { survey, backup, exports, discarded, pause, capacity } = facts;
   const omitted = [...new Set([...survey.health.values()].flatMap((report) => report.omitted))].sort();
   const reported = [
-    // The backups of any member protect the data of all.
-    ...memberFindings(facts).filter(({ kind }) => kind !== "store-in-memory" || backup === null),
+    ...memberFindings(facts),
     ...(backup?.problem == null ? [] : [problem("backup-failing", backup.problem)]),
     ...exports.map((text) => problem("export-stalled", text)),
     ...memberObstacles(facts),

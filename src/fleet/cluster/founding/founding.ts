@@ -137,6 +137,11 @@ export class Founding {
     return this.#phase === "probing" && !this.#clusterKnown();
   }
 
+  /** The seed list, as founding messages carry it. */
+  get seedTexts(): readonly string[] {
+    return this.#seeds.texts;
+  }
+
   /** For a successor of this object, made because the seeds changed. */
   get acceptorState(): AcceptorState {
     return this.#acceptor.state;

@@ -6,7 +6,7 @@
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import { CLUSTER_VERSION_FIRST } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { ClusterId } from "../../../foundation/base/ids.ts";
+import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { KeyHashName } from "../../../foundation/base/slots.ts";
 import type { SeedProvider } from "../../../foundation/config/seed-provider.ts";
@@ -15,7 +15,7 @@ import type { Machine } from "../../../foundation/ports/machine.ts";
 import { defineCall } from "../../../network/transport/call.ts";
 import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
-import type { MemberIdentity } from "../cluster-map.ts";
+import type { ClusterMap, MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import { SeedPoller } from "../seeds/seed-poller.ts";
 import { FOUNDING_ANSWER, FOUNDING_MESSAGE } from "./codec.ts";
@@ -27,9 +27,9 @@ import {
   type FoundingOptions,
 } from "./founding.ts";
 import type { Listening } from "./listening.ts";
-import type { FoundingAnswer } from "./messages.ts";
+import type { FoundingAnswer, FoundingSender } from "./messages.ts";
 import { NO_DATA_MEMBER } from "./reports.ts";
-import { isIpAddress } from "./seed-list.ts";
+import { isIpAddress, sameSeeds } from "./seed-list.ts";
 import { SeedResolver } from "./seed-resolver.ts";
 
 /** Every release is answered, because a node takes a seed that refuses for a silent one, and would found a second cluster. */
@@ -84,6 +84,10 @@ export interface JoiningParts {
   readonly onReport: (report: JoiningReport) => void;
   /** Rejects if this node must not join through `address`. */
   readonly checkCluster: (address: Address) => Promise<void>;
+  /** Throws if this node must not enter the cluster whose `map` it has received from `address`. */
+  readonly checkMap: (map: ClusterMap, address: Address) => void;
+  /** Rejects if this node must not found a cluster with the node at `address`. null: it may found with any node. */
+  readonly checkFounder: ((address: Address) => Promise<void>) | null;
   /**
    * The cluster at `address` took this node in, gave it up before it heard of that, and takes nobody in twice: under
    * this id there is no way in any more.
@@ -120,6 +124,8 @@ export class Joining {
   #resolveTimer: Timer | null = null;
   #joining = false;
   #membersTried = 0;
+  /** The processes that have passed `checkFounder`. */
+  readonly #founders = new Set<BootNonce>();
   /** The newest promise that is not kept durably yet, and with it all before. */
   #keeping: Promise<void> | null = null;
   #closed = false;
@@ -145,14 +151,15 @@ export class Joining {
       advertised: () => parts.identity().address,
       seeds: () => this.#seeds,
     });
-    parts.calls.handle(FOUNDING, (message, _from, _timeoutMs, _login, speaks) => {
+    parts.calls.handle(FOUNDING, (message, from, _timeoutMs, _login, speaks) => {
       const { listening } = parts;
       const isStranger = parts.control.clusterId === null && message.from.boot !== parts.identity().boot;
       if (isStranger && this.#resolver.askedBy(message.from.seeds)) this.#resolveForEver();
       const isBallot = message.type === "prepare" || message.type === "accept";
+      const checked = message.type === "prepare" ? this.#checkFounder(from.address, message.from) : null;
       // Whoever has a say in a founding has listened, too.
-      return isBallot && !listening.isOver
-        ? listening.over.then(() => this.#answer(message, speaks))
+      return checked !== null || (isBallot && !listening.isOver)
+        ? Promise.all([checked, listening.over]).then(() => this.#answer(message, speaks))
         : this.#answer(message, speaks);
     });
     void parts.listening.over.then(() => {
@@ -372,16 +379,37 @@ export class Joining {
 
   #call(founding: Founding, { id, to, message, needs }: Extract<FoundingAction, { type: "call" }>): void {
     const { calls, clock } = this.#parts;
-    calls.callAddress(to, FOUNDING, message, { needs }).then(
-      ({ value, self, speaks }) => {
+    const failed = (error: unknown): void => {
+      founding.onFailure(id, error instanceof Error ? error.message : String(error), clock.nowMs());
+      this.#drive();
+    };
+    calls.callAddress(to, FOUNDING, message, { needs }).then(({ value, self, speaks }) => {
+      const answered = (): void => {
         founding.onAnswer(id, value, self, clock.nowMs(), speaks);
         this.#drive();
-      },
-      (error: unknown) => {
-        founding.onFailure(id, error instanceof Error ? error.message : String(error), clock.nowMs());
-        this.#drive();
-      },
-    );
+      };
+      const { identity, seeds, mayFound } = value.from;
+      const checked =
+        value.type === "none" && mayFound ? this.#checkFounder(to, { ...identity, seeds }) : null;
+      if (checked === null) answered();
+      else checked.then(answered, failed);
+    }, failed);
+  }
+
+  /**
+   * Checks a process with which this node could found a cluster. Returns null if there is nothing to check. A node that has promised
+   * a ballot may be among its voters, and must not end any more.
+   */
+  #checkFounder(
+    address: Address,
+    { boot, seeds }: Pick<FoundingSender, "boot" | "seeds">,
+  ): Promise<void> | null {
+    const { checkFounder, identity } = this.#parts;
+    const founding = this.#founding;
+    if (checkFounder === null || boot === identity().boot || this.#founders.has(boot)) return null;
+    if (!this.isSeeking || founding?.acceptorState.promised !== null) return null;
+    if (!sameSeeds(seeds, founding.seedTexts)) return null;
+    return checkFounder(address).then(() => void this.#founders.add(boot));
   }
 
   #found(value: Parameters<ControlPlane["found"]>[0]): void {
@@ -408,8 +436,7 @@ export class Joining {
     if (this.#joining || this.#closed) return;
     this.#joining = true;
     try {
-      await this.#parts.checkCluster(address);
-      await this.#parts.control.join(address);
+      await this.#joinThrough(address);
     } catch (error) {
       if (error instanceof CremaError && error.code === "CREMA_REMOVED")
         this.#parts.onRefusedForEver(address);
@@ -433,12 +460,17 @@ export class Joining {
     const address = members[this.#membersTried++ % Math.max(1, members.length)];
     if (address === undefined || this.#closed || this.#parts.control.clusterId !== null) return;
     try {
-      await this.#parts.checkCluster(address);
-      await this.#parts.control.join(address);
+      await this.#joinThrough(address);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       this.#waitingFor = `joining through ${formatAddress(address)}: ${reason}`;
     }
+  }
+
+  async #joinThrough(address: Address): Promise<void> {
+    const { checkCluster, checkMap, control } = this.#parts;
+    await checkCluster(address);
+    await control.join(address, (map) => checkMap(map, address));
   }
 
   #report(report: Extract<FoundingAction, { type: "report" }>): void {

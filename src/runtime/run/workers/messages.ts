@@ -6,6 +6,9 @@ import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
 import type { WorkerAnswers } from "../../../servers/admin/other-workers.ts";
 import type { AcceptedFiles } from "../accepted-files.ts";
 
+/** The exit code of a worker whose cluster needs a data directory. The parent starts the workers again with one, unless another is a member. */
+export const NEEDS_DATA_DIR = 75;
+
 /** The startup parameters of a worker. */
 export interface Launch {
   readonly number: number;
@@ -19,6 +22,10 @@ export interface Launch {
   readonly files?: AcceptedFiles;
   /** Whether the operator named seeds. Those of `options` may be only other workers. */
   readonly hasSeeds: boolean;
+  /** @see WorkerContext.joinsSiblings */
+  readonly joinsSiblings: boolean;
+  /** Whether the parent has a data directory for a worker that exits with {@link NEEDS_DATA_DIR}. */
+  readonly canGetDisk: boolean;
   /** When the worker starts to accept connections on the shared ports. While others do, an unready worker would only delay clients. */
   readonly listens: "at-once" | "when-ready" | "never";
 }

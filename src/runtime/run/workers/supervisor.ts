@@ -12,7 +12,13 @@ import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
 import type { AcceptedFiles } from "../accepted-files.ts";
 import type { NodeLog } from "../node-log.ts";
 import { CallRelay } from "./call-relay.ts";
-import type { Launch, MachineState, ToParent, WorkerState } from "./messages.ts";
+import {
+  type Launch,
+  type MachineState,
+  NEEDS_DATA_DIR,
+  type ToParent,
+  type WorkerState,
+} from "./messages.ts";
 import { workerOptions } from "./worker-options.ts";
 import { type Exit, type StartProcess, WorkerSlot } from "./worker-slot.ts";
 
@@ -31,6 +37,8 @@ export interface SupervisorDeps {
   readonly stored: readonly number[];
   /** Whether a stop waits while a majority needs one of the workers. Default: false. */
   readonly waitsForMajority?: boolean;
+  /** Returns the options with the default data directory, when the cluster needs one. Absent: the node must not use it. */
+  readonly withDataDir?: (() => Pick<SupervisorDeps, "options" | "waitsForMajority">) | undefined;
   readonly start: StartProcess;
   readonly log: NodeLog;
   /** Called once, when all `workers` that can run are ready. */
@@ -40,8 +48,7 @@ export interface SupervisorDeps {
 export class Supervisor {
   /** Resolves with the exit code when no worker is left. */
   readonly ended: Promise<number>;
-  readonly #deps: SupervisorDeps;
-  readonly #dataDir: string | null;
+  #deps: SupervisorDeps;
   readonly #relay = new CallRelay();
   readonly #watch = setInterval(() => this.#checkSilence(), WATCH_EVERY_MS);
   /** The worker slots, by ascending number. */
@@ -65,7 +72,6 @@ export class Supervisor {
   constructor(deps: SupervisorDeps) {
     const numbers = new Set([...Array.from({ length: deps.count }, (_, at) => at + 1), ...deps.stored]);
     this.#deps = deps;
-    this.#dataDir = deps.options.dataDir ?? null;
     this.#slots = [...numbers].map((number) => new WorkerSlot(number, deps.stored.includes(number)));
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -84,6 +90,10 @@ export class Supervisor {
   kill(): void {
     this.#phase = "stopping";
     for (const slot of this.#slots) slot.kill();
+  }
+
+  get #dataDir(): string | null {
+    return this.#deps.options.dataDir ?? null;
   }
 
   get #running(): readonly WorkerSlot[] {
@@ -150,6 +160,8 @@ export class Supervisor {
       }),
       ...(slot.starts > 0 && { files: this.#files }),
       hasSeeds: (options.seeds ?? []).length > 0,
+      joinsSiblings: siblings.length > 0,
+      canGetDisk: this.#deps.withDataDir !== undefined,
       listens: number > count ? "never" : isServed ? "when-ready" : "at-once",
     };
     if (number > count) log("info", `starting worker ${number} to hand over its data`);
@@ -172,7 +184,7 @@ export class Supervisor {
       this.#relay.answered(slot, message.id, message.result);
       return;
     }
-    if (message.type === "state") this.#machine ??= message.state.machine;
+    if (message.type === "state" && slot.number === 1) this.#machine ??= message.state.machine;
     const isSurplus = slot.number > this.#deps.count;
     if (message.type === "leaving" && !isSurplus && !this.#isEnding) this.#phase = "leaving";
     if (message.type === "reached" && !this.#isEnding) slot.send({ type: "proceed", step: message.step });
@@ -196,6 +208,8 @@ export class Supervisor {
       if (exit.code !== 0) this.#exitCode ||= 1;
     } else if (slot.number > count && slot.hasLeft && exit.code === 0) {
       this.#retired(slot);
+    } else if (exit.code === NEEDS_DATA_DIR && !this.#slots.some(({ isMember }) => isMember)) {
+      this.#useDataDir();
     } else if (this.#phase === "starting" && exit.code !== null && exit.code !== 0) {
       // The worker has logged why it cannot run, and another attempt would end the same way.
       log("error", `worker ${slot.number} failed to start (${how}): stopping`);
@@ -207,6 +221,14 @@ export class Supervisor {
       if (this.#dataDir === null) this.#lostWithoutDisk(state);
     }
     this.#reconcile();
+  }
+
+  /** Ends the workers that run in memory mode. The first one then stores a new machine id in the directory. */
+  #useDataDir(): void {
+    if (this.#deps.withDataDir === undefined) return;
+    this.#deps = { ...this.#deps, ...this.#deps.withDataDir(), withDataDir: undefined };
+    this.#machine = null;
+    for (const slot of this.#running) slot.kill();
   }
 
   #lostWithoutDisk(state: WorkerState | null): void {

@@ -63,6 +63,10 @@ export class WorkerLink implements WorkerContext, OtherWorkers {
     return this.launch.count;
   }
 
+  get joinsSiblings(): boolean {
+    return this.launch.joinsSiblings;
+  }
+
   get restarts(): number {
     return this.launch.restarts;
   }

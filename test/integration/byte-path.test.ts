@@ -135,6 +135,8 @@ test("both paths give the same replies, and count and log their commands alike",
   const [, node] = await cluster.start(3, { shards: "4", "slow-request": "0" });
   const [bytes, general] = [await connect(node.respPort), await connect(node.respPort)];
   await general.ask("CLIENT", "ORDER", "STRICT");
+  // In Redis' order, a pipeline leaves the byte path at its first write to another shard.
+  await bytes.ask("CLIENT", "ORDER", "SHARD");
   await loadScripts(bytes);
   const random = new Random(0, 48);
   const setCalls = () => infoNumber(bytes, "commandstats", /cmdstat_set:calls=(\d+)/);

@@ -152,6 +152,7 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
       firstDropped = Math.min(firstDropped, at);
       continue;
     }
+    shard.entryMeter.noteWork(furtherKeysOf(step) * TYPICAL_STEPS);
     const reply = step.seed === undefined ? runStep(asked, step, index) : replay(asked, step, index);
     replies[at] = reply;
     const size = replyBytes(reply);
@@ -165,6 +166,13 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
     replies[at] = FAULTS["value-too-large"];
   }
   return replies;
+}
+
+/** Returns how many keys beyond the first a step has whose work has no price. A transaction may have a million of them. */
+function furtherKeysOf({ command, query }: Step): number {
+  if (command?.type === "set-many") return command.pairs.length - 1;
+  if (command?.type === "delete") return command.keys.length - 1;
+  return query?.type === "versions" ? query.keys.length - 1 : 0;
 }
 
 /** The leader has admitted the growth of all steps together, and other shards apply theirs in any case. */

@@ -267,6 +267,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
 
   #prepare(session: number, sequence: number, command: PrepareOp, index: number): Reply | LateReply {
     const keys = keysOf(command, this.#shard.commands);
+    this.#shard.entryMeter.noteWork((keys?.length ?? 0) * TYPICAL_STEPS);
     const name = nameOfTransaction(command.id);
     const held = this.#prepared.get(name);
     if (held !== undefined && holdOf(held) !== null) return this.#upgrade(held, command, keys, index);

@@ -112,7 +112,8 @@ export const founderRemembers: Scenario = {
     for (const { node, name } of again)
       world.demand(node.clusterId === null, "a restarted founder waits for its cluster", () => name);
     fleet.network.heal();
-    await world.whole("the founder rejoins its cluster", WHOLE_LIMIT_MS);
+    const rejoinedMs = await world.whole("the founder rejoins its cluster", WHOLE_LIMIT_MS);
+    world.measure("healthy, after healing (ms)", rejoinedMs);
     for (const life of fleet.lives)
       world.demand(!fleet.isStray(life), "there is one cluster", () => life.name);
 
@@ -120,6 +121,8 @@ export const founderRemembers: Scenario = {
     world.watchAnew();
     for (const machine of machines) boot(machine);
     await world.whole("a fleet that has restarted as a whole founds a new cluster", WHOLE_LIMIT_MS);
+    world.workload.start();
+    await world.pass(2_000);
   },
 };
 

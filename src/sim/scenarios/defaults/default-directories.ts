@@ -53,8 +53,11 @@ export const defaultDirectories: Scenario = {
     for (const life of [...fleet.lives]) fleet.kill(life, "power-lost", { loses: true, tears: true });
     const addresses = machines.map(({ address }) => address);
     for (const machine of machines) fleet.boot(machine, addresses);
-    await world.whole("the cluster recovers from a power loss unaided", WHOLE_LIMIT_MS);
+    const healedMs = await world.whole("the cluster recovers from a power loss unaided", WHOLE_LIMIT_MS);
+    world.measure("healthy, after the power cut (ms)", healedMs);
     await diary.compare(cutAtMs);
+    world.workload.start();
+    await world.pass(2_000);
   },
 };
 

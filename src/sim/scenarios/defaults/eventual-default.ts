@@ -37,10 +37,16 @@ export const eventualDefault: Scenario = {
     const alone = world.pick(fleet.lives);
     for (const other of fleet.lives)
       if (other !== alone) fleet.network.partition(alone.address, other.address);
-    await world.settled(put(alone, "first"), "a partition takes a write", FIRST_WRITE_LIMIT_MS);
+    const waitedMs = await world.settled(
+      put(alone, "first"),
+      "a partition takes a write",
+      FIRST_WRITE_LIMIT_MS,
+    );
+    world.measure("first write in a partition (ms)", waitedMs);
     await world.settled(put(alone, "cut off"), "later writes do not wait", LATER_WRITE_LIMIT_MS);
     fleet.network.heal();
     await world.whole("the partition heals", WHOLE_LIMIT_MS);
+    world.workload.start();
     await world.pass(10_000);
     await demandKept(world, "cut off");
   },

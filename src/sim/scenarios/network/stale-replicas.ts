@@ -63,6 +63,7 @@ async function begin(world: ScenarioWorld, group: GroupId): Promise<Trial> {
     for (const { name, node } of lives) {
       // A read would make the rounds more frequent than those of an idle node.
       const ageMs = node.clock.nowMs() - (node.shards.machine(node.router.shardOf(key))?.confirmedAtMs ?? 0);
+      world.measure("age of a confirmation in an idle cluster (ms)", ageMs);
       const isCurrent = ageMs < STALE_MS_MAX && node.control.confirmation.isCurrent;
       world.demand(isCurrent, "the replicas and users of a healthy cluster stay confirmed", () => name);
     }

@@ -37,7 +37,11 @@ async function start(count: number, options = {}) {
         .map(({ kind }) => kind),
     /** Returns the distinct values that the nodes read locally. */
     values: async () => [
-      ...new Set(await fleet.result(Promise.all(fleet.lives.map(({ node }) => node.cache.get(FRAGILE_KEY))))),
+      ...new Set(
+        await fleet.result(
+          Promise.all(fleet.lives.map(({ node }) => node.cache.get(FRAGILE_KEY, { allowStale: true }))),
+        ),
+      ),
     ],
   };
 }

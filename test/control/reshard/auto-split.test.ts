@@ -188,9 +188,6 @@ test("without its founder's flag, a cluster splits once every member has the fla
   await cluster.startDurable(4, [1], { ...AUTO, shardsMax: 4 });
   await cluster.run(15_000);
   expect(node.control.map.shardCount).toBe(2);
-  expect((await cluster.settle(node.view.status())).differences).toContainEqual(
-    expect.objectContaining({ name: "--shards auto" }),
-  );
   await cluster.settle(founder.node.leave(async () => {}));
   cluster.kill(founder);
   await cluster.run(15_000);

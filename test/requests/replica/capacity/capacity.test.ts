@@ -367,6 +367,8 @@ test("the leaders of all shards obey a new limit of one member as soon as it is 
   const cluster = await clusterOf(79, 3, {});
   const { cache, capacity } = member(cluster, 1).node;
   const keys = names("key", 20);
+  // A leader that takes over learns the limit only with the member's next report.
+  expect(await cluster.until(() => new Set(cluster.leaders()).size === 3, 60_000)).toBe(true);
   const outcomes = async (): Promise<readonly string[]> =>
     cluster.settle(
       Promise.all(

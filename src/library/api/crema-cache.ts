@@ -108,8 +108,7 @@ export abstract class CremaCache {
   /**
    * Reads the local replica synchronously. Returns null if the key does not exist. Returns undefined if there is no
    * local replica, or it lacks a write through this node or may be more than 5 seconds behind; use `get` then.
-   * Throws CREMA_KEY_INVALID, CREMA_NOT_READY,
-   * CREMA_BUSY or CREMA_CLOSED.
+   * Throws CREMA_KEY_INVALID, CREMA_NOT_READY, CREMA_BUSY or CREMA_CLOSED.
    */
   peek(key: string): string | null | undefined {
     return this.#source().cache.peek(key);

@@ -3,7 +3,6 @@
  * release is played by the program at hand, told to speak the previous version only.
  */
 import { expect, test } from "vitest";
-import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import { CLUSTER_VERSION_MAX, type VersionRange } from "../../../src/foundation/base/cluster-version.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
@@ -101,8 +100,10 @@ test("an old program that asks to join an upgraded cluster is told what it needs
   if (gone === undefined) throw new Error("no member");
   cluster.kill(gone);
   // Two of three seeds run old programs that know of nothing: a majority of the list.
-  const strangers = [1, 4].map((machine) =>
-    cluster.start(machine, [1, 2, 4], OPTIONS, { store: new VolatileLogStore(), speaks: OLD }),
+  const strangers = await Promise.all(
+    [1, 4].map((machine) =>
+      cluster.startDurable(machine, [1, 2, 4], OPTIONS, { disk: cluster.disk(machine + 10), speaks: OLD }),
+    ),
   );
   await cluster.run(30_000);
   for (const { node, log } of strangers) {

@@ -62,8 +62,12 @@ describe("the moves of shards", () => {
     expect(await cluster.until(() => cluster.settledWith(3), 30_000)).toBe(true);
     expect(await cluster.until(() => isUpToDate(cluster, heard, first), 5_000)).toBe(true);
     const before = heard.all(first).length;
+    // A node hears only of the moves that follow its joining.
+    await cluster.settle(first.node.rebalancing.setPaused(true));
     const watcher = heard.start(cluster, 4, [1]);
     const others = [heard.start(cluster, 5, [1]), heard.start(cluster, 6, [1])];
+    expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
+    await cluster.settle(first.node.rebalancing.setPaused(false));
     await cluster.run(20_000);
     expect(cluster.settledWith(3)).toBe(true);
     for (const member of cluster.living) {

@@ -127,8 +127,8 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/keyspaces/eventual/stamp-inquiries.ts",
-        find: '(!place.isOwn || consistency !== "none")',
-        replace: '!place.isOwn && consistency === "none"',
+        find: "(!place.isOwn || needsOthers(consistency))",
+        replace: "!place.isOwn && !needsOthers(consistency)",
       },
     ],
     world: "eventual-clocks",

@@ -31,6 +31,7 @@ const OTHER_FINDERS = [
   "local-reads",
   "own-writes",
   "staleness",
+  "durable-votes",
   "counters",
   "transactions",
   "collections",

@@ -362,10 +362,10 @@ export class ShardService {
     return this.#readNow(shard, group, cache, query);
   }
 
-  /** As {@link readIfHere} for the state of a key, which nobody is shown before it has been checked. */
+  /** As {@link readIfHere} for the state of a key. It may have any age, because nobody is shown it before it has been checked. */
   copyHere(shard: ShardId, key: string, floor: number): KeyCopy | undefined {
     const group = this.group(shard);
-    const cache = group && this.#machineAt(group, floor)?.cache;
+    const cache = group && this.#machineAt(group, floor, true)?.cache;
     if (group === undefined || cache?.fence?.admits(key) === false) return undefined;
     return cache?.copyOfKey(key, group.machineClock.nowMs());
   }

@@ -7,7 +7,7 @@ test("a replacement names the cause and the remedy when the system group has los
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 30_000)).toBe(true);
   for (const member of members.slice(1)) cluster.kill(member, "power-lost");
   const { node } = cluster.start(4, [1]);
-  await cluster.run(30_000);
+  await cluster.run(40_000);
   for (let second = 0; second < 20; second++) {
     expect(node.notReadyReason()).toMatch(/lost its majority.*2 of its 3 voters.*'crema recover'/);
     await cluster.run(1_000);

@@ -15,8 +15,9 @@ test.each([2, 3, 4, 5, 6, 7])(
     const { node } = world.start(3, [1, 2], options);
     expect(await world.until(() => node.clusterId !== null, 20_000)).toBe(true);
     await world.run(10_000);
-    await world.until(() => node.notReadyReason() === null, 20_000);
     const home = founders.find((founder) => founder.node.clusterId === node.clusterId).node;
+    const knowsLeader = (each) => each.leaderOf(groupOfShard(0)) !== null;
+    await world.until(() => node.notReadyReason() === null && [node, home].every(knowsLeader), 20_000);
     expect(node.notReadyReason()).toBeNull();
     // The founder may count as slow on this network, and hand its shards to the new member.
     expect([home.nodeId, node.nodeId]).toContain(node.leaderOf(groupOfShard(0)));

@@ -23,9 +23,9 @@ export class MachineClock {
     this.#anchorLocalMs = clock.nowMs();
   }
 
-  /** Machine time now, in whole milliseconds, as far as this replica can know. */
-  nowMs(): number {
-    return Math.floor(this.#anchorMachineMs + (this.#clock.nowMs() - this.#anchorLocalMs));
+  /** Machine time now, in whole milliseconds, as far as this replica can know. `localMs` is a fresh reading of the monotonic clock. */
+  nowMs(localMs = this.#clock.nowMs()): number {
+    return Math.floor(this.#anchorMachineMs + (localMs - this.#anchorLocalMs));
   }
 
   /** A batch stamped `stampMs` was applied. A leader's own clock runs on: it made the stamp. */

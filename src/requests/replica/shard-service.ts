@@ -328,10 +328,12 @@ export class ShardService {
     return group?.machine instanceof ShardMachine && this.#isCurrent(group, group.machine);
   }
 
-  /** Reads the clock each time, because a process that was paused or blocked serves requests before any of its timers has run. */
   #isCurrent(group: RaftGroup<Reply>, machine: ShardMachine): boolean {
-    if (leadsAlone(group)) return true;
-    const nowMs = this.#clock.nowMs();
+    return leadsAlone(group) || this.#isConfirmed(machine, this.#clock.nowMs());
+  }
+
+  /** `nowMs` must be read for each request, because a process that was paused or blocked serves requests before any of its timers has run. */
+  #isConfirmed(machine: ShardMachine, nowMs: number): boolean {
     this.localReadAtMs = nowMs;
     if (nowMs - machine.confirmedAtMs < STALE_MS_MAX) return true;
     this.onUnconfirmed();
@@ -357,9 +359,13 @@ export class ShardService {
    */
   readIfHere(shard: ShardId, query: Query, floor: number, allowsStale = false): Reply | undefined {
     const group = this.group(shard);
-    const cache = group === undefined ? undefined : this.#machineAt(group, floor, allowsStale)?.cache;
-    if (group === undefined || cache === undefined || cache.takesLong(query)) return undefined;
-    return this.#readNow(shard, group, cache, query);
+    const machine = group === undefined ? undefined : this.#machineAt(group, floor, true);
+    if (group === undefined || machine === undefined) return undefined;
+    // One reading of the clock serves both the bound and the expiry.
+    const nowMs = allowsStale || leadsAlone(group) ? undefined : this.#clock.nowMs();
+    if (nowMs !== undefined && !this.#isConfirmed(machine, nowMs)) return undefined;
+    const { cache } = machine;
+    return cache.takesLong(query) ? undefined : this.#readNow(shard, group, cache, query, nowMs);
   }
 
   /** As {@link readIfHere} for the state of a key. It may have any age, because nobody is shown it before it has been checked. */
@@ -429,12 +435,18 @@ export class ShardService {
   }
 
   /** A local read. Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
-  #readNow(shard: ShardId, group: RaftGroup<Reply>, cache: CacheMachine, query: Query): Reply | undefined {
+  #readNow(
+    shard: ShardId,
+    group: RaftGroup<Reply>,
+    cache: CacheMachine,
+    query: Query,
+    nowMs?: number,
+  ): Reply | undefined {
     if (isMisplacedQuery(cache, query)) return undefined;
     const reply =
       cache.nextExpiryMs() === null
         ? cache.query(query, null)
-        : cache.queryAt(query, group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache));
+        : cache.queryAt(query, group.machineClock.nowMs(nowMs), this.#doubtedUntilMs(group, cache));
     if (reply instanceof ExpiredFirst) return undefined;
     if (this.onLocalRead !== null) this.onLocalRead(shard, query);
     return reply;

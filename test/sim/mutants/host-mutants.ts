@@ -51,7 +51,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/consensus/host/machine-clock.ts",
-        find: "    return Math.floor(this.#anchorMachineMs + (this.#clock.nowMs() - this.#anchorLocalMs));",
+        find: "    return Math.floor(this.#anchorMachineMs + (localMs - this.#anchorLocalMs));",
         replace:
           "    const elapsedMs = this.#clock.wallMs() - this.#anchorLocalMs;\n" +
           "    return Math.floor(this.#anchorMachineMs + Math.max(0, elapsedMs));",

@@ -93,7 +93,8 @@ export function withAlertTable(page: string): string {
 }
 
 /** Matches the commands, flags and routes in the plain text of a definition. */
-const CODE = /crema (config unset( [a-z-]+)?|[a-z][a-z-]*( --[a-z-]+)?)|--[a-z-]+|\/readyz|CLIENT PAUSE/g;
+const CODE =
+  /crema (config unset( [a-z-]+)?|config set \w+ \w+|[a-z][a-z-]*( --[a-z-]+)?)|--[a-z-]+|\/readyz|CLIENT PAUSE/g;
 
 function tableRow({ alert, meaning, remedy }: ProblemDefinition, problem: string): string {
   const explanation = `${meaning}. | ${remedy}`.replaceAll(CODE, "`$&`");

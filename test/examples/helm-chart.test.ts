@@ -22,7 +22,7 @@ function render(values, flags = "") {
     ),
   );
   const ofKind = (wanted: string) => objects.find(({ kind }) => kind === wanted);
-  const pod = ofKind("StatefulSet").spec.template.spec;
+  const pod = (ofKind("StatefulSet") ?? ofKind("Deployment")).spec.template.spec;
   const [container] = pod.containers;
   const environment = Object.fromEntries(container.env.map(({ name, value = "" }) => [name, value]));
   return {

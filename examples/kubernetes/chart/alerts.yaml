@@ -324,7 +324,7 @@ groups:
           severity: warning
         annotations:
           summary: "A node holds data in memory that its cluster should keep on disk{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
-          description: "Restart the nodes one at a time with a --data-dir, or accept it with 'crema config set durability memory'."
+          description: "Restart the nodes one at a time with a --data-dir, or accept it with crema config set durability memory."
 
       - alert: CremaImportAbandoned
         expr: max by (node) (crema_problems{job="crema",kind="import-abandoned"}) > 0

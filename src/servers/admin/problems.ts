@@ -294,7 +294,7 @@ const DEFINITIONS = {
     alertAfter: "10m",
     meaning: "A node holds data in memory that its cluster should keep on disk",
     remedy:
-      "Restart the nodes one at a time with a --data-dir, or accept it with 'crema config set durability memory'.",
+      "Restart the nodes one at a time with a --data-dir, or accept it with crema config set durability memory.",
   },
   "import-abandoned": {
     severity: "warning",

@@ -45,9 +45,9 @@ const REFUSED_OPS = words(`
   set-placement set-range split swap-databases sweep-locks take-digest
 `);
 const REFUSED_QUERIES = words(`
-  absence-marks copy-keys copy-piece copy-small-keys expiry expiry-counts foreign-key get-many get-range get-versioned-range held-listing key-counts key-sample keys
-  known-scripts length libraries marked-exists marked-get-many object of-database random-key script-source
-  session-owner try-calls ttl type-of versions
+  absence-marks copy-keys copy-piece copy-small-keys expiry expiry-counts foreign-key get-range get-versioned-range
+  held-listing key-counts key-sample keys known-scripts last-change length libraries marked-exists object of-database
+  random-key script-source session-owner try-calls ttl type-of versions
 `);
 const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.exits cluster.founding cluster.history cluster.invite cluster.join cluster.join-state
@@ -55,7 +55,7 @@ const REFUSED_METHODS = words(`
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.recovery-vote cluster.report cluster.reports cluster.stops
   keys-used log.terms make-room node.accept-loss node.active-clients node.backup node.backup-collections node.backup-records
   node.client-command node.clocks node.cross-shard-prefixes node.delays
-  node.events node.eventual-ids node.eventual-page node.export-problems node.figures node.find-client node.growth node.health
+  node.events node.eventual-ids node.eventual-page node.export-problems node.figures node.find-client node.growth node.has-disk node.health
   node.hot-keys node.locks node.monitor node.named-clients node.replica-progress node.sentinel node.set-expiring node.settings node.settle-pause
   node.splits node.starting-nodes node.stop-step node.trouble node.usage node.who quarantine.append quarantine.copy quarantine.health quarantine.skip raft.backlog relay.echo relay.reaches
   replicas.begin replicas.check replicas.digest replicas.schedule replicas.verdict service swim.exchange swim.ping

@@ -124,7 +124,7 @@ describe("the unit for systemd", () => {
 
   it("keeps the data of a durable node where systemd makes its folder", () => {
     const [, data] = /^Environment=CREMA_DATA_DIR=(.*)$/m.exec(durable) ?? [];
-    expect(data).toBe(`/var/lib/${valueIn(durable, "StateDirectory")}`);
+    expect(data).toBe(`/var/lib/${valueIn(unit, "StateDirectory")}`);
     expect(settingsOf({ CREMA_DATA_DIR: data ?? "", CREMA_DEAD_GRACE: "10m" }).node.deadGraceMs).toBe(
       600_000,
     );

@@ -76,8 +76,13 @@ it("new seeds found nothing while an old one answers, and the old one founds not
   const nodes = ports.slice(1).map((port) => cluster.launch({ seed, port }));
   for (const node of nodes) await untilSays(node, STEP);
   expect([old, ...nodes].filter(({ isReady }) => isReady)).toEqual([]);
+  // Two seeds of three would found a cluster without the successor while it starts.
+  for (const node of nodes) node.signal("SIGSTOP");
   await old.kill();
-  await cluster.launch({ seed, port: ports[0] }, [], [], oldRelease(context, "0.8.0")).untilReady();
+  const successor = cluster.launch({ seed, port: ports[0] }, [], [], oldRelease(context, "0.8.0"));
+  await untilSays(successor, "cannot be reached");
+  for (const node of nodes) node.signal("SIGCONT");
+  await successor.untilReady();
   await cluster.untilSettled();
 });
 

@@ -37,7 +37,7 @@ it("three machines without a secret get one, and then another, under load", asyn
   for (const member of MEMBERS) {
     await goOn();
     expect(await fleet.stop(member)).toMatchObject({ code: 0 });
-    await fleet.launch(member, secret.flags).untilReady();
+    await fleet.launch(member, { ...secret.flags, insecure: "true" }).untilReady();
     await fleet.cluster.untilSettled();
   }
   const steps = [[first, "plain"], [first], [first, second], [second, first], [second]];

@@ -17,7 +17,7 @@ const statusOf = async (replica, path: string, login?: string) =>
   (await http(replica, path, { headers: headersOf(login) })).status;
 
 async function guardedNode() {
-  const node = await openNode();
+  const node = await openNode({ insecure: true });
   await Promise.all([node.put("app:1", "mine"), node.put("salary", "90000")]);
   await node.users.set("admin", ["on", ">root", "~*", "+@all"]);
   await node.users.set("app", ["on", ">old", "~app:*", "+@read"]);
@@ -54,7 +54,7 @@ test("the cluster's users apply from the first read, with their rules, new passw
 });
 
 test("an anonymous connection ends when the cluster closes its default user", async () => {
-  const node = await openNode();
+  const node = await openNode({ insecure: true });
   const redis = await redisOf(await openReplica(node));
   expect(await redis("PING")).toBe("PONG");
   await node.users.set("default", ["resetpass", ">secret"]);

@@ -12,7 +12,7 @@ import { DEFAULT_USER } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
 import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
-import { DURABILITY, durabilityOf } from "../../fleet/cluster/settings/durability.ts";
+import { durabilityOf } from "../../fleet/cluster/settings/durability.ts";
 import { POLICY, PRESET, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import {
   awaitsRestoredSettings,
@@ -356,7 +356,6 @@ export class ClusterSettings implements SettingsApi {
       different = entries.filter(({ kind, name, value }) => {
         const present = settings[kind].get(name);
         if (kind === "user" && present !== undefined && [present, value].includes(DELETED)) return false;
-        if (kind === "config" && name === DURABILITY) return false;
         if (kind === "config" && name === PRESET && present !== undefined) return false;
         if (kind === "config" && name === POLICY && presetIn(settings.config)?.name === "store") return false;
         return (

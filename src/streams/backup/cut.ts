@@ -2,6 +2,7 @@
 
 import { replyArray } from "../../execution/commands/replies/reply-forms.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
+import { DURABILITY } from "../../fleet/cluster/settings/durability.ts";
 import { isShardSetting } from "../../fleet/cluster/settings/shard-mode.ts";
 import {
   entriesOf,
@@ -100,7 +101,7 @@ export function settingsOf({ control }: BackupNode, kinds: readonly SettingKind[
   const isKept = (entry: SettingChange): boolean =>
     entry.kind === "restore"
       ? isShardSetting(entry)
-      : entry.kind !== "config" || entry.name !== BACKUPS_EXPECTED;
+      : entry.kind !== "config" || (entry.name !== BACKUPS_EXPECTED && entry.name !== DURABILITY);
   return {
     type: "settings",
     entries: entries.filter((entry) => kinds.includes(entry.kind) && isKept(entry)),

@@ -1,6 +1,5 @@
 /** One attempt to load a backup into a cluster that was founded with `--restore-from`. @see docs/decisions/0013-backups.md */
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
-import { DURABILITY } from "../../fleet/cluster/settings/durability.ts";
 import { POLICY, PRESET } from "../../fleet/cluster/settings/preset.ts";
 import { repairChange, repairStateOf } from "../../fleet/cluster/settings/repair-state.ts";
 import { PENDING, RESTORED_AT, restoreSetting } from "../../fleet/cluster/settings/restore-state.ts";
@@ -148,8 +147,7 @@ export class FoundingRestore {
       this.#node.options.preset === "store" && point.settings.some((entry) => isConfig(entry, PRESET));
     const omitsPolicy = this.#choices.refusesEviction === true && !yields;
     const restored = point.settings.filter(
-      (entry) =>
-        !isShardSetting(entry) && !isConfig(entry, DURABILITY) && !(omitsPolicy && isConfig(entry, POLICY)),
+      (entry) => !isShardSetting(entry) && !(omitsPolicy && isConfig(entry, POLICY)),
     );
     await this.#attempt.change((settings) => {
       const reserved = settings.restore.get(PENDING);

@@ -325,7 +325,9 @@ export class Router implements EmbeddedApi, ByteRequests {
     const sink = steps.some(({ command, query }) => mayReturnLongString(command ?? query))
       ? this.#downloads.completing(caller, timeoutMs, null)
       : caller;
-    const job = caller.isPipeline ? { steps, conditions, isPipeline: true } : { steps, conditions };
+    const { spanningRequests } = caller;
+    const job =
+      spanningRequests === undefined ? { steps, conditions } : { steps, conditions, spanningRequests };
     let refused = this.#refusal();
     if (refused === null && !this.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
       refused = startTransaction(this, job, timeoutMs, sink);

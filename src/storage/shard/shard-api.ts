@@ -27,8 +27,8 @@ export interface ReplySink {
   readonly mayOvertake?: boolean;
   /** Identifies a caller whose requests must stay in order if a split divides their shard. */
   readonly origin?: object | undefined;
-  /** Marks a transaction that only orders independent requests, and so says nothing about which keys belong together. */
-  readonly isPipeline?: true;
+  /** For a transaction that only orders independent requests: the steps of each one that spans shards. Only their keys belong together. */
+  readonly spanningRequests?: readonly (readonly TransactionStep[])[];
   /** Whether the local replica may answer a read with a `PackedReply`. */
   readonly acceptsPacked?: boolean;
   reply(value: Reply): void;

@@ -5,6 +5,7 @@
  * The byte path starts and orders its requests itself, and adds them while the queue has no others. They get footprints only when a request
  * of the general path follows them.
  */
+
 import { knownShardMap } from "../../../execution/commands/shared/scatter-gather.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
@@ -21,6 +22,7 @@ import { markReadsBeforeWrites, outdatedBy, wasOvertaken } from "./read-order.ts
 import { commandFootprint, footprintOf } from "./request-footprint.ts";
 import { RunningFootprints } from "./running-footprints.ts";
 import { runLength } from "./runs.ts";
+import type { Run } from "./shared-commits.ts";
 import { TimedOutShards } from "./timed-out-shards.ts";
 import { isCheckable, type Sequence, sequenceOf, Wave } from "./wave.ts";
 
@@ -410,7 +412,7 @@ export class RequestQueue implements RequestOwner {
         read.steps = steps;
         read.repeat();
       }
-      this.#commit(small, steps, map);
+      this.#commit(small, { steps, map, spanningRequests: [] });
       return;
     }
     for (const read of repeatable(oldest, isSpread ? this.#repeats.size : 1, Number.POSITIVE_INFINITY)) {
@@ -475,27 +477,29 @@ export class RequestQueue implements RequestOwner {
     if (length === 0) return null;
     const steps = new RecordedSteps(client.shardApi);
     const requests: Request[] = [];
+    const spanningRequests: Run["spanningRequests"][number][] = [];
     for (let at = this.#cursor; at !== null && requests.length < length; at = this.#cursor) {
       at.footprint = IN_RUN;
       if (this.#handler.holdsBack?.(at) === true) break;
       at.steps = steps;
       requests.push(at);
+      const before = steps.steps.length;
       this.#start(at);
+      if (steps.steps.length > before + 1) spanningRequests.push(steps.steps.slice(before));
     }
     if (requests.length === 0) return false;
     this.#hasHadRun = true;
     this.#hasWaited = false;
     this.wave.add(map, ANY_SHARD, false);
-    this.#commit(requests, steps, map);
+    this.#commit(requests, { steps, map, spanningRequests });
     return true;
   }
 
-  #commit(requests: readonly Request[], steps: RecordedSteps, map: ShardMap): void {
-    if (steps.steps.length === 0) return;
+  #commit(requests: readonly Request[], run: Pick<Run, "steps" | "map" | "spanningRequests">): void {
+    if (run.steps.steps.length === 0) return;
     const bytes = requests.reduce((sum, { argumentBytes }) => sum + argumentBytes, 0);
     requests[0]?.client.services.sharedCommits.add({
-      steps,
-      map,
+      ...run,
       bytes,
       runSingly: () => this.#runSingly(requests),
       fail(error) {

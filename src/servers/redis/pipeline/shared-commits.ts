@@ -4,12 +4,14 @@
  * they do not wait for each other's key locks. If the transaction is refused, its requests run one by one and get their own outcomes.
  * @see docs/decisions/0083-order-across-shards.md
  */
+
 import { knownShardMap } from "../../../execution/commands/shared/scatter-gather.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { RequestApi } from "../../../requests/contracts/request-api.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
+import type { TransactionStep } from "../../../storage/shard/shard-api.ts";
 import type { RecordedSteps } from "../transactions/recorded-steps.ts";
 
 /** A transaction takes no further run once it has this many steps, or this many bytes of arguments. */
@@ -24,6 +26,8 @@ export interface Run {
   /** The layout by which the steps are addressed. */
   readonly map: ShardMap;
   readonly bytes: number;
+  /** @see ReplySink.spanningRequests */
+  readonly spanningRequests: readonly (readonly TransactionStep[])[];
   /** Runs the requests one by one. None of them has had an effect. */
   runSingly(): void;
   /** Fails the requests, whose writes may have been applied. */
@@ -90,7 +94,7 @@ export class SharedCommits {
     this.#patience = patience;
     const steps = runs.flatMap((run) => run.steps.steps);
     this.#shardApi.transact(steps, [], this.#timeoutMs, {
-      isPipeline: true,
+      spanningRequests: runs.flatMap((run) => run.spanningRequests),
       reply(replies) {
         if (Array.isArray(replies)) answer(runs, replies);
         else for (const run of runs) run.runSingly();

@@ -481,7 +481,8 @@ export const NODE_OPTIONS = Object.freeze({
   pipelineOrder: choice(["redis", "shard", "strict"], {
     flag: "pipeline-order",
     group: "process",
-    meaning: "order of Redis pipelines: as sent, only per shard, or strictly serial",
+    placeholder: "order",
+    meaning: "of pipelines: redis (as sent), shard (per shard) or strict",
   }),
   /**
    * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks. The cluster setting `read-leases`

@@ -77,8 +77,10 @@ test("the first locks of a shard get tokens of its era, although they arrive in 
 describe("a batch of local reads", () => {
   const readAll = (crema) => Promise.all(KEYS.slice(0, 8).map((key) => crema.get(key)));
 
-  test("needs no majority", async () => {
+  test("needs no majority while its replica is within the bound", async () => {
     const { cluster, crema, leader } = await oneShard();
+    leader.confirmations.runWithoutReads();
+    await cluster.run(500);
     for (const member of cluster.members) if (member.node !== leader) member.clock.halt();
     expect(await cluster.settle(readAll(crema), 200)).toEqual(KEYS.slice(0, 8));
   });

@@ -31,7 +31,7 @@ it("a node with a password starts only with a secret, or with insecure", async (
   await (await connect(await open({ password: "own", insecure: true }))).put("key", "value");
 });
 
-it.each([["resetpass", ">password"], ["off"], ["-@write"], ["resetkeys", "~public:*"]])(
+it.each([["resetpass", ">password"], ["off"], ["-@write", "nopass"], ["resetkeys", "~public:*", "nopass"]])(
   "the rule %s for the default user closes the port of every member to clients, also to connected ones",
   async (...rules) => {
     const first = await open();

@@ -51,7 +51,7 @@ describe.each(DAMAGES)("a log that was %s", (how, damage) => {
     const options = { dataDir: newFolder(), shards: 1, deadGraceMs: 200 };
     const founder = await openNode(options);
     const seeds = [founder.clusterAddress];
-    const [peer] = await Promise.all([openNode({ seeds }), openNode({ seeds })]);
+    const [peer] = await Promise.all([0, 1].map(() => openNode({ seeds, dataDir: newFolder() })));
     await fill(founder);
     await founder.stop();
     damage(newestLog(join(options.dataDir, "log")));

@@ -114,10 +114,11 @@ const ROWS = Object.entries(SOURCES).flatMap(([source, files]) =>
 it.each(ROWS)(
   "$source, secret $secretName, insecure $insecure: $expected",
   async ({ files, secret, insecure, expected }) => {
-    const opening = open({ ...(await withFiles(files)), secret, insecure });
+    const passwords = await withFiles(files);
+    const opening = open({ ...passwords, secret, insecure });
     if (expected === "no start")
       await expect(opening).rejects.toThrow(/mutually exclusive|no password|--insecure/);
-    else if (!insecure && secret !== KEY && Object.values(await withFiles(files)).some(Boolean))
+    else if (!insecure && secret !== KEY && Object.values(passwords).some(Boolean))
       await expect(opening).rejects.toMatchObject({ code: "CREMA_INSECURE_HOST" });
     else expect(await whatOpens(await opening)).toBe(expected);
   },

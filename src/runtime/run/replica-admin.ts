@@ -110,7 +110,7 @@ export function replicaInterfaces(
     get clusterId() {
       return replica.copy.source?.clusterId ?? null;
     },
-    // Its scripts are local.
+    // A replica runs its scripts itself, so no other member's version limits them.
     clusterVersion: CLUSTER_VERSION_MAX,
     replica: orders,
     placement: refusing<AdminApi["placement"]>({

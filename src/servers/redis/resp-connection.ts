@@ -77,7 +77,7 @@ export interface ConnectionOwner {
   closed(connection: RespConnection): void;
 }
 
-/** A connection of the RESP door. Lives until its socket has closed and its requests have run. */
+/** A connection of the Redis port. It lives until its socket has closed and its requests have run. */
 export class RespConnection
   implements RequestHandler, ClientConnection, BytePathOwner, Claimant, ReadAheadOwner
 {

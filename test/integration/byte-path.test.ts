@@ -134,7 +134,9 @@ test("both paths give the same replies, and count and log their commands alike",
   const cluster = new TestCluster();
   const [, node] = await cluster.start(3, { shards: "4", "slow-request": "0" });
   const [bytes, general] = [await connect(node.respPort), await connect(node.respPort)];
-  await general.ask("CLIENT", "ORDER", "STRICT");
+  // Tracking rules the byte path out.
+  const ignoring = await (await connect(node.respPort)).ask("CLIENT", "ID");
+  await general.ask("CLIENT", "TRACKING", "ON", "OPTIN", "REDIRECT", `${ignoring}`);
   // In Redis' order, a pipeline leaves the byte path at its first write to another shard.
   await bytes.ask("CLIENT", "ORDER", "SHARD");
   await loadScripts(bytes);
@@ -198,8 +200,8 @@ test("MGET and transactions on one shard take the byte path, and are counted as 
   const [client, observer] = [await connect(node.respPort), await connect(node.respPort)];
   await client.ask("SET", "{t}a", "1");
   const lines = ["MULTI", "SET {t}b 2", "MGET {t}a {t}b", "EXEC", "MGET {t}b {t}c"];
-  const run = async (order: string) => {
-    await client.ask("CLIENT", "ORDER", order);
+  const run = async (...tracking: string[]) => {
+    await client.ask("CLIENT", "TRACKING", ...tracking);
     await observer.ask("CONFIG", "RESETSTAT");
     const before = await onBytePath(observer);
     client.write(lines.map((line) => encodeRequest(...line.split(" "))).join(""));
@@ -208,7 +210,7 @@ test("MGET and transactions on one shard take the byte path, and are counted as 
     const calls = String(await observer.ask("INFO", "commandstats")).match(/cmdstat_\w+:calls=\d+/g);
     return { replies, calls, taken: (await onBytePath(observer)) - before };
   };
-  expect(await run("SHARD")).toEqual({ ...(await run("STRICT")), taken: lines.length });
+  expect(await run("OFF")).toEqual({ ...(await run("ON", "OPTIN")), taken: lines.length });
 });
 
 test("MGET and transactions return long strings", async () => {

@@ -475,14 +475,14 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "request timeout, including forwarding and retries",
   }),
   /**
-   * The order in which pipelined Redis commands take effect. `redis`: as they were sent. `shard`: only within each shard, which is faster
-   * for bulk loads. `strict`: as `redis`, and a command also waits for every earlier read. `CLIENT ORDER` overrides this for one connection.
+   * The order in which pipelined Redis commands take effect. `redis`, also called `strict`: as they were sent. `shard`: only within
+   * each shard, which is faster for bulk loads. `CLIENT ORDER` overrides this for one connection.
    */
   pipelineOrder: choice(["redis", "shard", "strict"], {
     flag: "pipeline-order",
     group: "process",
     placeholder: "order",
-    meaning: "of pipelines: redis (as sent), shard (per shard) or strict",
+    meaning: "of pipelines: redis or strict (as sent), or shard (per shard)",
   }),
   /**
    * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks. The cluster setting `read-leases`

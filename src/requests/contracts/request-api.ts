@@ -90,10 +90,10 @@ export interface ByteRequests extends StringSource {
   ): boolean;
   /**
    * Gives the read that was sent for `sink` in this turn a place in the log, so that it cannot see the writes that follow. It becomes a
-   * transaction of one step, and gets the reply of that. Returns false, with no effect, if the read has left, or if the local replica
-   * cannot show that it is small.
+   * transaction of one step, and gets the reply of that. Returns false, with no effect, if the read has left, or if it is long. The local
+   * replica judges that, and without one `seemsShort` does.
    */
-  moveToLog(shard: ShardId, sink: ReplySink): boolean;
+  moveToLog(shard: ShardId, sink: ReplySink, seemsShort: boolean): boolean;
   /** Answers `sink` with `reply` and the long strings that it refers to, or calls `repeat` if one is gone. `repeat` is null for a transaction. */
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
   /** Returns the effort of `call` by the replica of `shard` on this node, or 0 without one. @see ShardCommand.effort */

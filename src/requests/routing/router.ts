@@ -258,13 +258,12 @@ export class Router implements EmbeddedApi, ByteRequests {
     return true;
   }
 
-  moveToLog(shard: ShardId, sink: ReplySink): boolean {
-    const { shards, self } = this.#node;
-    // A single voter has no round trip to save, and its ordinary reads may be larger than a reply in the log.
-    if (shards.group(shard)?.raft.isQuorumWith(self) === true) return false;
-    const cache = shards.machine(shard)?.cache;
+  moveToLog(shard: ShardId, sink: ReplySink, seemsShort: boolean): boolean {
+    const cache = this.#node.shards.machine(shard)?.cache;
     const isShort = (query: Query): boolean =>
-      cache?.takesLong(query) === false && cache.valueBytesOf(query) <= LOGGED_REPLY_BYTES_MAX;
+      cache === undefined
+        ? seemsShort
+        : !cache.takesLong(query) && cache.valueBytesOf(query) <= LOGGED_REPLY_BYTES_MAX;
     return this.#batchesOf(shard)?.moveToLog(sink, isShort) === true;
   }
 

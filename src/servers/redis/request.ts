@@ -74,7 +74,7 @@ export class Request extends CommandCall implements CommandContext {
   isBeingChecked = false;
   /** The next younger request of the connection. */
   next: Request | null = null;
-  /** Whether it is a read with a write of one of its keys queued behind it. null: the queue has not looked ahead. */
+  /** Whether it is a read that a queued write would have to wait for. null: the queue has not looked ahead. */
   precedesWrite: boolean | null = null;
   /**
    * Whether this read after READONLY runs as a linearizable one, because its key has an unanswered write. The lane orders it behind that

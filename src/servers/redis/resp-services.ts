@@ -42,10 +42,15 @@ export function redisModeOf({ mode, settings }: RespServices): RespServices["mod
  * The order in which the requests of a connection take effect.
  * - `redis`: as they were sent, on any number of shards.
  * - `shard`: as they were sent within each shard.
- * - `strict`: as `redis`, and a request also waits for every earlier read.
  */
-export const PIPELINE_ORDERS = ["redis", "shard", "strict"] as const;
-export type PipelineOrder = (typeof PIPELINE_ORDERS)[number];
+export type PipelineOrder = "redis" | "shard";
+
+/** The names by which users choose an order. */
+export const PIPELINE_ORDERS: ReadonlyMap<string, PipelineOrder> = new Map([
+  ["redis", "redis"],
+  ["shard", "shard"],
+  ["strict", "redis"],
+]);
 
 export interface RespServices {
   /** A Sentinel port has no data, so every authenticated user may use all its commands and channels. */

@@ -3,7 +3,8 @@
  * first key to the last, in one pipeline. These checks hold for every round whose writes have all succeeded:
  * - a reader that goes from the last key to the first never finds a lower number than before;
  * - MGET finds the numbers of one moment, which descend, and differ by one at most;
- * - of two connections that each write a key and then read the other's, at least one sees the other's write.
+ * - of two connections that each write a key and then read the other's, at least one sees the other's write;
+ * - of two connections that each read the other's key and then write their own, at most one does.
  */
 import type { Random } from "../../foundation/base/random.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
@@ -42,7 +43,8 @@ export class OrderedKeys {
   async run(writer: RedisConnection, readers: readonly RedisConnection[]): Promise<string | null> {
     await Promise.all([this.#write(writer), ...readers.map((reader) => this.#read(reader))]);
     const disorder = this.#suspicions.find(({ round }) => round <= this.#completed)?.details;
-    const violation = disorder ?? (await this.#cross(writer, readers[0] as RedisConnection));
+    const pair = [writer, readers[0] as RedisConnection];
+    const violation = disorder ?? (await this.#cross(pair)) ?? (await this.#crossReadingFirst(pair));
     return this.isUnknown ? null : violation;
   }
 
@@ -81,10 +83,10 @@ export class OrderedKeys {
     }
   }
 
-  async #cross(one: RedisConnection, other: RedisConnection): Promise<string | null> {
+  async #cross(pair: readonly RedisConnection[]): Promise<string | null> {
     const keys = [`${this.prefix}left`, `${this.prefix}right`];
     const missed = await Promise.all(
-      [one, other].map(async (connection, at) => {
+      pair.map(async (connection, at) => {
         const commands = [
           ["SET", keys[at] as string, "1"],
           ["GET", keys[1 - at] as string],
@@ -95,6 +97,24 @@ export class OrderedKeys {
     );
     return missed.every(Boolean)
       ? `both writers of ${keys.join(" and ")} have then read the other key as absent`
+      : null;
+  }
+
+  /** The keys share a shard, because nothing but the log orders a read and a write there. */
+  async #crossReadingFirst(pair: readonly RedisConnection[]): Promise<string | null> {
+    const keys = ["left", "right"].map((name) => `${this.prefix}{${this.prefix}}${name}`);
+    const saw = await Promise.all(
+      pair.map(async (connection, at) => {
+        const commands = [
+          ["GET", keys[1 - at] as string],
+          ["SET", keys[at] as string, "1"],
+        ];
+        const replies = await connection.send(commands);
+        return hasSucceeded(replies, commands) && replies[0] !== null;
+      }),
+    );
+    return saw.every(Boolean)
+      ? `both writers of ${keys.join(" and ")} had read the other's write before`
       : null;
   }
 }

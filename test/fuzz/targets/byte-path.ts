@@ -1,6 +1,6 @@
 /**
  * The byte path against the general path, on real nodes. The same bytes, valid or corrupt, go to a node that forwards them on the byte path
- * and to one with strict pipeline order, which rules that path out. Replies and stored data must be equal.
+ * and to one with a `MONITOR` client, which rules that path out. Replies and stored data must be equal.
  */
 import { deepStrictEqual, match, ok } from "node:assert";
 import { once } from "node:events";
@@ -58,18 +58,19 @@ const DIGEST = `EVAL "${[
 ].join(" ")}" 0`;
 
 let runs = 0;
-let opening: Promise<{ nodes: CremaNode[]; bytes: number; general: number }> | null = null;
+let opening: ReturnType<typeof open> | null = null;
 
 async function open() {
   const options = { port: 0, respPort: 0, shards: 1 };
-  const [leader, alone] = [
-    await CremaNode.open(options),
-    await CremaNode.open({ ...options, pipelineOrder: "strict" }),
-  ];
+  const [leader, alone] = [await CremaNode.open(options), await CremaNode.open(options)];
   const follower = await CremaNode.open({ ...options, seeds: [leader.clusterAddress] });
   const nodes = [leader, alone, follower];
   for (const node of nodes) await node.waitUntilReady();
-  return { nodes, bytes: follower.respAddress.port, general: alone.respAddress.port };
+  const monitor = connect({ port: alone.respAddress.port, host: "127.0.0.1" });
+  monitor.write("MONITOR\r\n");
+  await once(monitor, "data");
+  monitor.resume();
+  return { nodes, monitor, bytes: follower.respAddress.port, general: alone.respAddress.port };
 }
 
 /** Sends `chunks`, waits for `awaitedBytes` of replies, closes the sending side, and returns all replies. */
@@ -144,6 +145,7 @@ export const target: Target = {
     ok(++runs < 5 || taken > 3 * runs, `only ${taken} commands of ${runs} seeds took the byte path`);
   },
   async close() {
+    (await opening)?.monitor.destroy();
     for (const node of (await opening)?.nodes ?? []) await node.terminate();
     opening = null;
   },

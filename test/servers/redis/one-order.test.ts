@@ -71,6 +71,44 @@ describe.skipIf(isMissing).each(all)("$name", { timeout: 120_000 }, (server) => 
     expect(seen.at(-1)[0]).toBeGreaterThan(0);
   });
 
+  test.each(["GET", "STRLEN", "HGETALL"])(
+    "%s does not see the response to a write behind it",
+    async (way) => {
+      const clients = await Promise.all([server.connect(0), server.connect(0), server.connect(1)]);
+      const sawOther = async (client, read, written) => {
+        const write = way === "HGETALL" ? ["HSET", written, "f", "1"] : ["SET", written, "1"];
+        const [seen] = await pipeline(client, [[way, read], write]);
+        return seen !== null && seen !== 0 && seen.length !== 0;
+      };
+      const seen = [];
+      for (let round = 0; round < 60; round++) {
+        const [left, right] = named(`{crossed}:${way}:${round}`, 2);
+        const other = clients[1 + (round % 2)];
+        seen.push(await Promise.all([sawOther(clients[0], left, right), sawOther(other, right, left)]));
+      }
+      expect(seen.filter(([one, other]) => one && other)).toEqual([]);
+    },
+  );
+
+  test("a read of a key that has just expired is not newer than the read behind it", async () => {
+    const [writer, reader] = await Promise.all([server.connect(0), server.connect(1)]);
+    const seen = await beside(
+      (round) =>
+        pipeline(writer, [
+          ["SET", "{brief}:data", round],
+          ["SET", "{brief}:flag", round, "PX", 1],
+        ]),
+      () =>
+        times(400, () =>
+          pipeline(reader, [
+            ["GET", "{brief}:flag"],
+            ["GET", "{brief}:data"],
+          ]),
+        ),
+    );
+    expect(seen.filter((rounds) => !ascends(rounds.map(Number)))).toEqual([]);
+  });
+
   test("EXISTS never finds a key that was deleted before another one was created", async () => {
     const [writer, reader] = await Promise.all([server.connect(0), server.connect(1)]);
     const keys = named("token", 8);

@@ -98,8 +98,18 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "if (!mayLog || !requests.moveToLog(read.shard, read)) return false;",
+      find: "if (!mayLog || !requests.moveToLog(read.shard, read, seemsShort)) return false;",
       replace: "if (!mayLog) return false;\n      if (requests.isReady) continue;",
+    },
+  ),
+  mutant(
+    "read-sees-write-of-another-key",
+    "A write passes an earlier read of another key, which then sees how another client has reacted to that write.",
+    "redis-contention",
+    {
+      file: "src/servers/redis/pipeline/read-order.ts",
+      find: 'return order === "redis" && consistency !== "local";',
+      replace: 'return order === "redis" && consistency === "local";',
     },
   ),
   mutant(

@@ -3,7 +3,7 @@
  * shard's batch, and joins the connection's queue as a running request. GET and MGET are copied from the local replica to the output.
  *
  * A request that is invalid, may lack a permission, or comes from a connection in any special state takes the general path, which alone
- * produces errors. A write moves the unanswered reads of its keys into the log, ahead of itself. If that is not possible, it is left
+ * produces errors. A write moves the unanswered reads into the log, ahead of itself. If that is not possible, it is left
  * unparsed until they are answered.
  * @see docs/decisions/0001-request-lanes.md
  */
@@ -29,6 +29,7 @@ import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { lateMs } from "../late-commands.ts";
 import { markFor } from "../pipeline/checked-reads.ts";
+import { isBoundedRead, ordersAllReads } from "../pipeline/read-order.ts";
 import type { RequestQueue } from "../pipeline/request-queue.ts";
 import { isCheckable } from "../pipeline/wave.ts";
 import { FIRST_KEY } from "../scripts/script-orders.ts";
@@ -37,7 +38,7 @@ import { encodeScript, scanScript } from "./byte-script.ts";
 import { encodeTransaction, scanTransaction } from "./byte-transaction.ts";
 import { admittedShard, isPlain, lastKeyOf } from "./command-check.ts";
 import { KeyHashes } from "./key-hashes.ts";
-import { hasOrdered, readsBefore } from "./key-order.ts";
+import { hasOrdered, readsBefore, unorderedReads } from "./key-order.ts";
 
 /** A piece of input with small requests takes the general path after it has waited for reads this often. */
 const WAITS_MAX = 2;
@@ -227,23 +228,28 @@ export class BytePath implements ByteRequestOwner {
     lastKey: number,
   ): ByteRequest {
     const write = new ByteRequest(this.#client, entry, kind, shard, this.#arrivedMs, this);
-    if (this.#mayHaveReads || this.#client.consistency === "local")
+    if ((this.#mayHaveReads && !ordersAllReads(this.#client)) || this.#client.consistency === "local")
       write.keys = new KeyHashes().add(args, firstKey, lastKey);
     return write;
   }
 
   /** Moves the reads that must not see `write` into the log. Returns false if `write` has to wait for one of them instead. */
   #orderReadsBefore(requests: ByteRequests, write: ByteRequest): boolean {
-    const reads = this.#mayHaveReads ? readsBefore(this.queue.oldest, write.keys) : null;
+    if (!this.#mayHaveReads) return true;
+    const { oldest, hasShortReplies } = this.queue;
+    const movesAll = ordersAllReads(this.#client);
+    const reads = movesAll ? unorderedReads(oldest) : readsBefore(oldest, write.keys);
     this.#mayHaveReads = reads !== null;
     if (reads === null) return true;
     const mayLog = this.#client.consistency !== "local";
     for (const read of reads) {
       // Every replica runs a logged read. For an MGET, and the MGETs that share its keys, one wait costs less.
       if (read.keys.count > 1 && this.#waits === 0) return false;
-      if (!mayLog || !requests.moveToLog(read.shard, read)) return false;
+      const seemsShort = hasShortReplies && isBoundedRead(read.entry);
+      if (!mayLog || !requests.moveToLog(read.shard, read, seemsShort)) return false;
       read.kind = "logged-read";
     }
+    this.#mayHaveReads = !movesAll;
     return true;
   }
 

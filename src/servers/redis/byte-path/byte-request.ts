@@ -39,7 +39,7 @@ const NOT_DECODED: readonly string[] = [];
 /**
  * - `read`: a query that has no place in the log.
  * - `following-read`: a read after READONLY that runs as a linearizable one. @see Request.followsWrite
- * - `logged-read`: a read that precedes a write of its key. Its reply is that of a transaction. @see pipeline/logged-read.ts
+ * - `logged-read`: a read that precedes a write. Its reply is that of a transaction. @see pipeline/logged-read.ts
  * - `write`: a command or a transaction.
  */
 export type ByteRequestKind = "read" | "following-read" | "logged-read" | "write" | "script";
@@ -60,7 +60,7 @@ export class ByteRequest extends Request implements EncodedRequest {
   offset = 0;
   /** Replaces `source` for a long write. @see ArgumentBytes.outline */
   outline: RequestOutline | null = null;
-  /** The hashes of the keys. A write omits them if no read precedes it, unless its connection reads locally. */
+  /** The hashes of the keys. A write omits them unless they decide its order with a read. */
   keys: KeyHashes = NO_KEY_HASHES;
   /** `sent`: the first outcome is awaited. `plain`: it was a small reply, which needed no decoding. `general`: it was anything else. */
   state: "sent" | "plain" | "general" = "sent";

@@ -16,7 +16,6 @@ export function isPlain(client: Client): boolean {
     client.replica === null &&
     client.replyMode === "on" &&
     !client.wantsDatabase &&
-    client.order !== "strict" &&
     !client.services.pause.isActive &&
     client.services.monitors.size === 0 &&
     !client.services.users.isUnconfirmed(client.user)

@@ -1,4 +1,4 @@
-/** The order of the requests of one connection that have a key in common, while they are on the byte path. `oldest` begins the queue. */
+/** The order of the requests of one connection while they are on the byte path. `oldest` begins the queue. */
 import type { Request } from "../request.ts";
 import { ByteRequest } from "./byte-request.ts";
 import type { KeyHashes } from "./key-hashes.ts";
@@ -19,12 +19,17 @@ export function readsBefore(oldest: Request | null, keys: KeyHashes): readonly B
   return hasReads ? NO_READS : null;
 }
 
-function connectedReads(oldest: Request | null, keys: KeyHashes): readonly ByteRequest[] {
+/** Returns the unanswered reads that have no place in the log, oldest first. */
+export function unorderedReads(oldest: Request | null): ByteRequest[] {
   const reads: ByteRequest[] = [];
   for (let at = oldest; at instanceof ByteRequest; at = at.next)
     if (!at.settled && at.isUnordered) reads.push(at);
+  return reads;
+}
+
+function connectedReads(oldest: Request | null, keys: KeyHashes): readonly ByteRequest[] {
   const found: ByteRequest[] = [];
-  for (const read of reads.reverse())
+  for (const read of unorderedReads(oldest).reverse())
     if (read.keys.intersects(keys) || found.some((later) => later.keys.intersects(read.keys)))
       found.push(read);
   return found.reverse();

@@ -221,7 +221,7 @@ function setNoEvict(request: Request): void {
 }
 
 function setOrder(request: Request): void {
-  const word = PIPELINE_ORDERS.find((order) => order === request.arg(2).toLowerCase());
+  const word = PIPELINE_ORDERS.get(request.arg(2).toLowerCase());
   if (word === undefined) {
     request.refuse(SYNTAX_ERROR);
     return;

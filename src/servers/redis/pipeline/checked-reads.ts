@@ -67,7 +67,7 @@ export class RepeatWindow {
     return Math.max(WINDOW_MIN, 4 * Math.max(this.#passed, this.#passedBefore));
   }
 
-  /** Counts a read of a spread wave whose reply is final. */
+  /** Counts a read whose reply is final. */
   count({ hasReadLate }: Request): void {
     if (hasReadLate) this.#closeLateReads = this.#passed < WINDOW_MIN ? this.#closeLateReads + 1 : 0;
     if (hasReadLate) this.#passedBefore = (this.#passedBefore + this.#passed) >> 1;

@@ -30,7 +30,6 @@ export function footprintOf({
     transaction !== null && entry.name === "exec"
       ? transactionFootprint(client, transaction)
       : commandFootprint(client, entry, sent, writes);
-  if (client.order === "strict") return strictFootprint(client, footprint);
   return precedesWrite === true && mayBeLogged(client, entry, footprint)
     ? { ...footprint, path: "log" }
     : footprint;
@@ -116,12 +115,4 @@ function transactionFootprint(client: Client, { commands, bytes }: Transaction):
   }
   const path = isOnOneShard(client, keys) ? "log" : mayUseExecutor ? "unordered" : "multi-step";
   return { path, sequence: null, keys };
-}
-
-/** With CLIENT ORDER STRICT all requests count as using the same key, and a shard orders only its own. */
-function strictFootprint({ shardApi }: Client, { path, sequence, keys }: Footprint): Footprint {
-  if (path === "exclusive" || path === "script" || path === "executor") return { path, sequence, keys: null };
-  const shard = keys !== null && (path === "log" || path === "read") ? knownShard(shardApi, keys) : null;
-  if (shard === null) return { path: "unordered", sequence: null, keys: null };
-  return { path: path === "log" ? path : "multi-step", sequence: shard, keys: null };
 }

@@ -18,7 +18,13 @@ import { requestSteps, TurnAllowance } from "../turn-allowance.ts";
 import { checkRead, markFor, RepeatWindow, repeatable } from "./checked-reads.ts";
 import type { Footprint, Path } from "./footprint.ts";
 import { asFailureOfRead } from "./logged-read.ts";
-import { markReadsBeforeWrites, outdatedBy, wasOvertaken } from "./read-order.ts";
+import {
+  isBehindNextRead,
+  markReadsBeforeWrites,
+  ordersAllReads,
+  outdatedBy,
+  wasOvertaken,
+} from "./read-order.ts";
 import { commandFootprint, footprintOf } from "./request-footprint.ts";
 import { RunningFootprints } from "./running-footprints.ts";
 import { runLength } from "./runs.ts";
@@ -185,6 +191,11 @@ export class RequestQueue implements RequestOwner {
     return this.#running === 0 || this.isEncoded ? null : this.oldest;
   }
 
+  /** Whether the latest replies were small enough for a read in the log. */
+  get hasShortReplies(): boolean {
+    return this.#answerBytesLately <= LOGGED_REPLY_BYTES_MAX;
+  }
+
   /** The writes that have started, and have no result yet. */
   runningWrites(): readonly Request[] {
     return this.#started().filter(({ writes, settled }) => writes && !settled);
@@ -243,6 +254,7 @@ export class RequestQueue implements RequestOwner {
         request.hasReadLate ||= wasOvertaken(request, this.#started(request.next));
     }
     if (this.wave.isSpread) this.#check(request);
+    else if (request.next?.settled === true && !request.writes) this.#compareWithNext(request);
     if (request.outcome === "failed") this.#noteFailure(request);
     if (!request.writes) this.#settledReads++;
     if (request !== this.oldest || this.#handler.outputFull) this.#handler.holdReply?.(request);
@@ -255,6 +267,12 @@ export class RequestQueue implements RequestOwner {
     if (read.mark === NO_MARK || read.isOutdated || read.next === null || read.next === this.#cursor) return;
     if (this.wave.hasLayout(knownShardMap(read.client.shardApi))) checkRead(read, this.#advanceNow);
     else read.hasReadLate = true;
+  }
+
+  #compareWithNext(read: Request): void {
+    if (!ordersAllReads(read.client)) return;
+    this.decode();
+    read.hasReadLate ||= read.footprint.path === "read" && isBehindNextRead(read);
   }
 
   readonly #advanceNow = (): void => this.advance();
@@ -350,7 +368,7 @@ export class RequestQueue implements RequestOwner {
         continue;
       }
       this.#forgetReply(request);
-      if (this.wave.isSpread) this.#repeats.count(request);
+      if (!request.writes) this.#repeats.count(request);
       if (request.hasReadLate) this.#repeatReadsBehind(request);
       this.oldest = request.next;
       // A request that the garbage collector has promoted would keep all later ones alive.
@@ -387,7 +405,7 @@ export class RequestQueue implements RequestOwner {
   /** Marks the reads that `late` has outdated. They run again when they are the oldest, and until then nothing else may start on their keys. */
   #repeatReadsBehind(late: Request): void {
     const later = this.#started(late.next);
-    if (!this.wave.isSpread) {
+    if (!ordersAllReads(late.client)) {
       for (const read of outdatedBy(late, later)) {
         read.isOutdated = true;
         this.reroute(read, "unordered");
@@ -399,7 +417,7 @@ export class RequestQueue implements RequestOwner {
     }
   }
 
-  /** Runs the outdated read `oldest` again. In a spread wave, those behind it follow at once, and are checked again or form a run. */
+  /** Runs the outdated read `oldest` again. Those behind it follow at once if their order can be checked, or form a run. */
   #repeatFrom(oldest: Request): void {
     const { isSpread } = this.wave;
     const map = isSpread && this.#repeats.isContended ? knownShardMap(oldest.client.shardApi) : null;
@@ -415,7 +433,8 @@ export class RequestQueue implements RequestOwner {
       this.#commit(small, { steps, map, spanningRequests: [] });
       return;
     }
-    for (const read of repeatable(oldest, isSpread ? this.#repeats.size : 1, Number.POSITIVE_INFINITY)) {
+    const countMax = ordersAllReads(oldest.client) ? this.#repeats.size : 1;
+    for (const read of repeatable(oldest, countMax, Number.POSITIVE_INFINITY)) {
       this.#forgetReply(read);
       if (read.mark !== NO_MARK) read.mark = markFor(read.client, read.shard);
       // A read that has lost its mark cannot be checked, so it counts as late.
@@ -546,10 +565,10 @@ export class RequestQueue implements RequestOwner {
 
   #mustWait(request: Request): boolean {
     const hasWaited = this.#hasWaited;
-    if (hasWaited && this.#isBlocked(request.footprint)) return true;
+    if (hasWaited && this.#isBlocked(request, request.footprint)) return true;
     // The footprint is computed again after a wait, because the shards may have changed.
     request.footprint = footprintOf(request);
-    this.#hasWaited = this.#isBlocked(request.footprint) && !this.#followWrite(request);
+    this.#hasWaited = this.#isBlocked(request, request.footprint) && !this.#followWrite(request);
     if (hasWaited && this.#readBytes <= LOGGED_REPLY_BYTES_MAX) markReadsBeforeWrites(request.next);
     return this.#hasWaited;
   }
@@ -558,13 +577,17 @@ export class RequestQueue implements RequestOwner {
   #followWrite(request: Request): boolean {
     if (request.footprint.path !== "local-read") return false;
     const footprint: Footprint = { ...request.footprint, path: "read" };
-    if (this.#isBlocked(footprint)) return false;
+    if (this.#isBlocked(request, footprint)) return false;
     request.footprint = footprint;
     request.followsWrite = true;
     return true;
   }
 
-  #isBlocked(footprint: Footprint): boolean {
+  #isBlocked({ client }: Request, footprint: Footprint): boolean {
+    const { path } = footprint;
+    // A read outside the log could show how another client has reacted to a later write.
+    if (path !== "none" && path !== "read" && ordersAllReads(client) && this.#footprints.has("read"))
+      return true;
     // An exclusive request may change how replies are written.
     return (
       this.#footprints.conflictsWith(footprint) ||

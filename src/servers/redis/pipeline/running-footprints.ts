@@ -60,6 +60,10 @@ export class RunningFootprints {
     return false;
   }
 
+  has(path: Footprint["path"]): boolean {
+    return this.#unions.some((union) => union.path === path);
+  }
+
   add(footprint: Footprint): void {
     const at = this.#indexOf(footprint);
     if (at === this.#unions.length) this.#unions.push(new Union(footprint, this.#running));

@@ -45,7 +45,8 @@ const PIPELINE = [
 
 const SHARD_AFTER_SHARD = [
   ["set {a}1", "set {a}2", "get {a}1"],
-  ["get {b}1", "set {b}2", "delete"],
+  ["get {b}1"],
+  ["set {b}2", "delete"],
   ["set {a}3"],
 ];
 
@@ -53,15 +54,10 @@ test("one shard after the other, unless the connection asked for something else"
   expect(await rounds(await use.connect(), PIPELINE)).toEqual(SHARD_AFTER_SHARD);
 });
 
-test("CLIENT ORDER STRICT: each for the one before, save where one shard keeps the order of its writes", async () => {
+test("CLIENT ORDER STRICT is the default order, and SHARD sends everything at once", async () => {
   const client = await use.connect();
   expect(await client.ask("CLIENT", "ORDER", "strict")).toEqual(OK);
-  expect(await rounds(client, PIPELINE)).toEqual([
-    ["set {a}1", "set {a}2", "get {a}1"],
-    ["get {b}1"],
-    ["set {b}2", "delete"],
-    ["set {a}3"],
-  ]);
+  expect(await rounds(client, PIPELINE)).toEqual(SHARD_AFTER_SHARD);
   expect(await client.ask("CLIENT", "ORDER", "SHARD")).toEqual(OK);
   expect(await rounds(client, PIPELINE)).toHaveLength(1);
 });
@@ -82,14 +78,13 @@ test("after READONLY, only a read behind a write of its key is linearizable, and
 
 test("RESET goes back to the order that the node has for everybody", async () => {
   const client = await use.connect();
-  await client.ask("CLIENT", "ORDER", "STRICT");
+  await client.ask("CLIENT", "ORDER", "SHARD");
   await client.ask("RESET");
   expect(await rounds(client, PIPELINE)).toEqual(SHARD_AFTER_SHARD);
 });
 
-test("a request that no command takes, or that no member can place, is answered in strict order as well", async () => {
+test("a request that no command takes, or that no member can place, is answered in order", async () => {
   const client = await use.connect();
-  await client.ask("CLIENT", "ORDER", "STRICT");
   client.write(
     ["SET a v", "SET", "RENAME a", "NOSUCH", "GET a"]
       .map((words) => encodeRequest(...words.split(" ")))

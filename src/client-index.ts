@@ -31,6 +31,7 @@ export type { UpdateOptions, Updater } from "./library/api/key-updates.ts";
 export type { LiveMap, LiveMapEvents, LiveMapOptions } from "./library/api/live-map.ts";
 export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./library/api/locks/election.ts";
 export type { Lock, LockOptions, TryLockOptions } from "./library/api/locks/lock.ts";
+export type { SubscribeTarget } from "./library/api/message-api.ts";
 export type {
   Namespace,
   NamespaceKey,
@@ -69,6 +70,7 @@ export type { Keyspaces } from "./library/eventual-api/keyspaces.ts";
 export type {
   CallOptions,
   GetOptions,
+  IncrementOptions,
   PutOptions,
   TransactionOptions,
 } from "./requests/contracts/call-options.ts";

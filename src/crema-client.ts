@@ -5,11 +5,13 @@
 
 import type { CacheValue } from "./library/api/cache-values.ts";
 import { CremaCache } from "./library/api/crema-cache.ts";
+import type { SubscribeTarget } from "./library/api/message-api.ts";
 import type { SubscribeOptions, Subscription } from "./library/api/subscription.ts";
 import type { GivenClientOptions } from "./library/client/client-options.ts";
 import type { ClientEvents, RejoiningClient } from "./library/client/rejoining-client.ts";
 import type { EventualKeyspace } from "./library/eventual-api/eventual-keyspace.ts";
 import type { Keyspaces } from "./library/eventual-api/keyspaces.ts";
+import { ANY_COUNT, limitArguments } from "./requests/contracts/argument-counts.ts";
 
 /** A client of one cluster. It holds no data and opens no port, and must be able to reach the cluster port of every member. */
 export class CremaClient extends CremaCache {
@@ -75,7 +77,10 @@ export class CremaClient extends CremaCache {
    * Like {@link CremaNode.subscribe}, through one member. If that member is lost, the subscription continues on another, without the
    * messages that were published in between. Iteration fails with CREMA_NOT_ALLOWED if the user may not subscribe.
    */
-  subscribe(channels: string | readonly string[], options: SubscribeOptions = {}): Subscription {
+  subscribe(
+    channels: SubscribeTarget | readonly SubscribeTarget[],
+    options: SubscribeOptions = {},
+  ): Subscription {
     return this.#client.subscribe(channels, options);
   }
 
@@ -102,3 +107,8 @@ export class CremaClient extends CremaCache {
     return this.close();
   }
 }
+
+limitArguments<Omit<CremaClient, keyof CremaCache>>(CremaClient.prototype, {
+  sync: { eventual: 1, on: 2, subscribe: 2 },
+  async: { close: ANY_COUNT, publish: 2 },
+});

@@ -18,12 +18,14 @@ import type { EventualStorage } from "./keyspaces/eventual/storage.ts";
 import type { CacheValue } from "./library/api/cache-values.ts";
 import { ClusterConfiguration, ClusterUsers, PlacementRules } from "./library/api/cluster-administration.ts";
 import { CremaCache } from "./library/api/crema-cache.ts";
+import type { SubscribeTarget } from "./library/api/message-api.ts";
 import type { SubscribeOptions, Subscription } from "./library/api/subscription.ts";
 import { EventualKeyspace } from "./library/eventual-api/eventual-keyspace.ts";
 import { Keyspaces } from "./library/eventual-api/keyspaces.ts";
 import { Service } from "./library/services/service.ts";
 import type { ServiceHandlers, UnknownHandlers } from "./library/services/service-types.ts";
-import { readOptions } from "./requests/contracts/call-options.ts";
+import { ANY_COUNT, limitArguments } from "./requests/contracts/argument-counts.ts";
+import { checkOptions } from "./requests/contracts/call-options.ts";
 import type { SkipOrder, SkipPlan } from "./requests/contracts/quarantine.ts";
 import type { RunningNode } from "./runtime/run/running-node.ts";
 import type { JoinOptions, LeaveOptions } from "./servers/admin/admin-api.ts";
@@ -56,6 +58,17 @@ export interface OpenHooks {
   readonly ownsMachine?: boolean;
 }
 
+/** The daemon also passes `spareDataDir`. */
+export const OPEN_HOOKS: Readonly<Record<keyof OpenHooks | "spareDataDir", true>> = Object.freeze({
+  onEvent: true,
+  onLog: true,
+  onLogEntry: true,
+  onFatal: true,
+  signal: true,
+  eventualStorage: true,
+  ownsMachine: true,
+  spareDataDir: true,
+});
 /** `leave` of another node by command waits this long. */
 const REMOTE_LEAVE_TIMEOUT_MS = 60_000;
 const READY_TIMEOUT_MS = 30_000;
@@ -88,6 +101,7 @@ export class CremaNode extends CremaCache {
    * CREMA_ID_CONFLICT, CREMA_STORE_LOCKED, CREMA_STORE_FORMAT, CREMA_STORE_UNWRITABLE, CREMA_STORE_DAMAGED or CREMA_DISK_FULL.
    */
   static async open(given: GivenNodeOptions = {}, hooks: OpenHooks = {}): Promise<CremaNode> {
+    checkOptions(hooks, OPEN_HOOKS);
     const { RunningNode } = await import("./runtime/run/running-node.ts");
     return new CremaNode(await RunningNode.open(given, hooks));
   }
@@ -141,11 +155,14 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Yields the messages published to `channels` through any node, once `started` has resolved. A name with `*`, `?` or
-   * `[` is a pattern, in which a backslash escapes the next character. Ends when the node closes, and fails with
+   * Yields the messages published to `channels` through any node, once `started` has resolved. Throws `TypeError` for a string with
+   * `*`, `?`, `[` or a backslash: pass `{ channel }` or `{ pattern }`. Ends when the node closes, and fails with
    * CREMA_WATCH_LAGGED if too many messages are unread.
    */
-  subscribe(channels: string | readonly string[], options: SubscribeOptions = {}): Subscription {
+  subscribe(
+    channels: SubscribeTarget | readonly SubscribeTarget[],
+    options: SubscribeOptions = {},
+  ): Subscription {
     return this.#running.node.messageApi.subscribe(channels, options);
   }
 
@@ -369,7 +386,7 @@ export class CremaNode extends CremaCache {
     return this.#running.join(
       seeds.map(parseSeed),
       numberArgument("timeoutMs", timeoutMs),
-      readOptions(options, FORCE_OPTION),
+      checkOptions(options, FORCE_OPTION),
     );
   }
 
@@ -382,7 +399,7 @@ export class CremaNode extends CremaCache {
    * leave together. Data that they hold only in memory is then discarded.
    */
   leave(options?: LeaveOptions): Promise<void> {
-    return this.#running.leave(readOptions(options ?? {}, FORCE_OPTION));
+    return this.#running.leave(checkOptions(options ?? {}, FORCE_OPTION));
   }
 
   /**
@@ -403,7 +420,7 @@ export class CremaNode extends CremaCache {
     return this.#running.drain(
       nodeId,
       numberArgument("timeoutMs", timeoutMs),
-      readOptions(options, FORCE_OPTION),
+      checkOptions(options, FORCE_OPTION),
     );
   }
 
@@ -451,3 +468,45 @@ export class CremaNode extends CremaCache {
     });
   }
 }
+
+limitArguments<Omit<CremaNode, keyof CremaCache>>(CremaNode.prototype, {
+  sync: {
+    members: 0,
+    metrics: 0,
+    notReadyReason: 0,
+    shardLeaders: 0,
+    eventual: 1,
+    service: 1,
+    subscribe: 2,
+    serve: 2,
+    on: 2,
+  },
+  async: {
+    stop: ANY_COUNT,
+    close: ANY_COUNT,
+    terminate: ANY_COUNT,
+    status: 0,
+    recoveryPlan: 0,
+    acknowledgeDiscarded: 0,
+    skipPlan: 0,
+    upgradePlan: 0,
+    upgrade: 0,
+    pauseRebalancing: 0,
+    resumeRebalancing: 0,
+    rebalanceStatus: 0,
+    reshardStatus: 0,
+    pauseSplit: 0,
+    resumeSplit: 0,
+    unsafeToStopReason: 0,
+    recover: 1,
+    skipEntry: 1,
+    reshardPlan: 1,
+    waitUntilReady: 1,
+    waitForLeader: 1,
+    leave: 1,
+    publish: 2,
+    reshard: 2,
+    join: 3,
+    drain: 3,
+  },
+});

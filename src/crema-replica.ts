@@ -1,10 +1,11 @@
 /** A read replica inside a program. The code that runs it is loaded when the first one is opened. */
 
-import { type CremaNode, nodeOf, type OpenHooks } from "./crema-node.ts";
+import { type CremaNode, nodeOf, OPEN_HOOKS, type OpenHooks } from "./crema-node.ts";
 import type { Address } from "./foundation/base/address.ts";
 import type { GivenNodeOptions } from "./foundation/config/options.ts";
 import type { GivenReplicaOptions } from "./foundation/config/replica-options.ts";
 import { CremaCache } from "./library/api/crema-cache.ts";
+import { ANY_COUNT, limitArguments } from "./requests/contracts/argument-counts.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions } from "./requests/contracts/call-options.ts";
 import type { PromoteOptions, ReplicaStatus } from "./requests/contracts/replica-api.ts";
 import { BY_PROGRAM } from "./requests/contracts/settings-api.ts";
@@ -40,6 +41,7 @@ export class CremaReplica extends CremaCache {
    * CREMA_CAPACITY if the copy exceeds the memory limit.
    */
   static async open(given: GivenReplicaOptions, hooks: ReplicaHooks = {}): Promise<CremaReplica> {
+    checkOptions(hooks, { ...OPEN_HOOKS, onPromoted: true });
     const { RunningReplica } = await import("./runtime/run/running-replica.ts");
     const running = await RunningReplica.open(given, hooks);
     const replica = new CremaReplica(running, hooks.onPromoted);
@@ -131,3 +133,18 @@ export class CremaReplica extends CremaCache {
     return { ...options, timeoutMs };
   }
 }
+
+limitArguments<
+  Omit<CremaReplica, Exclude<keyof CremaCache, "position" | "consistentGet" | "consistentGetBytes">>
+>(CremaReplica.prototype, {
+  sync: { status: 0, metrics: 0 },
+  async: {
+    close: ANY_COUNT,
+    position: 1,
+    catchUp: 1,
+    waitFor: 2,
+    consistentGet: 2,
+    consistentGetBytes: 2,
+    promote: 2,
+  },
+});

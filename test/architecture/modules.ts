@@ -82,7 +82,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "crema-node": deterministic(
     "run placement-rules admin eventual-api services api contracts eventual member cluster config sharding base",
   ),
-  "crema-client": deterministic("run client eventual-api api"),
+  "crema-client": deterministic("run client eventual-api api contracts:public"),
 
   sim: deterministic(
     `run:public node status redis admin read-replica client eventual-api api import:public backup changes routing

@@ -56,10 +56,12 @@ describe.each(Object.entries(RELEASES))("Keyv %s", (release, Keyv) => {
     const [users, orders] = ["users", "orders"].map((namespace) => new Keyv({ store, namespace }));
     await Promise.all([users.set("17", "user"), orders.set("17", "order")]);
     expect([await users.get("17"), await orders.get("17")]).toEqual(["user", "order"]);
+    const errors = [];
+    users.on("error", ({ message }) => errors.push(message));
+    await users.clear().catch(({ message }) => errors.push(message));
     // Keyv 5 tells a shared store only the namespace of the last Keyv.
-    const [cleared, kept] = release === "5" ? [orders, users] : [users, orders];
-    await cleared.clear();
-    expect([await cleared.has("17"), await kept.has("17")]).toEqual([false, true]);
+    expect(errors).toEqual(release === "5" ? [expect.stringContaining("its own store")] : []);
+    expect([await users.has("17"), await orders.has("17")]).toEqual([release === "5", true]);
   });
 
   test("reads what release 0.2.0 stored", async () => {
@@ -85,7 +87,9 @@ describe.runIf(isAll).each(Object.entries(RELEASES))("the suite of Keyv in relea
   const suite = load("@keyv/test-suite");
   describe.each(["a store each", "a shared store"])("with %s", (kind) => {
     let shared: KeyvCrema;
-    beforeEach(() => {
+    beforeEach(async () => {
+      // The suite's own calls of `clear` fail on a store that Keyv 5 instances share.
+      await node.clear();
       shared = new KeyvCrema(node);
     });
     const store = () => (kind === "a store each" ? new KeyvCrema(node) : shared);

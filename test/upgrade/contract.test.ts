@@ -2,7 +2,7 @@
 import * as crema from "crema-node";
 import * as client from "crema-node/client";
 import * as local from "crema-node/local";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { FLAGS } from "../../cli/daemon/flags.ts";
 import { COMMANDS } from "../../cli/operator/command-line.ts";
 import { CREMA_ERROR_CODES } from "../../src/foundation/base/errors.ts";
@@ -64,31 +64,6 @@ it("its HTTP routes are there", async (context) => {
     }),
   );
   expect(old.filter((route) => !current.includes(route))).toEqual(REMOVED_ROUTES);
-});
-
-it("every call accepts the options of the others, but no misspelt one", async () => {
-  const node = await crema.CremaNode.open({ port: 0, shards: 2 });
-  onTestFinished(() => node.close());
-  await node.waitUntilReady();
-  const calls = [
-    (options) => node.put("key", "1", options),
-    (options) => node.putWithTtl("key", "1", 60_000, options),
-    (options) => node.cas("key", 0, "1", options),
-    (options) => node.increment("key", 1, options),
-    (options) => node.expire("key", 60_000, options),
-    async (options) => node.watch("key", options).return(),
-    ...["get", "getBytes", "consistentGet", "consistentGetBytes", "getVersioned", "contains", "delete"].map(
-      (name) => (options) => node[name]("key", options),
-    ),
-    ...["clear", "entryCount", "stats"].map((name) => (options) => node[name](options)),
-  ];
-  const shared = { ttlMs: 60_000, keepTtl: false, ifAbsent: true, timeoutMs: 5_000, from: {} };
-  for (const call of calls) {
-    await call(shared);
-    await expect(call({ ...shared, ttl: 1 })).rejects.toThrow("unknown option 'ttl'");
-  }
-  await expect(node.transaction([], shared)).rejects.toThrow("unknown option 'ttlMs'");
-  await expect(node.put("key", "1", { ifVersions: {} })).rejects.toThrow("unknown option 'ifVersions'");
 });
 
 const BYTES = new Uint8Array([1, 2, 3]);

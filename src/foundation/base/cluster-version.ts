@@ -37,6 +37,8 @@ export const SINCE = Object.freeze({
   reservedTurns: 9,
   /** Members say whether they have a data directory. */
   durability: 9,
+  /** Shards add to an integer of the `packed` codec. */
+  packedCounters: 9,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

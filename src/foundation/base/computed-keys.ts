@@ -13,6 +13,10 @@ export const LOADING = "loading";
 /** The value of a guard that remembers a miss. */
 export const MISSING = "missing";
 
+export function isGuardValue(value: unknown): boolean {
+  return value === LOADING || value === MISSING;
+}
+
 /** By how much a guard's name is longer than its key, at most. */
 export const GUARD_NAME_BYTES = GUARD_PREFIX.length + 2;
 

@@ -98,4 +98,8 @@ export const STORED_SINCE = Object.freeze({
   sortedIntegerSets: 9,
   /** A prepared part with conditions runs at the machine time of its vote, so no key of a condition has expired. */
   conditionsAtVote: 9,
+  /** An increment adds to an integer of the `packed` codec, and keeps that form. */
+  packedCounters: 9,
+  /** Rate limits and load guards leave a key alone whose value they have not written. */
+  foreignKeysKept: 9,
 });

@@ -2,6 +2,7 @@
  * Counters that begin again after a while, for limits on requests. The first to count opens the window, and nobody moves its end.
  */
 import type { CremaCache } from "../api/crema-cache.ts";
+import { OwnKeys } from "./own-keys.ts";
 
 /** A counter and the remaining time of its window. */
 export interface Count {
@@ -12,8 +13,10 @@ export interface Count {
 
 export class CountedWindows {
   readonly #cache: CremaCache;
+  readonly #own: OwnKeys;
 
   constructor(cache: CremaCache) {
+    this.#own = new OwnKeys(cache, "the counter of a rate limit", /^-?\d+$/);
     this.#cache = cache;
   }
 
@@ -29,6 +32,7 @@ export class CountedWindows {
 
   /** Opens a new window in place of any other. */
   async set(key: string, value: number, windowMs: number): Promise<Count> {
+    await this.#own.check(key);
     await this.#cache.put(key, String(value), { ttlMs: windowMs });
     return { value, leftMs: windowMs === 0 ? null : windowMs };
   }
@@ -40,6 +44,11 @@ export class CountedWindows {
   }
 
   remove(key: string): Promise<boolean> {
-    return this.#cache.delete(key);
+    return this.#own.delete(key);
+  }
+
+  /** Removes the windows whose keys begin with `prefix` and a colon. */
+  clear(prefix: string): Promise<void> {
+    return this.#own.clear(prefix);
   }
 }

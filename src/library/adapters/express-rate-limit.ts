@@ -26,7 +26,6 @@ export class CremaRateLimitStore {
   readonly localKeys = false;
   /** The key prefix. */
   readonly prefix: string;
-  readonly #cache: CremaCache;
   readonly #windows: CountedWindows;
   #windowMs = 60_000;
 
@@ -34,7 +33,6 @@ export class CremaRateLimitStore {
   constructor(cache: CremaCache, options: RateLimitStoreOptions = {}) {
     checkOptions(options, OPTIONS);
     this.prefix = options.prefix ?? "rate-limit";
-    this.#cache = cache;
     this.#windows = new CountedWindows(cache);
   }
 
@@ -66,7 +64,7 @@ export class CremaRateLimitStore {
 
   /** Resets all counts under the prefix. */
   async resetAll(): Promise<void> {
-    await this.#cache.namespace(this.prefix).clear();
+    await this.#windows.clear(this.prefix);
   }
 
   #keyOf(client: string): string {

@@ -9,6 +9,9 @@
 // @public
 import { EventEmitter } from "node:events";
 import { errorCode } from "../../foundation/base/system-error.ts";
+import { checkOptions } from "../../requests/contracts/call-options.ts";
+import { namingCollision } from "../api/foreign-keys.ts";
+import { readMany } from "./read-many.ts";
 
 /** Options of {@link KeyvCrema}. */
 export interface KeyvCremaOptions {
@@ -31,7 +34,6 @@ export interface KeyvEntries {
   put(key: string, value: unknown, options: { readonly ttlMs?: number }): unknown;
   delete(key: string): boolean | Promise<boolean>;
   keys(): Iterable<string> | AsyncIterable<string>;
-  clear(): unknown;
 }
 
 /** A longer time-to-live, such as `Infinity`, means none. */
@@ -49,15 +51,15 @@ export class KeyvCrema extends EventEmitter {
   readonly #prefix: string;
   readonly #entries: KeyvEntries;
   /** Every namespace that was assigned. A key that begins with one of them and a colon was prefixed by Keyv 5. */
-  readonly #namespaces = new Set<string>();
+  readonly #namespaces = new Set<string | undefined>();
   #isNamespaceTracked = false;
-  #hasWarned = false;
   /** Keyv 5 has prefixed a key that begins with a colon, so `namespace::key` is not a form that this store made. */
   #getsPrefixedKeys = false;
 
   /** Creates a store that uses `cache`, which is a node or client. */
-  constructor(cache: KeyvBackend, { prefix = "keyv" }: KeyvCremaOptions = {}) {
+  constructor(cache: KeyvBackend, options: KeyvCremaOptions = {}) {
     super();
+    const { prefix = "keyv" } = checkOptions(options, { prefix: true });
     this.#cache = cache;
     this.#prefix = prefix;
     this.#entries = cache.namespace(prefix);
@@ -113,15 +115,23 @@ export class KeyvCrema extends EventEmitter {
     return (await this.getMany(keys)).map((value) => value !== undefined);
   }
 
-  /** Removes the keys of `namespace`; without one, all keys of this store. */
+  /**
+   * Removes the keys of `namespace`; without one, all keys of this store. Rejects with `TypeError` if Keyv 5 instances with different
+   * namespaces share this store, because the call does not say which of them has made it.
+   */
   async clear(): Promise<void> {
-    if (this.#namespaces.size > 1 && this.listenerCount("error") > 1 && !this.#hasWarned) {
-      this.#hasWarned = true;
-      process.emitWarning(
-        `Several Keyv 5 instances share one KeyvCrema, so clear() on any of them clears the namespace '${this.namespace}'. Give each its own store.`,
+    if (this.#namespaces.size > 1 && this.listenerCount("error") > 1)
+      throw new TypeError(
+        "several Keyv 5 instances share this store, so clear() cannot tell which namespace to remove; give each its own store",
       );
-    }
-    await this.#part(this.namespace).clear();
+    const part = this.#part(this.namespace);
+    const start = this.namespace ? `${this.#prefix}:${this.namespace}:` : `${this.#prefix}:`;
+    const keys: string[] = [];
+    for await (const key of part.keys()) keys.push(key);
+    // A value that cannot be read is an application's.
+    const read = async (key: string): Promise<void> => void (await part.consistentGet(key));
+    await readMany(keys, (key) => namingCollision(read(key), start + key, "an entry of Keyv"));
+    await readMany(keys, async (key) => part.delete(key));
   }
 
   /** Yields keys in the form in which they were given. */
@@ -170,7 +180,7 @@ export class KeyvCrema extends EventEmitter {
     let current: string | undefined;
     const set = (namespace: string | undefined): void => {
       current = namespace;
-      if (namespace) this.#namespaces.add(namespace);
+      this.#namespaces.add(namespace || undefined);
     };
     set(this.namespace);
     Object.defineProperty(this, "namespace", { get: () => current, set });

@@ -10,6 +10,7 @@ import { createHash, randomInt } from "node:crypto";
 import { isOutOfSpace } from "../../foundation/base/errors.ts";
 import type { SortedSet } from "../api/collections/sorted-set.ts";
 import type { CremaCache } from "../api/crema-cache.ts";
+import { foreignKeyError } from "../api/foreign-keys.ts";
 
 /** `stale`: an entry may be served while a new one is rendered. `expired`: it may not be served. */
 export type TagState = "fresh" | "stale" | "expired";
@@ -42,6 +43,9 @@ const EPOCH = "epoch";
 const CLOCK = "clock";
 /** When a server noticed that the previous set was lost. */
 const LOST = "lost";
+const MEMBER = /^(?:epoch|clock|lost|[esup][0-9a-z]{1,4})$/;
+/** Members that are read to tell a set without an epoch from an application's. */
+const SAMPLE = 100;
 const ATTEMPTS_MAX = 5;
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -108,6 +112,8 @@ export class NextTags {
   }
 
   async #record(tags: readonly string[], durations: Durations | undefined): Promise<void> {
+    // The first read of a process checks that the key is no application's.
+    if (this.#epoch === null) await this.#scores([]);
     const members = [...new Set(tags)].map(membersOf);
     const nowMs = Date.now();
     const [{ scores }] = await Promise.all([
@@ -139,6 +145,8 @@ export class NextTags {
         this.#epoch = epoch;
         return { epoch, scores: scores.map((score) => score ?? NEVER) };
       }
+      if (epoch === null && !(await this.#records.slice(0, SAMPLE)).every(({ value }) => MEMBER.test(value)))
+        throw foreignKeyError(this.#records.key, "the tags of a site");
       if (isLost) await this.#records.raise([[LOST, Date.now()]]);
       if (epoch === null) await this.#records.addIfAbsent(EPOCH, randomInt(1, 2 ** 48));
       this.#epoch = epoch;

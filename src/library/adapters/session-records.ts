@@ -6,6 +6,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import type { CremaCache } from "../api/crema-cache.ts";
 import type { Namespace } from "../api/namespace.ts";
+import { OwnKeys } from "./own-keys.ts";
 import { readMany } from "./read-many.ts";
 
 /** Options of the session stores. */
@@ -34,6 +35,7 @@ const DAY_MS = 86_400_000;
 export class SessionRecords<Session extends StoredSession> {
   readonly #cache: CremaCache;
   readonly #sessions: Namespace<Session>;
+  readonly #own: OwnKeys;
   readonly #ttlMs: number;
   /** Session objects that were read from the store or written to it, with their ids. */
   readonly #stored = new WeakMap<Session, string>();
@@ -43,6 +45,7 @@ export class SessionRecords<Session extends StoredSession> {
     if (!(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
     this.#cache = cache;
     this.#sessions = cache.namespace(prefix, { codec: "json" });
+    this.#own = new OwnKeys(cache, "a session", /^\s*\{/);
     this.#ttlMs = ttlMs;
   }
 
@@ -62,7 +65,11 @@ export class SessionRecords<Session extends StoredSession> {
   async write(id: string, session: Session): Promise<void> {
     const ttlMs = this.#ttlOf(session);
     if (!(ttlMs > 0)) return this.remove(id);
-    await this.#sessions.put(id, session, { ttlMs, ifPresent: this.#stored.get(session) === id });
+    if (this.#stored.get(session) === id) await this.#sessions.put(id, session, { ttlMs, ifPresent: true });
+    else if ((await this.#sessions.put(id, session, { ttlMs, ifAbsent: true })) === null) {
+      await this.#own.check(this.#sessions.keyOf(id));
+      await this.#sessions.put(id, session, { ttlMs });
+    }
     this.markStored(id, session);
   }
 
@@ -89,12 +96,13 @@ export class SessionRecords<Session extends StoredSession> {
   /** It was used. One that has been removed meanwhile stays away. */
   async touch(id: string, session: Session): Promise<void> {
     const ttlMs = this.#ttlOf(session);
-    if (ttlMs > 0) await this.#cache.expire(this.#sessions.keyOf(id), ttlMs);
-    else await this.remove(id);
+    if (!(ttlMs > 0)) return this.remove(id);
+    if (this.#stored.get(session) !== id) await this.#own.check(this.#sessions.keyOf(id));
+    await this.#sessions.expire(id, ttlMs);
   }
 
   async remove(id: string): Promise<void> {
-    await this.#sessions.delete(id);
+    await this.#own.delete(this.#sessions.keyOf(id));
   }
 
   async all(): Promise<Session[]> {
@@ -105,7 +113,7 @@ export class SessionRecords<Session extends StoredSession> {
   }
 
   async clear(): Promise<void> {
-    await this.#sessions.clear();
+    await this.#own.clear(this.#sessions.name);
   }
 
   #ttlOf({ cookie }: Session): number {

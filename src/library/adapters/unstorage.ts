@@ -5,6 +5,7 @@
 import { types } from "node:util";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import type { CremaCache } from "../api/crema-cache.ts";
+import { OwnKeys } from "./own-keys.ts";
 
 /** Options of {@link cremaDriver}. */
 export interface CremaDriverOptions {
@@ -32,6 +33,8 @@ export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {})
     const ttlMs = ttl === Number.POSITIVE_INFINITY ? 0 : Number(ttl) * 1_000;
     await cache.put(keyOf(key), value, ttl === undefined ? {} : { ttlMs });
   };
+  // Any string may be an item, so only collections are recognized as other data.
+  const own = new OwnKeys(cache, "an item", /^/);
   const under = (base: string) => cache.namespace(keyOf(base).replace(/:$/, ""));
   return {
     name: "crema",
@@ -45,7 +48,7 @@ export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {})
     setItem: put,
     setItemRaw: (key: string, value: RawValue, itemOptions?: ItemOptions) =>
       put(key, rawOf(value), itemOptions),
-    removeItem: async (key: string) => void (await cache.delete(keyOf(key))),
+    removeItem: async (key: string) => void (await own.delete(keyOf(key))),
     /** Returns the remaining time to live, in seconds. */
     getMeta: async (key: string): Promise<{ ttl?: number } | null> => {
       const found = await cache.getVersioned(keyOf(key));
@@ -57,7 +60,7 @@ export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {})
       for await (const key of under(base).keys()) keys.push(base + key);
       return keys;
     },
-    clear: async (base = "") => void (await under(base).clear()),
+    clear: (base = "") => own.clear(under(base).name),
   };
 }
 

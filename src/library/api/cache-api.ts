@@ -4,6 +4,7 @@
  */
 // @public
 
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
 import { packValue, unpackValue } from "../../foundation/encoding/packed-values.ts";
@@ -17,16 +18,22 @@ import {
   checkOptions,
   GET_OPTIONS,
   type GetOptions,
+  INCREMENT_OPTIONS,
+  type IncrementOptions,
   NO_OPTIONS,
   PUT_OPTIONS,
   type PutOptions,
   readOptions,
-  SHARED_OPTIONS,
   TRANSACTION_OPTIONS,
   type TransactionOptions,
 } from "../../requests/contracts/call-options.ts";
 import { askEveryShard } from "../../requests/contracts/every-shard.ts";
-import { faultError, promisedReply, promisedResult } from "../../requests/contracts/promised-reply.ts";
+import {
+  faultError,
+  promisedReply,
+  promisedResult,
+  throwFaults,
+} from "../../requests/contracts/promised-reply.ts";
 import type { EmbeddedApi, RequestApi } from "../../requests/contracts/request-api.ts";
 import { keyError } from "../../requests/replica/request-limits.ts";
 import { KEEP_TTL, type LogOp } from "../../storage/shard/log-op.ts";
@@ -64,6 +71,7 @@ export interface Codec<Value> {
   decode(bytes: Uint8Array): Value;
 }
 
+const PUT_WITH_TTL_OPTIONS = Object.freeze({ ifAbsent: true, ifPresent: true, ...CALL_OPTIONS });
 const PACKED: Codec<unknown> = Object.freeze({ encode: packValue, decode: unpackValue });
 
 /** The size of the cluster's data, over all Redis databases. */
@@ -89,6 +97,8 @@ export class CacheApi {
   readonly writeListeners = new Set<(key: string | null) => void>();
   readonly collections: CollectionCommands;
   readonly pace: ReadPace;
+  /** The cluster version as far as it is known. A client knows it once it has connected. */
+  readonly version: VersionGate;
   readonly #shardApi: EmbeddedApi;
   /** Of a call that names none. */
   readonly requestTimeoutMs: number;
@@ -100,7 +110,9 @@ export class CacheApi {
     shardApi: EmbeddedApi,
     defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
     clock: Pick<Clock, "defer">,
+    version: VersionGate,
   ) {
+    this.version = version;
     this.pace = new ReadPace(clock);
     this.#shardApi = shardApi;
     this.collections = new CollectionCommands(
@@ -138,14 +150,14 @@ export class CacheApi {
     return this.#write(binaryKey, command, options, versionOrNull, PUT_OPTIONS);
   }
 
-  putWithTtl(
+  async putWithTtl(
     key: string,
     value: CacheValue,
     ttlMs: number,
     options: CallOptions = NO_OPTIONS,
   ): Promise<{ version: number } | null> {
-    if (!(ttlMs > 0)) return Promise.reject(new RangeError(`ttlMs must be > 0, got ${ttlMs}`));
-    return this.put(key, value, { ...options, ttlMs });
+    if (!(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
+    return await this.put(key, value, { ...checkOptions(options, PUT_WITH_TTL_OPTIONS), ttlMs });
   }
 
   /**
@@ -166,7 +178,7 @@ export class CacheApi {
     convert: (reply: Reply) => Result,
     options: GetOptions = NO_OPTIONS,
   ): Promise<Result> {
-    const checked = checkOptions(options, GET_OPTIONS, SHARED_OPTIONS);
+    const checked = checkOptions(options, GET_OPTIONS);
     if (checked.allowStale === true) return convert(await this.#readLocal(key, checked));
     const here = options.signal?.aborted ? undefined : this.#peek(key);
     if (here !== undefined) return this.pace.pass(convert(here));
@@ -281,14 +293,32 @@ export class CacheApi {
     return this.#write(binaryKey, command, options, versionOrNull, CAS_OPTIONS);
   }
 
-  /** Adds to an integer, absent = 0. Answers the sum; a bigint beyond 2^53. */
+  /** Adds to an integer, and returns the sum; a bigint beyond 2^53. A missing key begins as `zero`, whose form the counter keeps. */
   async increment(
     key: string,
     by: number | bigint = 1,
-    options: CallOptions = NO_OPTIONS,
+    given: IncrementOptions = NO_OPTIONS,
+    zero: CacheValue = "0",
   ): Promise<number | bigint> {
     const binaryKey = binaryFromText(key);
-    return this.#write(binaryKey, { type: "increment", key: binaryKey, by: checkedStep(by) }, options, asSum);
+    const command = { type: "increment", key: binaryKey, by: checkedStep(by) } as const;
+    const options = checkOptions(given, INCREMENT_OPTIONS);
+    const { ttlMs = 0 } = options;
+    if (ttlMs === 0 && zero === "0")
+      return this.#write(binaryKey, command, options, asSum, INCREMENT_OPTIONS);
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) =>
+        this.increment(key, by, { ...options, timeoutMs }, zero),
+      );
+    const shard = this.#shardOf(binaryKey);
+    const creation = putCommand(binaryKey, zero, { ttlMs, ifAbsent: true }, 0);
+    const steps = [creation, command].map((each) => ({ shard, command: each, query: null }));
+    const replies = await promisedReply(
+      (sink) => this.#shardApi.transact(steps, [], options.timeoutMs ?? this.requestTimeoutMs, sink),
+      options.signal,
+    );
+    this.#tellWritten(binaryKey);
+    return asSum(throwFaults(replies as readonly Reply[])[1] ?? null);
   }
 
   /**
@@ -481,12 +511,6 @@ export class CacheApi {
   }
 
   #timeoutMs(options: CallOptions, known: object = CALL_OPTIONS): number {
-    // A transaction must not ignore a condition or a time to live: both belong in its steps.
-    const { timeoutMs } = checkOptions(
-      options,
-      known,
-      known === TRANSACTION_OPTIONS ? known : SHARED_OPTIONS,
-    );
-    return timeoutMs ?? this.requestTimeoutMs;
+    return checkOptions(options, known).timeoutMs ?? this.requestTimeoutMs;
   }
 }

@@ -1,5 +1,7 @@
 /** The cluster's users and configuration, as a program that embeds a node manages them. */
 
+import { recordEntries } from "../../foundation/base/arguments.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import type { PlacementApi } from "../../requests/contracts/placement-api.ts";
 import type {
   ClusterUser,
@@ -47,6 +49,11 @@ export class ClusterUsers {
   }
 }
 
+limitArguments(ClusterUsers.prototype, {
+  sync: { list: 0 },
+  async: { delete: 1, set: 2 },
+});
+
 /** The configuration values that belong to the cluster, under the names of `CONFIG SET`. Changes reject as those of {@link ClusterUsers}. */
 export class ClusterConfiguration {
   readonly #settings: SettingsApi;
@@ -63,12 +70,14 @@ export class ClusterConfiguration {
 
   /** Sets all of `values` or none. They override each node's options; null removes the cluster's value. */
   async set(values: Readonly<Record<string, string | number | null>>): Promise<SettingsChange> {
-    const texts = Object.entries(values).map(
+    const texts = recordEntries("values", values).map(
       ([name, value]) => [name, value === null ? null : String(value)] as const,
     );
     return this.#settings.setConfig(new Map(texts), BY_PROGRAM);
   }
 }
+
+limitArguments(ClusterConfiguration.prototype, { sync: { list: 0 }, async: { set: 1 } });
 
 /**
  * The cluster's placement rules. A rule such as `bull:*:` keeps all keys with the same matching prefix on one shard. Changes reject with
@@ -97,6 +106,8 @@ export class PlacementRules {
     return this.#placement.change("remove", binary("pattern", pattern), BY_PROGRAM);
   }
 }
+
+limitArguments(PlacementRules.prototype, { sync: { list: 0 }, async: { add: 1, remove: 1 } });
 
 function binary(what: string, text: unknown): string {
   if (typeof text !== "string") throw new TypeError(`${what} must be a string`);

@@ -6,12 +6,15 @@
 
 import { isBytes } from "../../foundation/base/arguments.ts";
 import { withCallerStack } from "../../foundation/base/caller-stack.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
   checkOptions,
   type GetOptions,
+  type IncrementOptions,
   type PutOptions,
+  readOptions,
   type TransactionOptions,
 } from "../../requests/contracts/call-options.ts";
 import type { Tracer } from "../../requests/contracts/tracing.ts";
@@ -40,7 +43,7 @@ import { NearCaches } from "./near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./rate-limit.ts";
 import type { Operation, ResultsOf } from "./transaction-operations.ts";
 import { decodeText } from "./typed-watch.ts";
-import { decodePacked } from "./value-codec.ts";
+import { decodeExactText, decodePacked } from "./value-codec.ts";
 import type { StandardSchema } from "./value-schema.ts";
 
 /** What answers the calls. */
@@ -158,14 +161,15 @@ export abstract class CremaCache {
   /**
    * Atomically replaces the text at `key` by the result of `change`, and returns it. After a conflict it calls `change` again, until
    * `timeoutMs` ends the call with CREMA_TIMEOUT. An error of `change` leaves the key unchanged. A write that fails is never repeated.
+   * Rejects with CREMA_WRONG_TYPE if the value is not UTF-8.
    */
   async update(key: string, change: Updater<string>, options?: UpdateOptions): Promise<string> {
-    const target = { key, decode: decodeText, encode: (text: string) => text };
+    const target = { key, decode: decodeExactText, encode: (text: string) => text };
     return decodeText(key, await this.#updates.run(target, change, options));
   }
 
   /** Adds `by` (default 1) to an integer; a missing key counts as 0. Returns the sum, as a bigint beyond 2^53. */
-  increment(key: string, by?: number | bigint, options?: CallOptions): Promise<number | bigint> {
+  increment(key: string, by?: number | bigint, options?: IncrementOptions): Promise<number | bigint> {
     return this.#source().cache.increment(key, by, options);
   }
 
@@ -232,6 +236,7 @@ export abstract class CremaCache {
    * CREMA_CLUSTER_MISMATCH for an unrelated cluster's position.
    */
   changes(options?: ChangeOptions): ChangeFeed {
+    readOptions(options ?? {}, {});
     const { cache, changes } = this.#source();
     const open = (): ChangeFeed => changes.feed(options, () => this.#source().changes);
     return cache.connecting?.deferFeed(options?.signal, open) ?? open();
@@ -267,7 +272,7 @@ export abstract class CremaCache {
 
   /** Returns the hash at `key`. It exists as long as it has a field. */
   hash<Value = string>(key: string, options?: CollectionOptions<Value>): Hash<Value> {
-    return new Hash(this.#source, key, options);
+    return new Hash(this.#source, key, options, this.#updates);
   }
 
   /** Returns the list at `key`. It exists as long as it has an element. */
@@ -377,3 +382,51 @@ export abstract class CremaCache {
     return new RateLimit(name, this.#source, options);
   }
 }
+
+limitArguments(CremaCache.prototype, {
+  sync: {
+    traceWith: 1,
+    peek: 1,
+    peekBytes: 1,
+    changes: 1,
+    watch: 2,
+    namespace: 2,
+    hash: 2,
+    list: 2,
+    set: 2,
+    sortedSet: 2,
+    stream: 2,
+    elect: 2,
+    rateLimit: 2,
+  },
+  async: {
+    clear: 1,
+    entryCount: 1,
+    stats: 1,
+    position: 1,
+    get: 2,
+    getBytes: 2,
+    consistentGet: 2,
+    consistentGetBytes: 2,
+    getVersioned: 2,
+    delete: 2,
+    transaction: 2,
+    contains: 2,
+    liveMap: 2,
+    invalidateTag: 2,
+    lock: 2,
+    tryLock: 2,
+    readLock: 2,
+    tryReadLock: 2,
+    put: 3,
+    update: 3,
+    increment: 3,
+    expire: 3,
+    getOrSet: 3,
+    getOrSetMany: 3,
+    semaphore: 3,
+    trySemaphore: 3,
+    putWithTtl: 4,
+    cas: 4,
+  },
+});

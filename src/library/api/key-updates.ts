@@ -52,9 +52,27 @@ export class KeyUpdates {
     if (typeof change !== "function") throw new TypeError("change must be a function");
     if (options.ttlMs !== undefined) checkedTtl(options.ttlMs);
     const { key } = target;
+    return await this.repeat(key, options, async (deadline) => {
+      const { cache } = this.#source();
+      const found = await cache.lookUp(key, "linearizable", deadline.remaining());
+      const value = await deadline.within(change(found && target.decode(key, found.bytes)));
+      if (value === undefined) throw new TypeError(`change must return the new value of '${key}'`);
+      // The bytes are copied, because a codec may reuse its buffer.
+      const bytes = bytesFromBinary(stringValueOf(target.encode(value)));
+      const ttlMs = options.ttlMs ?? (found === null ? (target.ttlMs ?? cache.defaultTtlMs) : undefined);
+      return (await cache.cas(key, found?.version ?? 0, bytes, { ...deadline.remaining(), ttlMs })) && bytes;
+    });
+  }
+
+  /** Calls `attempt` after the earlier updates of `key`, and again while it returns null for a conflict. */
+  async repeat<Result>(
+    key: string,
+    options: CallOptions,
+    attempt: (deadline: UpdateDeadline) => Promise<Result | null>,
+  ): Promise<Result> {
     const deadline = new UpdateDeadline(this.#source(), key, options);
     const earlier = this.#tails.get(key);
-    const stored = deadline.within(earlier).then(() => this.#retry(target, change, options.ttlMs, deadline));
+    const stored = deadline.within(earlier).then(() => this.#retry(attempt, deadline));
     const tail: Promise<unknown> = Promise.allSettled([earlier, stored]).then(
       () => this.#tails.get(key) === tail && this.#tails.delete(key),
     );
@@ -62,23 +80,14 @@ export class KeyUpdates {
     return await stored;
   }
 
-  async #retry<Value>(
-    target: UpdatedKey<Value>,
-    change: Updater<Value>,
-    givenTtlMs: number | undefined,
+  async #retry<Result>(
+    attempt: (deadline: UpdateDeadline) => Promise<Result | null>,
     deadline: UpdateDeadline,
-  ): Promise<Uint8Array> {
-    const { key } = target;
+  ): Promise<Result> {
     for (let conflicts = 0; ; conflicts++) {
-      const { cache, clock, router } = this.#source();
-      const found = await cache.lookUp(key, "linearizable", deadline.remaining());
-      const value = await deadline.within(change(found && target.decode(key, found.bytes)));
-      if (value === undefined) throw new TypeError(`change must return the new value of '${key}'`);
-      // The bytes are copied, because a codec may reuse its buffer.
-      const bytes = bytesFromBinary(stringValueOf(target.encode(value)));
-      const ttlMs = givenTtlMs ?? (found === null ? (target.ttlMs ?? cache.defaultTtlMs) : undefined);
-      if ((await cache.cas(key, found?.version ?? 0, bytes, { ...deadline.remaining(), ttlMs })) !== null)
-        return bytes;
+      const result = await attempt(deadline);
+      if (result !== null) return result;
+      const { clock, router } = this.#source();
       await deadline.within(
         sleep(clock, (backoffMs(CONFLICT_BACKOFF, conflicts) * router.randomU32()) / 2 ** 32),
       );

@@ -17,6 +17,9 @@ const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object
   signal: true,
 });
 
+/** A channel, or a pattern of channels as in `PSUBSCRIBE`. A string is a channel whose name has no `*`, `?`, `[` or backslash. */
+export type SubscribeTarget = string | { readonly channel: string } | { readonly pattern: string };
+
 /** How messages reach the cluster: directly on a member, or through one. */
 export interface MessageRoute {
   readonly isRemote: boolean;
@@ -71,13 +74,13 @@ export class MessageApi {
   }
 
   /** @see CremaNode.subscribe */
-  subscribe(names: string | readonly string[], options: SubscribeOptions): Subscription {
+  subscribe(targets: SubscribeTarget | readonly SubscribeTarget[], options: SubscribeOptions): Subscription {
     checkOptions(options, SUBSCRIBE_OPTIONS);
     if (!this.#hasJoined()) throw notReady();
     const { signal, onLiveChange } = options;
     if (onLiveChange != null && typeof onLiveChange !== "function")
       throw new TypeError("onLiveChange must be a function");
-    const topics = (typeof names === "string" ? [names] : names).map(topicOf);
+    const topics = [targets].flat().map(topicOf);
     const entry = { topics, unsubscribe: (): void => {} };
     const reader = new SubscriptionReader(this.#pace, onLiveChange, () => {
       entry.unsubscribe();
@@ -126,12 +129,19 @@ export class MessageApi {
   }
 }
 
-/** What has a `*`, a `?`, a `[` or a backslash is a pattern. */
-function topicOf(name: string): Topic {
-  return { kind: /[*?[\\]/.test(name) ? "pattern" : "channel", name: checkedName(name) };
+function topicOf(target: SubscribeTarget): Topic {
+  if (typeof target === "string") {
+    if (!/[*?[\\]/.test(target)) return { kind: "channel", name: checkedName(target) };
+    const name = JSON.stringify(target);
+    throw new TypeError(`${name} has pattern signs: pass { channel: ${name} } or { pattern: ${name} }`);
+  }
+  const [[kind, name] = [], other] = Object.entries(target ?? {}).filter(([, each]) => each !== undefined);
+  if ((kind === "channel" || kind === "pattern") && other === undefined)
+    return { kind, name: checkedName(name) };
+  throw new TypeError("subscribe takes a string, { channel } or { pattern }, or an array of them");
 }
 
-function checkedName(name: string): string {
+function checkedName(name: unknown): string {
   if (typeof name !== "string") throw new TypeError("a channel name must be a string");
   const binary = binaryFromText(name);
   if (binary.length <= KEY_BYTES_MAX) return binary;

@@ -2,13 +2,18 @@
  * Keys with a common beginning whose values are of one type. `namespace<User>("users")` keeps the user 17 at the key `users:17`.
  */
 
-import { flagArgument, nameArgument, nameOrNull, objectArgument } from "../../foundation/base/arguments.ts";
+import { nameArgument, nameOrNull, objectArgument } from "../../foundation/base/arguments.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { afterWrites, allWrites } from "../../foundation/base/partial-writes.ts";
 import { nextTurn } from "../../foundation/ports/clock.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import {
   type CallOptions,
   checkOptions,
+  GET_OPTIONS,
   type GetOptions,
+  INCREMENT_OPTIONS,
+  type IncrementOptions,
   PUT_OPTIONS,
   type PutOptions,
   readOptions,
@@ -16,7 +21,7 @@ import {
 import type { Reply } from "../../storage/shard/reply.ts";
 import { bytesFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
-import { binaryOf, type CacheValue, isStringValue, type StoredValue } from "./cache-values.ts";
+import { binaryOf, type CacheValue, checkedStep, isStringValue, type StoredValue } from "./cache-values.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
@@ -46,7 +51,7 @@ export interface NamespaceOptions<Value> {
   readonly schema?: StandardSchema<Value> | undefined;
   /**
    * Stores the output of `schema`, with its defaults and without the fields that it strips. A write throws `TypeError` if that output
-   * would not read back as itself. Default false: the input is stored.
+   * would not read back as itself. With false, the input is stored, which suits a transform. Default: true.
    */
   readonly storeParsed?: boolean | undefined;
   /**
@@ -80,6 +85,7 @@ export interface NamespaceOperations<Value, Input = Value> {
 }
 
 const PUT_OPERATION_OPTIONS = Object.freeze({ ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true });
+const GET_MANY_OPTIONS = Object.freeze({ consistency: true, ...GET_OPTIONS });
 const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.freeze({
   ttlMs: true,
   codec: true,
@@ -104,6 +110,7 @@ export class Namespace<Value, Input = Value> {
   readonly #encode = (value: Input | Value): CacheValue => this.#codec.encode(value as Value);
   readonly #hasSchema: boolean;
   readonly #near: NearCache<Value> | null;
+  #operations: NamespaceOperations<Value, Input> | null = null;
 
   constructor(
     name: string,
@@ -122,7 +129,7 @@ export class Namespace<Value, Input = Value> {
     this.#computed = computed;
     this.#updates = updates;
     this.#ttl = ttlMs === undefined ? {} : { ttlMs };
-    this.#codec = new ValueCodec(source, codec, schema, flagArgument("storeParsed", storeParsed));
+    this.#codec = new ValueCodec(source, codec, schema, storeParsed);
     this.#hasSchema = schema !== undefined;
     this.#near =
       near === undefined ? null : nearCaches.cacheOf(this.keyOf(""), codec, near, this.#decode, schema);
@@ -217,6 +224,36 @@ export class Namespace<Value, Input = Value> {
     return this.#decode(target.key, await this.#updates.run<Input>(target, change, options));
   }
 
+  /**
+   * Adds `by` (default 1) to an integer, and returns the sum, as a bigint beyond 2^53. A missing key counts as 0, and becomes a number in
+   * the codec of the namespace. A counter that is decimal text stays text.
+   */
+  async increment(
+    key: NamespaceKey,
+    by: number | bigint = 1,
+    given: IncrementOptions = {},
+  ): Promise<number | bigint> {
+    const at = this.keyOf(key);
+    const step = checkedStep(by);
+    const { cache } = this.#source();
+    const options = { ttlMs: cache.defaultTtlMs, ...this.#ttl, ...checkOptions(given, INCREMENT_OPTIONS) };
+    if (cache.connecting !== null)
+      return cache.connecting.run(options, (timeoutMs) => this.increment(key, by, { ...options, timeoutMs }));
+    const zero = this.#codec.zeroForShards(cache.version.allows(SINCE.packedCounters));
+    if (zero !== null) return await cache.increment(at, step, options, zero);
+    return await this.#updates.repeat(at, options, async (deadline) => {
+      const found = await cache.lookUp(at, "linearizable", deadline.remaining());
+      const { sum, encoded } = this.#codec.add(at, found && binaryOf(found.bytes), step);
+      const ttlMs = found === null ? options.ttlMs : undefined;
+      return (await cache.cas(at, found?.version ?? 0, encoded, { ...deadline.remaining(), ttlMs })) && sum;
+    });
+  }
+
+  /** Sets the time to live, in milliseconds; 0 removes it. Returns whether the key exists. */
+  async expire(key: NamespaceKey, ttlMs: number, options?: CallOptions): Promise<boolean> {
+    return this.#source().cache.expire(this.keyOf(key), ttlMs, options);
+  }
+
   /** Deletes a key. Returns whether it existed. */
   async delete(key: NamespaceKey, options?: CallOptions): Promise<boolean> {
     return this.#source().cache.delete(this.keyOf(key), options);
@@ -231,10 +268,10 @@ export class Namespace<Value, Input = Value> {
     options?: GetOptions & { readonly consistency?: "linearizable" | "local" | undefined },
   ): Promise<(Value | null)[]> {
     if (!Array.isArray(keys)) throw new TypeError("keys must be an array");
-    const { consistency = "local", ...rest } = options ?? {};
+    const { consistency = "local", ...rest } = checkOptions(options ?? {}, GET_MANY_OPTIONS);
     if (consistency !== "linearizable" && consistency !== "local")
       throw new TypeError(`consistency must be 'linearizable' or 'local', got '${consistency}'`);
-    const others = options?.consistency === undefined ? options : rest;
+    const others = options === undefined ? undefined : rest;
     if (consistency === "linearizable") {
       const names = keys.map((key) => this.keyOf(key));
       const replies = await this.#source().cache.snapshotOf(names, others);
@@ -252,6 +289,7 @@ export class Namespace<Value, Input = Value> {
   /** Stores all entries; of duplicate keys the last wins. Not atomic: use `transaction` for that. */
   async setMany(entries: Iterable<readonly [NamespaceKey, Input]>, options: PutOptions = {}): Promise<void> {
     // A wrong key, or a value that fails the schema, is refused before anything is written.
+    checkOptions(options, PUT_OPTIONS);
     const all = [...entries];
     for (const entry of all) nameArgument("a key", objectArgument("an entry", entry)[0]);
     if (this.#hasSchema)
@@ -266,17 +304,18 @@ export class Namespace<Value, Input = Value> {
       );
   }
 
-  /** Yields every key of the namespace. Keys that are added or removed meanwhile may be missed or appear twice. */
-  async *keys(): AsyncGenerator<string, void> {
-    const prefix = this.keyOf("");
-    for await (const key of keysUnder(this.#source(), prefix)) yield key.slice(prefix.length);
+  /** Yields the keys of the namespace that begin with `prefix`. Keys that are added or removed meanwhile may be missed or appear twice. */
+  async *keys(prefix = ""): AsyncGenerator<string, void> {
+    const hiddenLength = this.keyOf("").length;
+    for await (const key of keysUnder(this.#source(), this.keyOf(prefix))) yield key.slice(hiddenLength);
   }
 
   /**
-   * Deletes the keys and cached misses that exist when the call begins, not atomically. Loads in flight are not stored.
+   * Deletes the keys and cached misses under `prefix` that exist when the call begins, not atomically. Loads in flight are not stored.
    * Returns the number of deleted keys.
    */
-  async clear(): Promise<number> {
+  async clear(prefix = ""): Promise<number> {
+    const start = this.keyOf(prefix);
     let removed = 0;
     const batch: string[] = [];
     const source = this.#source();
@@ -288,7 +327,7 @@ export class Namespace<Value, Input = Value> {
     try {
       // A load that ends during the first walk leaves a value for the second one, or a remembered miss for the third.
       for (const walk of [guardedKeysUnder, keysUnder, guardedKeysUnder]) {
-        for await (const key of walk(source, this.keyOf(""))) if (batch.push(key) === AT_ONCE) await settle();
+        for await (const key of walk(source, start)) if (batch.push(key) === AT_ONCE) await settle();
         await settle();
       }
     } catch (error) {
@@ -344,8 +383,13 @@ export class Namespace<Value, Input = Value> {
 
   /** Creates operations for {@link CremaCache.transaction}. One transaction may use several namespaces. */
   get operations(): NamespaceOperations<Value, Input> {
+    this.#operations ??= this.#createOperations();
+    return this.#operations;
+  }
+
+  #createOperations(): NamespaceOperations<Value, Input> {
     const decode = this.#decode;
-    return {
+    const operations: NamespaceOperations<Value, Input> = {
       get: (key) => ({ type: "get", key: this.keyOf(key), decode }),
       getVersioned: (key) => ({ type: "getVersioned", key: this.keyOf(key), decode }),
       put: (key, value, options = {}) => ({
@@ -358,6 +402,11 @@ export class Namespace<Value, Input = Value> {
       delete: (key) => ({ type: "delete", key: this.keyOf(key) }),
       ifVersion: (key, version) => ({ type: "ifVersion", key: this.keyOf(key), version }),
     };
+    limitArguments<NamespaceOperations<unknown>>(operations, {
+      sync: { get: 1, getVersioned: 1, put: 3, delete: 1, ifVersion: 2 },
+      async: {},
+    });
+    return operations;
   }
 
   /** Adds the default time to live, unless `given` names another or keeps the current one. */
@@ -377,3 +426,24 @@ export class Namespace<Value, Input = Value> {
     };
   }
 }
+
+limitArguments<Namespace<unknown>>(Namespace.prototype, {
+  sync: { keyOf: 1, peek: 1, keys: 1, watch: 2 },
+  async: {
+    clear: 1,
+    get: 2,
+    consistentGet: 2,
+    getVersioned: 2,
+    delete: 2,
+    getMany: 2,
+    setMany: 2,
+    liveMap: 2,
+    put: 3,
+    update: 3,
+    increment: 3,
+    expire: 3,
+    getOrSet: 3,
+    getOrSetMany: 3,
+    cas: 4,
+  },
+});

@@ -2,16 +2,14 @@
  * A limit that all programs of a cluster share. The shard counts, by its own time, so a request is one write and the clocks of those who ask do not
  * matter.
  */
+
 import { nameArgument } from "../../foundation/base/arguments.ts";
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  checkOptions,
-  readOptions,
-} from "../../requests/contracts/call-options.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
+import { CALL_OPTIONS, type CallOptions, checkOptions } from "../../requests/contracts/call-options.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "./data-source.ts";
+import { namingCollision } from "./foreign-keys.ts";
 
 /** Options of {@link CremaCache.rateLimit}. */
 export interface RateLimitOptions {
@@ -69,7 +67,7 @@ export class RateLimit {
    * allowed.
    */
   async take(count = 1, given: CallOptions = {}): Promise<RateLimitResult> {
-    const options = readOptions(given, CALL_OPTIONS);
+    const options = checkOptions(given, CALL_OPTIONS);
     const { limit, perMs, algorithm, burst } = this.#limit;
     const { cache, router } = this.#source();
     checkNumber("count", count);
@@ -86,15 +84,21 @@ export class RateLimit {
       periodMs: perMs,
       burst,
     } as const;
-    const reply = await promisedReply(
+    const taking = promisedReply(
       (sink) =>
         cache.requests.write(router.shardOf(key), command, options.timeoutMs ?? cache.requestTimeoutMs, sink),
       options.signal,
     );
+    const reply = await namingCollision(taking, `rate:${this.name}`, "a rate limit");
     const [taken = 0, remaining = 0, retryAfterMs = 0] = reply as readonly number[];
     return { allowed: taken === 1, remaining, retryAfterMs };
   }
 }
+
+limitArguments(RateLimit.prototype, {
+  sync: {},
+  async: { take: 2 },
+});
 
 function checkNumber(option: string, value: number): void {
   if (!Number.isSafeInteger(value) || value < 1 || value > NUMBER_MAX)

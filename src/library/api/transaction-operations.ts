@@ -4,7 +4,7 @@
 import { recordEntries } from "../../foundation/base/arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
-import type { PutOptions } from "../../requests/contracts/call-options.ts";
+import { checkOptions, type PutOptions } from "../../requests/contracts/call-options.ts";
 import { faultError } from "../../requests/contracts/promised-reply.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
@@ -88,12 +88,27 @@ const RESULTS: { readonly [Type in Operation["type"]]: (reply: Reply) => Results
   ifVersion: () => true,
 };
 
+const BASIC = Object.freeze({ type: true, key: true });
+/** The fields that each type of operation may have. */
+const FIELDS: Readonly<Record<Operation["type"], object>> = {
+  get: { ...BASIC, decode: true },
+  getBytes: BASIC,
+  getVersioned: { ...BASIC, decode: true },
+  contains: BASIC,
+  delete: BASIC,
+  put: { ...BASIC, value: true, ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true },
+  increment: { ...BASIC, by: true },
+  expire: { ...BASIC, ttlMs: true },
+  ifVersion: { ...BASIC, version: true },
+};
+
 /** Throws for what is no operation. */
 export function stepOf(
   operation: Operation,
   defaultTtlMs: number,
   shardOf: (key: string) => ShardId,
 ): TransactionStep {
+  if (Object.hasOwn(FIELDS, operation.type)) checkOptions(operation, FIELDS[operation.type]);
   const key = binaryFromText(operation.key);
   const shard = shardOf(key);
   const asked = (query: Query): TransactionStep => ({ shard, command: null, query });

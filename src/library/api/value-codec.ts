@@ -1,6 +1,7 @@
 /** How typed values are stored, and read again. */
 // @public
 import { CremaError } from "../../foundation/base/errors.ts";
+import { addInt64, parseInt64 } from "../../foundation/base/integer-text.ts";
 import {
   bytesFromBinary,
   isAscii,
@@ -19,14 +20,29 @@ import { checkSchema, isSameOutput, type StandardSchema, validated } from "./val
 export type CodecChoice<Value> = "packed" | "json" | Codec<Value>;
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
+const EXACT_UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const LOSSY_KINDS = /^(?:Map|Set|Error|RegExp|Promise|\w+Array)$/;
 const JSON_CODEC: Codec<unknown> = Object.freeze({
   encode(value: unknown): string {
-    const text = JSON.stringify(value);
+    const text = JSON.stringify(value, refuseLoss);
     if (text === undefined) throw new TypeError(`a value of type ${typeof value} cannot be encoded as JSON`);
     return text;
   },
   decode: (bytes: Uint8Array): unknown => JSON.parse(UTF8.decode(bytes)),
 });
+
+/** Refuses the values for which JSON would store `null`, or an object without their contents. */
+function refuseLoss(_field: string, value: unknown): unknown {
+  if (typeof value === "number" && !Number.isFinite(value)) throw notJson(String(value));
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (kind === "Object" || !(LOSSY_KINDS.test(kind) || Object.keys(value).length === 0)) return value;
+  throw notJson(`a value of type ${kind}`);
+}
+
+function notJson(what: string): TypeError {
+  return new TypeError(`${what} cannot be encoded as JSON; convert it first, or use another codec`);
+}
 
 /** Provides the `packed` codec: a node, a client or an embedded store. */
 interface PackedSource {
@@ -47,7 +63,7 @@ export class ValueCodec<Value> {
     source: () => PackedSource,
     codec: CodecChoice<Value> = "packed",
     schema?: StandardSchema<Value>,
-    storesParsed = false,
+    storesParsed = schema !== undefined,
   ) {
     if (typeof codec === "string" && codec !== "packed" && codec !== "json")
       throw new TypeError(
@@ -59,6 +75,10 @@ export class ValueCodec<Value> {
     this.#schema = schema;
     this.#source = source;
     this.#given = codec === "packed" ? null : codec === "json" ? (JSON_CODEC as Codec<Value>) : codec;
+  }
+
+  get isPacked(): boolean {
+    return this.#given === null;
   }
 
   get #codec(): Codec<Value> {
@@ -79,13 +99,48 @@ export class ValueCodec<Value> {
   /** Reads apply the schema too, so an output can be stored only if the schema leaves it unchanged. */
   #encodeOutput(output: Value): CacheValue {
     const bytes = bytesFromBinary(binaryOf(this.#codec.encode(output)));
-    const refusal = "with storeParsed, the output of the schema must read back as itself";
+    const refusal = "the output of the schema must read back as itself";
+    const advice = "pass storeParsed: false to store the input instead";
     try {
       if (isSameOutput(output, this.validate(this.#codec.decode(new Uint8Array(bytes))))) return bytes;
     } catch (cause) {
-      throw new TypeError(`${refusal}, but ${reasonOf(cause)}`, { cause });
+      throw new TypeError(`${refusal}, but ${reasonOf(cause)}; ${advice}`, { cause });
     }
-    throw new TypeError(`${refusal}, but a transform or the codec changes it`);
+    throw new TypeError(`${refusal}, but a transform or the codec changes it; ${advice}`);
+  }
+
+  /**
+   * Returns the value with which a new counter begins, if shards can add to it. Otherwise null: the caller must read the counter, and write
+   * the result of {@link add}.
+   */
+  zeroForShards(addsToPacked: boolean): CacheValue | null {
+    if (this.#schema !== undefined) return null;
+    if (this.#given === JSON_CODEC) return "0";
+    return this.#given === null && addsToPacked ? this.#codec.encode(0 as Value) : null;
+  }
+
+  /**
+   * Adds to the counter in the binary string `stored`, which is null for a new one. Decimal text stays text, and any other counter is a number
+   * or bigint of the codec. Throws CREMA_WRONG_TYPE for another value or an overflow, and `TypeError` if the schema refuses the sum.
+   */
+  add(
+    key: string,
+    stored: string | null,
+    by: number | bigint,
+  ): { sum: number | bigint; encoded: CacheValue } {
+    // The bytes of a custom codec may look like decimal text by chance.
+    const isBuiltIn = this.#given === null || this.#given === JSON_CODEC;
+    const text = stored !== null && isBuiltIn ? parseInt64(stored) : null;
+    const old = stored === null ? 0 : (text ?? this.decodeInput(key, bytesFromBinary(stored)));
+    const isInteger = typeof old === "bigint" || Number.isSafeInteger(old);
+    if (!isInteger) throw new CremaError("CREMA_WRONG_TYPE", `the value at '${key}' is not a 64-bit integer`);
+    const sum = addInt64(old as number | bigint, by);
+    if (sum === null) throw new CremaError("CREMA_WRONG_TYPE", "the sum would not fit 64 bits");
+    const isText = text !== null || this.#given === JSON_CODEC;
+    if (isText && this.#schema === undefined) return { sum, encoded: String(sum) };
+    const value =
+      text !== null && this.#given === null ? String(sum) : typeof old === "bigint" ? BigInt(sum) : sum;
+    return { sum, encoded: this.encode(value as Value) };
   }
 
   /** Returns the output of the schema for a value that is not stored. Throws `TypeError` if it is invalid. */
@@ -134,6 +189,16 @@ export class ValueCodec<Value> {
 export function decodePacked<Value>(packed: Codec<Value>, stored: StringValue): Value {
   if (typeof stored !== "string") return decodeCopy(packed, stored);
   return isAscii(stored) ? (textFromBinary(stored) as Value) : packed.decode(pooledBytesFromBinary(stored));
+}
+
+/** Decodes text that is written back, for which replacing a malformed sequence would corrupt the value. Throws CREMA_WRONG_TYPE. */
+export function decodeExactText(key: string, bytes: Uint8Array): string {
+  try {
+    return EXACT_UTF8.decode(bytes);
+  } catch (cause) {
+    const message = `the value at '${key}' is not UTF-8 text; update it through a namespace with its codec`;
+    throw new CremaError("CREMA_WRONG_TYPE", message, { cause });
+  }
 }
 
 function decodeJson<Value>(json: Codec<Value>, stored: StringValue): Value {

@@ -13,6 +13,7 @@ import {
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { ClusterId } from "../../foundation/base/ids.ts";
 import type { CacheValue } from "../api/cache-values.ts";
+import type { SubscribeTarget } from "../api/message-api.ts";
 import type { SubscribeOptions, Subscription } from "../api/subscription.ts";
 import { EventualKeyspace } from "../eventual-api/eventual-keyspace.ts";
 import type { KeyspaceApi, Wait } from "../eventual-api/keyspace-api.ts";
@@ -84,7 +85,7 @@ export class RejoiningClient {
     return cache.connecting?.run({}, publish) ?? publish();
   }
 
-  subscribe(channels: string | readonly string[], options: SubscribeOptions): Subscription {
+  subscribe(channels: SubscribeTarget | readonly SubscribeTarget[], options: SubscribeOptions): Subscription {
     const { cache, messageApi } = this.#current;
     const subscribe = (): Subscription => messageApi.subscribe(channels, options);
     return cache.connecting?.defer(options.signal, subscribe) ?? subscribe();

@@ -1,4 +1,5 @@
 /** A counter of an eventual keyspace as a program uses it. */
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
 
 const NO_OPTIONS: EventualOptions = Object.freeze({});
@@ -39,3 +40,8 @@ export class EventualCounter {
     await this.#api.forgetCounter(this.#keyspace, this.#key, this.#check(options));
   }
 }
+
+limitArguments(EventualCounter.prototype, {
+  sync: {},
+  async: { value: 1, delete: 1, add: 2 },
+});

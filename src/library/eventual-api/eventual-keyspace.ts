@@ -4,6 +4,7 @@ import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { objectArgument } from "../../foundation/base/arguments.ts";
 import { checkConsistency } from "../../keyspaces/eventual/consistency.ts";
 import { binaryOf, type CacheValue, checkedTtl } from "../../library/api/cache-values.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import { keyError, valueError } from "../../requests/replica/request-limits.ts";
 import { binaryFromText, bytesFromBinary, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
@@ -73,7 +74,7 @@ export class EventualKeyspace {
     options: EventualPutOptions = NO_OPTIONS,
   ): Promise<void> {
     const wait = checkWait(options, PUT_OPTIONS);
-    const checked = Array.from(entries, (entry) => {
+    const checked = [...entries].map((entry) => {
       const [key, value] = objectArgument("an entry", entry);
       return [checkedKey(key), checkedValue(value)] as const;
     });
@@ -113,8 +114,9 @@ export class EventualKeyspace {
    */
   async *watch(
     prefix = "",
-    { signal = null }: { readonly signal?: AbortSignalLike | null } = {},
+    options: { readonly signal?: AbortSignalLike | null } = {},
   ): AsyncGenerator<EventualChange, void, undefined> {
+    const { signal = null } = checkOptions(options, { signal: true });
     for await (const [key, value] of this.#api.watch(this.#binaryName, binaryFromText(prefix), signal))
       yield { key: textFromBinary(key), value: value === null ? null : textFromBinary(value) };
   }
@@ -133,6 +135,11 @@ export class EventualKeyspace {
     return await this.#api.get(this.#binaryName, checkedKey(key), checkWait(options));
   }
 }
+
+limitArguments(EventualKeyspace.prototype, {
+  sync: { entries: 0, counter: 1, set: 1, watch: 2 },
+  async: { putMany: 2, delete: 2, get: 2, getBytes: 2, put: 3 },
+});
 
 /** Throws `TypeError` or `RangeError` for options that are none. */
 function checkWait<Options extends EventualOptions>(given: Options, known: object = OPTIONS): Options {

@@ -1,5 +1,7 @@
 /** A set of an eventual keyspace as a program uses it. */
+
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
 
@@ -46,6 +48,11 @@ export class EventualSet {
     return members.map(textFromBinary);
   }
 }
+
+limitArguments(EventualSet.prototype, {
+  sync: {},
+  async: { members: 1, add: 2, delete: 2, has: 2 },
+});
 
 function binaryMembers(members: string | readonly string[]): readonly string[] {
   return (typeof members === "string" ? [members] : members).map((member) => {

@@ -3,6 +3,8 @@
 
 import type { KeyspaceSettings } from "../../keyspaces/eventual/settings.ts";
 import { resolveSettings } from "../../keyspaces/eventual/settings.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
+import { readOptions } from "../../requests/contracts/call-options.ts";
 import { keyError } from "../../requests/replica/request-limits.ts";
 import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { KeyspaceApi, KeyspaceStatus } from "./keyspace-api.ts";
@@ -20,7 +22,7 @@ export class Keyspaces {
    * the change as soon as they are reachable. Rejects with `TypeError` or `RangeError` for invalid settings.
    */
   async create(name: string, settings: Partial<KeyspaceSettings> = {}): Promise<void> {
-    await this.#api.create(binaryName(name), resolveSettings(settings));
+    await this.#api.create(binaryName(name), resolveSettings(readOptions(settings, {})));
   }
 
   /** Removes a keyspace and everything written to it so far. Returns false if it did not exist. */
@@ -41,6 +43,11 @@ export class Keyspaces {
     return await this.#api.repair();
   }
 }
+
+limitArguments(Keyspaces.prototype, {
+  sync: {},
+  async: { list: 0, repair: 0, drop: 1, create: 2 },
+});
 
 function binaryName(name: string): string {
   if (typeof name !== "string") throw new TypeError("a keyspace name must be a string");

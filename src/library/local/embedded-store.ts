@@ -3,6 +3,7 @@
 import { Buffer } from "node:buffer";
 import { types } from "node:util";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { ANY_COUNT, limitArguments } from "../../requests/contracts/argument-counts.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import { checkArray, checkedInteger, checkStep, collectEntries } from "./arguments.ts";
 import type { CodecOptions } from "./codecs.ts";
@@ -505,6 +506,46 @@ export abstract class EmbeddedStore {
     return this.#reads.one(key, reader);
   }
 }
+
+limitArguments(EmbeddedStore.prototype, {
+  sync: {
+    close: ANY_COUNT,
+    keys: 0,
+    keyBytes: 0,
+    clear: 0,
+    stats: 0,
+    get: 1,
+    getBytes: 1,
+    getView: 1,
+    getVersioned: 1,
+    getVersionedBytes: 1,
+    getMany: 1,
+    getManyBytes: 1,
+    getManyViews: 1,
+    has: 1,
+    type: 1,
+    ttl: 1,
+    delete: 1,
+    persist: 1,
+    prepare: 1,
+    typed: 1,
+    session: 1,
+    maintain: 1,
+    getInto: 2,
+    getPacked: 2,
+    setMany: 2,
+    expire: 2,
+    hash: 2,
+    list: 2,
+    valueSet: 2,
+    sortedSet: 2,
+    split: 2,
+    set: 3,
+    increment: 3,
+    cas: 4,
+  },
+  async: { getOrSet: 3, getOrSetBytes: 3 },
+});
 
 /** Returns the remaining time to live. It is at least 1, because the key had not expired when it was read. */
 function remainingMs(expiresAtMs: number): number {

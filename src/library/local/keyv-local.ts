@@ -22,8 +22,5 @@ function entriesOf(store: EmbeddedStore, prefix: string): KeyvEntries {
     put: (key, value, options) => values.set(prefix + key, value, options),
     delete: (key) => store.delete(prefix + key),
     keys,
-    clear() {
-      for (const key of keys()) store.delete(prefix + key);
-    },
   };
 }

@@ -1,3 +1,4 @@
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import { Persistence } from "./disk/persistence.ts";
 import { EmbeddedStore } from "./embedded-store.ts";
 import { Engine } from "./engine/engine.ts";
@@ -47,3 +48,8 @@ export class LocalStore extends EmbeddedStore {
     this.core.persistence.snapshot();
   }
 }
+
+limitArguments<Omit<LocalStore, keyof EmbeddedStore>>(LocalStore.prototype, {
+  sync: { snapshot: 0, importPart: 1 },
+  async: {},
+});

@@ -137,6 +137,7 @@ export function resolveLocalOptions(options: LocalStoreOptions): Settings {
   if (onEviction !== undefined && typeof onEviction !== "function")
     throw new TypeError("onEviction must be a function");
   if (part === undefined) return resolve(options, null, 1, 0);
+  checkOptions(part, { index: true, count: true, routing: true });
   const count = checkedInteger("part.count", part.count, 1, PARTS_MAX);
   const index = checkedInteger("part.index", part.index, 0, count - 1);
   return resolve(options, Object.freeze({ index, count, routing: checkedRouting(part.routing) }), 1, 0);

@@ -1,6 +1,9 @@
 import { Buffer } from "node:buffer";
 import { objectArgument } from "../../foundation/base/arguments.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
+import { checkOptions } from "../../requests/contracts/call-options.ts";
 import type { ValueCodec } from "../api/value-codec.ts";
+import { checkStep } from "./arguments.ts";
 import { type CodecOptions, codecOf } from "./codecs.ts";
 import { Key } from "./engine/key.ts";
 import {
@@ -10,9 +13,9 @@ import {
   type StoreLoad,
   type StoreLoadOptions,
 } from "./loads.ts";
-import type { SetOptions, TtlOptions } from "./options.ts";
+import { type SetOptions, TTL_OPTIONS, type TtlOptions } from "./options.ts";
 import type { StoreKey, StoreValue, VersionedValue } from "./store-types.ts";
-import { sourceOf } from "./text.ts";
+import { binaryOf, sourceOf } from "./text.ts";
 
 /** The methods of a store that a typed view uses. */
 interface PlainValues {
@@ -97,6 +100,23 @@ export class TypedStore<Value> {
     return this.#store.cas(key, expectedVersion, this.#codec.encode(value), options);
   }
 
+  /** As {@link EmbeddedStore.increment}. A new counter is a number in the codec, and one that is decimal text stays text. */
+  increment(key: StoreKey, by: number | bigint = 1, options: TtlOptions = {}): number | bigint {
+    checkStep(by);
+    const { ttlMs } = checkOptions(options, TTL_OPTIONS);
+    // Each repetition means that another thread has written the key.
+    for (;;) {
+      const found = this.#store.getVersionedBytes(key);
+      const { sum, encoded } = this.#codec.add(nameOf(key), found && binaryOf(found.value), by);
+      if (
+        found === null
+          ? this.#store.set(key, encoded, { ttlMs, ifAbsent: true })
+          : this.#store.cas(key, found.version, encoded)
+      )
+        return sum;
+    }
+  }
+
   *#encoded(entries: Iterable<readonly [StoreKey, Value]>): Generator<[StoreKey, StoreValue]> {
     for (const entry of entries) {
       const [key, value] = objectArgument("an entry", entry);
@@ -108,3 +128,8 @@ export class TypedStore<Value> {
     return bytes === null ? null : this.#codec.decode(nameOf(key), bytes);
   }
 }
+
+limitArguments<TypedStore<unknown>>(TypedStore.prototype, {
+  sync: { get: 1, getMany: 1, getVersioned: 1, setMany: 2, set: 3, increment: 3, cas: 4 },
+  async: { getOrSet: 3 },
+});

@@ -10,7 +10,8 @@ import { decodeValue, encodeValue } from "../../foundation/encoding/value-codec.
 import * as wire from "../../foundation/encoding/wire.ts";
 import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
+import { limitArguments } from "../../requests/contracts/argument-counts.ts";
+import { CALL_OPTIONS, checkOptions } from "../../requests/contracts/call-options.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import type { ServiceAnswer, ServiceRegistry, ServiceRequest } from "./service-registry.ts";
 import {
@@ -33,6 +34,10 @@ const SERVICE = defineCall("service", {
     stream: wire.nullable(wire.number),
   }),
   response: wire.unchecked<ServiceAnswer>(),
+});
+const OPTIONS: Readonly<Record<keyof ServiceOptions, true>> = Object.freeze({
+  headers: true,
+  ...CALL_OPTIONS,
 });
 const NO_OPTIONS: ServiceOptions = Object.freeze({});
 
@@ -86,6 +91,7 @@ export class Service<Handlers extends ServiceHandlers> {
     given: GivenTo<Handlers, Method>,
     options: ServiceOptions = NO_OPTIONS,
   ): Promise<readonly MemberAnswer<ResultOfCall<Handlers, Method>>[]> {
+    checkOptions(options, OPTIONS);
     const { control, nodeId } = this.#open();
     const living = (control.map?.members ?? []).filter(({ state }) => state !== "dead");
     const members = new Set([nodeId, ...living.map((member) => member.nodeId)]);
@@ -138,7 +144,7 @@ export class Service<Handlers extends ServiceHandlers> {
       timeoutMs = source.options.requestTimeoutMs,
       headers = {},
       signal,
-    } = readOptions(options, CALL_OPTIONS);
+    } = checkOptions(options, OPTIONS);
     const request = { service: this.name, method, given: stream === null ? given : null, headers, stream };
     const answer =
       member === source.nodeId
@@ -158,6 +164,11 @@ export class Service<Handlers extends ServiceHandlers> {
     return source;
   }
 }
+
+limitArguments<Service<ServiceHandlers>>(Service.prototype, {
+  sync: { stream: 4 },
+  async: { callAll: 3, call: 4 },
+});
 
 /** As if it came from elsewhere: who is called must not change what the caller holds. */
 async function askHere(

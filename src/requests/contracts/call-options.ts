@@ -36,6 +36,12 @@ export interface CasOptions extends CallOptions {
   readonly ttlMs?: number | undefined;
 }
 
+/** Options of {@link CremaCache.increment}. */
+export interface IncrementOptions extends CallOptions {
+  /** Time to live of a counter that this call creates, in milliseconds, or 0 for none. An existing counter keeps its expiry. */
+  readonly ttlMs?: number | undefined;
+}
+
 /** Options of {@link CremaCache.transaction}. */
 export interface TransactionOptions extends CallOptions {
   /** The version that each key must have, as returned by `getVersioned` or a write. 0 means that the key must not exist. */
@@ -47,6 +53,7 @@ type Known<Options> = Readonly<Record<keyof Options, true>>;
 export const CALL_OPTIONS: Known<CallOptions> = Object.freeze({ timeoutMs: true, signal: true });
 export const GET_OPTIONS: Known<GetOptions> = Object.freeze({ allowStale: true, ...CALL_OPTIONS });
 export const CAS_OPTIONS: Known<CasOptions> = Object.freeze({ ttlMs: true, ...CALL_OPTIONS });
+export const INCREMENT_OPTIONS: Known<IncrementOptions> = Object.freeze({ ttlMs: true, ...CALL_OPTIONS });
 export const PUT_OPTIONS: Known<PutOptions> = Object.freeze({
   ttlMs: true,
   keepTtl: true,
@@ -59,15 +66,6 @@ export const TRANSACTION_OPTIONS: Known<TransactionOptions> = Object.freeze({
   ...CALL_OPTIONS,
 });
 
-/**
- * The options of the basic key-value calls. Programs pass one object to several of these calls, so each accepts all of them and
- * uses those that apply to it.
- */
-export const SHARED_OPTIONS: Known<PutOptions & { readonly from?: unknown }> = Object.freeze({
-  ...PUT_OPTIONS,
-  from: true,
-});
-
 /** Who gives no options has nothing to check. */
 export const NO_OPTIONS: GetOptions & PutOptions & CasOptions = Object.freeze({});
 
@@ -77,19 +75,17 @@ const FLAGS: ReadonlySet<string> = new Set([
   "ifPresent",
   "reverse",
   "force",
+  "wait",
+  "storeParsed",
   "allowStale",
 ]);
 
-/** Like {@link readOptions}, but also throws `TypeError` for an option that neither `known` nor `tolerated` has. */
-export function checkOptions<Options extends object>(
-  options: Options,
-  known: object,
-  tolerated: object = known,
-): Options {
+/** Like {@link readOptions}, but also throws `TypeError` for an option that `known` does not have. */
+export function checkOptions<Options extends object>(options: Options, known: object): Options {
   if (options === NO_OPTIONS) return options;
   const read = readOptions(options, known);
   for (const name in options)
-    if (!Object.hasOwn(known, name) && !Object.hasOwn(tolerated, name) && options[name] !== undefined)
+    if (!Object.hasOwn(known, name) && options[name] !== undefined)
       throw new TypeError(`unknown option '${name}': this call accepts ${namesOf(known)}`);
   return read;
 }
@@ -106,7 +102,9 @@ export function readOptions<Options extends object>(options: Options, known: obj
       `options must be an object with any of ${namesOf(known)}, got ${JSON.stringify(options)}`,
     );
   let read = options;
+  let isEmpty = true;
   for (const name in options) {
+    isEmpty = false;
     if (!Object.hasOwn(known, name)) continue;
     const value = optionValue(name, options[name]);
     if (value !== undefined && value === options[name]) continue;
@@ -118,6 +116,9 @@ export function readOptions<Options extends object>(options: Options, known: obj
     if (value === undefined) delete read[name];
     else Reflect.set(read, name, value);
   }
+  // The contents of an empty list, a `Map` or a regular expression are no properties.
+  if (isEmpty && Object.prototype.toString.call(options) !== "[object Object]")
+    throw new TypeError("options must be a plain object");
   return read;
 }
 

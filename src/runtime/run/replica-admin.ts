@@ -42,6 +42,8 @@ export function replicaSource(
       new MeteredRequests(replica.requests, meter.recorder("embedded", OWN_PROGRAM), clock),
       options,
       clock,
+      // A replica answers every request itself.
+      { allows: (needed) => needed <= CLUSTER_VERSION_MAX },
     ),
     clock,
     router: Object.assign(replica.requests, { locks, tracer: null }),

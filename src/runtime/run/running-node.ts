@@ -42,7 +42,7 @@ import type { ServiceRegistry } from "../../library/services/service-registry.ts
 import { isUnprotected } from "../../network/net/cluster-address.ts";
 import { derivedMemoryClaim, derivedMemoryLimit } from "../../network/net/data-memory.ts";
 import { refuseLoopbackHost } from "../../network/net/loopback-host.ts";
-import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
+import { CALL_OPTIONS, checkOptions } from "../../requests/contracts/call-options.ts";
 import type { SkipOrder, SkipPlan } from "../../requests/contracts/quarantine.ts";
 import { BY_PROGRAM } from "../../requests/contracts/settings-api.ts";
 import { CurrentPubSub } from "../../requests/pubsub/current-pubsub.ts";
@@ -328,9 +328,8 @@ export class RunningNode {
   /** @see CremaNode.reshard */
   async reshard(target: ReshardTarget, options: ReshardOptions, by = BY_PROGRAM): Promise<ReshardPlan> {
     const order = ORDERS.reshard(checkedTarget(target));
-    return this.#orders.follow(by, order, () =>
-      this.node.resharding.run(target, readOptions(options, CALL_OPTIONS)),
-    );
+    const checked = checkOptions(options, { wait: true, ...CALL_OPTIONS });
+    return this.#orders.follow(by, order, () => this.node.resharding.run(target, checked));
   }
 
   /** @see CremaNode.pauseSplit */

@@ -1,4 +1,4 @@
-import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../../foundation/base/computed-keys.ts";
+import { isGuardValue, TAG_MARK_MS, TAG_MARK_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { databaseOf, nameIn } from "../../foundation/base/databases.ts";
 import { SCRIPTS_KEPT_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
@@ -451,8 +451,11 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     if (this.#droppedGuards.length === 0) return false;
     for (const guard of this.#droppedGuards.splice(0)) {
       const entry = this.keyspace.get(guard);
+      if (entry === undefined) continue;
+      if (this.entry.allows(STORED_SINCE.foreignKeysKept) && !(entry.isString && isGuardValue(entry.value)))
+        continue;
       // As an expiry, so that replicas of Redis are told although the command does not name the guard.
-      if (entry !== undefined) this.#remove(guard, entry, "expire", UNTOLD);
+      this.#remove(guard, entry, "expire", UNTOLD);
     }
     return true;
   }

@@ -18,7 +18,7 @@ import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import { parentOf } from "../../foundation/sharding/shard-tree.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
-import { checkOptions, SHARED_OPTIONS } from "../../requests/contracts/call-options.ts";
+import { checkOptions } from "../../requests/contracts/call-options.ts";
 import { type CursorReader, type LogAdapter, LogCursor } from "../../requests/cursor/log-cursor.ts";
 import type { ProgressChecks } from "../../requests/cursor/progress-checks.ts";
 import { ReplicaRoutes } from "../../requests/cursor/replica-routes.ts";
@@ -180,7 +180,7 @@ export class Watches implements FlowProvider {
   }
 
   watch(prefix: string, given: WatchOptions = {}): Watch {
-    const options = checkOptions(given, WATCH_OPTIONS, SHARED_OPTIONS);
+    const options = checkOptions(given, WATCH_OPTIONS);
     const from = checkedPosition(options.from ?? {});
     if (options.onLiveChange != null && typeof options.onLiveChange !== "function")
       throw new TypeError("onLiveChange must be a function");

@@ -45,7 +45,7 @@ test("a new key gets the default TTL, and keeps its expiry unless another is giv
 
 test("a transform of the schema is applied once, however often the key is updated", async () => {
   const schema = z.object({ price: z.number().transform((euros) => 100 * euros), sold: z.number() });
-  const products = crema.namespace("products", { schema });
+  const products = crema.namespace("products", { schema, storeParsed: false });
   await settle(products.put(1, { price: 2, sold: 0 }));
   for (const sold of [1, 2])
     expect(await settle(products.update(1, (old) => ({ ...old, sold: old.sold + 1 })))).toEqual({

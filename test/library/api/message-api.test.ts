@@ -22,7 +22,7 @@ async function started(subscription: Subscription): Promise<Subscription> {
 
 describe("a subscription", () => {
   test("gives every message that is published after it has started, through any node", async () => {
-    const subscription = await started(here.subscribe(["orders", "user:*"], {}));
+    const subscription = await started(here.subscribe(["orders", { pattern: "user:*" }], {}));
     expect(await there.publish("orders", "größer")).toBe(1);
     expect(await there.publish("user:7", new Uint8Array([0, 255]))).toBe(1);
     expect(await there.publish("user", "not for us")).toBe(0);

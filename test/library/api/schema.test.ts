@@ -87,7 +87,10 @@ describe("a written value", () => {
   });
 
   test("is transformed once, when it is read", async () => {
-    const doubled = crema.namespace("doubled", { schema: z.number().transform((number) => 2 * number) });
+    const doubled = crema.namespace("doubled", {
+      schema: z.number().transform((number) => 2 * number),
+      storeParsed: false,
+    });
     await settle(doubled.put(1, 1));
     expect(await settle(doubled.get(1))).toBe(2);
     for (const _ of [1, 2]) expect(await settle(doubled.getOrSet(2, () => 2))).toBe(4);
@@ -155,11 +158,11 @@ describe.each([
   });
 });
 
-describe("storeParsed", () => {
+describe("storeParsed, the default,", () => {
   test("stores defaults, and no field that the schema strips", async () => {
     let tokens = 0;
     const schema = z.object({ token: z.number().default(() => ++tokens), note: z.string().optional() });
-    const sessions = crema.namespace("sessions", { codec: "json", schema, storeParsed: true });
+    const sessions = crema.namespace("sessions", { codec: "json", schema });
     const row = { passwordHash: "secret", note: undefined };
     await settle(sessions.put(1, row));
     expect(await settle(sessions.getOrSet(2, () => row))).toEqual({ token: 2 });
@@ -170,10 +173,12 @@ describe("storeParsed", () => {
   test.each([
     ["a second transform would change", z.number().transform((number) => 2 * number), 1],
     ["is no valid input", z.string().transform(Number), "1"],
-    ["the codec changes", z.any(), new Map([[1, 2]])],
+    ["the codec changes", z.any(), new Date(0)],
   ])("refuses an output that %s", async (_, schema, value) => {
-    const parsed = crema.namespace("parsed", { codec: "json", schema, storeParsed: true });
-    await expect(settle(parsed.put(1, value))).rejects.toThrow("must read back as itself");
+    const parsed = crema.namespace("parsed", { codec: "json", schema });
+    await expect(settle(parsed.put(1, value))).rejects.toThrow(
+      /must read back as itself.*pass storeParsed: false/,
+    );
     expect(await settle(crema.contains("parsed:1"))).toBe(false);
   });
 

@@ -1,6 +1,6 @@
 /**
- * Sends arguments of the wrong type to every public method of nodes, clients, namespaces and the embedded store. Each must be read as the
- * caller meant it, or be refused. A method that is missing in the tables fails the last test.
+ * Walks every public method of nodes, clients, their views of the data, and the embedded store. Each argument and option must be obeyed as
+ * the caller meant it, or be refused. A method that is missing in the tables fails a test.
  */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
@@ -15,7 +15,10 @@ const TTL_MS = 600_000;
 class Kind {
   good;
   bad;
-  constructor(good, bad) {
+  /** The names of the options, if the argument is an object of them. */
+  names;
+  constructor(good, bad, names = []) {
+    this.names = names;
     this.good = good;
     this.bad = bad;
   }
@@ -39,6 +42,17 @@ const FLAG = new Kind([false, 0], ["false", "0"]);
 const SIGNAL = new Kind([new AbortController().signal], [new AbortController(), "abort"]);
 const CODEC = new Kind(["json"], ["yaml"]);
 
+/** A call refuses each of these unless its table lists it. */
+const OTHER_OPTIONS = {
+  ttlMs: TTL_MS,
+  keepTtl: true,
+  ifAbsent: true,
+  ifVersions: {},
+  from: {},
+  timeoutMs: TTL_MS,
+  ttl: 1,
+};
+
 /** Options, each of which may also be undefined. */
 function options(kinds, required = {}) {
   const each = (valuesOf) =>
@@ -47,7 +61,15 @@ function options(kinds, required = {}) {
     );
   return new Kind(
     [required, ...each(({ good }) => [...good, undefined])],
-    each(({ bad }) => bad),
+    [
+      ...each(({ bad }) => bad),
+      ...Object.entries(OTHER_OPTIONS).flatMap(([name, value]) =>
+        name in kinds ? [] : [{ ...required, [name]: value }],
+      ),
+      "drafts:",
+      /^drafts:/,
+    ],
+    Object.keys(kinds),
   );
 }
 const WAIT = { timeoutMs: MS, signal: SIGNAL };
@@ -64,25 +86,28 @@ const REFUSALS_ONLY = new Set(["join", "leave", "drain", "reshard", "skipEntry",
 
 const CACHE = {
   put: [KEY, VALUE, PUT],
-  putWithTtl: [KEY, VALUE, MS, CALL],
+  putWithTtl: [KEY, VALUE, MS, options({ ...WAIT, ifAbsent: FLAG })],
   "get getBytes consistentGet consistentGetBytes getVersioned delete contains": [KEY, CALL],
   "peek peekBytes eventual": [KEY],
   cas: [KEY, INTEGER, VALUE, CAS],
   update: [KEY, load, CAS],
-  increment: [KEY, INTEGER, CALL],
+  increment: [KEY, INTEGER, CAS],
   transaction: [
     new Kind(
       ...["good", "bad"].map((side) =>
-        options(WRITE, { type: "put", key: "key", value: "1" })[side].map((put) => [put]),
+        [
+          options(WRITE, { type: "put", key: "key", value: "1" }),
+          options({}, { type: "increment", key: "key" }),
+        ].flatMap((kind) => kind[side].map((operation) => [operation])),
       ),
     ),
-    CALL,
+    options({ ...WAIT, ifVersions: new Kind([{}], [5]) }),
   ],
   expire: [KEY, new Kind(MS.good, [...MS.bad, null, undefined]), CALL],
   "clear entryCount stats position": [CALL],
   watch: [KEY, WATCH],
   liveMap: [KEY, CALL],
-  changes: [options({ signal: SIGNAL })],
+  changes: [options({ signal: SIGNAL, from: new Kind(["now"], [5]) })],
   namespace: [KEY, options({ ttlMs: MS, codec: CODEC })],
   "hash list set sortedSet stream": ["collection", TYPED],
   getOrSet: [KEY, load, LOAD],
@@ -90,13 +115,20 @@ const CACHE = {
   invalidateTag: [ID, CALL],
   "lock readLock": [ID, CAS],
   "tryLock tryReadLock elect": [ID, TTL],
-  "semaphore trySemaphore": [ID, INTEGER, TTL],
+  semaphore: [ID, INTEGER, CAS],
+  trySemaphore: [ID, INTEGER, TTL],
   rateLimit: [
     ID,
     new Kind([{ limit: 1, perMs: 1, burst: undefined }], [{ limit: "x", perMs: 1 }, { limit: 1 }]),
   ],
   publish: [KEY, VALUE],
-  subscribe: [KEY, options({ signal: SIGNAL })],
+  subscribe: [
+    new Kind(
+      ["key", { channel: "*" }, [{ pattern: "*" }, "key"]],
+      [...KEY.bad, "*", "[a]", "a\\b", { channel: "a", pattern: "a" }],
+    ),
+    options({ signal: SIGNAL }),
+  ],
 };
 const FORCE = options({ force: FLAG });
 const NODE = {
@@ -107,16 +139,28 @@ const NODE = {
   drain: [new Kind(["0123456789abcdef"], [null, {}]), MS, FORCE],
   reshard: [{ shards: 1 }, CALL],
   reshardPlan: [options({ replicationFactor: INTEGER }, { shards: 1 })],
-  skipEntry: [options({ index: INTEGER }, { shard: 0, index: 1, step: 0 })],
+  skipEntry: [
+    new Kind(
+      [{ shard: 0, index: 1, step: 0 }],
+      NOT_NUMBERS.map((index) => ({ shard: 0, index, step: 0 })),
+    ),
+  ],
   serve: [ID, {}],
   service: [ID],
+  "members status metrics recoveryPlan skipPlan upgradePlan rebalanceStatus reshardStatus notReadyReason shardLeaders":
+    [],
+  "acknowledgeDiscarded upgrade pauseRebalancing resumeRebalancing pauseSplit resumeSplit unsafeToStopReason":
+    [],
 };
 const NAMESPACE = {
   "keyOf peek": [ID],
   "get consistentGet getVersioned delete": [ID, CALL],
-  put: [ID, 1, new Kind(PUT.good, [...PUT.bad, TTL_MS])],
+  put: [ID, 1, new Kind(PUT.good, [...PUT.bad, TTL_MS], PUT.names)],
   cas: [ID, INTEGER, 1, CAS],
   update: [ID, load, CAS],
+  increment: [ID, INTEGER, CAS],
+  expire: [ID, MS, CALL],
+  "keys clear": [PREFIX],
   getMany: [KEYS, CALL],
   setMany: [ENTRIES, PUT],
   getOrSet: [ID, load, LOAD],
@@ -124,13 +168,55 @@ const NAMESPACE = {
   watch: [PREFIX, WATCH],
   liveMap: [PREFIX, CALL],
 };
+const FIELDS = new Kind([["key"]], []);
+const TAKE = options({ ...WAIT, waitMs: new Kind([1], NOT_NUMBERS) });
+const RANKS = options({ ...WAIT, reverse: FLAG });
+const HASH = {
+  "set setIfAbsent": ["key", 1, CAS],
+  setMany: [[["key", 1]], CAS],
+  expire: ["key", TTL_MS, CALL],
+  "persist ttl get has delete": ["key", CALL],
+  getMany: [FIELDS, CALL],
+  "getAll size": [CALL],
+  increment: ["key", INTEGER, CALL],
+};
+const LIST = { "pop shift": [TAKE], "at remove": [0, CALL], slice: [0, 1, CALL], length: [CALL] };
+const SET = { has: [1, CALL], "pop values size": [CALL] };
+const SORTED_SET = {
+  "add addIfAbsent increment": ["a", 1, CALL],
+  "score delete": ["a", CALL],
+  scores: [["a"], CALL],
+  raise: [[["a", 1]], CALL],
+  rank: ["a", RANKS],
+  slice: [0, 1, RANKS],
+  between: [RANKS],
+  "popMin popMax": [TAKE],
+  size: [CALL],
+};
+const STREAM = {
+  add: [{ a: 1 }, CALL],
+  slice: ["0", 1, CALL],
+  length: [CALL],
+  read: [options({ signal: SIGNAL }, { after: "0" })],
+  group: ["all", "one", options({ signal: SIGNAL, takeOverMs: MS, from: new Kind(["0"], []) })],
+};
+const EVENTUALLY = options({ timeoutMs: MS });
+const KEYSPACE = {
+  put: [KEY, VALUE, options({ timeoutMs: MS, ttlMs: MS })],
+  putMany: [ENTRIES, options({ timeoutMs: MS, ttlMs: MS })],
+  "get getBytes delete": [KEY, EVENTUALLY],
+  "counter set": [KEY],
+  entries: [],
+  watch: ["key", options({}, { signal: AbortSignal.abort() })],
+};
 const STORE_KEY = new Kind(["key", runInNewContext("Uint8Array.of(49)")], KEY.bad);
 const STORE = {
   "get getBytes getView getVersioned getVersionedBytes has type ttl delete persist prepare session": [
     STORE_KEY,
   ],
   getInto: [STORE_KEY, new Kind([runInNewContext("new Uint8Array(9)")], [[], "buffer"])],
-  "getMany getManyBytes getManyViews getPacked": [KEYS],
+  "getMany getManyBytes getManyViews": [KEYS],
+  getPacked: [KEYS, undefined],
   "getOrSet getOrSetBytes": [STORE_KEY, load, LOAD],
   set: [STORE_KEY, VALUE, options(WRITE)],
   setMany: [ENTRIES, TTL],
@@ -140,11 +226,77 @@ const STORE = {
   typed: [TYPED],
   "hash list valueSet sortedSet": [STORE_KEY, TYPED],
   maintain: [options({ budgetMs: INTEGER })],
-  split: [INTEGER],
+  split: [INTEGER, "key"],
   importPart: [KEY],
+  "keys keyBytes clear stats snapshot": [],
+};
+const TYPED_STORE = {
+  "get getVersioned": [STORE_KEY],
+  getMany: [KEYS],
+  set: [STORE_KEY, 1, options(WRITE)],
+  setMany: [ENTRIES, TTL],
+  cas: [STORE_KEY, INTEGER, 1, TTL],
+  increment: [STORE_KEY, INTEGER, TTL],
+  getOrSet: [STORE_KEY, load, LOAD],
+};
+const STORE_RANKS = options({ reverse: FLAG });
+const TABLES = {
+  node: NODE,
+  client: CACHE,
+  namespace: NAMESPACE,
+  hash: HASH,
+  list: LIST,
+  set: SET,
+  sortedSet: SORTED_SET,
+  stream: STREAM,
+  rateLimit: { take: [INTEGER, CALL] },
+  keyspace: KEYSPACE,
+  counter: { add: [1, EVENTUALLY], "value delete": [EVENTUALLY] },
+  eventualSet: { "add delete has": ["a", EVENTUALLY], members: [EVENTUALLY] },
+  keyspaces: { create: ["key", options({ ttlMs: new Kind([1], []) })], drop: [KEY], "list repair": [] },
+  service: {
+    call: [{ ownerOf: "key" }, "echo", 1, CALL],
+    callAll: ["echo", 1, CALL],
+    stream: [{ ownerOf: "key" }, "count", 1, CALL],
+  },
+  users: { list: [], set: ["key", []], delete: ["key"] },
+  config: { list: [], set: [{}] },
+  placement: { list: [], "add remove": ["key:*:"] },
+  store: STORE,
+  typedStore: TYPED_STORE,
+  storeHash: {
+    "get has delete": ["a"],
+    getMany: [["a"]],
+    getAll: [],
+    "set setIfAbsent increment": ["a", 1],
+    setMany: [[]],
+  },
+  storeList: { "at remove": [0], "slice set trim": [0, 1], "pop shift": [] },
+  storeSet: { has: [1], "values pop": [] },
+  storeSortedSet: {
+    "score delete": ["a"],
+    rank: ["a", STORE_RANKS],
+    slice: [0, 1, STORE_RANKS],
+    between: [STORE_RANKS],
+    "add addIfAbsent increment": ["a", 1],
+    "popMin popMax": [],
+  },
+  session: {
+    names: [],
+    "has get getView delete": ["a"],
+    getManyViews: [["a"]],
+    getPacked: [["a"], undefined],
+    set: ["a", VALUE, TTL],
+    setMany: [ENTRIES, TTL],
+    setPacked: [[], { bytes: new Uint8Array(), offsets: [], lengths: [] }, TTL],
+  },
 };
 /** These take only a name, ids or a callback, which are looked up and never converted. */
 const NOT_CONVERTING = ["constructor", "on", "traceWith", "recover"];
+/** These end something, and may be used as listeners. */
+const ENDING = ["close", "stop", "terminate"];
+/** The calls whose `ttlMs` is that of the key, if they create it. */
+const EXPIRING = /^(put|set|setMany|cas|update|increment|getOrSet\w*)$/;
 
 const subjects = {};
 beforeAll(async () => {
@@ -152,7 +304,32 @@ beforeAll(async () => {
   await node.waitUntilReady();
   const client = await CremaClient.connect({ nodes: [`127.0.0.1:${node.clusterAddress.port}`] });
   const namespace = client.namespace("typed", { ttlMs: TTL_MS, near: {} });
-  Object.assign(subjects, { node, client, namespace, store: new LocalStore() });
+  const [store, keyspace] = [new LocalStore(), client.eventual("eventual")];
+  node.serve("service", { echo: (value) => value, async *count() {} });
+  Object.assign(subjects, {
+    node,
+    client,
+    namespace,
+    ...Object.fromEntries(
+      ["hash", "list", "set", "sortedSet", "stream"].map((kind) => [kind, client[kind](kind)]),
+    ),
+    rateLimit: client.rateLimit("rate", { limit: 1, perMs: 1 }),
+    keyspace,
+    counter: keyspace.counter("key"),
+    eventualSet: keyspace.set("key"),
+    keyspaces: client.keyspaces,
+    service: node.service("service"),
+    users: node.users,
+    config: node.config,
+    placement: node.placement,
+    store,
+    typedStore: store.typed(),
+    storeHash: store.hash("hash"),
+    storeList: store.list("list"),
+    storeSet: store.valueSet("set"),
+    storeSortedSet: store.sortedSet("sortedSet"),
+    session: store.session("session"),
+  });
 });
 afterAll(async () => {
   subjects.store.close();
@@ -160,9 +337,13 @@ afterAll(async () => {
   await subjects.node.terminate();
 });
 
+const reset = (name) => subjects[name === "typedStore" ? "store" : name].delete("key");
+
 async function outcomeOf(subject, method, args) {
   try {
     const result = await subject[method](...args);
+    // A generator checks its arguments when it is first read.
+    if (result?.[Symbol.toStringTag] === "AsyncGenerator") await result.next().finally(() => result.return());
     await (result?.resign ?? result?.[Symbol.asyncDispose])?.call(result);
     return "works";
   } catch (error) {
@@ -170,12 +351,7 @@ async function outcomeOf(subject, method, args) {
   }
 }
 
-describe.each([
-  ["node", NODE],
-  ["client", CACHE],
-  ["namespace", NAMESPACE],
-  ["store", STORE],
-])("%s", (name, table) => {
+describe.each(Object.entries(TABLES))("%s", (name, table) => {
   const rows = Object.entries(table).flatMap(([methods, kinds]) =>
     methods.split(" ").map((method) => [method, kinds]),
   );
@@ -183,6 +359,9 @@ describe.each([
   test.each(rows)("%s accepts what is clear, and refuses the rest", async (method, kinds) => {
     const ordinary = kinds.map((kind) => (kind instanceof Kind ? kind.good[0] : kind));
     const wrong = [];
+    const surplus = await outcomeOf(subjects[name], method, [...ordinary, "surplus"]);
+    if (surplus !== "refused") wrong.push({ surplus });
+    if (method === "increment" && /^(namespace|typedStore)$/.test(name)) await reset(name);
     for (const [at, kind] of kinds.entries()) {
       if (!(kind instanceof Kind)) continue;
       for (const [expected, values] of [
@@ -197,8 +376,38 @@ describe.each([
     expect(wrong).toEqual([]);
   });
 
-  test("every method with parameters is in the table", () => {
-    const listed = [...rows.map(([method]) => method), ...NOT_CONVERTING];
+  const taking = (option) =>
+    rows.filter(([method, kinds]) => kinds.at(-1)?.names?.includes(option) && !REFUSALS_ONLY.has(method));
+
+  test.each(taking("signal"))("%s obeys an aborted signal", async (method, kinds) => {
+    const args = kinds.map((kind) => (kind instanceof Kind ? kind.good[0] : kind));
+    const call = async () => {
+      const result = await subjects[name][method](
+        ...args.with(-1, { ...args.at(-1), signal: AbortSignal.abort() }),
+      );
+      if (method === "callAll") throw result[0].error;
+      return (await result[Symbol.asyncIterator]().next()).done && "CREMA_ABORTED";
+    };
+    expect(await call().catch((error) => error.code ?? error)).toBe("CREMA_ABORTED");
+  });
+
+  test.each(taking("ttlMs").filter(([method]) => EXPIRING.test(method) && name !== "session"))(
+    "%s obeys ttlMs",
+    async (method, kinds) => {
+      const subject = subjects[name];
+      const args = kinds.map((kind) => (kind instanceof Kind ? kind.good[0] : kind));
+      await reset(name);
+      await subject[method](
+        ...(method === "cas" ? args.with(1, 0) : args).with(-1, { ttlMs: name === "keyspace" ? 1 : 50_000 }),
+      );
+      if (name === "keyspace") return expect.poll(() => subject.get("key")).toBeNull();
+      const ttlMs = name === "hash" ? await subject.ttl("key") : (await subject.getVersioned("key")).ttlMs;
+      expect(ttlMs).toSatisfy((ms) => ms > 0 && ms <= 50_000);
+    },
+  );
+
+  test("every method is in the table", () => {
+    const listed = [...rows.map(([method]) => method), ...NOT_CONVERTING, ...ENDING];
     const missing = [];
     for (
       let type = Object.getPrototypeOf(subjects[name]);
@@ -206,7 +415,8 @@ describe.each([
       type = Object.getPrototypeOf(type)
     )
       for (const [method, { value }] of Object.entries(Object.getOwnPropertyDescriptors(type)))
-        if (/^[^(]*\([^)]/.test(value ?? "") && !listed.includes(method)) missing.push(method);
+        if (typeof value === "function" && !`${value}`.includes("(...values") && !listed.includes(method))
+          missing.push(method);
     expect(missing).toEqual([]);
   });
 });
@@ -223,6 +433,20 @@ test.each([
   await namespace.delete("ttl");
   await write(namespace);
   expect((await namespace.getVersioned("ttl")).ttlMs).toSatisfy((ms) => ms > 500_000 && ms <= TTL_MS);
+});
+
+test("a method of one argument can be passed to a method of arrays", () => {
+  expect([1, 2].map(subjects.namespace.operations.delete).map(({ key }) => key)).toEqual([
+    "typed:1",
+    "typed:2",
+  ]);
+  expect(() => subjects.namespace.operations.delete(1, { ifVersion: 1 })).toThrow(
+    "delete takes at most 1 argument",
+  );
+});
+
+test("an unknown hook is refused", async () => {
+  await expect(CremaNode.open({ port: 0 }, { dataDir: "data" })).rejects.toThrow("unknown option 'dataDir'");
 });
 
 test("a near cache invalidates a numeric key", async () => {

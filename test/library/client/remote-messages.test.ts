@@ -12,7 +12,7 @@ it("a client publishes in order, and its subscriptions outlive their member", as
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
   const client = await connected(cluster, 9);
   const { messageApi } = client;
-  const [news, all] = ["news", "n*"].map((name) => messageApi.subscribe(name, {}));
+  const [news, all] = ["news", { pattern: "n*" }].map((name) => messageApi.subscribe(name, {}));
   await cluster.settle(Promise.all([news.started, all.started]));
   const next = async (subscription) => (await cluster.settle(subscription.next())).value?.message;
 

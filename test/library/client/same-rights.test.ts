@@ -192,7 +192,7 @@ it.each([
     ...["PUBLISH news m", "SUBSCRIBE news", "PSUBSCRIBE news:*"].map((line) => redis(line)),
     typed((client) => client.publish("news", "m")),
     hear("news", "news"),
-    hear("news:*", "news:1"),
+    hear({ pattern: "news:*" }, "news:1"),
   ];
   for (const way of ways) {
     if (isAllowed) await way(user);

@@ -48,7 +48,7 @@ describe.each([1, 4])("two nodes with %i shards", (shards) => {
   );
 
   it("count the subscribers for a script, which runs once and in its turn", async () => {
-    const news = nodes[1].subscribe(["news", "new?"]);
+    const news = nodes[1].subscribe(["news", { pattern: "new?" }]);
     await news.started;
     const source =
       "redis.call('append', KEYS[1], 'a') redis.call('append', KEYS[1], redis.call('publish', 'news', 'm'))";

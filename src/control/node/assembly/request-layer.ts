@@ -212,7 +212,7 @@ export function createRequestLayer({
     meter.recorder("embedded", OWN_PROGRAM),
     clock,
   );
-  const cache = new CacheApi(requests, node.options, clock);
+  const cache = new CacheApi(requests, node.options, clock, version);
   const services = ports.services ?? new ServiceRegistry(clock);
   return {
     forwarding,

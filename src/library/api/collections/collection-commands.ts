@@ -14,7 +14,7 @@ import {
   checkOptions,
   NO_OPTIONS,
 } from "../../../requests/contracts/call-options.ts";
-import { faultError, promisedReply } from "../../../requests/contracts/promised-reply.ts";
+import { faultError, promisedReply, throwFaults } from "../../../requests/contracts/promised-reply.ts";
 import type { RequestApi } from "../../../requests/contracts/request-api.ts";
 import { keyError } from "../../../requests/replica/request-limits.ts";
 import { keyPositions } from "../../../storage/shard/execution/command-metadata.ts";
@@ -86,6 +86,36 @@ export class CollectionCommands {
     )) as readonly Reply[];
     for (const reply of replies) if (reply instanceof ErrorReply) throw faultError(reply);
     return replies;
+  }
+
+  /** Returns the version of a key of any type, or 0 if it does not exist. The client must have connected. */
+  async versionOf(
+    text: string,
+    { timeoutMs = this.#defaultTimeoutMs, signal }: CallOptions,
+  ): Promise<number> {
+    const key = binaryOf(text);
+    const query = { type: "uncounted", query: { type: "get-versioned", key } } as const;
+    const reply = await promisedReply(
+      (sink) => this.#shardApi.read(this.#shardOf(key), query, "linearizable", timeoutMs, sink),
+      signal,
+    );
+    return Array.isArray(reply) ? Number(reply[1]) : 0;
+  }
+
+  /** Applies a write command if its key, which follows the name, has `version`. Returns whether it did. */
+  async writeIfVersion(
+    words: readonly CacheValue[],
+    version: number,
+    { timeoutMs = this.#defaultTimeoutMs, signal }: CallOptions,
+  ): Promise<boolean> {
+    const { shard, call } = this.#prepare(words);
+    const step = { shard, command: { type: "call", ...call }, query: null } as const;
+    const condition = { shard, key: call.args[1] as string, version };
+    const replies = await promisedReply(
+      (sink) => this.#shardApi.transact([step], [condition], timeoutMs, sink),
+      signal,
+    );
+    return replies !== null && throwFaults(replies as readonly Reply[]).length > 0;
   }
 
   #prepare(words: readonly CacheValue[]) {

@@ -29,13 +29,13 @@ const SCANNED_AT_ONCE = "1000";
 export class Collection<Value> {
   readonly key: string;
   readonly #source: () => DataSource;
-  readonly #codec: ValueCodec<Value>;
+  readonly codec: ValueCodec<Value>;
 
   constructor(source: () => DataSource, key: string, options: CollectionOptions<Value> = {}) {
-    checkOptions(options, OPTIONS);
+    const { codec } = checkOptions(options, OPTIONS);
     this.key = key;
     this.#source = source;
-    this.#codec = new ValueCodec(source, options.codec);
+    this.codec = new ValueCodec(source, codec);
   }
 
   /** Does the command `name` to this key. */
@@ -90,11 +90,11 @@ export class Collection<Value> {
   }
 
   encode(value: Value): CacheValue {
-    return this.#codec.encode(value);
+    return this.codec.encode(value);
   }
 
   decode(reply: Reply | undefined): Value {
-    return this.#codec.decodeStored(this.key, String(reply));
+    return this.codec.decodeStored(this.key, String(reply));
   }
 
   decodeOrNull(reply: Reply | undefined): Value | null {

@@ -1,7 +1,13 @@
 /** Fields with values at one key. */
+
 import { numberArgument, objectArgument } from "../../../foundation/base/arguments.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions } from "../../../requests/contracts/call-options.ts";
+import { asSum, checkedStep } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
+import { KeyUpdates } from "../key-updates.ts";
 import { Collection, type CollectionOptions, listOf, pairsOf, textOf } from "./collection.ts";
 
 /** Options of calls that set fields of a hash. */
@@ -17,8 +23,17 @@ const TTL_MS_MAX = 2 ** 45;
 /** A hash with typed values, returned by {@link CremaCache.hash}. */
 export class Hash<Value> {
   readonly #at: Collection<Value>;
+  readonly #source: () => DataSource;
+  readonly #updates: KeyUpdates;
 
-  constructor(source: () => DataSource, key: string, options?: CollectionOptions<Value>) {
+  constructor(
+    source: () => DataSource,
+    key: string,
+    options?: CollectionOptions<Value>,
+    updates = new KeyUpdates(source),
+  ) {
+    this.#source = source;
+    this.#updates = updates;
     this.#at = new Collection(source, key, options);
   }
 
@@ -105,9 +120,51 @@ export class Hash<Value> {
     return this.#at.askWhether("hexists", [field], options);
   }
 
-  /** Adds to an integer that is stored as text; a missing field counts as 0. Returns the sum, as a bigint beyond 2^53. */
-  async increment(field: string, by: number | bigint = 1, options?: CallOptions): Promise<number | bigint> {
-    return (await this.#at.ask("hincrby", [field, String(by)], options)) as number | bigint;
+  /**
+   * Adds to an integer, and returns the sum, as a bigint beyond 2^53. A missing field counts as 0, and becomes a number in the codec of the
+   * hash. A counter that is decimal text stays text.
+   */
+  async increment(field: string, by: number | bigint = 1, given: CallOptions = {}): Promise<number | bigint> {
+    const options = checkOptions(given, CALL_OPTIONS);
+    const step = checkedStep(by);
+    const { connecting, version } = this.#source().cache;
+    if (connecting !== null)
+      return connecting.run(options, (timeoutMs) => this.increment(field, by, { ...options, timeoutMs }));
+    const zero = this.#at.codec.zeroForShards(version.allows(SINCE.packedCounters));
+    const args = [field, String(step)];
+    if (zero === null) {
+      // Until the upgrade is finished, programs of 0.8.0 can add only to text, so a new counter of the `packed` codec is text.
+      const sum = this.#at.codec.isPacked
+        ? await this.#at.ask("hincrby", args, options).catch(nullIfWrongType)
+        : null;
+      if (sum !== null) return asSum(sum);
+      return this.#updates.repeat(this.key, options, (deadline) =>
+        this.#addIfUnchanged(field, step, () => deadline.remaining()),
+      );
+    }
+    if (zero === "0") return asSum(await this.#at.ask("hincrby", args, options));
+    const replies = await this.#at.writeAll(
+      [
+        ["hsetnx", [field, zero]],
+        ["hincrby", args],
+      ],
+      options,
+    );
+    return asSum(replies[1] ?? null);
+  }
+
+  /** Reads the field, and writes the sum. Returns null if the hash has changed in between. */
+  async #addIfUnchanged(
+    field: string,
+    by: number | bigint,
+    limits: () => CallOptions,
+  ): Promise<number | bigint | null> {
+    const { collections } = this.#source().cache;
+    const version = await collections.versionOf(this.key, limits());
+    const stored = (await this.#at.ask("hget", [field], limits())) as string | null;
+    const { sum, encoded } = this.#at.codec.add(this.key, stored, by);
+    const write = ["hsetex", this.key, "KEEPTTL", "FIELDS", "1", field, encoded];
+    return (await collections.writeIfVersion(write, version, limits())) ? sum : null;
   }
 
   /** Deletes fields. Returns how many existed. */
@@ -132,6 +189,30 @@ export class Hash<Value> {
       }
     }
   }
+}
+
+limitArguments<Hash<unknown>>(Hash.prototype, {
+  sync: {},
+  async: {
+    getAll: 1,
+    size: 1,
+    setMany: 2,
+    persist: 2,
+    ttl: 2,
+    get: 2,
+    getMany: 2,
+    has: 2,
+    delete: 2,
+    set: 3,
+    setIfAbsent: 3,
+    expire: 3,
+    increment: 3,
+  },
+});
+
+function nullIfWrongType(error: unknown): null {
+  if (error instanceof CremaError && error.code === "CREMA_WRONG_TYPE") return null;
+  throw error;
 }
 
 function ttlText(ttlMs: number): string {

@@ -1,5 +1,7 @@
 /** Values in an order at one key. The names of its calls are those of arrays. */
+
 import { numberArgument } from "../../../foundation/base/arguments.ts";
+import { ANY_COUNT, limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import type { CallOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, type TakeOptions } from "./collection.ts";
@@ -64,3 +66,8 @@ export class List<Value> {
     return values.map((value) => this.#at.encode(value));
   }
 }
+
+limitArguments<List<unknown>>(List.prototype, {
+  sync: {},
+  async: { push: ANY_COUNT, unshift: ANY_COUNT, pop: 1, shift: 1, length: 1, at: 2, remove: 2, slice: 3 },
+});

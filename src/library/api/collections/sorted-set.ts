@@ -1,5 +1,7 @@
 /** Values in the order of their scores at one key, each of them once. */
+
 import { numberArgument } from "../../../foundation/base/arguments.ts";
+import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { type CallOptions, readOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, pairsOf, type TakeOptions } from "./collection.ts";
@@ -136,6 +138,25 @@ export class SortedSet<Value> {
     return taken === null ? null : (this.#scored(taken)[0] ?? null);
   }
 }
+
+limitArguments<SortedSet<unknown>>(SortedSet.prototype, {
+  sync: {},
+  async: {
+    between: 1,
+    popMin: 1,
+    popMax: 1,
+    size: 1,
+    score: 2,
+    scores: 2,
+    raise: 2,
+    rank: 2,
+    delete: 2,
+    add: 3,
+    addIfAbsent: 3,
+    increment: 3,
+    slice: 3,
+  },
+});
 
 function scoreText(score: number): string {
   if (typeof score !== "number" || Number.isNaN(score))

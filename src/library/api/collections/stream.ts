@@ -5,7 +5,8 @@
 
 import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
 import { objectArgument } from "../../../foundation/base/arguments.ts";
-import { type CallOptions, readOptions } from "../../../requests/contracts/call-options.ts";
+import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
+import { type CallOptions, checkOptions, readOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, textOf } from "./collection.ts";
 import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
@@ -67,7 +68,7 @@ export class Stream<Fields extends object> {
 
   /** Yields entries and waits for new ones, until `signal` aborts. */
   async *read(options: ReadOptions = {}): AsyncGenerator<StreamEntry<Fields>, void> {
-    const { after, signal } = readOptions(options, { after: true, signal: true });
+    const { after, signal } = checkOptions(options, { after: true, signal: true });
     let last = after ?? (await this.#lastId());
     while (signal?.aborted !== true) {
       const words = ["xread", "COUNT", READ_AT_ONCE, ...WAIT, "STREAMS", this.key, last];
@@ -90,3 +91,8 @@ export class Stream<Fields extends object> {
     return last === undefined ? "0" : textOf(listOf(last)[0]);
   }
 }
+
+limitArguments<Stream<object>>(Stream.prototype, {
+  sync: { read: 1, group: 3 },
+  async: { length: 1, add: 2, slice: 3 },
+});

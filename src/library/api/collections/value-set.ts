@@ -1,4 +1,5 @@
 /** Values without an order at one key, each of them once. Two are the same if they are stored as the same bytes. */
+import { ANY_COUNT, limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import type { CallOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf } from "./collection.ts";
@@ -59,3 +60,8 @@ export class ValueSet<Value> {
     for await (const each of this.#at.scan("sscan")) yield this.#at.decode(each);
   }
 }
+
+limitArguments<ValueSet<unknown>>(ValueSet.prototype, {
+  sync: {},
+  async: { add: ANY_COUNT, delete: ANY_COUNT, pop: 1, values: 1, size: 1, has: 2 },
+});

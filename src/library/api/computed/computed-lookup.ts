@@ -1,11 +1,12 @@
 /** Reads the stored state of a computed value: the value, a remembered miss, or the guard of a load. */
-import { MISSING } from "../../../foundation/base/computed-keys.ts";
+import { isGuardValue, MISSING } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { Consistency } from "../../../storage/shard/shard-api.ts";
-import { valueFromBytes } from "../../../storage/shard-codec/binary-text.ts";
+import { textFromBinary, valueFromBytes } from "../../../storage/shard-codec/binary-text.ts";
 import type { StringValue } from "../../../storage/store/value-table.ts";
 import { foundOrNull } from "../cache-values.ts";
+import { foreignKeyError, namingCollision } from "../foreign-keys.ts";
 import { freezeDeeply } from "../near/frozen-values.ts";
 import type { NearCache } from "../near/near-cache.ts";
 import { SchemaMismatch } from "../value-codec.ts";
@@ -77,6 +78,7 @@ export interface LookupResult<Value> {
   readonly isLoading: boolean;
 }
 
+const GUARD = "the guard of a load";
 const NO_GUARD = { guardVersion: 0, isLoading: false } as const;
 
 /** Reads the value and, unless that is fresh, the guard if `readsGuard` or if the caller accepts remembered misses. */
@@ -98,8 +100,10 @@ export async function look<Value>(
   const acceptsMiss = found === null && terms.nullTtlMs > 0;
   if (found?.isStale === false || !(readsGuard || acceptsMiss))
     return { found, decoded, valueVersion, ...NO_GUARD };
-  const guard = await requests.inspect(keys.guard, consistency);
+  const guardName = textFromBinary(keys.guard.key);
+  const guard = await namingCollision(requests.inspect(keys.guard, consistency), guardName, GUARD);
   if (guard === null) return { found, valueVersion, ...NO_GUARD };
+  if (!isGuardValue(guard.stored)) throw foreignKeyError(guardName, GUARD);
   const isMiss = guard.stored === MISSING;
   return {
     found: isMiss && acceptsMiss ? { value: null as Value, isStale: false } : found,

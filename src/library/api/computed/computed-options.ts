@@ -1,5 +1,6 @@
 /** How a value that is computed once is kept: what programs say, with defaults filled in. */
 import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
+import { TAG_INDEX_PREFIX, TAG_RECORD_PREFIX } from "../../../foundation/base/computed-keys.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { checkOptions } from "../../../requests/contracts/call-options.ts";
 import type { Consistency } from "../../../storage/shard/shard-api.ts";
@@ -144,6 +145,8 @@ export function termsOf(given: GetOrSetOptions): Terms {
 export function checkTags(tags: readonly string[]): void {
   if (!Array.isArray(tags) || !tags.every((tag) => typeof tag === "string" && tag !== ""))
     throw new TypeError("tags must be an array of strings");
+  if (tags.some((tag) => (TAG_RECORD_PREFIX + tag).startsWith(TAG_INDEX_PREFIX)))
+    throw new TypeError(`a tag must not begin with '${TAG_INDEX_PREFIX.slice(TAG_RECORD_PREFIX.length)}'`);
 }
 
 function unreachableAfterMsOf(options: GetOrSetOptions): number | undefined {

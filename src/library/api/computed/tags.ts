@@ -12,6 +12,8 @@ import {
   TAG_MARK_MS,
   TAG_MARK_PREFIX,
   TAG_RECORD_PREFIX,
+  TAG_SCORE_MAX,
+  TAG_SCORE_MIN,
   tagScoreOf,
 } from "../../../foundation/base/computed-keys.ts";
 import { CremaError, isOutOfSpace } from "../../../foundation/base/errors.ts";
@@ -21,16 +23,24 @@ import { tagIndexOf } from "../../../foundation/sharding/tag-indexes.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
+  checkOptions,
   NO_OPTIONS,
-  readOptions,
 } from "../../../requests/contracts/call-options.ts";
+import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import type { TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
+import { foundOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
+import { foreignKeyError, namingCollision } from "../foreign-keys.ts";
+import { checkTags } from "./computed-options.ts";
 import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 
 /** Keys that are removed in one transaction. */
 const AT_ONCE = 100;
+/** Members that are read to tell a record from an application's sorted set. */
+const SAMPLE = 10;
+const RECORD = "the record of a tag";
+const MARK = "the mark of a tag";
 /** The clock of a shard may run faster than that of a program by this factor. */
 const CLOCK_RATE_MAX = 1.0025;
 /** The clock of a shard counts whole milliseconds, so the age of a mark may be too high by almost this much. */
@@ -84,6 +94,14 @@ export class LoadTags {
   async #record(tag: string): Promise<void> {
     const { router } = this.#requests.source;
     const record = this.#locate(TAG_RECORD_PREFIX, tag);
+    const sample = { type: "call", args: ["ZSCAN", record.key, "0", "COUNT", String(SAMPLE)] } as const;
+    const reading = this.#requests.read(record, { type: "uncounted", query: sample }, "linearizable", true);
+    const [, scored] = (await namingCollision(reading, TAG_RECORD_PREFIX + tag, RECORD)) as [
+      string,
+      string[],
+    ];
+    if (scored.length > 0 && ownMembers(scored).length === 0)
+      throw foreignKeyError(TAG_RECORD_PREFIX + tag, RECORD);
     const score = tagScoreOf(router.randomU32(), router.randomU32());
     await this.#requests.transact([
       stepAt(record, { type: "call", args: ["ZADD", record.key, score, this.#key] }),
@@ -110,17 +128,29 @@ export async function invalidateTag(
   // The text of an array is no tag that any of its items names.
   if (Array.isArray(givenTag) && givenTag.length > 1) throw new TypeError("invalidateTag takes one tag");
   const tag = nameArgument("a tag", givenTag);
-  const options = readOptions(given, CALL_OPTIONS);
+  if (tag !== "") checkTags([tag]);
+  const options = checkOptions(given, CALL_OPTIONS);
   const { cache, router } = source;
+  if (cache.connecting !== null)
+    return cache.connecting.run(options, (timeoutMs) =>
+      invalidateTag(source, tag, { ...options, timeoutMs }),
+    );
+  await checkMark(source, TAG_MARK_PREFIX + tag, options);
   await markInvalidation(source, tag, options);
   const record = binaryFromText(TAG_RECORD_PREFIX + tag);
   let removed = 0;
   let cursor = "0";
+  let hasForeignMembers = false;
   try {
     do {
       const scan = ["ZSCAN", TAG_RECORD_PREFIX + tag, cursor, "COUNT", String(AT_ONCE)];
-      const [next, scored] = (await scanRecord(source, scan, options)) as [string, string[]];
-      const members = scored.filter((_, at) => at % 2 === 0);
+      const [next, scored] = (await namingCollision(
+        scanRecord(source, scan, options),
+        TAG_RECORD_PREFIX + tag,
+        RECORD,
+      )) as [string, string[]];
+      const members = ownMembers(scored);
+      hasForeignMembers ||= 2 * members.length < scored.length;
       cursor = next;
       if (members.length === 0) continue;
       const command = { type: "call", args: ["ZREM", record, ...members] } as const;
@@ -130,10 +160,34 @@ export async function invalidateTag(
       const existed = await cache.transactionWith(deletes, [unlisted, ...unindexed], options);
       removed += members.filter((key, at) => existed?.[at] && guardedKeyOf(key) === null).length;
     } while (cursor !== "0");
+    if (hasForeignMembers) throw foreignKeyError(TAG_RECORD_PREFIX + tag, RECORD);
   } catch (error) {
     throw afterWrites(error);
   }
   return removed;
+}
+
+/** Returns the members of a page of ZSCAN that a load has registered. The others are an application's. */
+function ownMembers(scored: readonly string[]): string[] {
+  const scores = scored.filter((_, at) => at % 2 === 1);
+  const isRegistered = (score = ""): boolean =>
+    Number(score) >= TAG_SCORE_MIN && Number(score) < TAG_SCORE_MAX;
+  // Records of cluster version 2 list a value without expiry under an infinite score.
+  const areAllOwn = scores.every((score) => isRegistered(score) || score === "inf");
+  return scored.filter((_, at) => at % 2 === 0 && (areAllOwn || isRegistered(scored[at + 1])));
+}
+
+/** Throws unless `name` is free or holds a mark, which is an empty string that expires. */
+async function checkMark({ cache }: DataSource, name: string, options: CallOptions): Promise<void> {
+  const key = binaryFromText(name);
+  const query = { type: "uncounted", query: { type: "get-versioned", key } } as const;
+  const timeoutMs = options.timeoutMs ?? cache.requestTimeoutMs;
+  const reading = promisedReply(
+    (sink) => cache.requests.read(cache.shardOf(key), query, "linearizable", timeoutMs, sink),
+    options.signal,
+  );
+  const found = await namingCollision(reading.then(foundOrNull), name, MARK);
+  if (found !== null && (found.stored !== "" || found.ttlMs === null)) throw foreignKeyError(name, MARK);
 }
 
 /** Records the time of an invalidation, for loads in flight that add `tag` later. */

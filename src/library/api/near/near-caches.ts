@@ -31,7 +31,7 @@ export class NearCaches {
     schema?: object,
   ): NearCache<Value> {
     const known = (this.#known.get(prefix) ?? []) as Known<Value>[];
-    const shape = JSON.stringify([options?.maxEntries, options?.maxBytes, options?.ttlMs]);
+    const shape = JSON.stringify(options, Object.keys(options).sort());
     const same = known.find(
       (each) => each.codec === codec && each.schema === schema && each.options === shape,
     );

@@ -27,6 +27,12 @@ export class Members<State, Value> extends LoggedValue<State, string, string> {
     return this.#codec.decode(this.#keyText, bytesFromBinary(binary));
   }
 
+  /** @see ValueCodec.add */
+  add(binary: string | undefined, by: number | bigint): { sum: number | bigint; binary: string } {
+    const { sum, encoded } = this.#codec.add(this.#keyText, binary ?? null, by);
+    return { sum, binary: binaryOf(encoded) };
+  }
+
   decodeOrNull(binary: string | undefined): Value | null {
     return binary === undefined ? null : this.decode(binary);
   }

@@ -1,5 +1,4 @@
-import { CremaError } from "../../../foundation/base/errors.ts";
-import { addInt64, parseInt64 } from "../../../foundation/base/integer-text.ts";
+import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import type { TextTable } from "../../../storage/store/collections/text-table.ts";
 import { checkStep } from "../arguments.ts";
 import type { CodecOptions } from "../codecs.ts";
@@ -76,16 +75,13 @@ export class StoreHash<Value> {
     return this.#members.update((table) => (table.has(name) ? { result: false } : { result: true, change }));
   }
 
-  /** Adds to a field that holds a 64-bit integer in decimal form, as {@link EmbeddedStore.increment} does to a key. */
+  /** Adds to a field that holds a 64-bit integer, as {@link TypedStore.increment} does to a key. */
   increment(field: string, by: number | bigint = 1): number | bigint {
     checkStep(by);
     const name = binaryOf(field);
     return this.#members.update((table) => {
-      const value = parseInt64(table.get(name) ?? "0");
-      if (value === null) throw new CremaError("CREMA_WRONG_TYPE", "the field is not a 64-bit integer");
-      const sum = addInt64(value, by);
-      if (sum === null) throw new CremaError("CREMA_WRONG_TYPE", "the sum would not fit 64 bits");
-      return { result: sum, change: entry(Op.SET, name, String(sum)) };
+      const { sum, binary } = this.#members.add(table.get(name), by);
+      return { result: sum, change: entry(Op.SET, name, binary) };
     });
   }
 
@@ -98,3 +94,18 @@ export class StoreHash<Value> {
     });
   }
 }
+
+limitArguments<StoreHash<unknown>>(StoreHash.prototype, {
+  sync: {
+    getAll: 0,
+    get: 1,
+    getMany: 1,
+    has: 1,
+    setMany: 1,
+    delete: 1,
+    set: 2,
+    setIfAbsent: 2,
+    increment: 2,
+  },
+  async: {},
+});

@@ -1,3 +1,4 @@
+import { ANY_COUNT, limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import type { TextList } from "../../../storage/store/collections/text-list.ts";
 import type { CodecOptions } from "../codecs.ts";
 import type { StoreCore } from "../store-core.ts";
@@ -107,6 +108,21 @@ export class StoreList<Value> {
     return this.#members.decodeOrNull(text);
   }
 }
+
+limitArguments<StoreList<unknown>>(StoreList.prototype, {
+  sync: {
+    push: ANY_COUNT,
+    unshift: ANY_COUNT,
+    pop: 0,
+    shift: 0,
+    at: 1,
+    remove: 1,
+    slice: 2,
+    set: 2,
+    trim: 2,
+  },
+  async: {},
+});
 
 function resolveIndex(index: number, size: number): number | null {
   if (!Number.isInteger(index)) throw new RangeError(`an index must be an integer, got ${index}`);

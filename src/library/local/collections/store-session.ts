@@ -1,3 +1,4 @@
+import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { checkArray, checkedInteger, collectEntries } from "../arguments.ts";
 import { MISSING } from "../engine/operations.ts";
 import { readValue, type Source } from "../engine/value-bytes.ts";
@@ -133,3 +134,19 @@ export class StoreSession {
     });
   }
 }
+
+limitArguments(StoreSession.prototype, {
+  sync: {
+    names: 0,
+    has: 1,
+    get: 1,
+    getView: 1,
+    getManyViews: 1,
+    delete: 1,
+    getPacked: 2,
+    setMany: 2,
+    set: 3,
+    setPacked: 3,
+  },
+  async: {},
+});

@@ -1,4 +1,5 @@
 import { Random } from "../../../foundation/base/random.ts";
+import { ANY_COUNT, limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import type { TextTable } from "../../../storage/store/collections/text-table.ts";
 import { namesOf } from "../../../storage/store/values/set.ts";
 import type { CodecOptions } from "../codecs.ts";
@@ -65,3 +66,8 @@ export class StoreSet<Value> {
     return [...new Set(values.map((value) => this.#members.encode(value)))];
   }
 }
+
+limitArguments<StoreSet<unknown>>(StoreSet.prototype, {
+  sync: { add: ANY_COUNT, delete: ANY_COUNT, values: 0, pop: 0, has: 1 },
+  async: {},
+});

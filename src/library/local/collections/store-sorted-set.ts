@@ -1,3 +1,4 @@
+import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { checkOptions } from "../../../requests/contracts/call-options.ts";
 import { scoreText } from "../../../storage/store/collections/score-text.ts";
 import type { SortedSet } from "../../../storage/store/collections/sorted-set.ts";
@@ -148,6 +149,22 @@ export class StoreSortedSet<Value> {
     return members.map(({ value, score }) => ({ value: this.#members.decode(value), score }));
   }
 }
+
+limitArguments<StoreSortedSet<unknown>>(StoreSortedSet.prototype, {
+  sync: {
+    popMin: 0,
+    popMax: 0,
+    score: 1,
+    between: 1,
+    delete: 1,
+    rank: 2,
+    add: 2,
+    addIfAbsent: 2,
+    increment: 2,
+    slice: 3,
+  },
+  async: {},
+});
 
 function ranked(set: SortedSet, from: number, end: number): ScoredValue<string>[] {
   const members: ScoredValue<string>[] = [];

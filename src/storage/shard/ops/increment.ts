@@ -4,6 +4,8 @@ import type { ArgumentBytes, SpanWriter } from "../../../foundation/base/argumen
 import { readKey, writeKey } from "../../../foundation/base/field-codec.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../../foundation/base/float-text.ts";
 import { addInt64 } from "../../../foundation/base/integer-text.ts";
+import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
+import { isPackedValue, packedSum, parsePackedInteger } from "../../store/packed-integer.ts";
 import { isString } from "../../store/value-table.ts";
 import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
@@ -43,15 +45,22 @@ export const incrementOp: LogOpSpec<IncrementOp> = {
   growth: (shard, { key }) => growthOfNumber(shard, key),
   isPredictable: () => true,
   notifies: events("string", "incrby"),
-  replicates: ({ key, by }) => [by === 1 ? onKey("INCR", key) : onKey("INCRBY", key, `${by}`)],
+  replicates({ key, by }, _sum, after) {
+    if (isPackedValue(after.valueOf(key))) return null;
+    return [by === 1 ? onKey("INCR", key) : onKey("INCRBY", key, `${by}`)];
+  },
   apply(shard, op) {
     const key = new OpenKey(shard, op);
-    const old = key.exists ? key.readInteger() : 0;
+    const text = key.exists ? key.readInteger() : 0;
+    const packed =
+      text === null && shard.entry.allowsOption(STORED_SINCE.packedCounters) ? key.resolve()?.value : null;
+    const old = text ?? parsePackedInteger(packed);
     if (old === null) return FAULTS[key.resolve()?.isString ? "not-an-integer" : "wrong-type"];
     const sum = addInt64(old, op.by);
     if (sum === null) return FAULTS["increment-overflow"];
     if (!key.exists && shard.full) return FAULTS["shard-full"];
-    key.writeInteger(sum, "incrby");
+    if (typeof packed === "string") store(shard, op.key, key.resolve(), packedSum(sum, packed), "incrby");
+    else key.writeInteger(sum, "incrby");
     return sum;
   },
 };

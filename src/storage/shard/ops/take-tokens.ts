@@ -42,6 +42,8 @@ const WAYS = ["bucket", "window"] as const;
 const STATE_BYTES = 80;
 /** The numbers in the state of each way. From `STORED_SINCE.shardMerges` the machine time follows at which the key was to expire. */
 const NUMBERS = Object.freeze({ bucket: 2, window: 3 });
+/** The state of either way, of any cluster version. */
+const STATE = /^[-+.e\d]+(?: [-+.e\d]+){1,3}$/;
 
 export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
   type: "take-tokens",
@@ -73,6 +75,8 @@ export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
     if (typeof value !== "string") return value;
     const numbers = value === "" ? [] : value.split(" ").map(Number);
     if (numbers.some(Number.isNaN)) return FAULTS["wrong-type"];
+    const isForeign = entry !== undefined && !(entry.hasExpiry && STATE.test(value));
+    if (isForeign && shard.entry.allows(STORED_SINCE.foreignKeysKept)) return FAULTS["wrong-type"];
     const take = op.way === "bucket" ? takeFromBucket : takeFromWindow;
     // A key that comes from another shard has kept its time to live, so its expiry shows how far the two machine times are apart.
     const plannedMs = shard.entry.allows(STORED_SINCE.shardMerges) ? numbers[NUMBERS[op.way]] : undefined;

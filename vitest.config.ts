@@ -78,6 +78,7 @@ export default defineConfig({
       project("full-compute", COMPUTE, WITH_TOOLS),
       project("full-timing", TIMING, WITH_TOOLS),
       project("full-browser", BROWSER, WITH_TOOLS),
+      project("long", TIMING, WITH_TOOLS),
     ],
     reporters: ["default", new ProcessorTimeReporter(), ...(IS_CI ? [new SkipReporter()] : [])],
     setupFiles: [

@@ -22,7 +22,7 @@ function filesUnder(folder: string): string[] {
 
 const files = filesUnder("").filter((file) => /\.(test|spec)\.[cm]?[jt]s$/.test(file));
 
-it("every test file is in exactly one project, and CI runs all projects", async () => {
+it("every test file is in exactly one project, and CI or the long check runs each project", async () => {
   const argv = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", "--json"];
   const { stdout } = await promisify(execFile)(process.execPath, argv, { cwd: ROOT });
   const listed: { file: string; projectName: string }[] = JSON.parse(stdout);
@@ -30,8 +30,8 @@ it("every test file is in exactly one project, and CI runs all projects", async 
 
   const { scripts } = JSON.parse(readSource("package.json"));
   expect(scripts["test:all"]).toBe("vitest run");
-  const steps = readSource(".ci/run").replace(/^step npm test$/m, scripts.test);
-  const selected = [...steps.matchAll(/--project '?\*?([a-z-]+)/g)].map(([, ending]) => ending);
+  const steps = readSource(".ci/run").replace(/^step npm test$/m, scripts.test) + readSource(".ci/long");
+  const selected = [...steps.matchAll(/(?<!failed.*)--project '?\*?([a-z-]+)/g)].map(([, ending]) => ending);
   for (const project of new Set(listed.map(({ projectName }) => projectName)))
     expect(
       selected.filter((ending) => project.endsWith(ending)),

@@ -22,6 +22,7 @@ const PROJECTS = [
   "full-compute",
   "full-timing",
   "full-browser",
+  "long",
 ] as const;
 export type Project = (typeof PROJECTS)[number];
 
@@ -42,6 +43,8 @@ const FOLDERS: Readonly<Partial<Record<Project, string>>> = {
   "full-compute": "fuzz/ sim/swim-fleet/",
   // Real processes, other programs, earlier releases and privileges.
   "full-timing": "ecosystem/ examples/ integration/ packaging/ streams/import/ upgrade/",
+  // Real processes that repeat a scenario of the simulator. `npm run check:long` runs them, and CI only the scenarios.
+  long: "integration/chaos/",
 };
 
 export const TIER_FOLDERS = Object.entries(FOLDERS)

@@ -2,6 +2,7 @@
  * Money goes from account to account, on any shards, while nodes are killed, stand still and are cut off. Whoever reads all accounts at one
  * moment finds as much as there was in the beginning: nothing is ever lost, doubled or seen on its way.
  */
+// @tier full-timing
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
 import { Bank } from "./bank.ts";

@@ -26,7 +26,7 @@ function main(): boolean {
   if (positionals.length > 1) throw new RangeError("give at most one revision");
   const checkout = new Checkout(process.cwd());
   const changed = checkout.changedSince(positionals[0] ?? "HEAD");
-  const isFull = (file: string): boolean => projectOf(file, readFileSync(file, "utf8")).startsWith("full");
+  const isFull = (file: string): boolean => /^(full|long)/.test(projectOf(file, readFileSync(file, "utf8")));
   const selected = flags.imports
     ? checkout.testsReachedBy(changed)
     : checkout.testsOfModules(changed, isFull);

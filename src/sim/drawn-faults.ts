@@ -52,6 +52,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "zone-outage",
   "shared-machines",
   "empty-return",
+  "low-bandwidth",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** The coin flips that must all succeed to enable a kind; default 1. Kinds that slow a run or weaken other checks need more. */

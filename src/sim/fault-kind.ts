@@ -119,6 +119,8 @@ export const FAULT_KINDS = [
   "zone-outage",
   "shared-machines",
   "empty-return",
+  // The connections of a machine share little bandwidth.
+  "low-bandwidth",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

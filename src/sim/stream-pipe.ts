@@ -9,6 +9,8 @@ import type { VirtualNetwork } from "./virtual-network.ts";
 /** Most bytes handed over in one call. */
 export const PIECE_BYTES_MAX = 64 * 1024;
 const TINY_PIECE_BYTES_MAX = 16;
+/** A piece occupies a link with limited bandwidth for at most this long, so that its connections take turns. */
+const PIECE_MS_MAX = 20;
 /** Written and not delivered. A sender that gets here ignores `bufferedBytes`. */
 const BUFFERED_BYTES_MAX = 512 * 1024 * 1024;
 
@@ -157,9 +159,10 @@ export class StreamPipe {
   }
 
   #deliverPiece(): void {
-    const length = this.#fillPiece(this.#drawPieceBytes());
+    const bytesMax = Math.ceil(PIECE_MS_MAX * this.#network.bandwidth(this.#from, this.#to));
+    const length = this.#fillPiece(Math.min(bytesMax, this.#drawPieceBytes()));
     this.#bufferedBytes -= length;
-    this.#busyUntilMs = this.#network.clock.nowMs() + length / this.#network.conditions.streamBytesPerMs;
+    this.#busyUntilMs = this.#network.transmit(this.#from, this.#to, length);
     const piece = this.#network.pieceBuffer.subarray(0, length);
     const drained = this.#bufferedBytes === 0;
     this.#sink.received(piece);

@@ -79,6 +79,11 @@ export class VirtualNetwork {
   readonly #mutes = new Set<string>();
   /** What each message from or to an address takes longer, in milliseconds. */
   readonly #extraDelays = new Map<string, number>();
+  /** What all connections of an address carry together, in each direction, and until when each direction is in use. */
+  readonly #bandwidths = new Map<
+    string,
+    { readonly bytesPerMs: number; inUntilMs: number; outUntilMs: number }
+  >();
   /** Addresses whose machine is off. */
   readonly #dark = new Set<string>();
   readonly #stalled = new Set<StreamPipe>();
@@ -148,6 +153,33 @@ export class VirtualNetwork {
     this.#extraDelays.set(formatAddress(address), delayMs);
   }
 
+  /** The connections of `address` share `bytesPerMs` in each direction. Infinity ends the limit. */
+  limitBandwidth(address: Address, bytesPerMs: number): void {
+    const key = formatAddress(address);
+    if (Number.isFinite(bytesPerMs)) this.#bandwidths.set(key, { bytesPerMs, inUntilMs: 0, outUntilMs: 0 });
+    else this.#bandwidths.delete(key);
+  }
+
+  /** The lower of the limits of both ends, in bytes per millisecond. */
+  bandwidth(from: string, to: string): number {
+    const none = Number.POSITIVE_INFINITY;
+    if (this.#bandwidths.size === 0) return none;
+    return Math.min(
+      this.#bandwidths.get(from)?.bytesPerMs ?? none,
+      this.#bandwidths.get(to)?.bytesPerMs ?? none,
+    );
+  }
+
+  /** Charges `bytes` of a stream to the links of both ends. Returns the time from which that stream may go on. */
+  transmit(from: string, to: string, bytes: number): number {
+    const nowMs = this.clock.nowMs();
+    const [sender, receiver] = [this.#bandwidths.get(from), this.#bandwidths.get(to)];
+    if (sender) sender.outUntilMs = Math.max(nowMs, sender.outUntilMs) + bytes / sender.bytesPerMs;
+    if (receiver) receiver.inUntilMs = Math.max(nowMs, receiver.inUntilMs) + bytes / receiver.bytesPerMs;
+    const ownMs = nowMs + bytes / this.#conditions.streamBytesPerMs;
+    return Math.max(ownMs, sender?.outUntilMs ?? 0, receiver?.inUntilMs ?? 0);
+  }
+
   /** Undoes the cuts, stalls and mutes between two addresses, or all of them and the slow links. */
   heal(one?: Address, other?: Address): void {
     if (one === undefined || other === undefined) {
@@ -155,6 +187,7 @@ export class VirtualNetwork {
       this.#stalls.clear();
       this.#mutes.clear();
       this.#extraDelays.clear();
+      this.#bandwidths.clear();
     } else {
       const ways = [direction(formatAddress(one), formatAddress(other))];
       ways.push(direction(formatAddress(other), formatAddress(one)));

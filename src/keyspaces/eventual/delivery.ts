@@ -91,7 +91,7 @@ export class Delivery {
     const offer = { ...terms, syncedMs: replica.syncedMs, settings: replica.settingsOf(id) };
     const waitsForDisk = settings.storage === "disk" && replica.keeping !== null;
     const timeoutMs = waitsForDisk ? DISK_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
-    return (await exchanges.ask(peer, ASK_TAKE, offer, { timeoutMs })) ?? SILENCE;
+    return (await exchanges.ask(peer, ASK_TAKE, offer, { timeoutMs, isTransfer: true })) ?? SILENCE;
   }
 }
 

@@ -7,6 +7,7 @@ import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { PendingCalls } from "../../foundation/scheduler/pending-calls.ts";
+import { setStallTimer } from "../../foundation/scheduler/stall-timer.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_EVENTUAL } from "../../network/transport/format/frame-types.ts";
 import type { LinkWaiter } from "../../network/transport/peer-link.ts";
@@ -83,12 +84,19 @@ export class Exchanges {
     });
   }
 
-  /** Resolves to the response, or to null without one. `use` converts the response at once, before the next frame changes the replica. */
+  /**
+   * Resolves to the response, or to null without one. `use` converts the response at once, before the next frame changes the replica.
+   * With `isTransfer`, the timeout is renewed while a slow frame crosses the link.
+   */
   ask<Request, Response, Result = Response>(
     peer: NodeId,
     spec: RequestSpec<Request, Response, unknown, unknown>,
     request: NoInfer<Request>,
-    { timeoutMs = ANSWER_TIMEOUT_MS, use }: { timeoutMs?: number; use?: (response: Response) => Result } = {},
+    {
+      timeoutMs = ANSWER_TIMEOUT_MS,
+      use,
+      isTransfer,
+    }: { timeoutMs?: number; use?: (response: Response) => Result; isTransfer?: boolean } = {},
   ): Promise<NoInfer<Result> | null> {
     return new Promise((resolve) => {
       this.#node.whenUp(peer, (channel) => {
@@ -115,7 +123,10 @@ export class Exchanges {
             resolve(result as Result | null);
           }
         };
-        const timer = this.#node.clock.setTimer(timeoutMs, () => this.#open.take(id)?.done(null));
+        const movedAtMs = (): number => (isTransfer === true ? channel.movedAtMs : 0);
+        const timer = setStallTimer(this.#node.clock, timeoutMs, movedAtMs, () =>
+          this.#open.take(id)?.done(null),
+        );
         this.#open.add(id, { channel, done }, timer);
       });
     });

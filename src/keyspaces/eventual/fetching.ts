@@ -93,7 +93,9 @@ export class Fetching {
     const received = new Map<string, Digest>();
     while (leaves.length > 0) {
       const named = nameRecords(collection, leaves, received);
-      const answers = await exchanges.ask(peer, ASK_RECORDS, [collection.id, [untilMs, named]]);
+      const answers = await exchanges.ask(peer, ASK_RECORDS, [collection.id, [untilMs, named]], {
+        isTransfer: true,
+      });
       if (answers === null || answers.length === 0) return false;
       for (const answer of answers) this.#take(comparison, leaves, answer, received);
     }

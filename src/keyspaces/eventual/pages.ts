@@ -77,7 +77,10 @@ export class Pages {
       digests: at === 0 ? received : [],
     }));
     for (;;) {
-      const answers = (await exchanges.ask(peer, ASK_RECORDS, [id, [Number.MAX_SAFE_INTEGER, leaves]])) ?? [];
+      const answers =
+        (await exchanges.ask(peer, ASK_RECORDS, [id, [Number.MAX_SAFE_INTEGER, leaves]], {
+          isTransfer: true,
+        })) ?? [];
       if (answers.length === 0) return null;
       const complete = answers.filter(({ isComplete }) => isComplete);
       for (const keyed of (complete.length > 0 ? complete : answers).flatMap((answer) => answer.records)) {

@@ -219,6 +219,7 @@ export class BulkReceiver {
     this.#stallTimer?.cancel();
     const { clock, options } = this.#shared.links;
     const { bulkStallTimeoutMs } = options;
+    this.#lastProgressMs = Math.max(this.#lastProgressMs, this.#channel?.movedAtMs ?? 0);
     const silentMs = clock.nowMs() - this.#lastProgressMs;
     if (silentMs >= bulkStallTimeoutMs && this.#pendingWrites === 0) {
       const message = `the bulk stream from ${this.#from} stalled for ${Math.round(silentMs)} ms`;

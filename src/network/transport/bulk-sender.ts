@@ -290,6 +290,10 @@ export class BulkSender {
   #watchForStall(): void {
     const { bulkStallTimeoutMs, bulkResultTimeoutMs } = this.#links.options;
     const finishing = this.#state === "finishing";
+    this.#lastProgressMs = Math.max(this.#lastProgressMs, this.#channel?.movedAtMs ?? 0);
+    // The time for the result begins when the last bytes have arrived.
+    if (finishing)
+      this.#finishingSinceMs = Math.max(this.#finishingSinceMs ?? 0, this.#channel?.movedAtMs ?? 0);
     const limitMs = finishing ? bulkResultTimeoutMs : bulkStallTimeoutMs;
     // Waiting for bandwidth is our own affair: only what was sent and is not digested is waited for.
     const waitsForPeer = this.#state !== "sending" || this.#sentBytes > this.#digestedBytes;

@@ -22,6 +22,8 @@ export interface CallSpec<Request = unknown, Response = unknown> {
   readonly isRepeatable: boolean;
   /** The timeout of a caller that gives none. */
   readonly timeoutMs: number;
+  /** Whether the request or the response may be large, so that the timeout is renewed while a slow frame crosses the link. Default false. */
+  readonly isTransfer?: boolean;
 }
 
 /** Declares a call that changes something. By default it is not repeatable, and times out after two seconds. */

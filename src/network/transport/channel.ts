@@ -9,7 +9,7 @@ import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import { FRAME_GOODBYE, FRAME_PING, FRAME_PONG } from "./format/frame-types.ts";
 import type { Identity, Purpose } from "./format/handshake-codec.ts";
-import type { FrameManner, FrameStream } from "./frame-stream.ts";
+import { type FrameManner, type FrameStream, RECEIPT_BYTES } from "./frame-stream.ts";
 import type { Login } from "./logins.ts";
 
 /** A ping between members carries the time at which it was sent. */
@@ -172,6 +172,11 @@ export class Channel {
     return this.#frames.lastHeardMs;
   }
 
+  /** @see FrameStream.movedAtMs */
+  get movedAtMs(): number {
+    return this.#frames.movedAtMs;
+  }
+
   /** Asks the other end for a sign of life. */
   ping(): void {
     const writer = this.#frames.beginFrame(FRAME_PING);
@@ -192,6 +197,7 @@ export class Channel {
         return;
       case FRAME_PONG:
         if (body.length === PONG_TIMES_BYTES) this.#timeRoundTrip(new ByteReader(body));
+        else if (body.length === RECEIPT_BYTES) this.#frames.onReceipt(new ByteReader(body));
         return;
       case FRAME_GOODBYE:
         this.#farewell = true;

@@ -7,6 +7,7 @@ import { assert } from "../../foundation/base/assert.ts";
 import { release } from "../../foundation/base/buffers/buffer-pool.ts";
 import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { FRAME_BYTES_MAX } from "../../foundation/base/limits.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
@@ -43,6 +44,13 @@ const NETWORK_BYTES_MAX = 256 * 1024;
 const AWAITED_BYTES_MIN = 64 * 1024;
 /** How long an orderly close may take before it is cut short. */
 const LINGER_MS = 5_000;
+/**
+ * A ping waits behind whatever the network holds already, so the receiver of a long transfer sends receipts unasked: at this interval, while
+ * one frame takes longer than that, or while this many bytes arrive and nothing is sent back.
+ */
+const RECEIPT = Object.freeze({ everyMs: 250, bytesMin: 16 * 1024 });
+/** A receipt is a pong with a count of bytes and a flag for a slow frame. Release 0.8.0 takes it for a pong without times. */
+export const RECEIPT_BYTES = 5;
 
 /**
  * How a frame travels. `usual`: in order, and not at all while much waits, if it is of a type that can be repeated. `light`: it is short, and is
@@ -97,6 +105,16 @@ export class FrameStream {
   #isDrainAwaited = false;
   #lastHeardMs: number;
   #lastSentMs: number;
+  #isTrusted = false;
+  /** When the first bytes of the incomplete incoming frame arrived. */
+  #frameBeganMs = 0;
+  #receiptSentMs = 0;
+  /** The bytes that have arrived since this end last sent anything. */
+  #unconfirmedBytes = 0;
+  /** The bytes that the other end has confirmed by receipts. */
+  #confirmedBytes = 0;
+  /** When a frame that is slow to cross the network last advanced, in either direction. */
+  movedAtMs = Number.NEGATIVE_INFINITY;
   /** `body` is a view that is valid during the call only. A `WireError` thrown from here closes the connection. */
   onFrame: (type: number, body: Uint8Array) => void = () => {};
   /** Nothing waits any more, after much has waited or a frame was refused. */
@@ -212,6 +230,15 @@ export class FrameStream {
   /** From now on frames may have their full size. */
   trust(): void {
     this.#reader.limit(FRAME_BYTES_MAX);
+    this.#isTrusted = true;
+  }
+
+  /** Records a receipt from the other end. It cannot confirm more than it was sent. */
+  onReceipt(receipt: ByteReader): void {
+    const bytes = Math.min(receipt.u32(), this.#givenBytes - this.#confirmedBytes);
+    this.#confirmedBytes += bytes;
+    if (this.#claims !== null) this.#claims.outgoing.transferredBytes += bytes;
+    if (receipt.bool()) this.movedAtMs = this.#lastHeardMs;
   }
 
   /**
@@ -341,6 +368,7 @@ export class FrameStream {
 
   #count(bytes: number): void {
     this.#givenBytes += bytes;
+    this.#unconfirmedBytes = 0;
     this.#context.counters.writes++;
     this.#context.counters.bytesSent += bytes;
     // An earlier time only causes an earlier ping.
@@ -390,13 +418,33 @@ export class FrameStream {
       if (this.#claims !== null) this.#claims.incoming.transferredBytes += bytes.length;
       const { counters } = this.#context;
       const framesBefore = counters.framesReceived;
+      const wasInFrame = this.#reader.announcedBytes > 0;
       this.#reader.push(bytes);
-      if (this.#claims !== null) this.#claimIncoming(counters.framesReceived !== framesBefore);
+      const hasEndedFrame = counters.framesReceived !== framesBefore;
+      if (hasEndedFrame || !wasInFrame) this.#frameBeganMs = this.#lastHeardMs;
+      this.#confirm(bytes.length);
+      if (this.#claims !== null) this.#claimIncoming(hasEndedFrame);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#context.counters.malformed++;
       this.destroy(error);
     }
+  }
+
+  /** Counts `bytes` that have just arrived, and sends a receipt if one is due. */
+  #confirm(bytes: number): void {
+    const dueMs = this.#lastHeardMs - RECEIPT.everyMs;
+    const isSlowFrame = this.#frameBeganMs <= dueMs;
+    if (isSlowFrame) this.movedAtMs = this.#lastHeardMs;
+    this.#unconfirmedBytes += bytes;
+    const isUnanswered = this.#unconfirmedBytes >= RECEIPT.bytesMin && this.#lastSentMs <= dueMs;
+    if (!(isSlowFrame || isUnanswered) || this.#receiptSentMs > dueMs || !this.#isTrusted) return;
+    const writer = this.beginFrame(FRAME_PONG);
+    if (writer === null) return;
+    writer.u32(Math.min(this.#unconfirmedBytes, FRAME_BYTES_MAX));
+    writer.bool(isSlowFrame);
+    this.endFrame();
+    this.#receiptSentMs = this.#lastHeardMs;
   }
 
   #closed(error: Error | null): void {

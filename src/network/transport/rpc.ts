@@ -11,6 +11,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
 import { PendingCalls } from "../../foundation/scheduler/pending-calls.ts";
+import { setStallTimer } from "../../foundation/scheduler/stall-timer.ts";
 import { type CallSpec, decodePart, WHO } from "./call.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial, DialTarget } from "./dialler.ts";
@@ -42,6 +43,9 @@ export interface AddressedResult<Response = unknown> {
 
 const NO_NODE =
   "the address accepts connections but does not respond as a Crema node. Is it a cluster port (--port, default 7946)?";
+
+/** A transfer ends after this time even on a link that never rests, because its handler may never respond. */
+const TRANSFER_MS_MAX = 600_000;
 
 /** One call that waits. */
 interface OpenCall {
@@ -178,8 +182,8 @@ export class Rpc {
     given: Partial<RpcOptions>,
     send: (call: OpenCall) => void,
   ): Promise<AddressedResult<Response>> {
-    const { name: method, timeoutMs, since } = spec;
-    const options = { timeoutMs, ...given, needs: Math.max(since, given.needs ?? since) };
+    const { name: method, timeoutMs, since, isTransfer = false } = spec;
+    const options = { timeoutMs, isTransfer, ...given, needs: Math.max(since, given.needs ?? since) };
     if (this.#closed) return Promise.reject(new CremaError("CREMA_CLOSED", "this node is closing"));
     if (options.signal?.aborted) return Promise.reject(aborted(method, false, options.signal.reason));
     const { callsWaitingMax, callsReservedPerNode } = this.#links.options;
@@ -204,7 +208,7 @@ export class Rpc {
     node: NodeId | null,
     method: string,
     params: unknown,
-    options: RpcOptions & Pick<OpenCall, "needs">,
+    options: RpcOptions & Pick<OpenCall, "needs"> & Pick<CallSpec, "isTransfer">,
     resolve: (result: AddressedResult) => void,
     reject: (error: Error) => void,
   ): OpenCall {
@@ -212,21 +216,24 @@ export class Rpc {
     const id = this.#open.nextId();
     const onAbort = (): void =>
       this.#fail(call, aborted(method, call.channel !== null, options.signal?.reason));
-    const timer = clock.setTimer(options.timeoutMs, () => {
+    const beganMs = clock.nowMs();
+    const movedAtMs = (): number =>
+      Math.min(Math.max(beganMs, call.channel?.movedAtMs ?? 0), beganMs + TRANSFER_MS_MAX);
+    const onTimeout = (): void => {
       const hint = call.ownDial?.isUnanswered === true ? `: ${NO_NODE}` : "";
       const message = `no response to '${method}' within ${options.timeoutMs} ms${hint}`;
       this.#fail(
         call,
         new CremaError("CREMA_TIMEOUT", message, { retryable: true, ambiguous: call.channel !== null }),
       );
-    });
+    };
     const call: OpenCall = {
       id,
       node,
       method,
       params,
       needs: options.needs,
-      deadlineMs: clock.nowMs() + options.timeoutMs,
+      deadlineMs: beganMs + options.timeoutMs,
       resolve,
       reject,
       forget: () => removeAbortListener(options.signal, onAbort),
@@ -234,6 +241,9 @@ export class Rpc {
       ownDial: null,
       ownChannel: null,
     };
+    const timer = options.isTransfer
+      ? setStallTimer(clock, options.timeoutMs, movedAtMs, onTimeout)
+      : clock.setTimer(options.timeoutMs, onTimeout);
     addAbortListener(options.signal, onAbort);
     this.#open.add(id, call, timer);
     this.#count(node, 1);

@@ -413,6 +413,10 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
     const isFarBehind =
       position !== null && cursor.headPosition - position > (reader.replayMax ?? Number.POSITIVE_INFINITY);
     if (stall.waitedMs < Math.max(cursor.stallMsMax, isFarBehind ? STALE_MS_MAX : 0)) return;
+    if (this.#routes.isTransferring(node)) {
+      stall.waitedMs = 0;
+      return;
+    }
     cursor.stall = null;
     cursor.stallMsMax = Math.min(STALL_MS.max, 2 * cursor.stallMsMax);
     this.#routes.stalled(shard, node);

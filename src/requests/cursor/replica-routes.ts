@@ -4,6 +4,8 @@ import type { Clock } from "../../foundation/ports/clock.ts";
 
 /** A replica on which a cursor has stalled is avoided for this long. */
 const AVOID_MS = 30_000;
+/** A transfer counts as running for this long after its last bytes. */
+const TRANSFER_PAUSE_MS = 1_000;
 
 export interface ReplicaHints {
   readonly clock: Pick<Clock, "nowMs">;
@@ -11,6 +13,8 @@ export interface ReplicaHints {
   replicas(shard: ShardId): readonly NodeId[];
   /** Returns the last known leader. A reader that accepts any replica needs no such hint. */
   leaderOf?(shard: ShardId): NodeId | null;
+  /** Returns when a slow frame last advanced on the link to `node`, or undefined without a link. */
+  movedAtMs?(node: NodeId): number | undefined;
 }
 
 export class ReplicaRoutes {
@@ -52,6 +56,12 @@ export class ReplicaRoutes {
     const nowMs = this.#hints.clock.nowMs();
     const others = [...(this.#stalled.get(shard) ?? [])].filter(([, untilMs]) => untilMs > nowMs);
     this.#stalled.set(shard, new Map(others).set(node, nowMs + AVOID_MS));
+  }
+
+  /** Whether a slow frame is crossing the link to `node`. Asking another replica would only begin that transfer again. */
+  isTransferring(node: NodeId): boolean {
+    const movedAtMs = this.#hints.movedAtMs?.(node) ?? Number.NEGATIVE_INFINITY;
+    return this.#hints.clock.nowMs() - movedAtMs < TRANSFER_PAUSE_MS;
   }
 
   hasStalled(shard: ShardId, node: NodeId): boolean {

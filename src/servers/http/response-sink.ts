@@ -4,6 +4,7 @@
  */
 import type { ServerResponse } from "node:http";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { watchReader } from "../../network/net/stalled-reader.ts";
 import type { BackupSink } from "../../streams/backup/backup-api.ts";
 
 /** A reader that takes nothing for so long is cut off. */
@@ -14,7 +15,7 @@ export class ResponseSink implements BackupSink {
   readonly #stallMs: number;
   /** Writes that wait for the reader. */
   #waiting: { resolve: () => void; reject: (error: Error) => void }[] = [];
-  #stallTimer: NodeJS.Timeout | null = null;
+  #stallTimer: ReturnType<typeof watchReader> | null = null;
   #gone = false;
 
   constructor(response: ServerResponse, stallMs = READER_STALL_MS) {
@@ -39,7 +40,7 @@ export class ResponseSink implements BackupSink {
       });
     }
     if (this.#response.write(typeof chunk === "string" ? chunk : Buffer.from(chunk), "latin1")) return;
-    this.#stallTimer ??= setTimeout(() => this.#response.destroy(), this.#stallMs);
+    this.#stallTimer ??= watchReader(this.#response.socket, this.#stallMs, () => this.#response.destroy());
     return new Promise((resolve, reject) => void this.#waiting.push({ resolve, reject }));
   }
 
@@ -49,7 +50,7 @@ export class ResponseSink implements BackupSink {
   }
 
   #settle(error: Error | null): void {
-    if (this.#stallTimer !== null) clearTimeout(this.#stallTimer);
+    this.#stallTimer?.cancel();
     this.#stallTimer = null;
     const waiting = this.#waiting;
     this.#waiting = [];

@@ -1,4 +1,4 @@
-/** Faults that make a member slow but alive: a link with a long delay, and a process that stalls again and again. */
+/** Faults that make a member slow but alive: a link with a long delay or little bandwidth, and a process that stalls again and again. */
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawDurationMs, drawLife, type Fault, type FaultTools } from "./fault.ts";
@@ -37,6 +37,22 @@ const slowLink: Fault = {
   },
 };
 
+const lowBandwidth: Fault = {
+  kind: "low-bandwidth",
+  inject(tools) {
+    const life = drawLife(tools);
+    if (life === null) return null;
+    const { network } = tools.fleet;
+    const { address } = life;
+    // From 8 kB/s, which the small requests of a run can fill, to 1 MB/s.
+    const bytesPerMs = 2 ** tools.random.nextBetween(3, 10);
+    const durationMs = drawDurationMs(tools.random, TYPICAL_MS, LONGEST_MS);
+    network.limitBandwidth(address, bytesPerMs);
+    tools.later(durationMs, () => network.limitBandwidth(address, Number.POSITIVE_INFINITY));
+    return `${life.name} carries ${bytesPerMs} bytes/ms for ${durationMs.toFixed(0)} ms`;
+  },
+};
+
 const stalls: Fault = {
   kind: "stalls",
   inject(tools) {
@@ -52,4 +68,4 @@ const stalls: Fault = {
   },
 };
 
-export const SLOW_FAULTS: readonly Fault[] = Object.freeze([slowLink, stalls]);
+export const SLOW_FAULTS: readonly Fault[] = Object.freeze([slowLink, stalls, lowBandwidth]);

@@ -47,6 +47,7 @@ import { silentLeaver } from "./silent-leaver.ts";
 import { bulkPipelines } from "./sized/bulk-pipelines.ts";
 import { busyConsumer } from "./sized/busy-consumer.ts";
 import { busyCopy, fullFollowerReturns, hopelessCopy } from "./sized/catching-up.ts";
+import { distantReplica } from "./sized/distant-replica.ts";
 import { similarCache, similarStore } from "./sized/similar-machines.ts";
 import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
 import { unequalMachines } from "./sized/unequal-machines.ts";
@@ -82,6 +83,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   silentLeaver,
   busyCopy,
   hopelessCopy,
+  distantReplica,
   fullFollowerReturns,
   slowDrains,
   lastCopiesDrain,

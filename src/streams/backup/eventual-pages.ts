@@ -20,6 +20,7 @@ const PAGE = defineQuery("node.eventual-page", {
     wire.list(wire.mapped(wire.bytes, decodeItem, encodeItem)),
     wire.nullable(wire.natural),
   ),
+  isTransfer: true,
   timeoutMs: 30_000,
 });
 

@@ -22,6 +22,7 @@ const COLLECTIONS = defineQuery("node.backup-collections", {
 const RECORDS = defineQuery("node.backup-records", {
   request: wire.tuple(wire.string, wire.natural, wire.nullable(wire.string)),
   response: wire.nullable(wire.tuple(wire.bytes, wire.tuple(wire.natural, wire.nullable(wire.string)))),
+  isTransfer: true,
   timeoutMs: 5_000,
 });
 

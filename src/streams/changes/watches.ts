@@ -150,6 +150,7 @@ export class Watches implements FlowProvider {
         const remote = node.replicas(shard).filter((each) => each !== node.self);
         return canServeWatches(node.shards, shard) ? [node.self, ...remote] : remote;
       },
+      movedAtMs: (peer) => (peer === node.self ? undefined : node.channel(peer)?.movedAtMs),
     });
     this.#watchers = new Watchers(this, node.clock, node.isClient === true);
     this.#served = new ServedWatches(node.shards, node.clock);

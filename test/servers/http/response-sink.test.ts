@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { ResponseSink } from "../../../src/servers/http/response-sink.ts";
 
 const CHUNK = new Uint8Array(256 * 1024);
@@ -49,6 +49,26 @@ test("what the connection does not take waits until the reader reads, and all of
   for await (const chunk of incoming) bytes += chunk.length;
   expect(taken).toBe(true);
   expect(bytes).toBe(chunks * CHUNK.length + 3);
+});
+
+test("a reader is not cut off while it takes one chunk that outlasts the limit", async () => {
+  const { response, reader } = await exchange();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const sink = new ResponseSink(response, 50);
+  const taken = sink.write(new Uint8Array(64 * 2 ** 20));
+  const incoming = await reader;
+  let [bytes, periods] = [0, 0];
+  for await (const chunk of incoming) {
+    bytes += chunk.length;
+    if (bytes === 64 * 2 ** 20) break;
+    // Each period passes more than the buffers of the operating system hold.
+    if (bytes <= (periods + 1) * 16 * 2 ** 20) continue;
+    periods++;
+    vi.advanceTimersByTime(50);
+  }
+  await taken;
+  expect(periods).toBe(3);
 });
 
 test("a reader that takes nothing for too long is cut off, and what waits for it fails", async () => {

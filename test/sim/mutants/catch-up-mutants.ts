@@ -55,6 +55,19 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["scenario"],
   },
   {
+    name: "arriving-bytes-are-not-confirmed",
+    what: "The receiver of a long frame stays silent, so the sender closes the link and begins again.",
+    edits: [
+      {
+        file: "src/network/transport/frame-stream.ts",
+        find: "      this.#confirm(bytes.length);\n",
+        replace: "",
+      },
+    ],
+    world: "distant-replica",
+    caughtBy: ["scenario"],
+  },
+  {
     name: "short-gap-costs-a-snapshot",
     what: "A leader keeps only its usual log for a follower that is briefly away.",
     edits: [

@@ -22,6 +22,7 @@ import { type CatchUp, offsetOf } from "./catch-up.ts";
 /** The response is null if the receiver has no such snapshot. */
 export const BACKLOG = defineCall("raft.backlog", {
   isRepeatable: true,
+  isTransfer: true,
   timeoutMs: 5_000,
   request: wire.record({
     group: wire.groupId,

@@ -13,7 +13,7 @@ import { halvingsIn, shardCountIn } from "../../../foundation/sharding/layout-ve
 import { childrenOf } from "../../../foundation/sharding/shard-tree.ts";
 import { type CursorReader, LogCursor, ShardCursor } from "../../cursor/log-cursor.ts";
 import type { ProgressChecks } from "../../cursor/progress-checks.ts";
-import { ReplicaRoutes } from "../../cursor/replica-routes.ts";
+import { type ReplicaHints, ReplicaRoutes } from "../../cursor/replica-routes.ts";
 import type { LoggedMessage } from "../subscription-start.ts";
 import type { LogRead, LogResponse } from "./protocol.ts";
 
@@ -34,7 +34,7 @@ export interface KnownShards {
   readonly isChanging: boolean;
 }
 
-export interface FollowerDeps {
+export interface FollowerDeps extends Pick<ReplicaHints, "movedAtMs"> {
   readonly clock: Clock;
   readonly progress: ProgressChecks;
   /** Returns null until this node belongs to a cluster. */
@@ -203,6 +203,7 @@ export class LogFollower {
     for (const cursor of this.#cursors.all()) {
       this.#cursors.followLeader(cursor);
       if (cursor.read?.isHeld !== false || nowMs - cursor.read.sentMs < cursor.timeoutMs) continue;
+      if (this.#routes.isTransferring(cursor.read.peer)) continue;
       cursor.timeoutMs = Math.min(RESPONSE_MS_MAX, 2 * cursor.timeoutMs);
       this.#failed(cursor);
     }

@@ -82,6 +82,7 @@ export class LoggedMessages {
           );
         this.#isLive = isLive;
       },
+      movedAtMs: (peer) => (peer === node.self ? undefined : announcer.linkTo(peer)?.movedAtMs),
       send: (peer, read) => this.#send(peer, read),
       hurry: (peer, shard) => {
         if (peer === node.self) node.clock.defer(() => this.backlog.hurry(this.#ownReader, shard));

@@ -122,6 +122,7 @@ function attach(request: Request): void {
   const next = isPartial ? parseInteger(request.arg(2)) : null;
   client.replica = new RedisReplica({
     connection: client.connection,
+    traffic: client.traffic,
     admin,
     streams: replicationStreams,
     settings: settings.replicas,

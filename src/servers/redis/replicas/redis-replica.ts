@@ -56,6 +56,8 @@ export interface ReplicaRequest {
 
 export interface ReplicaParts {
   readonly connection: ReplicaConnection;
+  /** Counts the bytes that the socket has taken. */
+  readonly traffic: { readonly bytesWritten: number };
   readonly admin: Pick<AdminApi, "openFeed">;
   readonly streams: ReplicationStreams;
   readonly settings: ReplicaSettings;
@@ -76,6 +78,7 @@ export class RedisReplica {
   readonly #sink: StreamSink;
   readonly #timer: NodeJS.Timeout;
   #looksSincePing = 0;
+  #bytesWritten = 0;
 
   /** Throws `CremaError` if the node cannot feed another replica. */
   constructor(parts: ReplicaParts) {
@@ -189,7 +192,11 @@ export class RedisReplica {
   }
 
   #look(): void {
-    const { request, settings } = this.#parts;
+    const { request, settings, traffic } = this.#parts;
+    // A single value of the file may take longer than the timeout.
+    if (this.state === "file" && traffic.bytesWritten > this.#bytesWritten)
+      this.heardAtMs = performance.now();
+    this.#bytesWritten = traffic.bytesWritten;
     const isAwaited = this.state === "file" || (this.state === "online" && request.isPartial);
     if (isAwaited && performance.now() - this.heardAtMs > SILENT_MS_MAX) {
       this.#fail(new Error(`the replica sent nothing for ${SILENT_MS_MAX / 1_000} s`));

@@ -138,4 +138,5 @@ export const CHANGES = defineCall("changes.stream", {
   request: REQUEST,
   response: wire.unchecked(),
   isForClients: true,
+  isTransfer: true,
 });

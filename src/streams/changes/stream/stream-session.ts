@@ -7,6 +7,8 @@ import type { RequestBody } from "./protocol.ts";
 
 /** The timeout of a request. It is longer than a node waits for a barrier. */
 const REQUEST_TIMEOUT_MS = 8_000;
+/** A request that is pending for longer than its timeout is being transferred. The node then gets a sign of life at this interval. */
+const KEEP_ALIVE_MS = REQUEST_TIMEOUT_MS + 1_000;
 
 /** The result of a request that failed and may be repeated. */
 export const FAILED = Symbol("failed");
@@ -18,7 +20,7 @@ export class StreamSession {
   readonly founding: number;
   /** Why the latest failed request failed. */
   lastFailure: Error | null = null;
-  /** When a response last left an entry incomplete. */
+  /** When a response last left an entry incomplete, or was still being transferred after its timeout. */
   largeFrameAtMs = Number.NEGATIVE_INFINITY;
   isClosed = false;
   readonly #name: string;
@@ -43,6 +45,7 @@ export class StreamSession {
   async ask(node: NodeId, body: RequestBody): Promise<unknown> {
     if (this.isClosed) return FAILED;
     this.#asked.add(node);
+    const keepAlive = body.type === "wake" ? null : this.#keepAlive(node);
     try {
       const response = await this.source.ask(node, { ...body, consumer: this.#name }, REQUEST_TIMEOUT_MS);
       return this.isClosed ? FAILED : response;
@@ -50,7 +53,21 @@ export class StreamSession {
       if (!isTransient(error)) throw error;
       this.lastFailure = error as Error;
       return FAILED;
+    } finally {
+      keepAlive?.cancel();
     }
+  }
+
+  /** Keeps `node` from forgetting a consumer that sends no requests because a response is slow to arrive. */
+  #keepAlive(node: NodeId): Timer {
+    const { clock } = this.source;
+    const signal = (): void => {
+      this.largeFrameAtMs = clock.nowMs();
+      this.run(this.ask(node, { type: "wake" }));
+      timer = clock.setTimer(KEEP_ALIVE_MS, signal);
+    };
+    let timer = clock.setTimer(KEEP_ALIVE_MS, signal);
+    return { cancel: () => timer.cancel() };
   }
 
   /** Ends the stream if `task` fails. */

@@ -139,7 +139,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     deterministic(`eventual-api api changes routing cursor replica traffic contracts pubsub cluster transport commands:public shard-codec config
      scheduler:public ports sharding encoding base`),
   "eventual-api": deterministic(
-    "services:public api replica traffic contracts eventual crdt transport shard-codec shard ports sharding encoding base",
+    "services:public api replica traffic contracts eventual crdt transport shard-codec shard scheduler:public ports sharding encoding base",
   ),
   services: deterministic("contracts member transport shard-codec ports encoding base"),
   api: deterministic(

@@ -125,7 +125,8 @@ function counters(node: MeteredNode): Record<string, number> {
     long_reads_refused_total: node.shards.longReads.counters.refused,
     long_reads_cancelled_total: node.shards.longReads.counters.cancelled,
     transit_waits_total: node.transit.counters.waits,
-    transit_disconnects_total: node.transit.counters.disconnects,
+    transit_disconnects_total:
+      node.transit.counters.disconnects + node.transit.unsent.cutOffs + node.transit.unread.cutOffs,
     ...node.eventual.counters(),
     ...prefixed("link_", { ...links.counters }),
     ...prefixed("store_", node.storeCounters()),

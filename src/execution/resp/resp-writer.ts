@@ -159,6 +159,11 @@ export class RespWriter {
     this.#join(text);
   }
 
+  /** As {@link encoded}, for bytes that never change. They become a piece of their own. */
+  encodedBytes(bytes: Uint8Array): void {
+    this.#addPiece(bytes);
+  }
+
   /** Begins a list of pairs: {@link RespWriter.pair} and two replies, `count` times. In RESP2 one flat array. */
   pairs(count: number): void {
     this.array(this.version === 2 ? count * 2 : count);
@@ -262,11 +267,15 @@ export class RespWriter {
 
   #bulkPiece(value: OutputPiece): void {
     this.#header(DOLLAR, value.length, 0);
+    this.#addPiece(value);
+    this.#text = "\r\n";
+  }
+
+  #addPiece(piece: OutputPiece): void {
     this.#takeGathered();
     this.#seal();
-    this.#pieces.push(value);
-    this.#piecesBytes += value.length;
-    this.#text = "\r\n";
+    this.#pieces.push(piece);
+    this.#piecesBytes += piece.length;
   }
 
   #takeGathered(): void {

@@ -9,6 +9,7 @@
  */
 // @public
 import type { Clock, Timer } from "../ports/clock.ts";
+import { BACKLOG_BYTES, Backlogs } from "./backlogs.ts";
 
 const MIB = 1024 * 1024;
 /** A connection may have this much in transit without a claim, so small requests never wait. */
@@ -99,6 +100,12 @@ export class TransitBudget {
   /** The last time at which too many bytes of writes were on their way to the shards. */
   backedUpMs = Number.NEGATIVE_INFINITY;
   readonly counters = { waits: 0, disconnects: 0 };
+  /** The messages and changes that wait for connections. */
+  readonly unsent: Backlogs;
+  /** The messages and changes that wait for readers in this process. Their bound is fixed, because they lie on the heap of its program. */
+  readonly unread: Backlogs;
+  /** The size of the small replies that wait for their sockets. @see hasSmallReplyRoom */
+  smallReplyBytes = 0;
   readonly #clock: Pick<Clock, "nowMs" | "setTimer" | "defer">;
   readonly #granted = new Set<TransitClaim>();
   /** The claims that wait, oldest first. */
@@ -120,6 +127,9 @@ export class TransitBudget {
 
   constructor(clock: Pick<Clock, "nowMs" | "setTimer" | "defer">) {
     this.#clock = clock;
+    this.unsent = new Backlogs(clock);
+    this.unsent.bytesMax = () => Math.max(BACKLOG_BYTES, this.#poolBytes);
+    this.unread = new Backlogs(clock);
   }
 
   /** The size above which a request can never fit, and is refused at its length header. */
@@ -137,9 +147,15 @@ export class TransitBudget {
     return this.freeReplyBytes >= 0 || this.#excessReplyBytes <= 0;
   }
 
-  /** The bytes that are granted to requests, or held by replies. */
+  /** Whether connections may run their usual number of requests ahead of their readers. */
+  get hasSmallReplyRoom(): boolean {
+    return this.smallReplyBytes <= BACKLOG_BYTES;
+  }
+
+  /** The bytes that are granted to requests, or held by replies, messages and changes. */
   get usedBytes(): number {
-    return this.#pooledBytes + (this.#beyondPool?.grantedBytes ?? 0) + this.#replyBytes;
+    const waitingBytes = this.#replyBytes + this.smallReplyBytes + this.unsent.bytes + this.unread.bytes;
+    return this.#pooledBytes + (this.#beyondPool?.grantedBytes ?? 0) + waitingBytes;
   }
 
   /** Whether a request of `bytes` should wait for the earlier ones of its pipeline, because the shards have too many such writes. */

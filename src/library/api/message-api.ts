@@ -3,6 +3,7 @@ import { addAbortListener } from "../../foundation/base/abort-signal.ts";
 import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Backlogs } from "../../foundation/scheduler/backlogs.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import type { Message } from "../../requests/pubsub/listeners.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
@@ -47,12 +48,14 @@ export class MessageApi {
   readonly #messages: MessageRoute;
   readonly #hasJoined: () => boolean;
   readonly #pace: WatchPace;
+  readonly #backlogs: Backlogs;
   /** The next instance of a node takes over this table. */
   #open = new Map<SubscriptionReader, { readonly topics: readonly Topic[]; unsubscribe(): void }>();
   #isSuspended = false;
   #closed = false;
 
-  constructor(messages: MessageRoute, hasJoined: () => boolean, clock: Clock) {
+  constructor(messages: MessageRoute, hasJoined: () => boolean, clock: Clock, backlogs: Backlogs) {
+    this.#backlogs = backlogs;
     this.#messages = messages;
     this.#hasJoined = hasJoined;
     this.#pace = new WatchPace(clock, messages.isRemote);
@@ -82,7 +85,7 @@ export class MessageApi {
       throw new TypeError("onLiveChange must be a function");
     const topics = [targets].flat().map(topicOf);
     const entry = { topics, unsubscribe: (): void => {} };
-    const reader = new SubscriptionReader(this.#pace, onLiveChange, () => {
+    const reader = new SubscriptionReader(this.#pace, this.#backlogs, onLiveChange, () => {
       entry.unsubscribe();
       this.#open.delete(reader);
       forgetSignal();

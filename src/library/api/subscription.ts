@@ -7,6 +7,7 @@ import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
 import { rejectionForCaller, withCallerStack } from "../../foundation/base/caller-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import type { Backlog, Backlogs, Parcel } from "../../foundation/scheduler/backlogs.ts";
 import type { Listener, Message } from "../../requests/pubsub/listeners.ts";
 import type { Liveness } from "../../requests/pubsub/liveness.ts";
 import { bytesFromBinary, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
@@ -16,6 +17,9 @@ import type { PacedReader, WatchPace } from "../../streams/changes/watch-pace.ts
 export const UNREAD_MESSAGES_MAX = 16_384;
 /** What they may hold together. */
 export const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
+const BEHIND = `the subscriber is more than ${UNREAD_MESSAGES_MAX} messages or ${UNREAD_BYTES_MAX} bytes behind`;
+const SLOWEST =
+  "the unread messages of this process have reached their limit, and this subscriber is the slowest";
 
 /** A message delivered to a subscription. */
 export class ReceivedMessage {
@@ -67,7 +71,14 @@ interface Waiting {
 interface Unread {
   readonly message: Message;
   readonly pattern: string | null;
+  readonly parcel: Parcel;
 }
+
+/** The memory of an unread message, without its channel and text. */
+const MESSAGE_BYTES = 128;
+/** The subscriptions of a process count a message once if it has at least this size. */
+const SHARED_BYTES_MIN = 1024;
+const parcels = new WeakMap<Message, Parcel>();
 
 const DONE = Object.freeze({ done: true, value: undefined });
 
@@ -77,6 +88,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
   readonly #onEnd: () => void;
   readonly #unread = new BoundedQueue<Unread>(UNREAD_MESSAGES_MAX);
   #unreadBytes = 0;
+  readonly #backlog: Backlog;
   #waiting: Waiting | null = null;
   /** `finishing`: nothing comes any more but what is there. */
   #state: "open" | "finishing" | "ended" = "open";
@@ -94,7 +106,13 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     void this.started.then(() => this.#state === "open" && this.#onLiveChange?.(isLive));
   };
 
-  constructor(pace: WatchPace, onLiveChange: SubscribeOptions["onLiveChange"], onEnd: () => void) {
+  constructor(
+    pace: WatchPace,
+    backlogs: Backlogs,
+    onLiveChange: SubscribeOptions["onLiveChange"],
+    onEnd: () => void,
+  ) {
+    this.#backlog = backlogs.open(() => this.fail(laggedError(SLOWEST)));
     this.#onLiveChange = onLiveChange;
     this.#pace = pace;
     this.#onEnd = onEnd;
@@ -119,10 +137,12 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
   hear(message: Message, pattern: string | null): void {
     if (this.#state !== "open") return;
     this.#unreadBytes += message.text.length;
-    if (this.#unreadBytes > UNREAD_BYTES_MAX || !this.#unread.push({ message, pattern })) {
-      this.fail(behindError());
+    const parcel = parcelOf(message);
+    if (this.#unreadBytes > UNREAD_BYTES_MAX || !this.#unread.push({ message, pattern, parcel })) {
+      this.fail(laggedError(BEHIND));
       return;
     }
+    this.#backlog.add(parcel);
     // With more of them it has been called, or will be.
     if (this.#unread.size === 1 || this.#pace.exempts(this.#unread.size)) this.readOn();
   }
@@ -188,6 +208,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     if (unread === undefined) return;
     this.#waiting = null;
     this.#unreadBytes -= unread.message.text.length;
+    this.#backlog.remove(unread.parcel);
     resolve({ done: false, value: new ReceivedMessage(unread.message, unread.pattern) });
   }
 
@@ -195,16 +216,21 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     if (this.#state === "ended") return;
     this.#state = "ended";
     this.#liveness?.observers.delete(this.#reportLiveness);
-    this.#unread.clear();
+    for (let unread = this.#unread.shift(); unread !== undefined; unread = this.#unread.shift())
+      this.#backlog.remove(unread.parcel);
     this.#begin();
     this.#onEnd();
   }
 }
 
-function behindError(): CremaError {
-  return new CremaError(
-    "CREMA_WATCH_LAGGED",
-    `the subscriber is more than ${UNREAD_MESSAGES_MAX} messages or ${UNREAD_BYTES_MAX} bytes behind`,
-    { retryable: true },
-  );
+function parcelOf(message: Message): Parcel {
+  const bytes = MESSAGE_BYTES + message.channel.length + message.text.length;
+  if (bytes < SHARED_BYTES_MIN) return { bytes, holders: 0 };
+  const parcel = parcels.get(message) ?? { bytes, holders: 0 };
+  parcels.set(message, parcel);
+  return parcel;
+}
+
+function laggedError(message: string): CremaError {
+  return new CremaError("CREMA_WATCH_LAGGED", message, { retryable: true });
 }

@@ -28,6 +28,7 @@ import {
 import type { Random } from "../../foundation/base/random.ts";
 import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import { Backlogs } from "../../foundation/scheduler/backlogs.ts";
 import type { KeyHash } from "../../foundation/sharding/key-hash.ts";
 import { type CallSpec, mayRepeat } from "../../network/transport/call.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -96,6 +97,8 @@ export class ClusterClient {
   readonly cache: CacheApi;
   readonly router: Router;
   readonly watches: Watches;
+  /** The changes and messages that the program has not read. */
+  readonly backlogs: Backlogs;
   readonly changes: Changes;
   readonly links: PeerLinks;
   readonly keyspaces: KeyspaceApi;
@@ -194,10 +197,13 @@ export class ClusterClient {
       members: () => this.#livingMembers(),
       shardCount: () => this.map?.shardCount ?? 0,
     });
+    const backlogs = new Backlogs(clock);
+    this.backlogs = backlogs;
     this.watches = this.#connections.add(
       new Watches({
         ...surroundings,
         isClient: true,
+        backlogs: { unsent: backlogs, unread: backlogs },
         progress: new ProgressChecks(clock, heads),
         clusterId: () => this.map?.clusterId ?? null,
         refreshReplicas: () => this.#follower.doubt(),
@@ -219,6 +225,7 @@ export class ClusterClient {
           },
         },
         self.boot,
+        backlogs,
       ),
     );
     this.router = new Router(
@@ -273,7 +280,9 @@ export class ClusterClient {
         requestTimeoutMs: settings.requestTimeoutMs,
       }),
     );
-    this.messageApi = this.#connections.add(new MessageApi(this.#messages, () => this.map !== null, clock));
+    this.messageApi = this.#connections.add(
+      new MessageApi(this.#messages, () => this.map !== null, clock, backlogs),
+    );
     this.#dispatchFrames(settings.name);
     this.#resources.defer(() => this.#signOff());
   }

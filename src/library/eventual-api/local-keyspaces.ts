@@ -3,6 +3,7 @@ import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import { EVENTUAL_BYTES_MAX, KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Backlogs } from "../../foundation/scheduler/backlogs.ts";
 import type { Stamp } from "../../keyspaces/crdt/stamp.ts";
 import { KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
 import {
@@ -31,6 +32,7 @@ export interface EventualSource {
   readonly eventual: Eventual;
   readonly control: { readonly map: object | null };
   readonly clock: Clock;
+  readonly transit: { readonly unread: Backlogs };
   readonly router?: { readonly refusal: string | null };
   readonly options: { readonly requestTimeoutMs: number };
   /** Default true. False on a member without data. */
@@ -102,7 +104,8 @@ export class LocalKeyspaces implements KeyspaceApi {
   }
 
   watch(keyspace: string, prefix: string, signal: AbortSignalLike | null): KeyspaceWatch {
-    return new KeyspaceWatch(this.#open().eventual.replica, this.#valuesOf(keyspace), prefix, signal);
+    const { eventual, transit } = this.#open();
+    return new KeyspaceWatch(eventual.replica, this.#valuesOf(keyspace), prefix, signal, transit.unread);
   }
 
   async add(keyspace: string, counter: string, by: number, wait: Wait): Promise<number> {

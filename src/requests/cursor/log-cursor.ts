@@ -26,8 +26,9 @@ const IMMEDIATE_TRIES = 4;
 const RETRY_MS = Object.freeze({ step: 5, max: 200 });
 /** A child that no replica serves this long after its merge is lost. */
 const MERGED_CHILD_WAIT_MS = 5_000;
-/** A shard is lost if more deliveries than this wait for its merged child. */
+/** A shard is lost if more deliveries than this wait for its merged child, or if those of all shards exceed this size. */
 const HELD_MAX = 100_000;
+const HELD_BYTES_MAX = 64 * 1024 * 1024;
 /** The position of a head that cannot be reached before the cursor has learnt of a split or a merge. */
 const OTHER_LAYOUT = Number.POSITIVE_INFINITY;
 
@@ -60,7 +61,7 @@ export class ShardCursor {
   /** The merges whose children have not ended, the oldest first. */
   readonly merges: (Merge & { readonly sinceMs: number })[] = [];
   /** The deliveries that wait for {@link merges}. */
-  readonly held: { readonly position: number; readonly deliver: () => void }[] = [];
+  readonly held: { readonly position: number; readonly deliver: () => void; readonly bytes: number }[] = [];
   /** Everything that was acknowledged before this time has been delivered. It is on the monotonic clock. */
   confirmedAtMs = Number.NEGATIVE_INFINITY;
   /** Whether {@link confirmedAtMs} stays within {@link STALE_MS_MAX} until the next check. */
@@ -127,6 +128,7 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
   readonly #routes: ReplicaRoutes;
   readonly #shards = new Map<ShardId, Cursor>();
   #retry: { readonly timer: Timer; readonly atMs: number } | null = null;
+  #heldBytes = 0;
   #isClosed = false;
   #checkedAtMs = 0;
   #progress: { readonly checks: ProgressChecks; readonly reader: CursorReader<Cursor> } | null = null;
@@ -170,7 +172,9 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
   delete(shard: ShardId): void {
     const cursor = this.#shards.get(shard);
     this.#shards.delete(shard);
-    if (cursor !== undefined) this.#detach(cursor);
+    if (cursor === undefined) return;
+    this.#takeHeld(cursor);
+    this.#detach(cursor);
   }
 
   /** Attaches `cursor` to a replica unless it has one, and keeps trying until that succeeds or the position is lost. */
@@ -237,9 +241,20 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
   }
 
   /** Calls `deliver`, which concerns `position`, now or when the merges before that position are complete. */
-  inOrder(cursor: Cursor, position: number, deliver: () => void): void {
-    if (position <= (cursor.merges[0]?.position ?? position)) deliver();
-    else if (cursor.held.push({ position, deliver }) > HELD_MAX) this.#adapter.lost(cursor);
+  inOrder(cursor: Cursor, position: number, deliver: () => void, bytes = 0): void {
+    if (position <= (cursor.merges[0]?.position ?? position)) {
+      deliver();
+      return;
+    }
+    if (!this.has(cursor)) return;
+    this.#heldBytes += bytes;
+    const count = cursor.held.push({ position, deliver, bytes });
+    if (count > HELD_MAX || this.#heldBytes > HELD_BYTES_MAX) this.#adapter.lost(cursor);
+  }
+
+  #takeHeld(cursor: Cursor): ShardCursor["held"] {
+    for (const { bytes } of cursor.held) this.#heldBytes -= bytes;
+    return cursor.held.splice(0);
   }
 
   /** Lets each parent continue past the merges whose children have ended. */
@@ -247,7 +262,8 @@ export class LogCursor<Cursor extends ShardCursor> implements CheckedCursor {
     for (const parent of this.all())
       while (this.has(parent) && parent.merges[0]?.endChild() === true) {
         parent.merges.shift();
-        for (const { position, deliver } of parent.held.splice(0)) this.inOrder(parent, position, deliver);
+        for (const { position, deliver, bytes } of this.#takeHeld(parent))
+          this.inOrder(parent, position, deliver, bytes);
       }
   }
 

@@ -8,14 +8,8 @@ import { type ChannelName, RecentChannels } from "./gaps/recent-channels.ts";
 import type { BacklogReader, SequencedMessage } from "./logged/backlog.ts";
 import { failedResponse, type LogResponse, writeLogResponse } from "./logged/protocol.ts";
 import { Receipts } from "./logged/receipts.ts";
-import {
-  OP_CONFIRM,
-  OP_GAP_REPORT,
-  OP_LOG_MESSAGE,
-  OP_LOG_RESPONSE,
-  writeMessage,
-} from "./message-frames.ts";
-import { MessageQueue, messageBytes } from "./message-queue.ts";
+import { OP_CONFIRM, OP_GAP_REPORT, OP_LOG_MESSAGE, OP_LOG_RESPONSE } from "./message-frames.ts";
+import { MessageQueue } from "./message-queue.ts";
 import { TopicTable } from "./topic-table.ts";
 
 /** A receipt is requested after `perReceipt` direct messages, and paced publishers wait while `unconfirmedMax` have none. */
@@ -113,10 +107,10 @@ export class Audience implements BacklogReader {
 
   respond(messages: readonly SequencedMessage[], response: LogResponse): void {
     const fits = messages.every(([message, sequence]) =>
-      this.line.addFrame(messageBytes(message), (writer) => {
+      this.line.addFrame(message, (writer, body) => {
         writer.u8(OP_LOG_MESSAGE);
         writer.varint(response.id);
-        writeMessage(writer, message);
+        body.writeTo(writer);
         writer.varint(sequence);
       }),
     );

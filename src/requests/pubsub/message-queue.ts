@@ -3,10 +3,11 @@
  * order; those for which there is no room are lost, and counted.
  */
 
-import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import type { Backlog } from "../../foundation/scheduler/backlogs.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
+import { PushQueue, SharedBody } from "../../network/transport/push-queue.ts";
 import type { Message } from "./listeners.ts";
 import { OP_MESSAGE, OP_NUMBERED_MESSAGE, writeMessage } from "./message-frames.ts";
 
@@ -19,63 +20,64 @@ const WAITING_MAX = 1_000_000;
 /** Control frames may exceed both limits by this many. */
 const CONTROL_FRAMES_MAX = 500_000;
 
-interface Frame {
-  readonly bytes: number;
-  readonly write: (writer: ByteWriter) => void;
-}
+const bodies = new WeakMap<Message, SharedBody>();
 
 export class MessageQueue {
   readonly channel: Channel;
-  readonly #waiting = new BoundedQueue<Frame>(WAITING_MAX + CONTROL_FRAMES_MAX);
-  #bytes = 0;
+  readonly #frames: PushQueue;
 
-  constructor(channel: Channel) {
+  /** Only the queue of a client has a `backlog`. That of a member drops new messages at its own limit, and reports them. */
+  constructor(channel: Channel, backlog: Backlog | null = null) {
     this.channel = channel;
+    this.#frames = new PushQueue(channel, FRAME_MESSAGES, LINK_BYTES_MAX, backlog);
   }
 
   /** Sends `message` now, or when its turn has come, with its `sequence` unless that is null. False: it is lost. */
   add(message: Message, sequence: number | null = null): boolean {
-    return this.addFrame(messageBytes(message), (writer) => {
+    return this.addFrame(message, (writer, body) => {
       writer.u8(sequence === null ? OP_MESSAGE : OP_NUMBERED_MESSAGE);
       if (sequence !== null) writer.varint(sequence);
-      writeMessage(writer, message);
+      body.writeTo(writer);
     });
   }
 
-  /** As {@link add} for any frame that carries a message of `bytes`. */
-  addFrame(bytes: number, write: Frame["write"]): boolean {
-    if (this.#waiting.size === 0 && this.#send(write)) return true;
-    if (!this.channel.isOpen || this.#bytes + bytes > WAITING_BYTES_MAX || this.#waiting.size >= WAITING_MAX)
-      return false;
-    this.#bytes += bytes;
-    return this.#waiting.push({ bytes, write });
+  /** As {@link add} for any frame that carries `message`. */
+  addFrame(message: Message, write: (writer: ByteWriter, body: SharedBody) => void): boolean {
+    const body = bodyOf(message);
+    const { bytes, size } = this.#frames;
+    if (!this.channel.isOpen || bytes + body.bytes > WAITING_BYTES_MAX || size >= WAITING_MAX) return false;
+    this.#frames.add({ body, write: (writer) => write(writer, body) });
+    return true;
   }
 
   /** Sends a short frame behind the waiting messages. The peer waits for it, so it is lost only together with the link. */
-  addControl(write: Frame["write"]): void {
-    if (this.#waiting.size === 0 && this.#send(write)) return;
-    if (!this.#waiting.push({ bytes: 0, write })) this.channel.close();
+  addControl(write: (writer: ByteWriter) => void): void {
+    if (this.#frames.size >= WAITING_MAX + CONTROL_FRAMES_MAX) this.channel.close();
+    else this.#frames.add({ body: null, write });
   }
 
   /** The link has sent what it had. */
   drained(): void {
-    while (this.channel.isOpen && this.channel.bufferedBytes < LINK_BYTES_MAX) {
-      const next = this.#waiting.at(0);
-      if (next === undefined || !this.#send(next.write)) return;
-      this.#waiting.shift();
-      this.#bytes -= next.bytes;
-    }
+    this.#frames.drained();
   }
 
-  /** False: the link takes nothing now. */
-  #send(write: Frame["write"]): boolean {
-    if (this.channel.bufferedBytes >= LINK_BYTES_MAX) return false;
-    const writer = this.channel.beginFrame(FRAME_MESSAGES);
-    if (writer === null) return false;
-    write(writer);
-    this.channel.endFrame();
-    return true;
+  /** Drops the waiting messages. @see PushQueue.cutOff */
+  cutOff(): void {
+    this.#frames.cutOff(({ body }) => body !== null);
   }
+
+  close(): void {
+    this.#frames.close();
+  }
+}
+
+function bodyOf(message: Message): SharedBody {
+  let body = bodies.get(message);
+  if (body === undefined) {
+    body = new SharedBody(messageBytes(message), (writer) => writeMessage(writer, message));
+    bodies.set(message, body);
+  }
+  return body;
 }
 
 /** With what an object costs. */

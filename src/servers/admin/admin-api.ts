@@ -17,7 +17,7 @@ import type { SettingsApi } from "../../requests/contracts/settings-api.ts";
 import type { ActivityApi } from "../../requests/traffic/activity.ts";
 import type { BackupApi } from "../../streams/backup/backup-api.ts";
 import type { RestoreApi } from "../../streams/backup/restore/restore-api.ts";
-import type { ChangeFeed, ChangeOptions, ReadRights } from "../../streams/changes/change-feed.ts";
+import type { ChangeOptions, ExportFeed, ReadRights } from "../../streams/changes/change-feed.ts";
 import type { Feed, FeedOptions } from "../../streams/changes/redis-feed/feed.ts";
 import type { MemberClientsApi } from "./member-clients-api.ts";
 import type { Finding, Problem } from "./problems.ts";
@@ -126,7 +126,7 @@ export interface AdminApi {
   /** All keys and their changes, for a replica of Redis. @see Feeds.open */
   openFeed(options: FeedOptions): Feed;
   /** The change stream, as far as `rights` allow; null: all of it. Throws as `CremaCache.changes` does. */
-  openChanges(options: ChangeOptions, rights: ReadRights | null): ChangeFeed;
+  openChanges(options: ChangeOptions, rights: ReadRights | null): ExportFeed;
   /**
    * Stops or resumes moving replicas for the sake of balance; resolves once it is committed. What has begun is finished, and what
    * died is replaced all the same.

@@ -3,6 +3,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { Backlogs } from "../../foundation/scheduler/backlogs.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import { writeCremaError } from "../../network/transport/format/rpc-codec.ts";
@@ -54,10 +55,13 @@ export class ClientMessages {
   #isPaced = false;
   #topicBytes = 0;
 
-  constructor(messages: PubSubApi, channel: Channel) {
+  constructor(messages: PubSubApi, channel: Channel, backlogs: Backlogs) {
     this.#messages = messages;
     this.#channel = channel;
-    this.#queue = new MessageQueue(channel);
+    this.#queue = new MessageQueue(
+      channel,
+      backlogs.open(() => this.#cutOff()),
+    );
   }
 
   /** Handles a pub/sub frame from the client. Throws `WireError` if it is malformed. */
@@ -79,6 +83,7 @@ export class ClientMessages {
   }
 
   close(): void {
+    this.#queue.close();
     this.#unsubscribeAll();
     this.#publishHeld(true);
   }
@@ -151,12 +156,16 @@ export class ClientMessages {
   #forward(message: Message): void {
     if (this.#forwarded.has(message)) return;
     this.#forwarded.add(message);
-    if (this.#queue.add(message)) return;
+    if (!this.#queue.add(message)) this.#cutOff();
+  }
+
+  #cutOff(): void {
     const error = new CremaError("CREMA_WATCH_LAGGED", "the client receives messages too slowly", {
       retryable: true,
     });
     for (const id of this.#subscriptions.keys()) this.#respond(id, error);
     this.#unsubscribeAll();
+    this.#queue.cutOff();
   }
 
   #denialOf(command: string, { kind, name }: Topic): CremaError | null {

@@ -55,7 +55,7 @@ export function serveClients(node: ServingNode): void {
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
       if (type === FRAME_REQUESTS && node.router.refusal) return;
       if (type === FRAME_MESSAGES) {
-        messages ??= new ClientMessages(node.messages, channel);
+        messages ??= new ClientMessages(node.messages, channel, node.transit.unsent);
         messages.onFrame(body);
       } else serve(type, body);
     };

@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
-import type { ChangeFeed, ChangeOptions, ReadRights } from "../../streams/changes/change-feed.ts";
+import type { ChangeOptions, ExportFeed, ReadRights } from "../../streams/changes/change-feed.ts";
 import {
   beginFrame,
   compressFrame,
@@ -47,7 +47,7 @@ export interface Credentials {
 }
 
 export interface ConnectionDeps {
-  openChanges(options: ChangeOptions, rights: ReadRights | null): ChangeFeed;
+  openChanges(options: ChangeOptions, rights: ReadRights | null): ExportFeed;
   /** Authenticates the receiver. Rejects with {@link ExportRefused}. */
   admit(credentials: Credentials): Promise<Grant>;
   /** Called before the first batch is sent. */
@@ -82,7 +82,7 @@ export async function serveExport(socket: Socket, deps: ConnectionDeps): Promise
       closed.signal.throwIfAborted();
       const frame = jsonFrame(batch);
       if (!socket.write(compression === "lz4" ? compressFrame(frame) : frame))
-        await drained(socket, closed.signal, slowsWriters);
+        await drained(socket, feed, closed.signal, slowsWriters);
     }
   } catch (error) {
     if (!socket.destroyed) failure ??= refuse(socket, closed.signal.reason ?? error);
@@ -99,7 +99,7 @@ export function jsonFrame(value: object): Uint8Array {
   return writer.take();
 }
 
-function open(deps: ConnectionDeps, options: ChangeOptions, { rights }: Grant): ChangeFeed {
+function open(deps: ConnectionDeps, options: ChangeOptions, { rights }: Grant): ExportFeed {
   try {
     return deps.openChanges(options, rights);
   } catch (error) {

@@ -131,9 +131,11 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "Bytes that count towards --max-memory: keys, values and overhead of local replicas.",
     capacity_used_ratio:
       "Used share, from 0 to 1, of the nearest limit: --max-memory, --max-entries or the process limit. Near 1, keys are evicted or writes are refused.",
-    transit_bytes: "Bytes of large requests and replies in transit.",
+    transit_bytes:
+      "Bytes of large requests in transit, and of the replies, messages and changes that wait for their readers.",
     transit_waits_total: "Times that a connection waited for memory for a large request or reply.",
-    transit_disconnects_total: "Slow clients that were disconnected because they held that memory.",
+    transit_disconnects_total:
+      "Slow clients, subscribers and watchers that were cut off because they held that memory.",
     long_reads_refused_total: "Reads of many members that were refused because too many waited before them.",
     long_reads_cancelled_total:
       "Reads of many members that were cancelled because nobody waited for them any more.",

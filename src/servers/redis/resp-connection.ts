@@ -33,9 +33,10 @@ import type { CommandEntry } from "./command-table.ts";
 import { isHeldByPause } from "./commands/client-pause.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
+import { SHARED_BYTES_MIN, shareText } from "./messages/shared-texts.ts";
 import { DepartureCheck, OVERDUE_REQUEST } from "./pipeline/departure-check.ts";
 import { type LongRequests, LongRequestTurn } from "./pipeline/long-requests.ts";
-import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
+import { type RequestHandler, RequestQueue, type RequestQueueLimits } from "./pipeline/request-queue.ts";
 import { ReadAhead, type ReadAheadOwner } from "./read-ahead.ts";
 import { ReplyCounts } from "./reply-counts.ts";
 import { Request } from "./request.ts";
@@ -79,7 +80,7 @@ export interface ConnectionOwner {
 
 /** A connection of the Redis port. It lives until its socket has closed and its requests have run. */
 export class RespConnection
-  implements RequestHandler, ClientConnection, BytePathOwner, Claimant, ReadAheadOwner
+  implements RequestHandler, RequestQueueLimits, ClientConnection, BytePathOwner, Claimant, ReadAheadOwner
 {
   readonly client: Client;
   readonly remoteAddress: string;
@@ -117,6 +118,8 @@ export class RespConnection
   #heldLongAnswer: HeldReply<null> | null = null;
   /** Who has more to write once the client has read. */
   #awaitingRoom: (() => void)[] = [];
+  /** Whether the writer has output that the client has not asked for. */
+  #hasPushes = false;
   #arrivedMs = 0;
   /** The arrival time of the oldest request whose reply is in the output and has not been sent; -1 if there is none. */
   #unsentSinceMs = -1;
@@ -153,7 +156,7 @@ export class RespConnection
     this.#unsent = new UnsentOutput(socket, owner.services.transit, () => this.onTooSlow());
     this.#readAhead = new ReadAhead(owner.services.clock, this);
     this.#claim = owner.services.transit.claim(this);
-    this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
+    this.#queue = new RequestQueue(this, this, owner.allowance);
     this.#longTurn = new LongRequestTurn(owner.longRequests, () => this.#queue.advance());
     this.#departure = new DepartureCheck(owner.services.clock, () => this.#onDepartureChecked());
     this.client = new Client(id, owner.services, this);
@@ -178,13 +181,28 @@ export class RespConnection
     return this.#writer.length + this.#unsent.bytes + this.#socket.writableLength;
   }
 
+  get runningRequestsMax(): number {
+    return this.#owner.limits.runningRequestsMax;
+  }
+
+  get outputBytesMax(): number {
+    return this.#owner.limits.outputBytesMax;
+  }
+
+  /** The limit is low while the unsent replies of all connections are at their bound. */
+  get outputHighWaterBytes(): number {
+    const { limits, services } = this.#owner;
+    if (services.transit.hasSmallReplyRoom) return limits.outputHighWaterBytes;
+    return Math.min(limits.outputHighWaterBytes, UNCLAIMED_BYTES_MAX);
+  }
+
   get outputFull(): boolean {
     return this.#longAnswer !== null || this.#socketFull;
   }
 
   get writerBytesMax(): number {
     if (this.#longAnswer !== null) return -1;
-    return this.#owner.limits.outputHighWaterBytes - this.#unsent.bytes - this.#socket.writableLength;
+    return this.outputHighWaterBytes - this.#unsent.bytes - this.#socket.writableLength;
   }
 
   get writesInPart(): boolean {
@@ -192,7 +210,7 @@ export class RespConnection
   }
 
   get #socketFull(): boolean {
-    return this.outputBytes > this.#owner.limits.outputHighWaterBytes;
+    return this.outputBytes > this.outputHighWaterBytes;
   }
 
   setVersion(version: RespVersion): void {
@@ -333,6 +351,18 @@ export class RespConnection
     this.#owner.flushSoon(this);
   }
 
+  writePush(text: string): void {
+    if (this.#socketState !== "open" || this.#isDestroyed) return;
+    this.#hasPushes = true;
+    if (text.length < SHARED_BYTES_MIN) this.#writer.encoded(text);
+    else this.#writer.encodedBytes(shareText(text).buffer);
+    this.#owner.flushSoon(this);
+  }
+
+  setHeldPushBytes(bytes: number): void {
+    if (this.#socketState === "open" && !this.#isDestroyed) this.#unsent.backlog.setOwn(bytes);
+  }
+
   drained(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#socketFull) this.#awaitingRoom.push(resolve);
@@ -399,10 +429,9 @@ export class RespConnection
 
   /** Writes some more of the long answer. */
   #goOn(): void {
-    const { outputHighWaterBytes } = this.#owner.limits;
     this.#heldLongAnswer?.release();
     this.#heldLongAnswer = null;
-    if (this.#longAnswer?.writeSome(this.#writer, outputHighWaterBytes) === true) {
+    if (this.#longAnswer?.writeSome(this.#writer, this.outputHighWaterBytes) === true) {
       this.#longAnswer = null;
       this.client.subscriber?.line.resume();
     }
@@ -563,7 +592,8 @@ export class RespConnection
     this.#withholding = "none";
     this.#unsentSinceMs = -1;
     const pieces = this.#writer.take();
-    const sentBytes = this.#socketState === "open" ? this.#unsent.send(pieces) : 0;
+    const sentBytes = this.#socketState === "open" ? this.#unsent.send(pieces, this.#hasPushes) : 0;
+    this.#hasPushes = false;
     if (sentBytes === 0) return;
     const { stats } = this.#owner.services;
     stats.socketWrites++;

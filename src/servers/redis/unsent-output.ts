@@ -1,21 +1,26 @@
 /**
  * The encoded replies of one connection that its socket does not have yet. A socket copies the strings that it is given, so large replies wait
  * here, where they share their bytes with the store, and are passed on in slices as the client reads. A pooled buffer is released when the
- * socket has written its last slice.
+ * socket has written its last slice. Output with messages is shared with the other subscribers, and counts in the connection's backlog.
  */
 import type { OutputPiece } from "../../execution/resp/resp-writer.ts";
+import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
 import { release } from "../../foundation/base/buffers/buffer-pool.ts";
+import type { Backlog, Parcel } from "../../foundation/scheduler/backlogs.ts";
 import {
   type HeldReply,
   type TransitBudget,
   UNCLAIMED_BYTES_MAX,
 } from "../../foundation/scheduler/transit-budget.ts";
 import type { ClientSocket } from "./client-socket.ts";
+import { SHARED_BYTES_MIN, sharedTextOf, shareText } from "./messages/shared-texts.ts";
 
 /** The socket gets slices of this size, and no more while it has this much. */
 const SLICE_BYTES = UNCLAIMED_BYTES_MAX;
 /** The most that one connection gives to its socket in one turn of the event loop. */
 const SENT_PER_TURN_MAX = 4 * 1024 * 1024;
+/** A longer piece is a stored value, and not joined messages. */
+const JOINED_BYTES_MAX = 1024 * 1024 + SHARED_BYTES_MIN;
 
 /** Counts a large value as a reply in transit, until it is released. */
 export function holdValue<Value extends OutputPiece>(
@@ -32,19 +37,33 @@ function identityOf(value: OutputPiece): object | string {
   return value instanceof Uint8Array ? value.buffer : value.identity;
 }
 
+interface Piece extends HeldReply<OutputPiece> {
+  /** Is called when the socket no longer reads the piece. */
+  readonly onWritten?: () => void;
+}
+
 export class UnsentOutput {
   bytes = 0;
+  readonly backlog: Backlog;
   readonly #socket: ClientSocket;
-  readonly #hold: (value: OutputPiece) => HeldReply<OutputPiece>;
-  readonly #pieces: HeldReply<OutputPiece>[] = [];
+  readonly #transit: TransitBudget;
+  readonly #onTooSlow: () => void;
+  readonly #pieces = new BoundedQueue<Piece>(Number.POSITIVE_INFINITY);
+  /** The shared pieces that wait here or in the socket, oldest first. */
+  readonly #parcels = new BoundedQueue<Parcel>(Number.POSITIVE_INFINITY);
   /** The number of bytes of the first piece that the socket has. */
   #offset = 0;
+  readonly #removeParcel = (): void => {
+    const parcel = this.#parcels.shift();
+    if (parcel !== undefined) this.backlog.remove(parcel);
+  };
 
   /** `onTooSlow` closes the connection. */
   constructor(socket: ClientSocket, transit: TransitBudget, onTooSlow: () => void) {
     this.#socket = socket;
-    this.#hold = (value) =>
-      value.length > UNCLAIMED_BYTES_MAX ? holdValue(transit, value, onTooSlow) : { value, release: ignore };
+    this.#transit = transit;
+    this.#onTooSlow = onTooSlow;
+    this.backlog = transit.unsent.open(onTooSlow);
   }
 
   /** Whether the socket takes more now. Otherwise it will emit `drain`. */
@@ -53,15 +72,16 @@ export class UnsentOutput {
   }
 
   /** Appends `pieces`, and gives the socket what it takes in this turn. Returns the number of bytes given. */
-  send(pieces: readonly OutputPiece[]): number {
+  send(pieces: readonly OutputPiece[], haveMessages = false): number {
     const [first] = pieces;
     const isSingle = this.bytes === 0 && pieces.length === 1 && typeof first === "string";
-    if (isSingle && first.length <= SLICE_BYTES && this.hasRoom) {
+    const copiedBytesMax = haveMessages ? SHARED_BYTES_MIN - this.#socket.writableLength : SLICE_BYTES;
+    if (isSingle && first.length <= copiedBytesMax && this.hasRoom) {
       this.#socket.write(first, "latin1");
       return first.length;
     }
-    for (const piece of pieces) {
-      this.#pieces.push(this.#hold(piece));
+    for (const [position, piece] of pieces.entries()) {
+      this.#pieces.push((haveMessages ? this.#share(piece, position) : null) ?? this.#hold(piece));
       this.bytes += piece.length;
     }
     const before = this.bytes;
@@ -76,15 +96,40 @@ export class UnsentOutput {
 
   /** Drops all that is left, because the connection has closed. Pooled buffers are left to the garbage collector. */
   clear(): void {
-    for (const piece of this.#pieces.splice(0)) piece.release();
+    while (this.#pieces.size > 0) this.#pieces.shift()?.release();
+    while (this.#parcels.size > 0) this.#removeParcel();
+    this.backlog.setOwn(0);
     this.bytes = 0;
+    this.#offset = 0;
+  }
+
+  /** Returns null if `piece` is the value of a reply. */
+  #share(piece: OutputPiece, position: number): Piece | null {
+    const isJoined = typeof piece === "string" && piece.length <= JOINED_BYTES_MAX;
+    const shared = isJoined ? shareText(piece, position) : piece instanceof Uint8Array && sharedTextOf(piece);
+    if (!shared) return null;
+    this.#parcels.push(shared);
+    this.backlog.add(shared);
+    return { value: shared.buffer, release: ignore, onWritten: this.#removeParcel };
+  }
+
+  #hold(value: OutputPiece): Piece {
+    const { length } = value;
+    if (length > UNCLAIMED_BYTES_MAX) return holdValue(this.#transit, value, this.#onTooSlow);
+    this.#transit.smallReplyBytes += length;
+    return {
+      value,
+      release: () => {
+        this.#transit.smallReplyBytes -= length;
+      },
+    };
   }
 
   #sendSlice(): void {
-    const { value } = this.#pieces[0] as HeldReply<OutputPiece>;
-    const isPooled = value instanceof Uint8Array;
+    const { value, onWritten } = this.#pieces.at(0) as Piece;
+    const isBytes = value instanceof Uint8Array;
     const end = this.#offset + SLICE_BYTES;
-    const slice = isPooled ? value.subarray(this.#offset, end) : value.slice(this.#offset, end);
+    const slice = isBytes ? value.subarray(this.#offset, end) : value.slice(this.#offset, end);
     this.#offset += slice.length;
     this.bytes -= slice.length;
     const isLast = this.#offset === value.length;
@@ -92,7 +137,11 @@ export class UnsentOutput {
       this.#pieces.shift()?.release();
       this.#offset = 0;
     }
-    this.#socket.write(slice, "latin1", isPooled && isLast ? () => release(value) : undefined);
+    this.#socket.write(
+      slice,
+      "latin1",
+      isBytes && isLast ? (onWritten ?? (() => release(value))) : undefined,
+    );
   }
 }
 

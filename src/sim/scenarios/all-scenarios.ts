@@ -49,6 +49,7 @@ import { busyConsumer } from "./sized/busy-consumer.ts";
 import { busyCopy, fullFollowerReturns, hopelessCopy } from "./sized/catching-up.ts";
 import { distantReplica } from "./sized/distant-replica.ts";
 import { similarCache, similarStore } from "./sized/similar-machines.ts";
+import { slowConsumers } from "./sized/slow-consumers.ts";
 import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
 import { unequalMachines } from "./sized/unequal-machines.ts";
 import { unequalShards } from "./sized/unequal-shards.ts";
@@ -131,6 +132,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   staggeredStop,
   busyBackup,
   busyConsumer,
+  slowConsumers,
   eventualKeyspaces,
   eventualDefault,
   eventualClocks,

@@ -387,8 +387,8 @@ export class CacheMachine {
   }
 
   /** Every change after `revision`, or "compacted" if some of them are no longer kept. */
-  changesSince(revision: number): readonly Change[] | "compacted" {
-    return this.#shard.history.since(revision);
+  changesSince(revision: number, isLast?: (change: Change) => boolean): readonly Change[] | "compacted" {
+    return this.#shard.history.since(revision, isLast);
   }
 
   get observers(): Pick<ObserverList, "add" | "remove"> {

@@ -172,19 +172,24 @@ export class ChangeHistory {
 
   /**
    * Every change after `revision`, oldest first; "compacted" if the first of them is no longer kept. A
-   * revision that is ahead, because the watcher comes from a newer replica, has no changes yet.
+   * revision that is ahead, because the watcher comes from a newer replica, has no changes yet. The list ends
+   * early with the first change for which `isLast` returns true.
    */
-  since(revision: number): readonly Change[] | "compacted" {
+  since(revision: number, isLast?: (change: Change) => boolean): readonly Change[] | "compacted" {
     if (revision >= this.#last) return [];
     const start = this.#last - this.#count;
     const earlier = revision < start ? (this.#earlier?.since(revision) ?? "compacted") : [];
     if (earlier === "compacted") return earlier;
+    const lastAt = isLast === undefined ? -1 : earlier.findIndex(isLast);
+    if (lastAt >= 0) return earlier.slice(0, lastAt + 1);
     const changes = [...earlier];
     const first = Math.max(revision, start) + 1;
     let position = this.#queue.end;
     for (let at = first; at <= this.#last; at++) position -= this.#queuedBytesOf(at);
     for (let at = first; at <= this.#last; at++) {
-      changes.push(this.#changeOf(at, position));
+      const change = this.#changeOf(at, position);
+      changes.push(change);
+      if (isLast?.(change) === true) break;
       position += this.#queuedBytesOf(at);
     }
     return changes;

@@ -151,6 +151,12 @@ export interface ChangeFeed extends AsyncIterableIterator<ChangeBatch>, AsyncDis
   close(): void;
 }
 
+/** @internal The feed of a receiver on the network. */
+export interface ExportFeed extends ChangeFeed {
+  /** Counts `unsentBytes` and what the feed has read ahead in the node's backlogs, until the returned function or `cutOff` is called. */
+  countUnread(unsentBytes: number, cutOff: () => void): () => void;
+}
+
 /** The read permissions of a consumer's user. */
 export interface ReadRights {
   /** Whether the user may read `key`, a binary string that carries its database prefix. */

@@ -1,5 +1,5 @@
 /**
- * Serves the watches of other nodes and of clients from the replicas of this node. If a link cannot take a change, the subscription ends
+ * Serves the watches of other nodes and of clients from the replicas of this node. If a link is cut off as too slow, its subscriptions end
  * instead of the link, which Raft uses too. The watcher is notified when there is room again, and resumes after its last revision.
  *
  * Watchers also receive progress notifications. Without them, the position of a quiet prefix would fall behind the history that replicas
@@ -10,8 +10,10 @@ import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { readShardId } from "../../foundation/encoding/id-codec.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { Backlog, Backlogs } from "../../foundation/scheduler/backlogs.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
+import { type PushedFrame, PushQueue, SharedBody } from "../../network/transport/push-queue.ts";
 import type { Replicas } from "../../requests/replica/shard-service.ts";
 import type { Change, KeyNote } from "../../storage/shard/change.ts";
 import { PrefixIndex } from "./prefix-index.ts";
@@ -43,6 +45,13 @@ const PROGRESS_MS = 50;
 /** A watcher leaves a replica that reports no progress for longer than this. */
 const PROGRESS_MS_MAX = 1_000;
 
+/** The bytes that a link may have before it. That of a member carries other traffic too. */
+const WINDOW_BYTES = Object.freeze({ client: 1024 * 1024, member: 4 * 1024 * 1024 });
+/** A replay shares nothing with other links, so it ends at this backlog. The watcher asks for the rest when it has read that much. */
+const REPLAY_BYTES = Object.freeze({ spare: 16 * 1024 * 1024, scarce: 256 * 1024 });
+/** The memory of a change without its key and value. */
+const CHANGE_BYTES = 192;
+
 /** Returns why a user may not watch a prefix, or null. */
 export type WatchScreen = (prefix: string) => string | null;
 
@@ -54,8 +63,33 @@ interface Subscription {
   readonly prefix: string | null;
   readonly shard: ShardId;
   readonly wantsNotes: boolean;
+  readonly wantsValues: boolean;
+  isCancelled: boolean;
   /** The revision of the last change that was sent. Several prefixes of a link may match one change. */
   sentRevision: number;
+}
+
+class WatchFrame implements PushedFrame {
+  readonly operation: number;
+  readonly body: SharedBody | null;
+  /** The subscription that the frame belongs to, or else its id. */
+  readonly #to: Subscription | number;
+
+  constructor(operation: number, to: Subscription | number, body: SharedBody | null) {
+    this.operation = operation;
+    this.#to = to;
+    this.body = body;
+  }
+
+  get isObsolete(): boolean {
+    return typeof this.#to !== "number" && this.#to.isCancelled;
+  }
+
+  write(writer: ByteWriter): void {
+    writer.u8(this.operation);
+    writer.varint(typeof this.#to === "number" ? this.#to : this.#to.id);
+    this.body?.writeTo(writer);
+  }
 }
 
 /** What the process at the other end of one channel watches. */
@@ -66,12 +100,19 @@ class Link {
   readonly shared = new Map<ShardId, Subscription>();
   readonly prefixes = new Map<number, AddedPrefix>();
   readonly prefixIndex = new PrefixIndex<AddedPrefix>();
-  /** The ids whose end could not be reported, because the link was full. */
-  readonly unreported = new Set<number>();
+  readonly backlog: Backlog;
+  readonly queue: PushQueue<WatchFrame>;
   bytes = 0;
 
-  constructor(channel: Channel) {
+  constructor(channel: Channel, backlog: Backlog) {
     this.channel = channel;
+    this.backlog = backlog;
+    const windowBytes = channel.terms.purpose === "client" ? WINDOW_BYTES.client : WINDOW_BYTES.member;
+    this.queue = new PushQueue(channel, FRAME_WATCH, windowBytes, backlog);
+  }
+
+  send(operation: number, to: Subscription | number, body: SharedBody | null): void {
+    this.queue.add(new WatchFrame(operation, to, body));
   }
 }
 
@@ -94,12 +135,14 @@ interface WatchedShard {
 export class ServedWatches {
   readonly #shards: Replicas;
   readonly #clock: Pick<Clock, "setTimer">;
+  readonly #backlogs: Backlogs;
   readonly #links = new Map<Channel, Link>();
   readonly #byShard = new Map<ShardId, WatchedShard>();
   readonly #prefixes = new PrefixIndex<AddedPrefix>();
   #progressTimer: Timer | null = null;
 
-  constructor(shards: Replicas, clock: Pick<Clock, "setTimer">) {
+  constructor(shards: Replicas, clock: Pick<Clock, "setTimer">, backlogs: Backlogs) {
+    this.#backlogs = backlogs;
     this.#shards = shards;
     this.#clock = clock;
   }
@@ -111,9 +154,12 @@ export class ServedWatches {
   onLocalChange(shard: ShardId, change: Change): void {
     const watched = this.#byShard.get(shard);
     if (watched === undefined) return;
+    let [whole, bare]: (SharedBody | undefined)[] = [];
     const send = (subscription: Subscription | undefined): void => {
-      if (subscription !== undefined && subscription.sentRevision !== change.revision)
-        this.#sendChange(subscription, change);
+      if (subscription === undefined || subscription.sentRevision === change.revision) return;
+      if (subscription.wantsValues) whole ??= changeBody(change, true);
+      else bare ??= changeBody(change, false);
+      sendChange(subscription, change, (subscription.wantsValues ? whole : bare) as SharedBody);
     };
     if (change.type === "clear") {
       watched.subscriptions.forEach(send);
@@ -129,13 +175,13 @@ export class ServedWatches {
   }
 
   onLocalNote(shard: ShardId, key: string, note: KeyNote): void {
-    this.#byShard.get(shard)?.byPrefix.forEachMatch(key, ({ link, id, wantsNotes }) => {
-      // Notes are delivered at most once, so a full link drops them.
-      const writer = wantsNotes ? beginFrame(link, OP_NOTE, id) : null;
-      if (writer === null) return;
-      writer.latin1(key);
-      writer.latin1(note);
-      link.channel.endFrame();
+    this.#byShard.get(shard)?.byPrefix.forEachMatch(key, (subscription) => {
+      if (!subscription.wantsNotes) return;
+      const body = new SharedBody(CHANGE_BYTES + key.length, (writer) => {
+        writer.latin1(key);
+        writer.latin1(note);
+      });
+      subscription.link.send(OP_NOTE, subscription, body);
     });
   }
 
@@ -144,38 +190,37 @@ export class ServedWatches {
     const watched = this.#byShard.get(shard);
     if (watched === undefined) return;
     const last: SourceState = { revision: watched.revision, splits: [], halvings: 0, merges: [] };
-    for (const subscription of watched.subscriptions)
-      if (last.revision === 0 || this.#sendStart(subscription, last))
-        this.#end(subscription.link, subscription.id, "retry");
+    for (const subscription of watched.subscriptions) {
+      if (last.revision !== 0) this.#sendStart(subscription, last);
+      this.#end(subscription.link, subscription.id, "retry");
+    }
   }
 
   /** Hands all watchers over to other nodes. */
   close(): void {
     this.#progressTimer?.cancel();
     for (const shard of this.#byShard.keys()) this.onReplicaChanged(shard);
+    for (const { queue } of this.#links.values()) queue.close();
   }
 
   channelClosed(channel: Channel): void {
     const link = this.#links.get(channel);
     if (link === undefined) return;
     for (const id of [...link.subscriptions.keys(), ...link.prefixes.keys()]) this.cancel(channel, id);
+    link.queue.close();
     this.#links.delete(channel);
   }
 
   channelDrained(channel: Channel): void {
-    const link = this.#links.get(channel);
-    if (link === undefined) return;
-    for (const id of [...link.unreported]) {
-      link.unreported.delete(id);
-      this.#end(link, id, "retry");
-    }
+    this.#links.get(channel)?.queue.drained();
   }
 
   /** Removes the subscription or the prefix `id`. */
   cancel(channel: Channel, id: number): void {
     const link = this.#links.get(channel);
     if (link === undefined) return;
-    link.unreported.delete(id);
+    const subscription = link.subscriptions.get(id);
+    if (subscription !== undefined) subscription.isCancelled = true;
     this.#forget(link, id);
     const added = link.prefixes.get(id);
     if (added === undefined) return;
@@ -193,14 +238,14 @@ export class ServedWatches {
     link.prefixes.set(id, added);
     link.bytes += bytesOf(prefix);
     for (const index of [link.prefixIndex, this.#prefixes]) index.add(prefix, added);
-    if (this.#beginOrEnd(link, OP_PREFIX_ADDED, id) !== null) channel.endFrame();
+    link.send(OP_PREFIX_ADDED, id, null);
   }
 
   /** Throws `WireError` on damage. */
   subscribe(channel: Channel, id: number, reader: ByteReader, screen?: WatchScreen): void {
     const [shard, named, next] = [readShardId(reader), reader.latin1(), reader.varint()];
     const flag = (): boolean => reader.remaining > 0 && reader.bool();
-    const [wantsNotes, isShared, needsCurrent] = [flag(), flag(), flag()];
+    const [wantsNotes, isShared, needsCurrent, isBare] = [flag(), flag(), flag(), flag()];
     const prefix = isShared ? null : named;
     const link = this.#admit(channel, id, prefix, screen);
     if (link === null) return;
@@ -215,20 +260,35 @@ export class ServedWatches {
       this.#end(link, id, "retry");
       return;
     }
-    const missed = next === 0 ? [] : machine.cache.changesSince(next - 1);
+    // Invalidations and keyspace events need no values.
+    const wantsValues = !wantsNotes && !isBare;
+    const matches = ({ type, key }: Change): boolean =>
+      type === "clear" || (prefix === null ? link.prefixIndex.matches(key) : key.startsWith(prefix));
+    let leftBytes = (link.backlog.hasSpare ? REPLAY_BYTES.spare : REPLAY_BYTES.scarce) - link.backlog.bytes;
+    let isPartial = false;
+    const endsReplay = (change: Change): boolean => {
+      if (!matches(change)) return false;
+      leftBytes -= changeBytes(change, wantsValues);
+      isPartial = leftBytes < 0;
+      return isPartial;
+    };
+    const missed = next === 0 ? [] : machine.cache.changesSince(next - 1, endsReplay);
     const state = sourceStateOf(machine.cache);
     if (missed === "compacted") {
       this.#end(link, id, "compacted");
       return;
     }
-    const subscription: Subscription = { link, id, shard, prefix, wantsNotes, sentRevision: 0 };
-    if (!this.#sendStart(subscription, next === 0 ? state : { ...state, revision: next - 1 })) return;
+    const subscription: Subscription = {
+      ...{ link, id, shard, prefix, wantsNotes, wantsValues },
+      isCancelled: false,
+      sentRevision: 0,
+    };
+    this.#sendStart(subscription, next === 0 ? state : { ...state, revision: next - 1 });
     this.#keep(subscription);
-    for (const change of missed) {
-      const matches = prefix === null ? link.prefixIndex.matches(change.key) : change.key.startsWith(prefix);
-      if ((matches || change.type === "clear") && !this.#sendChange(subscription, change)) return;
-    }
-    if (missed.length > 0) this.#sendStart(subscription, state);
+    for (const change of missed)
+      if (matches(change)) sendChange(subscription, change, changeBody(change, wantsValues));
+    if (isPartial) this.#end(link, id, "retry");
+    else if (missed.length > 0) this.#sendStart(subscription, state);
   }
 
   /** Notifies the watchers of `shard` that it may have split or merged. */
@@ -241,7 +301,12 @@ export class ServedWatches {
   #admit(channel: Channel, id: number, prefix: string | null, screen?: WatchScreen): Link | null {
     // An earlier entry with the same id would stay in the index, beyond the limit and the life of its channel.
     this.cancel(channel, id);
-    const link = this.#links.get(channel) ?? new Link(channel);
+    const link: Link =
+      this.#links.get(channel) ??
+      new Link(
+        channel,
+        this.#backlogs.open(() => this.#cutOff(link)),
+      );
     this.#links.set(channel, link);
     const denial = prefix === null ? null : (screen?.(prefix) ?? null);
     if (denial !== null) this.#end(link, id, { code: "CREMA_NOT_ALLOWED", message: denial });
@@ -263,55 +328,28 @@ export class ServedWatches {
       }
     }
     for (const [link, numbers] of reports) {
-      // A watcher that does not know yet that a subscription has ended would skip the changes that it has missed.
-      if (link.unreported.size > 0) continue;
-      const writer = beginFrame(link, OP_PROGRESS, 0);
-      if (writer === null) continue;
-      for (const number of numbers) writer.varint(number);
-      link.channel.endFrame();
+      const body = new SharedBody(ENTRY_BYTES + 16 * numbers.length, (writer) => {
+        for (const number of numbers) writer.varint(number);
+      });
+      link.send(OP_PROGRESS, 0, body);
     }
   }
 
-  /** Returns false if the link was full, which has ended the subscription. */
-  #sendStart({ link, id }: Subscription, state: SourceState): boolean {
-    const writer = this.#beginOrEnd(link, OP_STARTED, id);
-    if (writer === null) return false;
-    writeSourceState(writer, state);
-    link.channel.endFrame();
-    return true;
+  #sendStart(subscription: Subscription, state: SourceState): void {
+    const body = new SharedBody(ENTRY_BYTES, (writer) => writeSourceState(writer, state));
+    subscription.link.send(OP_STARTED, subscription, body);
   }
 
-  /** Returns false if the link was full, which has ended the subscription. */
-  #sendChange(subscription: Subscription, change: Change): boolean {
-    const { link, id, wantsNotes } = subscription;
-    const writer = this.#beginOrEnd(link, OP_CHANGE, id);
-    if (writer === null) return false;
-    // Invalidations and keyspace events need no values, and a paged one would have to be copied.
-    writeChange(writer, wantsNotes && typeof change.value === "object" ? { ...change, value: null } : change);
-    link.channel.endFrame();
-    subscription.sentRevision = change.revision;
-    return true;
-  }
-
-  #beginOrEnd(link: Link, operation: number, id: number): ByteWriter | null {
-    const writer = beginFrame(link, operation, id);
-    if (writer === null) this.#end(link, id, "retry");
-    return writer;
-  }
-
-  /** Ends a subscription, or refuses a request. If the link is full, the watcher is later asked to retry, and gets the reason then. */
+  /** Ends a subscription, or refuses a request. */
   #end(link: Link, id: number, reason: EndReason): void {
-    const { channel, unreported } = link;
     this.#forget(link, id);
-    const writer = beginFrame(link, OP_ENDED, id);
-    if (writer !== null) {
-      writeEndReason(writer, reason);
-      channel.endFrame();
-    } else if (unreported.size * ENTRY_BYTES < LINK_BYTES_MAX || channel.terms.login === undefined) {
-      unreported.add(id);
-    } else {
-      channel.destroy(new Error("the client does not read the responses to its watches"));
-    }
+    link.send(OP_ENDED, id, new SharedBody(ENTRY_BYTES, (writer) => writeEndReason(writer, reason)));
+  }
+
+  /** Drops the waiting changes of `link`, and the revisions that follow them, with which its watchers would skip those changes. */
+  #cutOff(link: Link): void {
+    link.queue.cutOff(({ operation }) => operation !== OP_ENDED && operation !== OP_PREFIX_ADDED);
+    for (const id of link.subscriptions.keys()) this.#end(link, id, "retry");
   }
 
   #keep(subscription: Subscription): void {
@@ -355,9 +393,16 @@ function bytesOf(prefix: string | null): number {
   return prefix === null ? 0 : ENTRY_BYTES + prefix.length;
 }
 
-function beginFrame({ channel }: Link, operation: number, id: number): ByteWriter | null {
-  const writer = channel.beginFrame(FRAME_WATCH);
-  writer?.u8(operation);
-  writer?.varint(id);
-  return writer;
+function changeBytes({ key, value }: Change, withValue: boolean): number {
+  return CHANGE_BYTES + key.length + (withValue ? (value?.length ?? 0) : 0);
+}
+
+function changeBody(change: Change, withValue: boolean): SharedBody {
+  const sent = withValue ? change : { ...change, value: null };
+  return new SharedBody(changeBytes(change, withValue), (writer) => writeChange(writer, sent));
+}
+
+function sendChange(subscription: Subscription, { revision }: Change, body: SharedBody): void {
+  subscription.link.send(OP_CHANGE, subscription, body);
+  subscription.sentRevision = revision;
 }

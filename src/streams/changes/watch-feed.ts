@@ -4,6 +4,7 @@
  */
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClusterId, ShardId } from "../../foundation/base/ids.ts";
+import type { Backlog, Backlogs, Parcel } from "../../foundation/scheduler/backlogs.ts";
 
 /** A change reported by a watch. Keys and values are UTF-8 text. */
 export interface WatchChange {
@@ -25,12 +26,19 @@ export interface WatchChange {
 /** Changes a watcher may be behind. */
 export const WATCH_LAG_MAX = 16_384;
 
+/** A change, with its size. All feeds that have the change share this. */
+export interface FeedItem extends Parcel {
+  readonly change: WatchChange;
+}
+
 /** A place between two changes. It knows only what comes behind it, so who has read a change does not keep it. */
 export interface Place {
   /** Changes in front of it. */
   readonly number: number;
+  /** The number of readers at this place. */
+  readers: number;
   /** Null at the end of the list. `confirmedAtMs` is that of the feed just before the change. */
-  following: { readonly change: WatchChange; readonly place: Place; readonly confirmedAtMs: number } | null;
+  following: { readonly item: FeedItem; readonly place: Place; readonly confirmedAtMs: number } | null;
 }
 
 /** The revision of `parent` after which `child` has taken over some of its keys. */
@@ -64,7 +72,10 @@ export interface FeedCursor {
 
 export class WatchFeed {
   readonly readers = new Set<FeedReader>();
-  #end: Place = { number: 0, following: null };
+  #end: Place = { number: 0, readers: 0, following: null };
+  /** The place of the slowest reader. The changes behind it count in {@link #backlog}. */
+  #oldest = this.#end;
+  readonly #backlog: Backlog;
   /** Who has read everything and waits for more. */
   #waiting = new Set<FeedReader>();
   /** Changes since it was last seen who is too far behind. */
@@ -82,7 +93,8 @@ export class WatchFeed {
   #cursor: FeedCursor | null = null;
   #isLive = false;
 
-  constructor(prefix = "") {
+  constructor(backlogs: Backlogs, prefix = "") {
+    this.#backlog = backlogs.open(() => this.#cutOff());
     this.prefix = prefix;
     this.started = new Promise((resolve) => {
       this.#begin = resolve;
@@ -124,10 +136,12 @@ export class WatchFeed {
     for (const reader of this.readers) reader.liveChanged(isLive);
   }
 
-  push(change: WatchChange): void {
-    const place: Place = { number: this.#end.number + 1, following: null };
-    this.#end.following = { change, place, confirmedAtMs: this.confirmedAtMs };
+  push(item: FeedItem): void {
+    const place: Place = { number: this.#end.number + 1, readers: 0, following: null };
+    this.#end.following = { item, place, confirmedAtMs: this.confirmedAtMs };
     this.#end = place;
+    this.#backlog.add(item);
+    this.#releaseRead();
     const waiting = this.#waiting;
     if (waiting.size > 0) {
       this.#waiting = new Set();
@@ -142,9 +156,23 @@ export class WatchFeed {
     this.#waiting.add(reader);
   }
 
-  leave(reader: FeedReader): void {
+  /** Adds a reader, and returns its place. */
+  join(reader: FeedReader): Place {
+    this.readers.add(reader);
+    this.#end.readers++;
+    return this.#end;
+  }
+
+  /** Notes that a reader has read the change between two places. */
+  moved(from: Place, to: Place): void {
+    to.readers++;
+    if (--from.readers === 0) this.#releaseRead();
+  }
+
+  leave(reader: FeedReader, place: Place): void {
     this.readers.delete(reader);
     this.#waiting.delete(reader);
+    if (--place.readers === 0) this.#releaseRead();
   }
 
   /** Ends all watches of this prefix. */
@@ -157,16 +185,32 @@ export class WatchFeed {
     for (const reader of [...this.readers]) reader.finish();
   }
 
-  #dropSlow(): void {
-    this.#unchecked = 0;
-    for (const reader of [...this.readers]) {
-      if (this.#end.number - reader.readNumber > WATCH_LAG_MAX) reader.fail(behindError());
+  #releaseRead(): void {
+    while (this.#oldest.readers === 0 && this.#oldest.following !== null) {
+      this.#backlog.remove(this.#oldest.following.item);
+      this.#oldest = this.#oldest.following.place;
     }
   }
-}
 
-function behindError(): CremaError {
-  return new CremaError("CREMA_WATCH_LAGGED", `the watcher is more than ${WATCH_LAG_MAX} changes behind`, {
-    retryable: true,
-  });
+  #dropSlow(): void {
+    this.#unchecked = 0;
+    this.#failBefore(
+      this.#end.number - WATCH_LAG_MAX,
+      `the watcher is more than ${WATCH_LAG_MAX} changes behind`,
+    );
+  }
+
+  /** Ends the readers that have more than half of the backlog before them. */
+  #cutOff(): void {
+    const message =
+      "the unread changes of this process have reached their limit, and this watcher is the slowest";
+    this.#failBefore((this.#oldest.number + this.#end.number) / 2, message);
+  }
+
+  #failBefore(number: number, message: string): void {
+    if (this.#oldest.number >= number) return;
+    for (const reader of [...this.readers])
+      if (reader.readNumber < number)
+        reader.fail(new CremaError("CREMA_WATCH_LAGGED", message, { retryable: true }));
+  }
 }

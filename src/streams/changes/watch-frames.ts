@@ -13,8 +13,9 @@ import {
 import { type PastSplit, readPastSplits, writePastSplits } from "../../storage/shard/split/split-state.ts";
 
 /**
- * To the source: shard, prefix, and the first revision wanted (0: what comes next). Three optional flags follow: whether {@link OP_NOTE} is
- * wanted, whether the link's set of prefixes replaces the prefix, and whether a replica that may be outdated should refuse.
+ * To the source: shard, prefix, and the first revision wanted (0: what comes next). Four optional flags follow: whether {@link OP_NOTE} is
+ * wanted, whether the link's set of prefixes replaces the prefix, whether a replica that may be outdated should refuse, and whether values
+ * are left out. The first implies the last. A source ignores the flags that it does not know.
  */
 export const OP_SUBSCRIBE = 1;
 /** To the source: removes a subscription or a prefix. */

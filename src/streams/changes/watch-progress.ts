@@ -76,7 +76,7 @@ export class WatchProgress {
     this.#unread ??= { end: place, byShard: new Map() };
     const unread = this.#unread;
     for (let next = unread.end.following; next !== null; next = unread.end.following) {
-      const { shard, revision } = next.change;
+      const { shard, revision } = next.item.change;
       const queue = unread.byShard.get(shard) ?? new BoundedQueue<number>(Number.POSITIVE_INFINITY);
       queue.push(revision);
       unread.byShard.set(shard, queue);

@@ -86,8 +86,7 @@ export class WatchReader implements Watch, PacedReader {
     });
     this.#feed = feed;
     this.#owner = owner;
-    this.#place = feed.end;
-    feed.readers.add(this);
+    this.#place = feed.join(this);
   }
 
   /** Reads the clock, because after a pause of the process the program may ask before any timer has run. */
@@ -167,9 +166,10 @@ export class WatchReader implements Watch, PacedReader {
     } else if (pace.exempts(this.#feed.end.number - this.#place.number) || pace.takes(this)) {
       const { resolve } = this.#waiting;
       this.#waiting = null;
+      this.#feed.moved(this.#place, following.place);
       this.#place = following.place;
-      this.#progress.yielded(following.change, following.place);
-      resolve({ done: false, value: following.change });
+      this.#progress.yielded(following.item.change, following.place);
+      resolve({ done: false, value: following.item.change });
     }
   }
 
@@ -198,11 +198,12 @@ export class WatchReader implements Watch, PacedReader {
   }
 
   #end(): void {
-    if (this.#place === null) return;
+    const place = this.#place;
+    if (place === null) return;
     this.#place = null;
     this.#resolveStarted();
     this.#progress.close();
-    this.#feed.leave(this);
+    this.#feed.leave(this, place);
     this.#owner.onEnd();
   }
 }

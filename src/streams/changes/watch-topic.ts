@@ -8,7 +8,7 @@ import type { Change } from "../../storage/shard/change.ts";
 import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
 import { childOf, type PastSplit } from "../../storage/shard/split/split-state.ts";
 import { bytesFromBinary, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
-import type { ChildStart, WatchChange } from "./watch-feed.ts";
+import type { ChildStart, FeedItem } from "./watch-feed.ts";
 import type { SourceState } from "./watch-frames.ts";
 
 /** The source of a shard's changes: this node's replica (without delay), a remote replica, or currently none (they arrive later). */
@@ -154,13 +154,28 @@ const BYTES_PROPERTY: PropertyDescriptor = Object.freeze({
   },
 });
 
-/** Converts a change to its public form. The result is frozen, because all watchers of the key share it. */
-export function watchChange(shard: ShardId, { revision, type, key, value }: Change): WatchChange {
+/** The memory of a change in a feed, without its key and value. */
+const ITEM_BYTES = 256;
+/** The flows of a process share the item of a change whose value has at least this size. */
+const SHARED_BYTES_MIN = 1024;
+const sharedItems = new WeakMap<Change, FeedItem>();
+
+/** Converts a change to its public form, which is frozen, because all watchers of the key share it. */
+export function feedItem(shard: ShardId, source: Change): FeedItem {
+  const { revision, type, key, value } = source;
+  const isShared = value !== null && value.length >= SHARED_BYTES_MIN;
+  const known = isShared ? sharedItems.get(source) : undefined;
+  if (known !== undefined) return known;
   const binary = value === null ? null : value.toString();
   const text = binary === null ? null : textFromBinary(binary);
   const change = { shard, revision, type, key: textFromBinary(key), value: text };
   Object.defineProperty(change, BINARY_VALUE, { value: binary });
-  return Object.freeze(Object.defineProperty(change, "bytes", BYTES_PROPERTY));
+  Object.freeze(Object.defineProperty(change, "bytes", BYTES_PROPERTY));
+  // Text that is not ASCII is a second string, with up to two bytes for each character.
+  const valueBytes = (binary?.length ?? 0) + (text === binary ? 0 : 2 * (text?.length ?? 0));
+  const item = { change, bytes: ITEM_BYTES + key.length + valueBytes, holders: 0 };
+  if (isShared) sharedItems.set(source, item);
+  return item;
 }
 
 export function lagged(follower: Follower): CremaError {

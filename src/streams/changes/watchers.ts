@@ -9,13 +9,14 @@ import { addAbortListener } from "../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClusterId, ShardId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Backlogs } from "../../foundation/scheduler/backlogs.ts";
 import type { Change } from "../../storage/shard/change.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import type { PrefixSet } from "./prefix-set.ts";
-import { type FeedCursor, type WatchChange, WatchFeed } from "./watch-feed.ts";
+import { type FeedCursor, WatchFeed } from "./watch-feed.ts";
 import { WatchPace } from "./watch-pace.ts";
 import { type Watch, type WatchOptions, type WatchPosition, WatchReader } from "./watch-reader.ts";
-import { type ChangeSink, isHidden, type Revisions, watchChange } from "./watch-topic.ts";
+import { type ChangeSink, feedItem, isHidden, type Revisions } from "./watch-topic.ts";
 
 /** The number of flows, multiplied by the number of shards, may not exceed this. */
 const SHARD_SUBSCRIPTIONS_MAX = 1_000_000;
@@ -56,6 +57,7 @@ export class Watchers {
   open = 0;
   readonly #clock: Clock;
   readonly #pace: WatchPace;
+  readonly #backlogs: Backlogs;
   readonly #groups = new Set<FeedGroup>();
   /** The feeds that a new watch without `from` may share, by prefix. */
   readonly #joinable = new Map<string, readonly [WatchFeed, FeedGroup]>();
@@ -65,7 +67,8 @@ export class Watchers {
   /** The cluster in which the suspended watches have got their revisions. */
   #clusterId: ClusterId | null = null;
 
-  constructor(provider: FlowProvider, clock: Clock, isClient: boolean) {
+  constructor(provider: FlowProvider, clock: Clock, isClient: boolean, backlogs: Backlogs) {
+    this.#backlogs = backlogs;
     this.#provider = provider;
     this.#clock = clock;
     this.#pace = new WatchPace(clock, isClient);
@@ -77,7 +80,7 @@ export class Watchers {
 
   /** Returns a watch that has ended already, with `error` or without one. */
   ended(from: WatchPosition, error: CremaError | null): Watch {
-    const reader = new WatchReader(new WatchFeed(), {
+    const reader = new WatchReader(new WatchFeed(this.#backlogs), {
       clock: this.#clock,
       pace: this.#pace,
       from,
@@ -101,7 +104,7 @@ export class Watchers {
       );
     const isResumed = Object.keys(revisions).length > 0;
     const [feed, group] = isResumed
-      ? [new WatchFeed(prefix), newGroup(prefix, revisions)]
+      ? [new WatchFeed(this.#backlogs, prefix), newGroup(prefix, revisions)]
       : this.#feedOf(prefix);
     if (!this.#groups.has(group) && this.#groups.size * shardCount >= SHARD_SUBSCRIPTIONS_MAX)
       return this.ended(
@@ -184,7 +187,10 @@ export class Watchers {
     const existing = this.#joinable.get(prefix);
     if (existing?.[1].flow?.isCurrent() === true) return existing;
     const isShared = this.#provider?.clusterId != null;
-    return [new WatchFeed(prefix), isShared ? (this.#shared ?? newGroup(null, {})) : newGroup(prefix, {})];
+    return [
+      new WatchFeed(this.#backlogs, prefix),
+      isShared ? (this.#shared ?? newGroup(null, {})) : newGroup(prefix, {}),
+    ];
   }
 
   #register(feed: WatchFeed, group: FeedGroup): void {
@@ -244,9 +250,9 @@ function followFlow({ feeds, flow }: FeedGroup): void {
 
 function deliver(feeds: PrefixIndex<WatchFeed>, change: Change, shard: ShardId): void {
   if (isHidden(change)) return;
-  const decoded: WatchChange = watchChange(shard, change);
-  if (change.type === "clear") feeds.forEach((feed) => void feed.push(decoded));
-  else feeds.forEachMatch(change.key, (feed) => feed.push(decoded));
+  const item = feedItem(shard, change);
+  if (change.type === "clear") feeds.forEach((feed) => void feed.push(item));
+  else feeds.forEachMatch(change.key, (feed) => feed.push(item));
 }
 
 function laggedError(message: string): CremaError {

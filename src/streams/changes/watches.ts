@@ -14,6 +14,7 @@ import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Backlogs } from "../../foundation/scheduler/backlogs.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import { parentOf } from "../../foundation/sharding/shard-tree.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -90,6 +91,8 @@ export interface WatchDeps {
   readonly clock: Clock;
   readonly shards: Replicas;
   readonly progress: ProgressChecks;
+  /** The bounds on the changes that wait for other processes, and for the readers in this one. */
+  readonly backlogs: { readonly unsent: Backlogs; readonly unread: Backlogs };
   clusterId(): ClusterId | null;
   shardMap(): ShardMap;
   /** Is called when a replica has turned a watch away, so that {@link replicas} may be out of date. */
@@ -152,8 +155,8 @@ export class Watches implements FlowProvider {
       },
       movedAtMs: (peer) => (peer === node.self ? undefined : node.channel(peer)?.movedAtMs),
     });
-    this.#watchers = new Watchers(this, node.clock, node.isClient === true);
-    this.#served = new ServedWatches(node.shards, node.clock);
+    this.#watchers = new Watchers(this, node.clock, node.isClient === true, node.backlogs.unread);
+    this.#served = new ServedWatches(node.shards, node.clock, node.backlogs.unsent);
     this.prefixes = new PrefixSet({
       clock: node.clock,
       nextId: () => this.#nextId++,
@@ -226,7 +229,7 @@ export class Watches implements FlowProvider {
     };
   }
 
-  /** Tells `sink` of every change of keys that begin with `prefix`, which is binary; null: nothing is served now. */
+  /** Tells `sink` of every change of keys that begin with `prefix`, which is binary, but not of their values. Null: nothing is served now. */
   flowTo(sink: ChangeSink, prefix = ""): ChangeFlow | null {
     if (this.#closed || this.#barred !== null) return null;
     let onStarted = (): void => {};
@@ -551,6 +554,7 @@ export class Watches implements FlowProvider {
     writer.bool(topic.sink.noted !== undefined);
     writer.bool(topic.prefix === null);
     writer.bool(isChoosy(follower));
+    if (topic.isRestartable && topic.sink.noted === undefined) writer.bool(true);
     channel.endFrame();
     follower.source = channel;
     this.#remote.set(channel, followers.set(follower.id, follower));
@@ -689,8 +693,9 @@ export class Watches implements FlowProvider {
       this.#followChildren(follower, change.revision - 1, follower.splitsAhead);
     const matches =
       topic.prefix === null ? this.prefixes.matches(change.key) : change.key.startsWith(topic.prefix);
-    if (matches || change.type === "clear")
-      topic.followers.inOrder(follower, change.revision, () => topic.sink.changed(change, shard));
+    if (!matches && change.type !== "clear") return;
+    const bytes = change.key.length + (change.value?.length ?? 0);
+    topic.followers.inOrder(follower, change.revision, () => topic.sink.changed(change, shard), bytes);
   }
 
   #drop(topic: Topic): void {

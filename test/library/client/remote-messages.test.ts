@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
+import { Backlogs } from "../../../src/foundation/scheduler/backlogs.ts";
 import { SubscriptionReader, UNREAD_MESSAGES_MAX } from "../../../src/library/api/subscription.ts";
 import { Receipts } from "../../../src/requests/pubsub/logged/receipts.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
@@ -60,7 +61,7 @@ it("a burst of a client is published at the pace of the other members, and arriv
 
 it("a subscriber that reads at once keeps up with any burst that its socket delivers in one turn", async () => {
   const pace = new WatchPace(new VirtualClock(), true);
-  const reader = new SubscriptionReader(pace, undefined, () => {});
+  const reader = new SubscriptionReader(pace, new Backlogs(new VirtualClock()), undefined, () => {});
   let read = 0;
   const reading = (async () => {
     for await (const _ of reader) read++;

@@ -112,7 +112,7 @@ test.for([
       await Promise.all(Array.from({ length: readers }, () => once(read(), "readable")));
     };
     await readVersion(1, 5);
-    expect(metric("transit_bytes")).toBe(15 * MIB);
+    expect(metric("transit_bytes") / MIB).toBeCloseTo(15);
     for (const version of [2, 3, 4]) await readVersion(version, 1);
     await untilMetric("transit_bytes", (bytes) => bytes === 45 * MIB);
     expect(metric("transit_disconnects_total") - disconnects).toBe(5);

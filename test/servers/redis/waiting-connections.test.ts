@@ -1,4 +1,4 @@
-/** Connections that wait for memory, or for their turn to publish, in virtual time. */
+/** Connections that wait for memory, for their turn to publish, or for their clients to read, in virtual time. */
 // @tier main-compute
 import { EventEmitter } from "node:events";
 import { describe, expect, test, vi } from "vitest";
@@ -16,6 +16,8 @@ const range = (length) => Array.from({ length }, (_, at) => at);
 class BufferedSocket extends EventEmitter {
   received = "";
   writableLength = 0;
+  isStalled = false;
+  isClosed = false;
   #input = [];
   #isPaused = false;
   #poll;
@@ -39,8 +41,13 @@ class BufferedSocket extends EventEmitter {
     this.#poll();
   }
 
-  write(text) {
-    this.received += text;
+  write(data, _encoding, onWritten) {
+    if (this.isStalled) {
+      this.writableLength += data.length;
+      return;
+    }
+    this.received += typeof data === "string" ? data : Buffer.from(data).toString("latin1");
+    onWritten?.();
   }
 
   pause() {
@@ -57,6 +64,7 @@ class BufferedSocket extends EventEmitter {
   end() {}
 
   destroy() {
+    this.isClosed = true;
     this.emit("close");
   }
 }
@@ -146,4 +154,68 @@ test("publishers wait while another node is far behind their messages", async ()
   caughtUp();
   await clock.runFor(100);
   expect(publisher.received).toBe(":1\r\n".repeat(3));
+});
+
+describe("60 connections that stop reading", () => {
+  const BOUND = 2 * MIB;
+
+  /** Publishes half of the bound to each of `channels`, which the stalled connections share. A prompt subscriber gets all messages. */
+  async function publishTo(channels, messageBytes, commandOf) {
+    const { clock, transit, connect } = openServer();
+    transit.unsent.bytesMax = () => BOUND;
+    const stalled = range(60).map((at) => connect(commandOf(`news-${at % channels}`)));
+    const prompt = connect(encodeRequest("PSUBSCRIBE", "news-0*"));
+    const publisher = connect("");
+    await clock.runFor(100);
+    for (const socket of stalled) socket.isStalled = true;
+    const count = Math.floor(BOUND / 2 / messageBytes);
+    let peakBytes = 0;
+    for (const channel of range(channels)) {
+      for (const at of range(count))
+        publisher.send(encodeRequest("PUBLISH", `news-${channel}`, `${at}`.padEnd(messageBytes, ".")));
+      await clock.runFor(100);
+      peakBytes = Math.max(peakBytes, transit.usedBytes);
+    }
+    expect(prompt.received.split("pmessage")).toHaveLength(count + 1);
+    const closed = [prompt, ...stalled].filter(({ isClosed }) => isClosed).length;
+    for (const socket of stalled) socket.destroy();
+    expect(transit.usedBytes).toBe(0);
+    return { peakBytes, closed };
+  }
+  const subscribe = (channel) => encodeRequest("SUBSCRIBE", channel);
+
+  test.for([2_000, 50_000, 500_000])("share one copy of messages of %i bytes", async (bytes) => {
+    const { peakBytes, closed } = await publishTo(1, bytes, subscribe);
+    expect([closed, Math.round(peakBytes / MIB)]).toEqual([0, 1]);
+  });
+
+  test.for([2_000, 50_000])(
+    "are closed at the bound, if they wait for different messages of %i bytes",
+    async (bytes) => {
+      const { peakBytes, closed } = await publishTo(6, bytes, subscribe);
+      expect(peakBytes).toBeLessThanOrEqual(BOUND);
+      expect([40, 50]).toContain(closed);
+    },
+  );
+
+  test("are closed at the bound, if they monitor", async () => {
+    const { peakBytes, closed } = await publishTo(3, 50_000, () => encodeRequest("MONITOR"));
+    expect(peakBytes).toBeLessThanOrEqual(BOUND);
+    expect(closed).toBe(60);
+  });
+});
+
+test("a connection runs few requests ahead of its reader while the unread replies of all are at their bound", async () => {
+  const { clock, transit, connect } = openServer();
+  connect(encodeRequest("SET", "key", "v".repeat(10_000)));
+  await clock.runFor(100);
+  const unreadOfNew = async () => {
+    const before = transit.usedBytes;
+    connect(encodeRequest("GET", "key").repeat(1_000)).isStalled = true;
+    await clock.runFor(100);
+    return transit.usedBytes - before;
+  };
+  expect(await unreadOfNew()).toBeGreaterThan(MIB);
+  transit.smallReplyBytes += 64 * MIB;
+  expect(await unreadOfNew()).toBeLessThan(MIB / 2);
 });

@@ -3,6 +3,7 @@
  */
 
 import { ASSURANCE_MUTANTS } from "./assurance-mutants.ts";
+import { BACKLOG_MUTANTS } from "./backlog-mutants.ts";
 import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { BUFFER_MUTANTS } from "./buffer-mutants.ts";
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
@@ -85,6 +86,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...REPLICA_CHECK_MUTANTS,
   ...CATCH_UP_MUTANTS,
   ...OVERLOAD_MUTANTS,
+  ...BACKLOG_MUTANTS,
   ...DRAIN_MUTANTS,
   ...PLANNER_MUTANTS,
   ...ASSURANCE_MUTANTS,

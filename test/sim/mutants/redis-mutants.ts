@@ -240,7 +240,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
       },
       {
         file: "src/streams/changes/served-watches.ts",
-        find: "if (missed.length > 0) this.#sendStart(subscription, state);",
+        find: "else if (missed.length > 0) this.#sendStart(subscription, state);",
         replace: "",
       },
     ],
@@ -288,8 +288,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "watches",
     {
       file: "src/streams/changes/watch-reader.ts",
-      find: "this.#place = following.place;",
-      replace: "this.#place = this.#feed.end;",
+      find: "this.#feed.moved(this.#place, following.place);\n      this.#place = following.place;",
+      replace: "this.#feed.moved(this.#place, this.#feed.end);\n      this.#place = this.#feed.end;",
     },
     "watches",
   ),

@@ -453,6 +453,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** Clients read large values through one machine, over slow ways. */
   workers: { patience: 1, scenario: "workers", options: {} },
   "busy-consumer": { patience: 1, scenario: "busy-consumer", options: {} },
+  "slow-consumers": { patience: 1, scenario: "slow-consumers", options: {} },
   "members-without-data": { patience: 1, scenario: "members-without-data", options: {} },
   "data-members-replaced": { patience: 1, scenario: "data-members-replaced", options: {} },
   "busy-copy": { patience: 1, scenario: "busy-copy", options: {} },

@@ -4,9 +4,11 @@ import { beforeEach, expect, test } from "vitest";
 import { shardId } from "../../../src/foundation/base/ids.ts";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { Backlogs } from "../../../src/foundation/scheduler/backlogs.ts";
 import type { Channel } from "../../../src/network/transport/channel.ts";
 import type { ShardService } from "../../../src/requests/replica/shard-service.ts";
 import type { Change } from "../../../src/storage/shard/change.ts";
+import { ChangeHistory } from "../../../src/storage/shard/change-history.ts";
 import { NO_MERGES } from "../../../src/storage/shard/merge/merge-state.ts";
 import { NO_SPLITS } from "../../../src/storage/shard/split/split-state.ts";
 import { LINK_BYTES_MAX, ServedWatches } from "../../../src/streams/changes/served-watches.ts";
@@ -25,6 +27,10 @@ let isDestroyed: boolean;
 let sent: [operation: number, id: number][];
 let watches: ServedWatches;
 let channel: Channel;
+let backlogs: Backlogs;
+let history: ChangeHistory;
+/** Runs the callback that was deferred last. */
+let endTurn: () => void;
 /** Runs the timer that was set last. */
 let reportProgress: () => void;
 
@@ -35,7 +41,8 @@ beforeEach(() => {
   const writer = new ByteWriter();
   const link: Partial<Channel> = {
     isOpen: true,
-    terms: {},
+    terms: { purpose: "client" },
+    bufferedBytes: 0,
     beginFrame: () => (isFull ? null : writer),
     endFrame: () => {
       const reader = new ByteReader(writer.take());
@@ -46,29 +53,41 @@ beforeEach(() => {
     },
   };
   channel = link as Channel;
+  history = new ChangeHistory(1_024, 4 * 2 ** 20, 0);
+  backlogs = new Backlogs({
+    nowMs: () => 0,
+    defer: (callback) => {
+      endTurn = callback;
+    },
+  });
+  const cache = { revision: 0, splitter: { state: NO_SPLITS }, merger: { state: NO_MERGES } };
   const shards = {
-    machine: () => ({ cache: { revision: 0, splitter: { state: NO_SPLITS }, merger: { state: NO_MERGES } } }),
+    machine: () => ({ cache: { ...cache, changesSince: history.since.bind(history) } }),
     canReadLocally: () => true,
     group: () => ({ raft: { self: "a", leader: "a", configuration: { voters: ["a"] } } }),
   };
-  watches = new ServedWatches(shards as unknown as ShardService, {
-    setTimer: (_delayMs, callback) => {
-      reportProgress = callback;
-      return { cancel() {} };
+  watches = new ServedWatches(
+    shards as unknown as ShardService,
+    {
+      setTimer: (_delayMs, callback) => {
+        reportProgress = callback;
+        return { cancel() {} };
+      },
     },
-  });
+    backlogs,
+  );
 });
 
-function subscribe(id: number, prefix: string): void {
+function subscribe(id: number, prefix: string, next = 0): void {
   const writer = new ByteWriter();
   writer.varint(SHARD);
   writer.latin1(prefix);
-  writer.varint(0);
+  writer.varint(next);
   watches.subscribe(channel, id, new ByteReader(writer.take()));
 }
 
-function put(revision: number, key: string): Change {
-  return { revision, type: "put", key, value: "v" };
+function put(revision: number, key: string, value = "v"): Change {
+  return { revision, type: "put", key, value };
 }
 
 test("each watcher is told what is under its prefix, and all that a shard was cleared", () => {
@@ -91,40 +110,54 @@ test("each watcher is told what is under its prefix, and all that a shard was cl
   ]);
 });
 
-test("a full link loses the watch and stays: its watcher is told when there is room", () => {
+test("changes wait for a full link in order, before the progress that follows them, unless their watch is cancelled", () => {
   subscribe(1, "a");
-  expect(sent).toEqual([[OP_STARTED, 1]]);
+  subscribe(2, "a");
+  sent = [];
   isFull = true;
   watches.onLocalChange(SHARD, put(1, "a"));
   isFull = false;
-  watches.onLocalChange(SHARD, put(2, "a"));
-  expect(sent).toEqual([[OP_STARTED, 1]]);
+  reportProgress();
+  watches.cancel(channel, 2);
+  expect(sent).toEqual([]);
   watches.channelDrained(channel);
   expect(sent).toEqual([
-    [OP_STARTED, 1],
-    [OP_ENDED, 1],
-  ]);
-  expect(isDestroyed).toBe(false);
-  subscribe(1, "a");
-  watches.onLocalChange(SHARD, put(3, "a"));
-  expect(sent.slice(2)).toEqual([
-    [OP_STARTED, 1],
     [OP_CHANGE, 1],
+    [OP_PROGRESS, 0],
   ]);
+  expect(backlogs.bytes).toBe(0);
 });
 
-test("progress is reported, but not while a watcher is unaware that it has missed a change", () => {
+test("a link that is cut off stays, and its watcher learns of the end without the progress that it has missed", () => {
+  backlogs.bytesMax = () => 10_000;
   subscribe(1, "a");
-  subscribe(2, "b");
   sent = [];
-  watches.onLocalChange(SHARD, put(1, "other"));
-  reportProgress();
-  expect(sent).toEqual([[OP_PROGRESS, 0]]);
   isFull = true;
-  watches.onLocalChange(SHARD, put(2, "a"));
-  isFull = false;
+  watches.onLocalChange(SHARD, put(1, "a", "v".repeat(20_000)));
   reportProgress();
-  expect(sent).toEqual([[OP_PROGRESS, 0]]);
+  endTurn();
+  isFull = false;
+  watches.channelDrained(channel);
+  expect([sent, isDestroyed, backlogs.bytes]).toEqual([[[OP_ENDED, 1]], false, 0]);
+});
+
+test("a client that asks for watches and reads no response is closed", () => {
+  backlogs.bytesMax = () => 10_000;
+  isFull = true;
+  for (let id = 1; id <= 200; id++) addPrefix(id, "a");
+  endTurn();
+  expect([isDestroyed, backlogs.bytes]).toEqual([true, 0]);
+});
+
+test("a replay comes in parts while memory is scarce", () => {
+  for (let count = 0; count < 5; count++) history.record("put", "a", "v".repeat(100_000));
+  backlogs.open(() => {}).setOwn(backlogs.bytesMax() * 0.75);
+  subscribe(1, "a", 1);
+  subscribe(2, "a", 4);
+  expect(sent.map(([operation]) => operation)).toEqual([
+    ...[OP_STARTED, OP_CHANGE, OP_CHANGE, OP_CHANGE, OP_ENDED],
+    ...[OP_STARTED, OP_CHANGE, OP_CHANGE, OP_STARTED],
+  ]);
 });
 
 function addPrefix(id: number, prefix: string, screen?: (prefix: string) => string | null): void {

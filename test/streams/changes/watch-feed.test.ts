@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { shardId } from "../../../src/foundation/base/ids.ts";
 import type { Clock } from "../../../src/foundation/ports/clock.ts";
+import { BACKLOG_BYTES, Backlogs } from "../../../src/foundation/scheduler/backlogs.ts";
 import { type WatchChange, WatchFeed } from "../../../src/streams/changes/watch-feed.ts";
 import { CHANGES_PER_TURN_MAX, WatchPace } from "../../../src/streams/changes/watch-pace.ts";
 import { WatchReader } from "../../../src/streams/changes/watch-reader.ts";
@@ -10,11 +11,13 @@ const SHARD = shardId(3);
 let deferred: (() => void)[];
 let feed: WatchFeed;
 let pace: WatchPace;
+let backlogs: Backlogs;
 
 beforeEach(() => {
   deferred = [];
   const clock: Pick<Clock, "defer"> = { defer: (callback) => void deferred.push(callback) };
-  feed = new WatchFeed();
+  backlogs = new Backlogs({ ...clock, nowMs: () => 0 });
+  feed = new WatchFeed(backlogs);
   pace = new WatchPace(clock as Clock);
 });
 
@@ -24,6 +27,10 @@ function open(): WatchReader {
 
 function change(revision: number): WatchChange {
   return { shard: SHARD, revision, type: "put", key: "key", value: "value" };
+}
+
+function push(change: WatchChange, bytes = 100): void {
+  feed.push({ change, bytes, holders: 0 });
 }
 
 /** Lets all programs go on until they wait for something else than each other. */
@@ -52,7 +59,7 @@ describe("watchers of one prefix", () => {
   test("are given the same changes in order, so many in each turn", async () => {
     const readers = Array.from({ length: 1_000 }, () => reading(open()));
     const sent = Array.from({ length: 50 }, (_, at) => change(at + 1));
-    for (const each of sent) feed.push(each);
+    for (const each of sent) push(each);
     await continuations();
     const told = (): number => readers.reduce((sum, { changes }) => sum + changes.length, 0);
     let turns = 1;
@@ -67,9 +74,9 @@ describe("watchers of one prefix", () => {
 
   test("start with what comes next", async () => {
     const early = reading(open());
-    feed.push(change(1));
+    push(change(1));
     const late = reading(open());
-    feed.push(change(2));
+    push(change(2));
     await continuations();
     expect([early, late].map(({ changes }) => changes.map(({ revision }) => revision))).toEqual([
       [1, 2],
@@ -81,7 +88,7 @@ describe("watchers of one prefix", () => {
     const slow = open();
     const other = reading(open());
     for (let revision = 1; revision <= 20_000; revision++) {
-      feed.push(change(revision));
+      push(change(revision));
       if (revision % 1_000 === 0) await nextTurn();
     }
     expect(feed.readers.size).toBe(1);
@@ -91,11 +98,22 @@ describe("watchers of one prefix", () => {
     expect(other.changes.length).toBe(20_000);
   });
 
+  test("are bounded in bytes: one that does not read large values fails, and a burst does not end a prompt one", async () => {
+    const slow = open();
+    const prompt = reading(open());
+    for (let revision = 1; revision <= 1_500; revision++) push(change(revision), 50_000);
+    expect(backlogs.bytes).toBeGreaterThan(BACKLOG_BYTES);
+    await continuations();
+    await nextTurn();
+    await expect(slow.next()).rejects.toMatchObject({ code: "CREMA_WATCH_LAGGED" });
+    expect([prompt.changes.length, feed.readers.size, backlogs.bytes]).toEqual([1_500, 1, 0]);
+  });
+
   test("are told nothing more once they have returned, whatever they waited for", async () => {
     const reader = open();
     const waiting = reader.next();
     await reader.return();
-    feed.push(change(1));
+    push(change(1));
     expect(await waiting).toEqual({ done: true, value: undefined });
     expect(await reader.next()).toEqual({ done: true, value: undefined });
     expect(feed.readers.size).toBe(0);
@@ -105,7 +123,7 @@ describe("watchers of one prefix", () => {
     const reader = open();
     const waiting = reader.next();
     await expect(reader.next()).rejects.toThrow(TypeError);
-    feed.push(change(1));
+    push(change(1));
     expect((await waiting).value).toEqual(change(1));
   });
 });
@@ -114,7 +132,7 @@ test("a client's watcher that reads at once keeps up with more changes than a tu
   pace = new WatchPace({ defer: (callback) => void deferred.push(callback) } as Clock, true);
   const { changes } = reading(open());
   for (let turn = 0; turn < 5; turn++) {
-    for (let at = 1; at <= 10_000; at++) feed.push(change(10_000 * turn + at));
+    for (let at = 1; at <= 10_000; at++) push(change(10_000 * turn + at));
     await nextTurn();
   }
   await nextTurn();

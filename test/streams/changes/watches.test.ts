@@ -3,7 +3,9 @@
 import { expect, test } from "vitest";
 import { nameIn } from "../../../src/foundation/base/databases.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
+import { TransitBudget } from "../../../src/foundation/scheduler/transit-budget.ts";
 import { ShardMap } from "../../../src/foundation/sharding/shard-map.ts";
+import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 import type { Change } from "../../../src/storage/shard/change.ts";
 import { NO_MERGES } from "../../../src/storage/shard/merge/merge-state.ts";
 import { NO_SPLITS } from "../../../src/storage/shard/split/split-state.ts";
@@ -21,6 +23,7 @@ test("programs hear of database 0 alone, and sinks of all", async () => {
       canReadLocally: () => true,
       group: () => ({ raft: { self: "a", configuration: { voters: ["a"] } } }),
     },
+    backlogs: new TransitBudget(new VirtualClock()),
     progress: { add() {}, delete() {} },
     clusterId: () => null,
     replicas: () => [],

@@ -116,7 +116,9 @@ export function createRequestLayer({
       { ...shardLogsOf(node, (shard) => router.floorOf(shard)), heads, progress },
     ),
   );
-  const messageApi = resources.add(new MessageApi(directRoute(messages), () => control.map !== null, clock));
+  const messageApi = resources.add(
+    new MessageApi(directRoute(messages), () => control.map !== null, clock, transit.unread),
+  );
   const openSpill = ports.openSpill ?? (() => new MemorySpillQueue());
   const changeServer = resources.add(new ChangeServer(node, openSpill));
   calls.handle(CHANGES, (request, _from, _timeoutMs, login) =>
@@ -137,6 +139,7 @@ export function createRequestLayer({
             : calls.call(peer, CHANGES, request, { timeoutMs }),
       },
       node.boot,
+      transit.unsent,
     ),
   );
   const feeds = new Feeds(node, changes, openSpill);
@@ -146,6 +149,7 @@ export function createRequestLayer({
       clock,
       shards,
       progress,
+      backlogs: transit,
       clusterId: () => control.clusterId,
       shardMap,
       replicas,

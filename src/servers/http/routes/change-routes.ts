@@ -1,7 +1,7 @@
 /** `GET /changes`: the change stream as JSON Lines, one batch per line. */
 import type { ServerResponse } from "node:http";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { ChangeFeed, ChangeOptions } from "../../../streams/changes/change-feed.ts";
+import type { ChangeOptions, ExportFeed } from "../../../streams/changes/change-feed.ts";
 import { drained } from "../../redis/change-backpressure.ts";
 import { badRequest, failureAnswer, HttpFailure, INTERNAL_FAILURE } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
@@ -12,7 +12,7 @@ export const CHANGE_FEEDS_MAX = 64;
 const NUMBERS = new Set(["batchRecords", "batchBytes", "batchDelayMs", "heartbeatMs"]);
 
 export function changeRoutes({ admin, changeFeeds, logger }: HttpServices): readonly Route[] {
-  const open = (request: HttpRequest, options: ChangeOptions): ChangeFeed => {
+  const open = (request: HttpRequest, options: ChangeOptions): ExportFeed => {
     if (changeFeeds.size >= CHANGE_FEEDS_MAX)
       throw new HttpFailure(
         503,
@@ -73,7 +73,7 @@ function optionsOf({ response }: HttpRequest): ChangeOptions {
 }
 
 async function send(
-  feed: ChangeFeed,
+  feed: ExportFeed,
   response: ServerResponse,
   slowsWriters: boolean,
   ended: AbortSignal,
@@ -87,6 +87,6 @@ async function send(
   for await (const batch of feed) {
     ended.throwIfAborted();
     const line = `${JSON.stringify(batch)}\n`;
-    if (!response.write(line)) await drained(response, ended, slowsWriters);
+    if (!response.write(line)) await drained(response, feed, ended, slowsWriters);
   }
 }

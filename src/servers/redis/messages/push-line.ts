@@ -10,7 +10,9 @@ export interface PushedConnection {
   /** Bytes that wait for the client. */
   readonly outputBytes: number;
   /** Sends `text`, which is encoded, behind what is written. */
-  write(text: string): void;
+  writePush(text: string): void;
+  /** Counts the size of the pushes that wait for an answer towards the node's bound. */
+  setHeldPushBytes(bytes: number): void;
   /** More waits than may. Closes at once. */
   overflow(): void;
 }
@@ -42,8 +44,9 @@ export class PushLine {
     if (this.#held || this.#connection.writesInPart) {
       this.#waiting.push(text);
       this.#waitingBytes += text.length;
+      this.#connection.setHeldPushBytes(this.#waitingBytes);
     } else {
-      this.#connection.write(text);
+      this.#connection.writePush(text);
     }
     if (this.#isTooSlow()) this.#connection.overflow();
   }
@@ -56,7 +59,7 @@ export class PushLine {
   /** Sends `first`, and then what has waited. */
   release(first: string): void {
     this.#held = false;
-    this.#connection.write(first);
+    this.#connection.writePush(first);
     this.resume();
   }
 
@@ -80,7 +83,8 @@ export class PushLine {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#waitingBytes = 0;
-    for (const text of waiting) this.#connection.write(text);
+    this.#connection.setHeldPushBytes(0);
+    for (const text of waiting) this.#connection.writePush(text);
   }
 
   #isTooSlow(): boolean {

@@ -119,6 +119,11 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     return this.#intake.requestRound();
   }
 
+  /** The size of what has been read ahead of the consumer. */
+  get queuedBytes(): number {
+    return this.#intake.merger.queuedBytes;
+  }
+
   /** How long the consumer has not asked for a batch. */
   get unreadMs(): number {
     return this.#isReading ? 0 : this.#session.source.clock.nowMs() - this.#readAtMs;

@@ -3,9 +3,10 @@
 import { addAbortListener, removeAbortListener } from "../../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { BootNonce } from "../../../foundation/base/ids.ts";
+import { BACKLOG_BYTES, type Backlogs } from "../../../foundation/scheduler/backlogs.ts";
 import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
 import type { CallOptions } from "../../../requests/contracts/call-options.ts";
-import type { ChangeFeed, ChangeOptions, ReadRights } from "../change-feed.ts";
+import type { ChangeFeed, ChangeOptions, ExportFeed, ReadRights } from "../change-feed.ts";
 import { ChangeReader } from "../feed/change-reader.ts";
 import type { ChangeSource } from "./change-source.ts";
 import { ChangeStream } from "./change-stream.ts";
@@ -21,11 +22,13 @@ const STALL_MS = Object.freeze({ program: 500, export: 10_000 });
 export class Changes {
   readonly #source: ChangeSource;
   readonly #boot: BootNonce;
+  readonly #backlogs: Backlogs;
   readonly #open = new Map<ChangeStream, Consumer>();
   #opened = 0;
   #closedBy: CremaError | null = null;
 
-  constructor(source: ChangeSource, boot: BootNonce) {
+  constructor(source: ChangeSource, boot: BootNonce, backlogs: Backlogs) {
+    this.#backlogs = backlogs;
     this.#source = source;
     this.#boot = boot;
   }
@@ -58,12 +61,25 @@ export class Changes {
   }
 
   /** Opens a {@link feed} for a receiver on the network. `rights` is null if the receiver may read everything. */
-  export(options: ChangeOptions, rights: ReadRights | null): ChangeFeed {
-    return new ChangeReader(
-      { hashModulo: this.hashModulo, open: (resolved) => this.open(resolved, "export") },
-      options,
-      rights,
-    );
+  export(options: ChangeOptions, rights: ReadRights | null): ExportFeed {
+    let stream: ChangeStream | undefined;
+    const open = (resolved: Partial<StreamOptions>): ChangeStream => {
+      stream = this.open(resolved, "export");
+      return stream;
+    };
+    const countUnread: ExportFeed["countUnread"] = (unsentBytes, cutOff) => {
+      const release = (): void => backlog.setOwn(0);
+      const backlog = this.#backlogs.open(() => {
+        release();
+        cutOff();
+      });
+      // One receiver never exceeds the bound by itself, or it could not get past a large transaction.
+      backlog.setOwn(Math.min(BACKLOG_BYTES / 2, unsentBytes + (stream?.queuedBytes ?? 0)));
+      return release;
+    };
+    return Object.assign(new ChangeReader({ hashModulo: this.hashModulo, open }, options, rights), {
+      countUnread,
+    });
   }
 
   /** The number of receivers that are connected and take no data. */

@@ -10,7 +10,9 @@ class Connection {
   written: string[] = [];
   overflows = 0;
 
-  write(text: string): void {
+  setHeldPushBytes(): void {}
+
+  writePush(text: string): void {
     this.written.push(text);
   }
 

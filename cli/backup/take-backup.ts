@@ -30,7 +30,7 @@ export class BackupRun {
   readonly #contents: ClusterContents;
   readonly #file: BackupSink;
   readonly #onRetry: (reason: string) => void;
-  #spool = new HistorySpool();
+  #spool = new HistorySpool(null);
 
   constructor(
     cluster: ClusterHttp,
@@ -63,7 +63,7 @@ export class BackupRun {
   async #download(): Promise<void> {
     const splitter = new FrameSplitter();
     await this.#spool.close();
-    this.#spool = new HistorySpool();
+    this.#spool = new HistorySpool(null);
     for await (const chunk of this.#cluster.backupCut()) {
       for (const frame of splitter.push(chunk)) {
         const item = isBatchFrame(frame) ? null : decodeItem(frame);

@@ -265,6 +265,7 @@ spec:
               memory: 2304Mi
             requests:
               cpu: "1"
+              ephemeral-storage: 4Gi
               memory: 2304Mi
           securityContext:
             allowPrivilegeEscalation: false

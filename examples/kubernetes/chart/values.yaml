@@ -43,9 +43,11 @@ settings:
 # persistence. These values give 512 MiB with persistence. If you raise them, check persistence.size.
 # Request a core for each worker of a busy cluster.
 # There is no CPU limit, because the other nodes take a throttled process for a failing one.
+# The ephemeral storage is for the temporary files of copies under load, which may take four times the data, and of full backups.
 resources:
   requests:
     cpu: "1"
+    ephemeral-storage: 4Gi
     memory: 2304Mi
   limits:
     memory: 2304Mi

@@ -4,9 +4,9 @@
  */
 // @public
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
-import { type FileHandle, statfs } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import type { SpillQueue } from "../../foundation/ports/spill-queue.ts";
-import { openUnlinkedFile, temporaryDirectory } from "./temporary-files.ts";
+import { expectTemporarySpace, FREE_SPACE_MIN, openUnlinkedFile } from "./temporary-files.ts";
 
 const MEBIBYTE = 1_024 ** 2;
 const CIPHER = "aes-256-gcm";
@@ -17,8 +17,7 @@ const DEFAULT_LIMITS = {
   /** The queues overflow while more than this is in memory. */
   memoryBytes: 64 * MEBIBYTE,
   fileBytes: 64 * MEBIBYTE,
-  /** A new file needs this much free space, because a data directory may share the disk. */
-  freeBytes: 512 * MEBIBYTE,
+  free: FREE_SPACE_MIN,
 };
 
 interface SpillFile {
@@ -154,11 +153,7 @@ export class SpillFiles {
   }
 
   async #openFile(): Promise<SpillFile> {
-    const directory = await temporaryDirectory();
-    const { bavail, bsize } = await statfs(directory);
-    const { freeBytes } = this.#limits;
-    if (bavail * bsize < freeBytes)
-      throw new Error(`${directory} has less than ${freeBytes / MEBIBYTE} MiB free`);
+    await expectTemporarySpace(this.#limits.fileBytes, this.#limits.free);
     return { handle: await openUnlinkedFile(), bytes: 0, users: 0 };
   }
 

@@ -2,22 +2,33 @@
 import { randomBytes } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { openUnlinkedFile, temporaryDirectory } from "../../network/net/temporary-files.ts";
+import {
+  expectTemporarySpace,
+  FREE_SPACE_MIN,
+  openUnlinkedFile,
+  temporaryDirectory,
+} from "../../network/net/temporary-files.ts";
 import { decodeItem, type HistoryItem } from "../backup/history/history-item.ts";
 import type { Spool } from "../backup/object-store.ts";
 import { decryptObject, encryptObject } from "./encrypted-store.ts";
 
 const MEMORY_BYTES_MAX = 32 * 1024 * 1024;
+/** The free space is checked for this much at a time. */
+const CHECKED_BYTES = 16 * 1024 * 1024;
 
 export class HistorySpool implements Spool {
   readonly #memoryBytesMax: number;
+  readonly #free: typeof FREE_SPACE_MIN | null;
   readonly #key = randomBytes(32);
   /** A frame, or its length in the file. */
   readonly #frames: (Uint8Array | number)[] = [];
   #bytes = 0;
+  #checkedBytes = 0;
   #file: FileHandle | null = null;
 
-  constructor(memoryBytesMax = MEMORY_BYTES_MAX) {
+  /** `free` is the room to leave on the disk. With null, the file may fill it. */
+  constructor(free: typeof FREE_SPACE_MIN | null = FREE_SPACE_MIN, memoryBytesMax = MEMORY_BYTES_MAX) {
+    this.#free = free;
     this.#memoryBytesMax = memoryBytesMax;
   }
 
@@ -29,6 +40,10 @@ export class HistorySpool implements Spool {
     }
     const bytes = await encryptObject(frame, this.#key);
     try {
+      if (this.#free !== null && this.#bytes > this.#checkedBytes) {
+        await expectTemporarySpace(bytes.length + CHECKED_BYTES, this.#free);
+        this.#checkedBytes = this.#bytes + CHECKED_BYTES;
+      }
       this.#file ??= await openUnlinkedFile();
       await this.#file.writeFile(bytes);
     } catch (cause) {

@@ -21,7 +21,7 @@ function openFiles(): string[] {
 test.runIf(process.platform === "linux")(
   "queues share encrypted files, which close with their last piece",
   async () => {
-    const { open } = new SpillFiles({ memoryBytes: 0, fileBytes: 2_000, freeBytes: 0 });
+    const { open } = new SpillFiles({ memoryBytes: 0, fileBytes: 2_000, free: { bytes: 0, share: 0 } });
     const [queue, other] = [open(), open()];
     for (const piece of PIECES) {
       queue.push(piece);
@@ -41,8 +41,11 @@ test.runIf(process.platform === "linux")(
   },
 );
 
-test("without room on the disk, a queue overflows and loses nothing", async () => {
-  const queue = new SpillFiles({ memoryBytes: 1_000, freeBytes: 2 ** 60 }).open();
+test.for([
+  { bytes: 2 ** 60, share: 0 },
+  { bytes: 0, share: 1 },
+])("without room on the disk, a queue overflows and loses nothing: %j", async (free) => {
+  const queue = new SpillFiles({ memoryBytes: 1_000, free }).open();
   for (const piece of PIECES) queue.push(piece);
   await expect.poll(() => queue.overflow?.message).toMatch(/TMPDIR.*MiB free/);
   for (const piece of PIECES) {

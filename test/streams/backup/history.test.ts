@@ -4,7 +4,7 @@ import { decodeItem, encodeItem } from "../../../src/streams/backup/history/hist
 import { HistorySpool } from "../../../src/streams/buckets/history-spool.ts";
 
 it("a spool returns its items twice, from memory and from its file", async () => {
-  const spool = new HistorySpool(50);
+  const spool = new HistorySpool(null, 50);
   onTestFinished(() => spool.close());
   const items = Array.from(
     { length: 10 },
@@ -24,4 +24,10 @@ it("an item with any changed bit is refused", () => {
     const changed = frame.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
     expect(() => decodeItem(changed)).toThrow(WireError);
   }
+});
+
+it("a spool leaves its share of the disk free", async () => {
+  const spool = new HistorySpool({ bytes: 0, share: 1 }, 50);
+  await spool.add(new Uint8Array(50));
+  await expect(spool.add(new Uint8Array(1))).rejects.toThrow(/TMPDIR.*must leave \d+ MiB free/);
 });

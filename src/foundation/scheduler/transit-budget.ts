@@ -10,6 +10,7 @@
 // @public
 import type { Clock, Timer } from "../ports/clock.ts";
 import { BACKLOG_BYTES, Backlogs } from "./backlogs.ts";
+import { outlivesClient, type Waiter, WaitingLine } from "./waiting-line.ts";
 
 const MIB = 1024 * 1024;
 /** A connection may have this much in transit without a claim, so small requests never wait. */
@@ -29,13 +30,6 @@ const REPLY_SHARE = 1 / 4;
 const PROGRESS = Object.freeze({ bytesMin: MIB, withinMs: 10_000 });
 /** A reader is not disconnected for a reply that is younger than this. */
 const REPLY_GRACE_MS = 1_000;
-/**
- * Once a claim has waited for this long, the newest are granted first. The oldest clients may have given up, which cannot be seen before
- * their requests are read, or may do so while their requests run.
- */
-const NEWEST_FIRST_AFTER_MS = 2_000;
-/** A claim that has waited for this long is the next beyond the pool. Its client is patient, or has gone and costs only the reading. */
-const STARVED_AFTER_MS = 10_000;
 const CHECK_MS = 250;
 
 /** The connection for which a {@link TransitClaim} is made. */
@@ -47,7 +41,7 @@ export interface Claimant {
 }
 
 /** The bytes that one connection needs in one direction. */
-export class TransitClaim {
+export class TransitClaim implements Waiter {
   readonly claimant: Claimant;
   /** Only the budget changes these. `wantedBytes` exceeds `grantedBytes` while the claim waits. */
   grantedBytes = 0;
@@ -57,7 +51,9 @@ export class TransitClaim {
   /** The bytes that the client has transferred since `progressMs`. */
   transferredBytes = 0;
   progressMs = 0;
-  waitingSinceMs = 0;
+  sinceMs = 0;
+  /** The duration of the last wait. */
+  waitedMs = 0;
   readonly #budget: TransitBudget;
 
   constructor(budget: TransitBudget, claimant: Claimant) {
@@ -76,6 +72,19 @@ export class TransitClaim {
 
   release(): void {
     this.set(0, false);
+  }
+
+  fits(isFirst: boolean): boolean {
+    return this.#budget.makeRoom(this, isFirst);
+  }
+
+  start(): void {
+    this.#budget.grantWaiting(this);
+  }
+
+  /** Returns whether the request that was granted last must not run if its client has left. @see TransitBudget.afterNextPoll */
+  isOverdue(requestTimeoutMs: number): boolean {
+    return !outlivesClient(this.waitedMs, requestTimeoutMs);
   }
 }
 
@@ -108,8 +117,7 @@ export class TransitBudget {
   smallReplyBytes = 0;
   readonly #clock: Pick<Clock, "nowMs" | "setTimer" | "defer">;
   readonly #granted = new Set<TransitClaim>();
-  /** The claims that wait, oldest first. */
-  readonly #waiting = new Set<TransitClaim>();
+  readonly #line: WaitingLine;
   /** The granted bytes, without those of {@link #beyondPool}. */
   #pooledBytes = 0;
   /**
@@ -123,10 +131,10 @@ export class TransitBudget {
   /** Maps the identity of a long string to a function that returns whether the store still holds that string. */
   readonly #isStored = new WeakMap<object, () => boolean>();
   #check: Timer | null = null;
-  #isGrantScheduled = false;
 
   constructor(clock: Pick<Clock, "nowMs" | "setTimer" | "defer">) {
     this.#clock = clock;
+    this.#line = new WaitingLine(clock);
     this.unsent = new Backlogs(clock);
     this.unsent.bytesMax = () => Math.max(BACKLOG_BYTES, this.#poolBytes);
     this.unread = new Backlogs(clock);
@@ -171,27 +179,34 @@ export class TransitBudget {
 
   /** @see TransitClaim.set */
   change(claim: TransitClaim, bytes: number, awaitsClient: boolean, newBytes: number): boolean {
+    const { waiters } = this.#line;
     // A pipeline beyond the pool finishes the requests that it has, and then takes its turn behind the other claims.
-    if (claim === this.#beyondPool && newBytes > 0 && this.#waiting.size > 0) {
+    if (claim === this.#beyondPool && newBytes > 0 && waiters.size > 0) {
       this.change(claim, Math.min(claim.grantedBytes, bytes - newBytes), awaitsClient, 0);
       if (claim === this.#beyondPool) return false;
     }
     claim.wantedBytes = bytes <= UNCLAIMED_BYTES_MAX ? 0 : bytes;
-    if (claim.wantedBytes > claim.grantedBytes && (this.#waiting.has(claim) || !this.#makeRoom(claim))) {
-      if (!this.#waiting.has(claim)) {
+    if (claim.wantedBytes > claim.grantedBytes) {
+      if (waiters.has(claim)) return false;
+      if (!this.makeRoom(claim, waiters.size === 0)) {
         this.counters.waits++;
-        claim.waitingSinceMs = this.#clock.nowMs();
+        claim.sinceMs = this.#clock.nowMs();
+        waiters.add(claim);
+        this.#scheduleCheck();
+        return false;
       }
-      this.#waiting.add(claim);
-      this.#scheduleCheck();
-      return false;
     }
     if (awaitsClient && !claim.awaitsClient) this.#restartProgress(claim);
     claim.awaitsClient = awaitsClient;
     // Another claim may be the oldest now.
-    if (this.#waiting.delete(claim) || claim.wantedBytes < claim.grantedBytes) this.#scheduleGrants();
+    if (waiters.delete(claim) || claim.wantedBytes < claim.grantedBytes) this.#line.advanceSoon();
     this.#grant(claim);
     return true;
+  }
+
+  /** Calls `done` when a connection knows whether its client has left. The end of the stream shows only in the poll after its last request. */
+  afterNextPoll(done: () => void): void {
+    this.#clock.defer(() => this.#clock.defer(done));
   }
 
   /** Notes that replies with `identity` share their memory with the store for as long as `isStored` returns true. */
@@ -232,23 +247,16 @@ export class TransitBudget {
     return Math.min(POOL.bytesMax, Math.max(POOL.bytesMin, POOL.share * this.dataBytesMax()));
   }
 
-  /** Returns whether the wanted bytes of `claim` can be granted, in the pool or beyond it. */
-  #makeRoom(claim: TransitClaim): boolean {
+  /** Returns whether the wanted bytes of `claim` can be granted: in the pool, or beyond it if the claim `isFirst` in the line. */
+  makeRoom(claim: TransitClaim, isFirst: boolean): boolean {
     if (claim === this.#beyondPool) return true;
     const doublings = (this.#clock.nowMs() - this.backedUpMs) / BACKED_UP_POOL.doublingMs;
     const poolBytes = Math.min(this.#poolBytes, BACKED_UP_POOL.bytes * 2 ** doublings);
     if (this.#pooledBytes + claim.wantedBytes - claim.grantedBytes <= poolBytes) return true;
-    if (this.#beyondPool !== null || !this.#mayExceedPool(claim)) return false;
+    if (this.#beyondPool !== null || !isFirst) return false;
     this.#beyondPool = claim;
     this.#pooledBytes -= claim.grantedBytes;
     return true;
-  }
-
-  #mayExceedPool(claim: TransitClaim): boolean {
-    const [oldest = claim] = this.#waiting;
-    if (oldest === claim) return true;
-    const waitedMs = this.#clock.nowMs() - oldest.waitingSinceMs;
-    return waitedMs > NEWEST_FIRST_AFTER_MS && waitedMs <= STARVED_AFTER_MS;
   }
 
   #grant(claim: TransitClaim): void {
@@ -259,25 +267,12 @@ export class TransitBudget {
     else this.#granted.add(claim);
   }
 
-  #scheduleGrants(): void {
-    if (this.#isGrantScheduled || this.#waiting.size === 0) return;
-    this.#isGrantScheduled = true;
-    this.#clock.defer(() => {
-      this.#isGrantScheduled = false;
-      this.#grantWaiting();
-    });
-  }
-
-  #grantWaiting(): void {
-    const order = [...this.#waiting];
-    if (this.#clock.nowMs() - (order[0]?.waitingSinceMs ?? 0) > NEWEST_FIRST_AFTER_MS) order.reverse();
-    for (const claim of order) {
-      if (!this.#waiting.has(claim) || !this.#makeRoom(claim)) continue;
-      this.#waiting.delete(claim);
-      this.#grant(claim);
-      this.#restartProgress(claim);
-      claim.claimant.onGranted();
-    }
+  /** Grants a claim that has waited, and for which there is room. */
+  grantWaiting(claim: TransitClaim): void {
+    this.#grant(claim);
+    this.#restartProgress(claim);
+    claim.waitedMs = claim.progressMs - claim.sinceMs;
+    claim.claimant.onGranted();
   }
 
   #restartProgress(claim: TransitClaim): void {
@@ -288,17 +283,17 @@ export class TransitBudget {
   #scheduleCheck(): void {
     this.#check ??= this.#clock.setTimer(CHECK_MS, () => {
       this.#check = null;
-      this.#grantWaiting();
+      this.#line.advance();
       this.#disconnectSlowClaimants();
       this.#disconnectSlowReaders();
-      if (this.#waiting.size > 0 || this.freeReplyBytes < 0) this.#scheduleCheck();
+      if (this.#line.waiters.size > 0 || this.freeReplyBytes < 0) this.#scheduleCheck();
     });
   }
 
   #disconnectSlowClaimants(): void {
-    if (this.#waiting.size === 0) return;
+    if (this.#line.waiters.size === 0) return;
     for (const claim of [...this.#granted]) {
-      const isExcused = !claim.awaitsClient || this.#waiting.has(claim);
+      const isExcused = !claim.awaitsClient || this.#line.waiters.has(claim);
       if (isExcused || claim.transferredBytes >= PROGRESS.bytesMin) this.#restartProgress(claim);
       else if (this.#clock.nowMs() - claim.progressMs >= PROGRESS.withinMs) {
         this.counters.disconnects++;

@@ -9,6 +9,7 @@
 
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
+import { type Waiter, WaitingLine } from "../../foundation/scheduler/waiting-line.ts";
 import type { AttemptSink } from "../../requests/contracts/attempt.ts";
 import type { IncrementalQuery } from "../../storage/shard/execution/incremental-query.ts";
 
@@ -18,19 +19,14 @@ const RUNNING_MAX = 4;
 export const WAITING_READS_MAX = 4_096;
 /** A read may start out of turn if its effort is at most this share of that of each running one. */
 const OVERTAKING_SHARE = 1 / 4;
-/** A read that has waited for this share of its time is refused. It needs the rest to run, and to deliver its reply. */
-const WAITING_SHARE = 3 / 4;
 /** The timeout that is assumed for a requester that has not sent its own. */
 const ASSUMED_TIMEOUT_MS = 5_000;
-/** After a requester has given up, the newest reads start first for this long, because the oldest are about to be given up too. */
-const NEWEST_FIRST_MS = 2_000;
 /** The interval at which the queue is checked while no read can start. */
 const BLOCKED_CHECK_MS = 10;
 
-interface LongRead {
+interface LongRead extends Waiter {
   readonly answer: IncrementalQuery;
   readonly sink: AttemptSink;
-  readonly sinceMs: number;
   isOvertaking: boolean;
 }
 
@@ -42,92 +38,80 @@ export class IncrementalQueries {
   readonly #turns: TurnNotes;
   /** The running reads, in the order of their next pieces. */
   readonly #running = new Set<LongRead>();
-  /** The reads that have not started, oldest first. */
-  readonly #waiting = new Set<LongRead>();
-  #newestFirstUntilMs = Number.NEGATIVE_INFINITY;
+  readonly #line: WaitingLine<LongRead>;
+  #hasReplyRoom = true;
   #isAwaited = false;
   #blockedCheck: Timer | null = null;
 
   constructor(clock: Clock, turns: TurnNotes) {
     this.#clock = clock;
     this.#turns = turns;
+    this.#line = new WaitingLine(clock);
   }
 
   add(answer: IncrementalQuery, sink: AttemptSink): void {
-    const read = { answer, sink, sinceMs: this.#clock.nowMs(), isOvertaking: false };
-    if (this.#waiting.size >= WAITING_READS_MAX) {
-      this.#drop(read, "refused");
+    const clock = this.#clock;
+    const sinceMs = clock.nowMs();
+    const read: LongRead = {
+      ...{ answer, sink, sinceMs, isOvertaking: false },
+      get timeoutMs() {
+        return sink.deadlineMs === undefined ? ASSUMED_TIMEOUT_MS : sink.deadlineMs - sinceMs;
+      },
+      get hasLeft() {
+        const isOverdue = sink.deadlineMs !== undefined && clock.nowMs() >= sink.deadlineMs;
+        return isOverdue || sink.isGone === true || sink.isAbandoned?.() === true;
+      },
+      fits: () => this.#fits(read),
+      start: () => void this.#running.add(read),
+      drop: (outcome) => {
+        this.counters[outcome]++;
+        this.#running.delete(read);
+        answer.close();
+        sink.dropped("busy");
+      },
+    };
+    if (this.#line.waiters.size >= WAITING_READS_MAX) {
+      read.drop?.("refused");
       return;
     }
-    this.#waiting.add(read);
+    this.#line.waiters.add(read);
     sink.accepted?.();
     this.#awaitTurn();
   }
 
   /** Ends all reads without a reply, because the node closes. */
   close(): void {
-    for (const { answer } of [...this.#running, ...this.#waiting]) answer.close();
+    for (const { answer } of [...this.#running, ...this.#line.waiters]) answer.close();
     this.#running.clear();
-    this.#waiting.clear();
+    this.#line.waiters.clear();
     this.#blockedCheck?.cancel();
   }
 
   #awaitTurn(): void {
-    if (this.#isAwaited || this.#running.size + this.#waiting.size === 0) return;
+    const line = this.#line;
+    if (this.#isAwaited || this.#running.size + line.waiters.size === 0) return;
     this.#isAwaited = true;
     this.#blockedCheck?.cancel();
     this.#clock.defer(() => {
-      this.#dropLate();
-      this.#startWaiting();
+      for (const read of this.#running) line.cancels(read, this.#clock.nowMs());
+      this.#hasReplyRoom = line.waiters.size > 0 && this.hasReplyRoom();
+      line.advance();
       this.#isAwaited = false;
       if (this.#running.size > 0) this.#runPieces();
-      else if (this.#waiting.size > 0)
+      else if (line.waiters.size > 0)
         this.#blockedCheck = this.#clock.setTimer(BLOCKED_CHECK_MS, () => this.#awaitTurn());
     });
   }
 
-  /** Cancels the reads that nobody waits for, and refuses those that could no longer finish in time. */
-  #dropLate(): void {
-    const nowMs = this.#clock.nowMs();
-    for (const read of [...this.#running, ...this.#waiting]) {
-      const { sink, sinceMs } = read;
-      const { deadlineMs } = sink;
-      const isOverdue = deadlineMs !== undefined && nowMs >= deadlineMs;
-      const timeoutMs = deadlineMs === undefined ? ASSUMED_TIMEOUT_MS : deadlineMs - sinceMs;
-      if (sink.isGone === true || sink.isAbandoned?.() === true || isOverdue) {
-        this.#newestFirstUntilMs = nowMs + NEWEST_FIRST_MS;
-        this.#drop(read, "cancelled");
-      } else if (nowMs - sinceMs > WAITING_SHARE * timeoutMs && this.#waiting.has(read)) {
-        this.#drop(read, "refused");
-      }
+  #fits(read: LongRead): boolean {
+    if (!this.#hasReplyRoom || this.#running.size >= RUNNING_MAX) return false;
+    let isShort = true;
+    read.isOvertaking = false;
+    for (const { answer, isOvertaking } of this.#running) {
+      read.isOvertaking ||= !isOvertaking;
+      isShort &&= read.answer.effort <= OVERTAKING_SHARE * answer.effort;
     }
-  }
-
-  #drop(read: LongRead, outcome: "refused" | "cancelled"): void {
-    this.counters[outcome]++;
-    this.#running.delete(read);
-    this.#waiting.delete(read);
-    read.answer.close();
-    read.sink.dropped("busy");
-  }
-
-  #startWaiting(): void {
-    if (this.#waiting.size === 0 || !this.hasReplyRoom()) return;
-    const running = [...this.#running];
-    const waiting = [...this.#waiting];
-    if (this.#clock.nowMs() < this.#newestFirstUntilMs) waiting.reverse();
-    let isTurnTaken = running.some(({ isOvertaking }) => !isOvertaking);
-    let effortMin = Math.min(...running.map(({ answer }) => answer.effort));
-    for (const read of waiting) {
-      if (this.#running.size >= RUNNING_MAX) return;
-      const { effort } = read.answer;
-      if ((isTurnTaken && effort > OVERTAKING_SHARE * effortMin) || read.sink.isCongested === true) continue;
-      read.isOvertaking = isTurnTaken;
-      isTurnTaken = true;
-      effortMin = Math.min(effortMin, effort);
-      this.#waiting.delete(read);
-      this.#running.add(read);
-    }
+    return (isShort || !read.isOvertaking) && read.sink.isCongested !== true;
   }
 
   #runPieces(): void {

@@ -59,6 +59,7 @@ export interface ListenerDeps {
   readonly turns: TurnNotes;
   readonly meter: RequestMeter;
   readonly transit: TransitBudget;
+  readonly requestTimeoutMs: number;
   readonly ids: RequestIds;
   readonly access: HttpAccess;
   readonly usersKnown: Promise<void>;
@@ -117,7 +118,7 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     );
     response.destroy();
   };
-  const incoming = new RequestBody(message, parts.transit, onTooSlow);
+  const incoming = new RequestBody(message, parts.transit, parts.requestTimeoutMs, onTooSlow);
   try {
     const needsUser = route !== undefined && route.right !== "nothing";
     if (needsUser) await parts.usersKnown;

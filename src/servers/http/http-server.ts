@@ -132,6 +132,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     logger: options.logger,
     turns: options.turns ?? NO_TURN_NOTES,
     meter,
+    requestTimeoutMs: services.requestTimeoutMs,
     transit: options.transit ?? new TransitBudget(new SystemClock()),
     ids: new RequestIds(() => options.admin.nodeId),
     access: new HttpAccess(

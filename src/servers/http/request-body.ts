@@ -1,6 +1,5 @@
 /** Reads the body of a request within the budget for requests in transit. */
 import type { IncomingMessage } from "node:http";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import {
@@ -11,17 +10,20 @@ import {
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import { HttpFailure } from "./http-failure.ts";
 
-/** A request that has waited this long for the budget is dropped if its client has left. A prompt one runs even if nobody awaits it. */
-const GIVEN_UP_MS = 1_000;
-
 export class RequestBody {
   readonly #message: IncomingMessage;
   readonly #transit: TransitBudget;
   readonly #claim: TransitClaim;
-  #waitedMs = 0;
+  readonly #requestTimeoutMs: number;
 
   /** `onTooSlow` closes the connection. */
-  constructor(message: IncomingMessage, transit: TransitBudget, onTooSlow: () => void) {
+  constructor(
+    message: IncomingMessage,
+    transit: TransitBudget,
+    requestTimeoutMs: number,
+    onTooSlow: () => void,
+  ) {
+    this.#requestTimeoutMs = requestTimeoutMs;
     this.#message = message;
     this.#transit = transit;
     this.#claim = transit.claim({ onGranted: () => this.#resume(), onTooSlow });
@@ -65,7 +67,7 @@ export class RequestBody {
       if (message.destroyed) reject(message.errored ?? new Error("the client has closed the connection"));
     });
     this.#claim.set(this.#claim.grantedBytes, false);
-    if (this.#waitedMs >= GIVEN_UP_MS) await this.#expectClient();
+    if (this.#claim.isOverdue(this.#requestTimeoutMs)) await this.#expectClient();
     return paged.length > 0 ? paged : (whole ?? Buffer.concat(chunks.splice(0), bytes));
   }
 
@@ -74,10 +76,9 @@ export class RequestBody {
     this.#claim.release();
   }
 
-  /** Rejects if the client has left. The end of its connection follows the body, so the socket is polled once more. */
+  /** Rejects if the client has left. */
   async #expectClient(): Promise<void> {
-    await nextTurn();
-    await nextTurn();
+    await new Promise<void>((resolve) => this.#transit.afterNextPoll(resolve));
     const { socket } = this.#message;
     if (socket.readable) return;
     socket.destroy();
@@ -85,7 +86,6 @@ export class RequestBody {
   }
 
   #resume(): void {
-    this.#waitedMs += this.#claim.progressMs - this.#claim.waitingSinceMs;
     this.#claim.set(this.#claim.grantedBytes, true);
     this.#message.resume();
   }

@@ -158,7 +158,7 @@ export class RespConnection
     this.#claim = owner.services.transit.claim(this);
     this.#queue = new RequestQueue(this, this, owner.allowance);
     this.#longTurn = new LongRequestTurn(owner.longRequests, () => this.#queue.advance());
-    this.#departure = new DepartureCheck(owner.services.clock, () => this.#onDepartureChecked());
+    this.#departure = new DepartureCheck(owner.services.transit, () => this.#onDepartureChecked());
     this.client = new Client(id, owner.services, this);
     this.#counts = new ReplyCounts(this.client);
     this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
@@ -457,11 +457,10 @@ export class RespConnection
   }
 
   onGranted(): void {
-    const { clock, requestTimeoutMs } = this.#owner.services;
     this.#isRequestGranted = true;
     this.#departure.isDue ||=
       this.#parser.announcedBytes > UNCLAIMED_BYTES_MAX &&
-      clock.nowMs() - this.#claim.waitingSinceMs > requestTimeoutMs;
+      this.#claim.isOverdue(this.#owner.services.requestTimeoutMs);
     this.#applyBackpressure();
   }
 
@@ -713,7 +712,7 @@ export class RespConnection
     this.isAbandoned = true;
     this.#linger?.cancel();
     this.#queue.dropWaiting();
-    this.#longTurn.end(true);
+    this.#longTurn.end();
     this.#releaseTransit();
     this.#owner.closed(this);
   }

@@ -145,7 +145,7 @@ test.for([
 test.for([
   [1_000, ["old granted", "middle granted"]],
   [2_500, ["new granted", "middle granted"]],
-  [10_500, ["new granted", "old granted"]],
+  [10_500, ["old granted", "new granted"]],
 ])("the newest claims go first under overload, but none starves: after %i ms", async ([waitMs, expected]) => {
   const { clock, events, claim } = budgetOf();
   const claims = ["pooled", "beyond", "old", "middle", "new"].map(claim);

@@ -10,9 +10,9 @@ const MIB = 1024 * 1024;
 const BODY = "x".repeat(300 * 1024);
 
 test.each([
-  { waitMs: 2_000, hasLeft: true, status: 404 },
-  { waitMs: 2_000, hasLeft: false, status: 200 },
-  { waitMs: 0, hasLeft: true, status: 200 },
+  { waitMs: 6_000, hasLeft: true, status: 404 },
+  { waitMs: 6_000, hasLeft: false, status: 200 },
+  { waitMs: 1_500, hasLeft: true, status: 200 },
 ])("a write that has waited is dropped only if its client has given up: %o", async (given) => {
   const clock = new SystemClock();
   let nowMs = 0;

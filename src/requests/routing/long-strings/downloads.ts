@@ -7,6 +7,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { WaitingLine } from "../../../foundation/scheduler/waiting-line.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import type { PinnedStrings } from "../../../storage/shard/long-strings/pinned-strings.ts";
 import {
@@ -64,12 +65,13 @@ export class Downloads {
   /** The running downloads, by reference. Concurrent readers of one version share its transfer and its memory. */
   readonly #running = new Map<string, Promise<PagedString | null>>();
   #runningBytes = 0;
-  /** The running downloads that wait for memory, the oldest first, and the bytes of the others. */
-  readonly #waiting: { readonly bytes: number; start(): void }[] = [];
+  /** The running downloads that wait for memory, and the bytes of the others. */
+  readonly #line: WaitingLine;
   #startedBytes = 0;
 
   constructor(deps: DownloadDeps) {
     this.#deps = deps;
+    this.#line = new WaitingLine(deps.clock);
   }
 
   /** A sink that passes complete replies to `sink`. `repeat` is null for a request that goes through the log. */
@@ -128,26 +130,26 @@ export class Downloads {
 
   /** The reply of a write never waits, because it cannot be repeated once its version is no longer pinned. */
   async #fetchInTurn(range: StringRange, timeoutMs: number, mayWait: boolean): Promise<PagedString | null> {
+    const { clock, freeBytes } = this.#deps;
     if (mayWait)
-      await new Promise<void>((start) => {
-        this.#waiting.push({ bytes: range.length, start });
-        this.#startWaiting();
+      await new Promise<void>((resolve) => {
+        this.#line.waiters.add({
+          sinceMs: clock.nowMs(),
+          fits: (isFirst) =>
+            isFirst && (this.#startedBytes === 0 || this.#startedBytes + range.length <= freeBytes()),
+          start: () => {
+            this.#startedBytes += range.length;
+            resolve();
+          },
+        });
+        this.#line.advance();
       });
     else this.#startedBytes += range.length;
     try {
       return await this.#fetch(range, timeoutMs);
     } finally {
       this.#startedBytes -= range.length;
-      this.#startWaiting();
-    }
-  }
-
-  #startWaiting(): void {
-    for (let [next] = this.#waiting; next !== undefined; [next] = this.#waiting) {
-      if (this.#startedBytes > 0 && this.#startedBytes + next.bytes > this.#deps.freeBytes()) return;
-      this.#waiting.shift();
-      this.#startedBytes += next.bytes;
-      next.start();
+      this.#line.advance();
     }
   }
 

@@ -9,6 +9,7 @@
 import { argumentsIn } from "../../../execution/commands/database-arguments.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { type Waiter, WaitingLine } from "../../../foundation/scheduler/waiting-line.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
 import type { Request } from "../request.ts";
 
@@ -16,89 +17,76 @@ import type { Request } from "../request.ts";
 const RUNNING_EFFORT_MAX = 16 * EFFORT_AT_ONCE_MAX;
 /** The effort of `KEYS` is unknown in advance, so two run at a time. */
 const KEYS_EFFORT = RUNNING_EFFORT_MAX / 2;
-const WAIT_MS_MAX = 30_000;
-/**
- * After a client has given up, the newest `KEYS` start first for this long, because the oldest are about to be given up too. Writes run
- * even if their clients have left, and keep their order, so that none overwrites its own retry.
- */
-const NEWEST_FIRST_MS = 2_000;
+/** The timeout that is assumed for a Redis client, which does not send its own. */
+const TIMEOUT_MS = 40_000;
 
-/** The long writes of one shard, or all `KEYS` commands. */
-interface Line {
-  readonly name: number | "keys";
-  runningEffort: number;
-  /** The connections that wait, oldest first. Each has one place at most, which bounds the line. */
-  readonly waiting: Set<LongRequestTurn>;
-  newestFirstUntilMs: number;
-}
-
-interface Claim {
-  readonly request: Request;
-  readonly line: Line;
-  readonly effort: number;
-  readonly sinceMs: number;
+/** The long writes of one shard, or all `KEYS` commands. Each connection has one place at most, which bounds the line. */
+class EffortLine extends WaitingLine {
+  runningEffort = 0;
 }
 
 /** The lines of one server. */
 export class LongRequests {
-  readonly clock: Pick<Clock, "nowMs" | "defer">;
-  readonly #lines = new Map<Line["name"], Line>();
+  readonly #clock: Pick<Clock, "nowMs" | "defer">;
+  readonly #lines = new Map<number | "keys", EffortLine>();
 
   constructor(clock: Pick<Clock, "nowMs" | "defer">) {
-    this.clock = clock;
+    this.#clock = clock;
   }
 
-  /** Returns the line and effort of `request`, or null if it needs no turn. Only a node with a replica can tell that a write is long. */
-  claimFor(request: Request): Claim | null {
+  /** Returns the place of `request`, or null if it needs no turn. Only a node with a replica can tell that a write is long. */
+  placeFor(request: Request, advanceConnection: () => void): Place | null {
     const { client, entry, writes, footprint, sent } = request;
-    const isKeys = entry.name === "keys";
-    if (client.transaction !== null || !(isKeys || (writes && entry.spec.inShard?.effort !== undefined)))
-      return null;
-    if (isKeys) return this.#claim(request, "keys", KEYS_EFFORT);
+    if (client.transaction !== null) return null;
+    if (entry.name === "keys") return this.#place(request, "keys", KEYS_EFFORT, advanceConnection);
+    if (!writes || entry.spec.inShard?.effort === undefined || footprint.path !== "log") return null;
     const requests = client.shardApi.byBytes;
-    if (footprint.path !== "log" || requests?.isReady !== true) return null;
+    if (requests?.isReady !== true) return null;
     const args = client.database === 0 ? sent : argumentsIn(client.database, entry.spec, sent);
     const shard = client.shardApi.shardOf(footprint.keys?.[0] ?? "");
     const effort = requests.effortHere(shard, { args });
-    return effort > EFFORT_AT_ONCE_MAX ? this.#claim(request, shard, effort) : null;
+    return effort > EFFORT_AT_ONCE_MAX ? this.#place(request, shard, effort, advanceConnection) : null;
   }
 
-  /** Offers the free capacity of `line` to its waiting connections, after the current call. */
-  advance(line: Line): void {
-    this.clock.defer(() => {
-      const nowMs = this.clock.nowMs();
-      for (const turn of line.waiting) if (nowMs - turn.sinceMs > WAIT_MS_MAX) turn.offer(true);
-      const order = [...line.waiting];
-      if (nowMs < line.newestFirstUntilMs) order.reverse();
-      for (const turn of order) {
-        if (!line.waiting.has(turn)) continue;
-        if (!turn.fits) break;
-        turn.offer(false);
-      }
-      const isIdle = line.runningEffort === 0 && line.waiting.size === 0;
-      if (isIdle && this.#lines.get(line.name) === line) this.#lines.delete(line.name);
-    });
-  }
-
-  #claim(request: Request, name: Line["name"], effort: number): Claim {
-    const line = this.#lines.get(name) ?? {
-      name,
-      runningEffort: 0,
-      waiting: new Set(),
-      newestFirstUntilMs: 0,
-    };
+  #place(request: Request, name: number | "keys", effort: number, advanceConnection: () => void): Place {
+    const line = this.#lines.get(name) ?? new EffortLine(this.#clock);
     this.#lines.set(name, line);
-    return { request, line, effort, sinceMs: this.clock.nowMs() };
+    const place: Place = {
+      ...{ request, line, effort, sinceMs: this.#clock.nowMs(), timeoutMs: TIMEOUT_MS },
+      state: "new",
+      writeTimeoutMs: request.writes ? request.timeoutMs : undefined,
+      get hasLeft() {
+        return request.client.connection.isAbandoned;
+      },
+      fits: (isFirst) =>
+        isFirst && (line.runningEffort === 0 || line.runningEffort + effort <= RUNNING_EFFORT_MAX),
+      start() {
+        place.state = "offered";
+        advanceConnection();
+        // A connection that cannot start its command now joins the line again.
+        if (place.state === "offered") place.state = "new";
+      },
+      drop() {
+        place.state = "refused";
+        advanceConnection();
+      },
+    };
+    return place;
   }
+}
+
+interface Place extends Waiter {
+  readonly request: Request;
+  readonly line: EffortLine;
+  readonly effort: number;
+  state: "new" | "offered" | "running" | "refused";
 }
 
 /** The place of one connection among the {@link LongRequests}. A connection runs one long command at a time. */
 export class LongRequestTurn {
   readonly #lines: LongRequests;
   readonly #advanceConnection: () => void;
-  #claim: Claim | null = null;
-  #state: "waiting" | "offered" | "overdue" | "running" = "waiting";
-  #refused: Request | null = null;
+  #place: Place | null = null;
 
   /** `advanceConnection` tries to start the connection's next request. */
   constructor(lines: LongRequests, advanceConnection: () => void) {
@@ -106,71 +94,41 @@ export class LongRequestTurn {
     this.#advanceConnection = advanceConnection;
   }
 
-  get sinceMs(): number {
-    return (this.#claim as Claim).sinceMs;
-  }
-
-  /** Whether the waiting command fits beside the running ones of its line. */
-  get fits(): boolean {
-    const { line, effort } = this.#claim as Claim;
-    return line.runningEffort === 0 || line.runningEffort + effort <= RUNNING_EFFORT_MAX;
-  }
-
   /** Returns whether `request` must wait. If not, the caller starts it at once, or fails it with {@link refusalOf}. */
   holdsBack(request: Request): boolean {
-    if (this.#claim?.request !== request) {
-      const claim = this.#lines.claimFor(request);
-      if (claim === null) return false;
-      if (this.#state === "running") return true;
-      this.end(false);
-      this.#claim = claim;
-      if (claim.line.waiting.size === 0 && this.fits) this.#state = "offered";
+    if (this.#place?.request !== request) {
+      const next = this.#lines.placeFor(request, this.#advanceConnection);
+      if (next === null || this.#place?.state === "running") return next !== null;
+      this.end();
+      this.#place = next;
     }
-    const { line, effort, sinceMs } = this.#claim as Claim;
-    // A write outlives its client until the request timeout, after which a retry through another node may have overtaken it.
-    const mayBeDropped = !request.writes || this.#lines.clock.nowMs() - sinceMs > request.timeoutMs;
-    const isAbandoned = mayBeDropped && request.client.connection.isAbandoned;
-    if (this.#state === "offered") {
-      line.waiting.delete(this);
-      line.runningEffort += effort;
-      this.#state = "running";
-    } else if (this.#state === "overdue" || isAbandoned) {
-      this.#refused = request;
-      this.end(isAbandoned);
-    } else line.waiting.add(this);
-    return line.waiting.has(this);
+    const place = this.#place;
+    const { line, state } = place;
+    if (state === "offered" || (state === "new" && place.fits(line.waiters.size === 0))) {
+      line.runningEffort += place.effort;
+      place.state = "running";
+    } else if (state === "new") line.waiters.add(place);
+    return place.state === "new";
   }
 
   /** Returns the error for a request that has lost its place, and otherwise null. */
   refusalOf(request: Request): CremaError | null {
-    if (request !== this.#refused) return null;
-    this.#refused = null;
+    if (request !== this.#place?.request || this.#place.state !== "refused") return null;
     const message = "too many long commands were waiting before this one; nothing was changed";
     return new CremaError("CREMA_BUSY", message, { retryable: true });
   }
 
-  /** Lets the waiting command start, or fail if it `isOverdue`. A connection that cannot do that now loses its place. */
-  offer(isOverdue: boolean): void {
-    const offered = isOverdue ? "overdue" : "offered";
-    this.#state = offered;
-    this.#advanceConnection();
-    if (this.#state === offered) this.end(false);
-  }
-
   settled(request: Request): void {
-    if (request === this.#claim?.request) this.end(false);
+    if (request === this.#place?.request) this.end();
   }
 
   /** Gives up the place or the turn, if there is one. */
-  end(isAbandoned: boolean): void {
-    if (this.#claim === null) return;
-    const { line, effort } = this.#claim;
-    if (this.#state === "running") line.runningEffort -= effort;
-    line.waiting.delete(this);
-    if (isAbandoned && line.name === "keys")
-      line.newestFirstUntilMs = this.#lines.clock.nowMs() + NEWEST_FIRST_MS;
-    this.#claim = null;
-    this.#state = "waiting";
-    this.#lines.advance(line);
+  end(): void {
+    if (this.#place === null) return;
+    const { line, effort, state } = this.#place;
+    if (state === "running") line.runningEffort -= effort;
+    line.waiters.delete(this.#place);
+    this.#place = null;
+    line.advanceSoon();
   }
 }

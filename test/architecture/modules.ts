@@ -145,7 +145,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   api: deterministic(
     `changes routing replica:public contracts pubsub commands:public shard-codec shard store:public scheduler:public ports sharding
      encoding base`,
-    "lru-cache node:async_hooks node:util",
+    "lru-cache node:async_hooks node:process node:util",
   ),
 
   // A client of Redis and of Crema's Redis port.

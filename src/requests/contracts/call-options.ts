@@ -77,6 +77,7 @@ const FLAGS: ReadonlySet<string> = new Set([
   "force",
   "wait",
   "storeParsed",
+  "removeAcknowledged",
   "allowStale",
 ]);
 

@@ -1,6 +1,7 @@
 /** Typed queues and consumer groups of a client that is cut off, aborts or closes. */
 import { expect, test } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { sleep } from "../../../src/foundation/ports/clock.ts";
 import { List } from "../../../src/library/api/collections/list.ts";
 import { Stream } from "../../../src/library/api/collections/stream.ts";
 import { connected } from "../../support/virtual-client.ts";
@@ -125,4 +126,101 @@ test("a consumer that starts again leaves out pending entries that were deleted"
   expect(
     await cluster.settle(collections.ask(["xpending", "outbox", "senders", "-", "+", "20"])),
   ).toHaveLength(1);
+});
+
+/** Runs a consumer in the background. Its handler takes `workMs`, and returns whether to acknowledge. */
+function consume(source, name, options, workMs = 0, handle = () => true) {
+  const [runs, errors, stop] = [[], [], new AbortController()];
+  const onError = (error, entry) => errors.push({ error, entry });
+  const jobs = new Stream(() => source, "jobs", { codec: "json" });
+  const ended = (async () => {
+    for await (const entry of jobs.group("all", name, { onError, signal: stop.signal, ...options })) {
+      runs.push([entry.fields.job, entry.deliveries]);
+      await sleep(source.clock, workMs);
+      if (handle(entry)) await entry.acknowledge();
+    }
+  })();
+  return { runs, errors, ended, stop: () => stop.abort() };
+}
+
+async function withJobs(seed: number, count: number) {
+  const world = await setUp(seed);
+  const jobs = new Stream(() => world.node, "jobs", { codec: "json" });
+  for (let job = 0; job < count; job++) await world.cluster.settle(jobs.add({ job }));
+  return { ...world, jobs };
+}
+
+test.each([1, 3])("jobs that take longer than takeOverMs run once (prefetch %i)", async (prefetch) => {
+  const { cluster, node, client } = await withJobs(8, 5);
+  const workers = [node, client, client].map((source, at) =>
+    consume(source, `${at}`, { takeOverMs: 600, prefetch }, 2_000),
+  );
+  await cluster.run(10_000);
+  expect(workers.flatMap(({ runs }) => runs).sort()).toEqual([0, 1, 2, 3, 4].map((job) => [job, 1]));
+  expect(Math.max(...workers.map(({ runs }) => runs.length))).toBe(prefetch === 1 ? 2 : 3);
+});
+
+test("a job that is left unacknowledged comes again, with its number of deliveries", async () => {
+  const { cluster, client } = await withJobs(9, 1);
+  const first = consume(
+    client,
+    "one",
+    { takeOverMs: 500 },
+    0,
+    ({ deliveries }) => deliveries === 2 && first.stop(),
+  );
+  await cluster.settle(first.ended);
+  const restarted = consume(client, "one", {});
+  await cluster.run(500);
+  expect([...first.runs, ...restarted.runs].map(([, deliveries]) => deliveries)).toEqual([1, 2, 3]);
+});
+
+test("a consumer outlasts an outage, and neither takes back nor runs what another has taken over", async () => {
+  const { cluster, node, client, cutOff, jobs } = await withJobs(10, 2);
+  const cut = consume(client, "cut", { takeOverMs: 1_000, prefetch: 2 }, 3_000);
+  await cluster.run(200);
+  const other = consume(node, "other", { takeOverMs: 1_000 });
+  await cutOff(30_000);
+  other.stop();
+  await cluster.run(10_000);
+  await cluster.settle(jobs.add({ job: 2 }));
+  await cluster.run(15_000);
+  expect([cut.runs.join(" "), other.runs.join(" ")]).toEqual(["0,1 2,1", "0,2 1,2"]);
+  cut.ended.catch(() => {});
+  expect(cut.errors).not.toEqual([]);
+  await cluster.settle(client.close());
+  await expect(cluster.settle(cut.ended)).rejects.toMatchObject({ code: "CREMA_CLOSED" });
+});
+
+test("an entry that cannot be decoded is reported with its id, and stays pending", async () => {
+  const { cluster, node, client, jobs } = await withJobs(11, 0);
+  const id = await cluster.settle(node.cache.collections.ask(["xadd", "jobs", "*", "job", "no json"]));
+  await cluster.settle(jobs.add({ job: 1 }));
+  const { runs, errors } = consume(client, "one", {});
+  await cluster.run(500);
+  expect(runs).toEqual([[1, 1]]);
+  expect(errors).toMatchObject([
+    { error: { code: "CREMA_WRONG_TYPE", message: expect.stringContaining(id) }, entry: { id } },
+  ]);
+  expect(await cluster.settle(errors[0].entry.acknowledge())).toBe(true);
+  const skipped = [];
+  const read = await cluster.settle(
+    jobs.read({ after: "0", onError: (_, entry) => skipped.push(entry.id) }).next(),
+  );
+  expect([skipped, read.value.fields]).toEqual([[id], { job: 1 }]);
+});
+
+test("removeAcknowledged keeps what another group has not processed", async () => {
+  const { cluster, client, jobs } = await withJobs(12, 3);
+  const { value } = await cluster.settle(
+    jobs.group("slow", "one", { removeAcknowledged: true })[Symbol.asyncIterator]().next(),
+  );
+  consume(client, "one", { removeAcknowledged: true });
+  await cluster.run(500);
+  expect(await cluster.settle(jobs.length())).toBe(3);
+  expect([await cluster.settle(value.acknowledge()), await cluster.settle(value.acknowledge())]).toEqual([
+    true,
+    false,
+  ]);
+  expect((await cluster.settle(jobs.slice())).map(({ fields }) => fields.job)).toEqual([1, 2]);
 });

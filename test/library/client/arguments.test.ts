@@ -198,7 +198,17 @@ const STREAM = {
   slice: ["0", 1, CALL],
   length: [CALL],
   read: [options({ signal: SIGNAL }, { after: "0" })],
-  group: ["all", "one", options({ signal: SIGNAL, takeOverMs: MS, from: new Kind(["0"], []) })],
+  group: [
+    "all",
+    "one",
+    options({
+      signal: SIGNAL,
+      takeOverMs: MS,
+      prefetch: INTEGER,
+      removeAcknowledged: FLAG,
+      from: new Kind(["0"], []),
+    }),
+  ],
 };
 const EVENTUALLY = options({ timeoutMs: MS });
 const KEYSPACE = {

@@ -28,13 +28,13 @@ const SCANNED_AT_ONCE = "1000";
 
 export class Collection<Value> {
   readonly key: string;
-  readonly #source: () => DataSource;
+  readonly source: () => DataSource;
   readonly codec: ValueCodec<Value>;
 
   constructor(source: () => DataSource, key: string, options: CollectionOptions<Value> = {}) {
     const { codec } = checkOptions(options, OPTIONS);
     this.key = key;
-    this.#source = source;
+    this.source = source;
     this.codec = new ValueCodec(source, codec);
   }
 
@@ -45,7 +45,7 @@ export class Collection<Value> {
 
   /** Likewise, where the key does not follow the name. */
   askWhole(words: readonly CacheValue[], options?: CallOptions): Promise<Reply> {
-    return this.#source().cache.collections.ask(words, options);
+    return this.source().cache.collections.ask(words, options);
   }
 
   /** Applies several write commands to this key atomically. */
@@ -53,7 +53,7 @@ export class Collection<Value> {
     commands: readonly (readonly [name: string, args: readonly CacheValue[]])[],
     options: CallOptions,
   ): Promise<readonly Reply[]> {
-    return this.#source().cache.collections.writeAll(
+    return this.source().cache.collections.writeAll(
       commands.map(([name, args]) => [name, this.key, ...args]),
       options,
     );
@@ -75,7 +75,7 @@ export class Collection<Value> {
     const { waitMs = 0, ...rest } = readOptions(options, { waitMs: true });
     if (!(waitMs >= 0)) throw new RangeError(`waitMs must be >= 0, got ${waitMs}`);
     const seconds = waitMs === Number.POSITIVE_INFINITY ? "0" : (Math.max(1, waitMs) / 1_000).toFixed(3);
-    const taken = await this.#source().cache.collections.ask([name, this.key, seconds], rest, waitMs > 0);
+    const taken = await this.source().cache.collections.ask([name, this.key, seconds], rest, waitMs > 0);
     return taken === null ? null : listOf(taken).slice(1);
   }
 

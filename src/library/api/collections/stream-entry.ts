@@ -1,5 +1,6 @@
 /** Entries of streams, as programs get them. */
 import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
 import { type Collection, listOf, pairsOf, textOf } from "./collection.ts";
 import type { Reply } from "./collection-commands.ts";
 
@@ -25,8 +26,19 @@ export async function entriesFrom(
   }
 }
 
+/** Throws CREMA_WRONG_TYPE, with the id of the entry, for a field that cannot be decoded. */
 export function entryOf<Fields extends object>(at: Collection<unknown>, reply: Reply): StreamEntry<Fields> {
-  const [id, values] = listOf(reply);
-  const fields = pairsOf(values ?? []).map(([field, value]) => [textOf(field), at.decode(value)]);
-  return { id: textOf(id), fields: Object.fromEntries(fields) as Fields };
+  const id = idOf(reply);
+  try {
+    const fields = pairsOf(listOf(reply)[1] ?? []).map(([field, value]) => [textOf(field), at.decode(value)]);
+    return { id, fields: Object.fromEntries(fields) as Fields };
+  } catch (cause) {
+    if (!(cause instanceof CremaError)) throw cause;
+    throw new CremaError(cause.code, `entry ${id}: ${cause.message}`, { cause });
+  }
+}
+
+/** Returns the id of an entry, or of a row of XPENDING. */
+export function idOf(entry: Reply | undefined): string {
+  return textOf(listOf(entry)[0]);
 }

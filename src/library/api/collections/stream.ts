@@ -5,16 +5,18 @@
 
 import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
 import { objectArgument } from "../../../foundation/base/arguments.ts";
+import type { CremaError } from "../../../foundation/base/errors.ts";
 import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { type CallOptions, checkOptions, readOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, textOf } from "./collection.ts";
-import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
+import { entriesFrom, entryOf, idOf, type StreamEntry } from "./stream-entry.ts";
+import { StreamFailures } from "./stream-failures.ts";
 import { type GroupOptions, StreamGroup } from "./stream-group.ts";
 
 /** Options of {@link Stream.add}. */
 export interface AddOptions extends CallOptions {
-  /** Trims the oldest entries so that this many remain, or slightly more. */
+  /** Trims the oldest entries so that this many remain, or slightly more, even if no group has processed them. */
   readonly maxLength?: number | undefined;
 }
 
@@ -22,6 +24,11 @@ export interface AddOptions extends CallOptions {
 export interface ReadOptions {
   /** The id after which to start, or `0` for the first entry. Default: the next entry added. */
   readonly after?: string | undefined;
+  /**
+   * Receives the errors after which the iteration continues: the first of each outage, and CREMA_WRONG_TYPE for an entry that cannot be
+   * decoded, which is skipped. Default: a process warning.
+   */
+  readonly onError?: ((error: CremaError, entry?: { readonly id: string }) => void) | undefined;
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -68,14 +75,23 @@ export class Stream<Fields extends object> {
 
   /** Yields entries and waits for new ones, until `signal` aborts. */
   async *read(options: ReadOptions = {}): AsyncGenerator<StreamEntry<Fields>, void> {
-    const { after, signal } = checkOptions(options, { after: true, signal: true });
-    let last = after ?? (await this.#lastId());
+    const { after, signal, onError } = checkOptions(options, { after: true, onError: true, signal: true });
+    const failures = new StreamFailures(this.#at, signal, onError);
+    let last =
+      after ??
+      (await failures.outlast(
+        () => this.#lastId(),
+        () => "0",
+      ));
     while (signal?.aborted !== true) {
       const words = ["xread", "COUNT", READ_AT_ONCE, ...WAIT, "STREAMS", this.key, last];
-      for (const reply of await entriesFrom(this.#at, words, signal)) {
-        const entry = entryOf<Fields>(this.#at, reply);
-        last = entry.id;
-        yield entry;
+      for (const reply of await failures.outlast(
+        () => entriesFrom(this.#at, words, signal),
+        () => [],
+      )) {
+        last = idOf(reply);
+        const entry = failures.decoded<Fields>(reply, { id: last });
+        if (entry !== null) yield entry;
       }
     }
   }

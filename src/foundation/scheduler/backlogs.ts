@@ -36,7 +36,7 @@ export class Backlog {
 
   /** Whether the sum is so far below its bound that the consumer may be given copies instead of shared parcels. */
   get hasSpare(): boolean {
-    return 2 * this.#all.bytes <= this.#all.bytesMax();
+    return 2 * this.#all.bytes <= this.#all.knownBytesMax;
   }
 
   add(parcel: Parcel): void {
@@ -57,6 +57,8 @@ export class Backlog {
 
 export class Backlogs {
   bytesMax: () => number = () => BACKLOG_BYTES;
+  /** The result of {@link bytesMax} when a consumer last fell behind. Each delivery needs it. */
+  knownBytesMax = BACKLOG_BYTES;
   bytes = 0;
   /** The number of times that a consumer was cut off. */
   cutOffs = 0;
@@ -78,10 +80,13 @@ export class Backlogs {
     const wasListed = backlog.bytes >= LISTED_BYTES_MIN;
     backlog.bytes += bytes;
     this.bytes += distinctBytes;
-    if (backlog.bytes >= LISTED_BYTES_MIN) {
-      if (!wasListed) this.#behindSinceMs.set(backlog, this.#clock.nowMs());
-    } else if (wasListed) this.#behindSinceMs.delete(backlog);
-    if (distinctBytes <= 0 || this.#isCheckDue || this.bytes <= this.bytesMax()) return;
+    if (backlog.bytes < LISTED_BYTES_MIN) {
+      if (wasListed) this.#behindSinceMs.delete(backlog);
+    } else if (!wasListed) {
+      this.#behindSinceMs.set(backlog, this.#clock.nowMs());
+      this.knownBytesMax = this.bytesMax();
+    }
+    if (distinctBytes <= 0 || this.#isCheckDue || this.bytes <= this.knownBytesMax) return;
     this.#isCheckDue = true;
     this.#clock.defer(() => {
       this.#cutOffSlowest();
@@ -91,7 +96,7 @@ export class Backlogs {
 
   /** The slowest consumer has the highest product of size and age. Size alone would pick a fast one in a burst, and age alone a harmless one. */
   #cutOffSlowest(): void {
-    if (this.bytes <= this.bytesMax()) return;
+    if (this.bytes <= this.knownBytesMax) return;
     const nowMs = this.#clock.nowMs();
     const lagOf = (backlog: Backlog | undefined): number => {
       const sinceMs = backlog && this.#behindSinceMs.get(backlog);
@@ -101,7 +106,7 @@ export class Backlogs {
     for (const [at, backlog] of slowest.entries()) {
       // A cut may remove only a part, as when several readers share the backlog.
       for (let before = Number.POSITIVE_INFINITY; backlog.bytes < before && lagOf(backlog) > 0; ) {
-        if (this.bytes <= this.bytesMax()) return;
+        if (this.bytes <= this.knownBytesMax) return;
         before = backlog.bytes;
         this.cutOffs++;
         backlog.cutOff();

@@ -187,8 +187,11 @@ export class WatchFeed {
 
   #releaseRead(): void {
     while (this.#oldest.readers === 0 && this.#oldest.following !== null) {
-      this.#backlog.remove(this.#oldest.following.item);
-      this.#oldest = this.#oldest.following.place;
+      const { item, place } = this.#oldest.following;
+      // A place that the garbage collector has promoted would keep all later changes alive.
+      this.#oldest.following = null;
+      this.#oldest = place;
+      this.#backlog.remove(item);
     }
   }
 

@@ -11,7 +11,7 @@ export const CHANGES_PER_TURN_MAX = 2_000;
  * A client's socket can deliver more in one turn than its readers get, which would end even those that read at once. So a reader with
  * more unread changes than this does not wait there. On a member it does, because a long turn would delay the heartbeats.
  */
-const CLIENT_UNREAD_MAX = 1_024;
+const CLIENT_UNREAD_MAX = 128;
 
 /** Who waits for its turn. */
 export interface PacedReader {
@@ -24,11 +24,16 @@ export class WatchPace {
   readonly #unreadMax: number;
   #left = CHANGES_PER_TURN_MAX;
   #turnAwaited = false;
-  #waiting: PacedReader[] = [];
+  #waiting = new Set<PacedReader>();
 
   constructor(clock: Clock, isClient = false) {
     this.#clock = clock;
     this.#unreadMax = isClient ? CLIENT_UNREAD_MAX : Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether further changes can end a reader's wait for its turn. @see exempts */
+  get mayExempt(): boolean {
+    return this.#unreadMax !== Number.POSITIVE_INFINITY;
   }
 
   /** Whether a reader with `unread` changes reads on without asking for a turn. */
@@ -46,7 +51,7 @@ export class WatchPace {
       this.#left--;
       return true;
     }
-    this.#waiting.push(reader);
+    this.#waiting.add(reader);
     return false;
   }
 
@@ -54,7 +59,7 @@ export class WatchPace {
     this.#turnAwaited = false;
     this.#left = CHANGES_PER_TURN_MAX;
     const waiting = this.#waiting;
-    this.#waiting = [];
+    this.#waiting = new Set();
     for (const reader of waiting) reader.readOn();
   }
 }

@@ -170,6 +170,8 @@ export class WatchReader implements Watch, PacedReader {
       this.#place = following.place;
       this.#progress.yielded(following.item.change, following.place);
       resolve({ done: false, value: following.item.change });
+    } else if (pace.mayExempt) {
+      this.#feed.awaitNext(this);
     }
   }
 

@@ -145,11 +145,12 @@ export function isHidden({ key }: Change): boolean {
   return databaseOf(key) !== 0;
 }
 
+/** Only a change whose value is not ASCII has this property. */
 const BINARY_VALUE = Symbol("binary value");
 /** `bytes` is not enumerable, because programs compare and serialise whole changes. Each reader gets a copy that it may modify. */
 const BYTES_PROPERTY: PropertyDescriptor = Object.freeze({
-  get(this: { readonly [BINARY_VALUE]: string | null }): Uint8Array | null {
-    const binary = this[BINARY_VALUE];
+  get(this: { readonly [BINARY_VALUE]?: string; readonly value: string | null }): Uint8Array | null {
+    const binary = this[BINARY_VALUE] ?? this.value;
     return binary === null ? null : bytesFromBinary(binary);
   },
 });
@@ -169,7 +170,7 @@ export function feedItem(shard: ShardId, source: Change): FeedItem {
   const binary = value === null ? null : value.toString();
   const text = binary === null ? null : textFromBinary(binary);
   const change = { shard, revision, type, key: textFromBinary(key), value: text };
-  Object.defineProperty(change, BINARY_VALUE, { value: binary });
+  if (text !== binary) Object.defineProperty(change, BINARY_VALUE, { value: binary });
   Object.freeze(Object.defineProperty(change, "bytes", BYTES_PROPERTY));
   // Text that is not ASCII is a second string, with up to two bytes for each character.
   const valueBytes = (binary?.length ?? 0) + (text === binary ? 0 : 2 * (text?.length ?? 0));

@@ -131,9 +131,10 @@ describe("watchers of one prefix", () => {
 test("a client's watcher that reads at once keeps up with more changes than a turn has time for", async () => {
   pace = new WatchPace({ defer: (callback) => void deferred.push(callback) } as Clock, true);
   const { changes } = reading(open());
-  for (let turn = 0; turn < 5; turn++) {
-    for (let at = 1; at <= 10_000; at++) push(change(10_000 * turn + at));
-    await nextTurn();
+  // Each chunk of a socket has its own callback, and one turn may have many.
+  for (let chunk = 0; chunk < 50; chunk++) {
+    for (let at = 1; at <= 1_000; at++) push(change(1_000 * chunk + at));
+    await continuations();
   }
   await nextTurn();
   expect(changes).toHaveLength(50_000);

@@ -10,7 +10,7 @@
 // @public
 import type { Clock, Timer } from "../ports/clock.ts";
 import { BACKLOG_BYTES, Backlogs } from "./backlogs.ts";
-import { outlivesClient, type Waiter, WaitingLine } from "./waiting-line.ts";
+import { type Waiter, WaitingLine } from "./waiting-line.ts";
 
 const MIB = 1024 * 1024;
 /** A connection may have this much in transit without a claim, so small requests never wait. */
@@ -80,11 +80,6 @@ export class TransitClaim implements Waiter {
 
   start(): void {
     this.#budget.grantWaiting(this);
-  }
-
-  /** Returns whether the request that was granted last must not run if its client has left. @see TransitBudget.afterNextPoll */
-  isOverdue(requestTimeoutMs: number): boolean {
-    return !outlivesClient(this.waitedMs, requestTimeoutMs);
   }
 }
 

@@ -7,6 +7,7 @@ import {
   type TransitClaim,
   UNCLAIMED_BYTES_MAX,
 } from "../../foundation/scheduler/transit-budget.ts";
+import { outlivesClient } from "../../foundation/scheduler/waiting-line.ts";
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import { HttpFailure } from "./http-failure.ts";
 
@@ -67,7 +68,7 @@ export class RequestBody {
       if (message.destroyed) reject(message.errored ?? new Error("the client has closed the connection"));
     });
     this.#claim.set(this.#claim.grantedBytes, false);
-    if (this.#claim.isOverdue(this.#requestTimeoutMs)) await this.#expectClient();
+    if (!outlivesClient(this.#claim.waitedMs, this.#requestTimeoutMs)) await this.#expectClient();
     return paged.length > 0 ? paged : (whole ?? Buffer.concat(chunks.splice(0), bytes));
   }
 

@@ -21,6 +21,7 @@ import {
   type TransitClaim,
   UNCLAIMED_BYTES_MAX,
 } from "../../foundation/scheduler/transit-budget.ts";
+import { outlivesClient } from "../../foundation/scheduler/waiting-line.ts";
 import { type Reply, replyMemoryBytes } from "../../storage/shard/reply.ts";
 import { isString } from "../../storage/store/value-table.ts";
 import { admit } from "./admission.ts";
@@ -34,7 +35,6 @@ import { isHeldByPause } from "./commands/client-pause.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
 import { SHARED_BYTES_MIN, shareText } from "./messages/shared-texts.ts";
-import { DepartureCheck, OVERDUE_REQUEST } from "./pipeline/departure-check.ts";
 import { type LongRequests, LongRequestTurn } from "./pipeline/long-requests.ts";
 import { type RequestHandler, RequestQueue, type RequestQueueLimits } from "./pipeline/request-queue.ts";
 import { ReadAhead, type ReadAheadOwner } from "./read-ahead.ts";
@@ -51,6 +51,9 @@ const LINGER_MS = 1_000;
 
 /** A client that ends its side this long after its last request has given up. One that still wants its replies ends it at once. */
 const GIVEN_UP_MS = 250;
+
+const OVERDUE_REQUEST =
+  "TIMEOUT the request waited too long for memory, and the connection was closed meanwhile; this command and all later ones were not run";
 
 /** Reading stops while this many bytes wait behind a deferred request. */
 const DEFERRED_BYTES_MAX = 64 * 1024;
@@ -93,7 +96,9 @@ export class RespConnection
   readonly #parser: RespRequestParser;
   readonly #queue: RequestQueue;
   readonly #longTurn: LongRequestTurn;
-  readonly #departure: DepartureCheck;
+  /** The request that has waited too long for memory, and runs only if its client is still there. `next`: it is being read. */
+  #overdue: Request | "next" | null = null;
+  #isCheckingClient = false;
   readonly #bytePath: BytePath;
   readonly #counts: ReplyCounts;
   readonly #writer = new RespWriter();
@@ -158,7 +163,6 @@ export class RespConnection
     this.#claim = owner.services.transit.claim(this);
     this.#queue = new RequestQueue(this, this, owner.allowance);
     this.#longTurn = new LongRequestTurn(owner.longRequests, () => this.#queue.advance());
-    this.#departure = new DepartureCheck(owner.services.transit, () => this.#onDepartureChecked());
     this.client = new Client(id, owner.services, this);
     this.#counts = new ReplyCounts(this.client);
     this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
@@ -290,7 +294,12 @@ export class RespConnection
   }
 
   holdsBack(request: Request): boolean {
-    if (this.#subscriptions === "announced" || this.#departure.holdsBack(request)) return true;
+    if (this.#subscriptions === "announced") return true;
+    if (request === this.#overdue) {
+      if (!this.#isCheckingClient) this.#owner.services.transit.afterNextPoll(() => this.#onClientChecked());
+      this.#isCheckingClient = true;
+      return true;
+    }
     if (this.#subscriptions === "new" && !request.entry.spec.name.endsWith("subscribe")) return true;
     const { pause, transit, publishers, users } = this.#owner.services;
     const confirmation = users.pendingConfirmation();
@@ -333,7 +342,7 @@ export class RespConnection
   }
 
   onSettled(request: Request): void {
-    this.#longTurn.settled(request);
+    this.#longTurn.end(request);
   }
 
   later(request: ClientRequest, step: () => void): void {
@@ -458,13 +467,15 @@ export class RespConnection
 
   onGranted(): void {
     this.#isRequestGranted = true;
-    this.#departure.isDue ||=
-      this.#parser.announcedBytes > UNCLAIMED_BYTES_MAX &&
-      this.#claim.isOverdue(this.#owner.services.requestTimeoutMs);
+    const isLarge = this.#parser.announcedBytes > UNCLAIMED_BYTES_MAX;
+    if (isLarge && !outlivesClient(this.#claim.waitedMs, this.#owner.services.requestTimeoutMs))
+      this.#overdue ??= "next";
     this.#applyBackpressure();
   }
 
-  #onDepartureChecked(): void {
+  #onClientChecked(): void {
+    this.#overdue = null;
+    this.#isCheckingClient = false;
     if (this.#dead) return;
     if (this.#hasClientLeft) {
       this.#dropRest();
@@ -720,7 +731,7 @@ export class RespConnection
   /** Offers the byte path a request that the parser has received whole. */
   #takeBytes(args: ArgumentBytes): ByteVerdict {
     this.#isRequestGranted = false;
-    if (this.#finishing || this.#subscriptions !== "known" || this.#departure.isDue) return "declined";
+    if (this.#finishing || this.#subscriptions !== "known" || this.#overdue === "next") return "declined";
     return this.#bytePath.take(args);
   }
 
@@ -766,7 +777,7 @@ export class RespConnection
 
   #push(request: Request): void {
     this.#isRequestGranted = false;
-    this.#departure.received(request);
+    if (this.#overdue === "next") this.#overdue = request;
     this.#queue.push(request);
   }
 
@@ -819,7 +830,7 @@ export class RespConnection
       this.#claimTransit(pendingBytes + (readsAhead ? readAhead.bytes : 0), isSocketFull, readsAhead) &&
       (readsAhead
         ? readAhead.wantsInput
-        : this.#takesRequests(pendingBytes, isSocketFull) || this.#departure.needsInput);
+        : this.#takesRequests(pendingBytes, isSocketFull) || this.#isCheckingClient);
     if (wanted === this.#reading) return;
     this.#reading = wanted;
     if (wanted) this.#resumedMs = this.#owner.services.clock.nowMs();

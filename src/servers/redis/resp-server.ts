@@ -43,7 +43,7 @@ import { MessageTexts } from "./messages/message-texts.ts";
 import { PublisherTurns } from "./messages/publisher-turns.ts";
 import { Monitors } from "./monitors.ts";
 import { PauseGate } from "./pause-gate.ts";
-import { LongRequests } from "./pipeline/long-requests.ts";
+import type { LongRequests } from "./pipeline/long-requests.ts";
 import { SharedCommits } from "./pipeline/shared-commits.ts";
 import { processMemory } from "./process-memory.ts";
 import { ReplicationStreams } from "./replicas/replication-stream.ts";
@@ -224,7 +224,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   readonly stats: RespStats;
   readonly #input = new SharedInput();
   readonly allowance: TurnAllowance;
-  readonly longRequests: LongRequests;
+  readonly longRequests: LongRequests = new Map();
   readonly #server: Server;
   /** null: nothing is encrypted. */
   readonly #tls: TlsListener | null;
@@ -248,7 +248,6 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   constructor(options: UnboundOptions, clock: Clock) {
     this.allowance = new TurnAllowance(clock);
-    this.longRequests = new LongRequests(clock);
     const requestTimeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
     if (!(requestTimeoutMs > 0))
       throw new RangeError(`requestTimeoutMs must be > 0, got ${requestTimeoutMs}`);

@@ -131,20 +131,20 @@ export class Downloads {
   /** The reply of a write never waits, because it cannot be repeated once its version is no longer pinned. */
   async #fetchInTurn(range: StringRange, timeoutMs: number, mayWait: boolean): Promise<PagedString | null> {
     const { clock, freeBytes } = this.#deps;
-    if (mayWait)
-      await new Promise<void>((resolve) => {
-        this.#line.waiters.add({
-          sinceMs: clock.nowMs(),
-          fits: (isFirst) =>
-            isFirst && (this.#startedBytes === 0 || this.#startedBytes + range.length <= freeBytes()),
-          start: () => {
-            this.#startedBytes += range.length;
-            resolve();
-          },
-        });
-        this.#line.advance();
+    await new Promise<void>((resolve) => {
+      const hasRoom = (): boolean =>
+        this.#startedBytes === 0 || this.#startedBytes + range.length <= freeBytes();
+      const start = (): void => {
+        this.#startedBytes += range.length;
+        resolve();
+      };
+      this.#line.waiters.add({
+        sinceMs: clock.nowMs(),
+        fits: (isFirst) => !mayWait || (isFirst && hasRoom()),
+        start,
       });
-    else this.#startedBytes += range.length;
+      this.#line.advance();
+    });
     try {
       return await this.#fetch(range, timeoutMs);
     } finally {

@@ -8,7 +8,6 @@
  */
 import { argumentsIn } from "../../../execution/commands/database-arguments.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { Clock } from "../../../foundation/ports/clock.ts";
 import { type Waiter, WaitingLine } from "../../../foundation/scheduler/waiting-line.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
 import type { Request } from "../request.ts";
@@ -26,67 +25,17 @@ class EffortLine extends WaitingLine {
 }
 
 /** The lines of one server. */
-export class LongRequests {
-  readonly #clock: Pick<Clock, "nowMs" | "defer">;
-  readonly #lines = new Map<number | "keys", EffortLine>();
-
-  constructor(clock: Pick<Clock, "nowMs" | "defer">) {
-    this.#clock = clock;
-  }
-
-  /** Returns the place of `request`, or null if it needs no turn. Only a node with a replica can tell that a write is long. */
-  placeFor(request: Request, advanceConnection: () => void): Place | null {
-    const { client, entry, writes, footprint, sent } = request;
-    if (client.transaction !== null) return null;
-    if (entry.name === "keys") return this.#place(request, "keys", KEYS_EFFORT, advanceConnection);
-    if (!writes || entry.spec.inShard?.effort === undefined || footprint.path !== "log") return null;
-    const requests = client.shardApi.byBytes;
-    if (requests?.isReady !== true) return null;
-    const args = client.database === 0 ? sent : argumentsIn(client.database, entry.spec, sent);
-    const shard = client.shardApi.shardOf(footprint.keys?.[0] ?? "");
-    const effort = requests.effortHere(shard, { args });
-    return effort > EFFORT_AT_ONCE_MAX ? this.#place(request, shard, effort, advanceConnection) : null;
-  }
-
-  #place(request: Request, name: number | "keys", effort: number, advanceConnection: () => void): Place {
-    const line = this.#lines.get(name) ?? new EffortLine(this.#clock);
-    this.#lines.set(name, line);
-    const place: Place = {
-      ...{ request, line, effort, sinceMs: this.#clock.nowMs(), timeoutMs: TIMEOUT_MS },
-      state: "new",
-      writeTimeoutMs: request.writes ? request.timeoutMs : undefined,
-      get hasLeft() {
-        return request.client.connection.isAbandoned;
-      },
-      fits: (isFirst) =>
-        isFirst && (line.runningEffort === 0 || line.runningEffort + effort <= RUNNING_EFFORT_MAX),
-      start() {
-        place.state = "offered";
-        advanceConnection();
-        // A connection that cannot start its command now joins the line again.
-        if (place.state === "offered") place.state = "new";
-      },
-      drop() {
-        place.state = "refused";
-        advanceConnection();
-      },
-    };
-    return place;
-  }
-}
-
-interface Place extends Waiter {
-  readonly request: Request;
-  readonly line: EffortLine;
-  readonly effort: number;
-  state: "new" | "offered" | "running" | "refused";
-}
+export type LongRequests = Map<number | "keys", EffortLine>;
 
 /** The place of one connection among the {@link LongRequests}. A connection runs one long command at a time. */
-export class LongRequestTurn {
+export class LongRequestTurn implements Waiter {
+  readonly timeoutMs = TIMEOUT_MS;
+  sinceMs = 0;
+  writeTimeoutMs: number | undefined;
   readonly #lines: LongRequests;
   readonly #advanceConnection: () => void;
-  #place: Place | null = null;
+  #place: { readonly request: Request; readonly line: EffortLine; readonly effort: number } | null = null;
+  #state: "waiting" | "offered" | "running" | "refused" = "waiting";
 
   /** `advanceConnection` tries to start the connection's next request. */
   constructor(lines: LongRequests, advanceConnection: () => void) {
@@ -94,41 +43,78 @@ export class LongRequestTurn {
     this.#advanceConnection = advanceConnection;
   }
 
+  get hasLeft(): boolean {
+    return this.#place?.request.client.connection.isAbandoned === true;
+  }
+
   /** Returns whether `request` must wait. If not, the caller starts it at once, or fails it with {@link refusalOf}. */
   holdsBack(request: Request): boolean {
     if (this.#place?.request !== request) {
-      const next = this.#lines.placeFor(request, this.#advanceConnection);
-      if (next === null || this.#place?.state === "running") return next !== null;
+      const need = needOf(request);
+      if (need === null || this.#state === "running") return need !== null;
+      const { clock } = request.client.services;
+      const line = this.#lines.get(need.line) ?? new EffortLine(clock);
+      this.#lines.set(need.line, line);
       this.end();
-      this.#place = next;
+      this.#place = { request, line, effort: need.effort };
+      this.sinceMs = clock.nowMs();
+      this.writeTimeoutMs = request.writes ? request.timeoutMs : undefined;
+      if (this.fits(line.waiters.size === 0)) this.#state = "offered";
+      else line.waiters.add(this);
     }
-    const place = this.#place;
-    const { line, state } = place;
-    if (state === "offered" || (state === "new" && place.fits(line.waiters.size === 0))) {
-      line.runningEffort += place.effort;
-      place.state = "running";
-    } else if (state === "new") line.waiters.add(place);
-    return place.state === "new";
+    if (this.#state !== "offered") return this.#state === "waiting";
+    this.#place.line.runningEffort += this.#place.effort;
+    this.#state = "running";
+    return false;
+  }
+
+  fits(isFirst: boolean): boolean {
+    if (!isFirst || this.#place === null) return false;
+    const { line, effort } = this.#place;
+    return line.runningEffort === 0 || line.runningEffort + effort <= RUNNING_EFFORT_MAX;
+  }
+
+  /** A connection that cannot start its command now loses its place. */
+  start(): void {
+    this.#state = "offered";
+    this.#advanceConnection();
+    if (this.#state === "offered") this.end();
+  }
+
+  drop(): void {
+    this.#state = "refused";
+    this.#advanceConnection();
   }
 
   /** Returns the error for a request that has lost its place, and otherwise null. */
   refusalOf(request: Request): CremaError | null {
-    if (request !== this.#place?.request || this.#place.state !== "refused") return null;
+    if (request !== this.#place?.request || this.#state !== "refused") return null;
     const message = "too many long commands were waiting before this one; nothing was changed";
     return new CremaError("CREMA_BUSY", message, { retryable: true });
   }
 
-  settled(request: Request): void {
-    if (request === this.#place?.request) this.end();
-  }
-
-  /** Gives up the place or the turn, if there is one. */
-  end(): void {
-    if (this.#place === null) return;
-    const { line, effort, state } = this.#place;
-    if (state === "running") line.runningEffort -= effort;
-    line.waiters.delete(this.#place);
-    this.#place = null;
+  /** Gives up the place or the turn of `request`, or of any request. */
+  end(request = this.#place?.request): void {
+    if (this.#place === null || request !== this.#place.request) return;
+    const { line, effort } = this.#place;
+    if (this.#state === "running") line.runningEffort -= effort;
+    line.waiters.delete(this);
     line.advanceSoon();
+    this.#place = null;
+    this.#state = "waiting";
   }
+}
+
+/** Returns null if `request` needs no turn. Only a node with a replica can tell that a write is long. */
+function needOf(request: Request): { readonly line: number | "keys"; readonly effort: number } | null {
+  const { client, entry, writes, footprint, sent } = request;
+  if (client.transaction !== null) return null;
+  if (entry.name === "keys") return { line: "keys", effort: KEYS_EFFORT };
+  if (!writes || entry.spec.inShard?.effort === undefined || footprint.path !== "log") return null;
+  const requests = client.shardApi.byBytes;
+  if (requests?.isReady !== true) return null;
+  const args = client.database === 0 ? sent : argumentsIn(client.database, entry.spec, sent);
+  const line = client.shardApi.shardOf(footprint.keys?.[0] ?? "");
+  const effort = requests.effortHere(line, { args });
+  return effort > EFFORT_AT_ONCE_MAX ? { line, effort } : null;
 }

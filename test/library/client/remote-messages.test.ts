@@ -73,5 +73,5 @@ it("a subscriber that reads at once keeps up with any burst that its socket deli
   await new Promise(setImmediate);
   await reader.return();
   await reading;
-  expect(read).toBe(2 * UNREAD_MESSAGES_MAX - 1_024);
+  expect(read).toBe(2 * UNREAD_MESSAGES_MAX - 128);
 });

@@ -14,6 +14,7 @@ import { ServedStreams } from "../../library/services/served-streams.ts";
 import { defineCall } from "../../network/transport/call.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import type { StreamItems } from "../services/served-streams.ts";
+import type { BinaryChange } from "./keyspace-watch.ts";
 import { type EventualSource, LocalKeyspaces } from "./local-keyspaces.ts";
 
 /** Runs a method with its arguments. {@link METHODS} says which of them may be repeated. */
@@ -84,7 +85,10 @@ const WATCH_WAIT_MS = 2_000;
 /** Answers clients, and whoever else asks by a call. */
 export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
   const api = new LocalKeyspaces(() => node);
-  const streams = new ServedStreams(node.clock);
+  const streams = new ServedStreams(node.clock, (change) => {
+    const [key, value] = change as BinaryChange;
+    return key.length + (value?.length ?? 0);
+  });
   const now = (): Stamp => node.eventual.replica.clock.next(node.clock.wallMs(), null);
   calls.handle(WATCH_KEYSPACE, async ({ stream, keyspace, prefix }, from) => {
     // The rights of a user are checked against the keyspace and prefix of each call.

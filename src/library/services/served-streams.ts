@@ -5,6 +5,8 @@ import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 
 /** Values in one answer, at most. */
 const ITEMS_MAX = 64;
+/** An answer ends with the value that brings it to this size, if the sizes are known. */
+const ITEMS_BYTES = 256 * 1024;
 /** A caller that does not come back for so long is gone. */
 const IDLE_MS = 60_000;
 const STREAMS_MAX = 1_024;
@@ -32,9 +34,11 @@ interface ServedStream {
 export class ServedStreams {
   readonly #clock: Clock;
   readonly #streams = new Map<number, ServedStream>();
+  readonly #bytesOf: (value: unknown) => number;
   #lastId = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, bytesOf: (value: unknown) => number = () => 0) {
+    this.#bytesOf = bytesOf;
     this.#clock = clock;
   }
 
@@ -72,7 +76,8 @@ export class ServedStreams {
     const limit = waitMs === null ? null : this.#passed(waitMs);
     try {
       let turnIsOver = false;
-      while (values.length < ITEMS_MAX && !turnIsOver) {
+      let bytes = 0;
+      while (values.length < ITEMS_MAX && bytes < ITEMS_BYTES && !turnIsOver) {
         stream.next ??= stream.iterator.next();
         const next: Next = stream.next;
         const result = await (values.length > 0
@@ -90,6 +95,7 @@ export class ServedStreams {
           return { stream: id, values, isOver: true };
         }
         values.push(result.value);
+        bytes += this.#bytesOf(result.value);
       }
       return { stream: id, values, isOver: false };
     } catch (error) {

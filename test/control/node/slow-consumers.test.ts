@@ -70,6 +70,23 @@ test("the subscription of a client that takes no messages fails at the node's bo
   expect(node.transit.usedBytes).toBe(0);
 });
 
+test("a client that is behind gets the large values of an eventual watch a few at a time", async () => {
+  const { cluster, node } = await oneNode();
+  node.transit.unread.bytesMax = () => 100 * BOUND;
+  const watch = (await connected(cluster, 8)).keyspaces.watch("ks", "", null);
+  const first = watch.next();
+  await cluster.run(100);
+  for (let left = 30; left > 0; left--) {
+    await cluster.settle(keyspaceOf(node).put("key", VALUE));
+    await cluster.run(10);
+  }
+  await cluster.settle(first);
+  const before = node.transit.usedBytes;
+  await cluster.settle(watch.next());
+  // The first of the six values had left the backlog already.
+  expect(Math.round((before - node.transit.usedBytes) / VALUE.length)).toBe(5);
+});
+
 test("stalled receivers of the change stream are closed at the bound, the slowest first", async () => {
   const { cluster, node } = await oneNode();
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });

@@ -70,8 +70,16 @@ export type {
 export type { Load } from "./library/api/computed/computed-values.ts";
 export type { CremaCache } from "./library/api/crema-cache.ts";
 export type { UpdateOptions, Updater } from "./library/api/key-updates.ts";
+export type { Listening } from "./library/api/listening.ts";
 export type { LiveMap, LiveMapEvents, LiveMapOptions } from "./library/api/live-map.ts";
-export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./library/api/locks/election.ts";
+export type {
+  Election,
+  ElectionEvents,
+  ElectionOptions,
+  Leader,
+  Leadership,
+} from "./library/api/locks/election.ts";
+export type { LeaseOptions } from "./library/api/locks/held-lease.ts";
 export type { Lock, LockOptions, TryLockOptions } from "./library/api/locks/lock.ts";
 export type { SubscribeTarget } from "./library/api/message-api.ts";
 export type {
@@ -85,6 +93,7 @@ export type { NearOptions, NearStats } from "./library/api/near/near-cache.ts";
 export type { RateLimit, RateLimitOptions, RateLimitResult } from "./library/api/rate-limit.ts";
 export type { ReceivedMessage, SubscribeOptions, Subscription } from "./library/api/subscription.ts";
 export type {
+  LockGuard,
   Operation,
   ResultOf,
   ResultsOf,
@@ -118,6 +127,7 @@ export type {
   PutOptions,
   TransactionOptions,
 } from "./requests/contracts/call-options.ts";
+export type { Lease } from "./requests/contracts/lease.ts";
 export type { PlacementSuggestion } from "./requests/contracts/placement-api.ts";
 export type {
   EntryCommand,

@@ -53,6 +53,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "shared-machines",
   "empty-return",
   "low-bandwidth",
+  "key-leases",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** The coin flips that must all succeed to enable a kind; default 1. Kinds that slow a run or weaken other checks need more. */

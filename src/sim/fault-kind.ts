@@ -121,6 +121,8 @@ export const FAULT_KINDS = [
   "empty-return",
   // The connections of a machine share little bandwidth.
   "low-bandwidth",
+  // Programs write keys with leases, and write while they hold locks.
+  "key-leases",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -25,6 +25,7 @@ import { FeedBooks, feedFaults } from "./faults/feed-faults.ts";
 import { FLEET_FAULTS } from "./faults/fleet-faults.ts";
 import { founderFaults } from "./faults/founder-faults.ts";
 import { GroupWorkload } from "./faults/group-workload.ts";
+import { KeyLeaseWorkload } from "./faults/key-lease-workload.ts";
 import { LEASES } from "./faults/lease-faults.ts";
 import { LoadBooks, loadFaults } from "./faults/load-faults.ts";
 import { LOCK_RULES } from "./faults/lock-books.ts";
@@ -123,6 +124,7 @@ class Run {
     new PipelineWorkload(),
     new ComputedWorkload(),
     new PlacementWorkload(),
+    new KeyLeaseWorkload(() => this.#fleet),
     new ReplicaWorkload(() => this.#fleet),
     new ChangeWorkload(() => this.#fleet.lives, keyHash.modulo),
     new CrossShardWorkload(() => this.#fleet.nowMs),

@@ -26,6 +26,11 @@ const PROMISED: Readonly<Record<string, readonly string[]>> = {
     "requests of all: 5",
   ],
   "worker-pool": ["served: 400", "rendered: 100", "read by the main thread: <h1>/page/7</h1>"],
+  partitions: [
+    "one worker: a a a a a a a a",
+    "three workers: a b c a b c a b",
+    "after the first has left: b c b c b c b c",
+  ],
   "three-nodes": ["members: 3", "found: 100", "entries: 100", "shards with a leader: 1"],
   "join-leave": [
     "alone: 1 member",
@@ -46,7 +51,7 @@ describe("example", () => {
     const failure: unknown = await run(["dist/examples/run.js", "nothing"]).catch((error: unknown) => error);
     expect(failure).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("client | embedded | join-leave | key-value-store | three-nodes"),
+      stderr: expect.stringContaining("client | embedded | join-leave | key-value-store | partitions"),
     });
   });
 

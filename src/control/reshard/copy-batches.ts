@@ -7,8 +7,14 @@
  */
 import { shardId } from "../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
-import type { ChangeRecord, CommandRecord, ExpireRecord } from "../../storage/shard/changes/change-record.ts";
-import { TICKET_RECORD_BYTES } from "../../storage/shard/locks/lock-records.ts";
+import {
+  type ChangeRecord,
+  type CommandRecord,
+  type ExpireRecord,
+  LEASED_EXPIRY_MS,
+} from "../../storage/shard/changes/change-record.ts";
+import { leaseRecordBytes } from "../../storage/shard/locks/lease-records.ts";
+import { lockRecordBytes } from "../../storage/shard/locks/lock-records.ts";
 import type { CopyBatch, SideRecord } from "../../storage/shard/merge/child-copy.ts";
 import type { CopyPosition } from "../../storage/shard/merge/merge-state.ts";
 import { replyBytes } from "../../storage/shard/reply.ts";
@@ -76,7 +82,8 @@ function changesSince(cache: CacheMachine, log: ChangeLog, from: CopyPosition): 
     const earlier = changed.get(record.key);
     const isPartial =
       record.type === "expire" || (record.type === "command" && bytesOf(record) <= BATCH_BYTES);
-    if (earlier === null || !isPartial) changed.set(record.key, null);
+    if (earlier === null || !isPartial || record.expiresAtMs === LEASED_EXPIRY_MS)
+      changed.set(record.key, null);
     else if (earlier === undefined) changed.set(record.key, [record]);
     else earlier.push(record);
   }
@@ -191,10 +198,8 @@ function sideBytesOf(record: SideRecord): number {
   if (record.type === "script") return RECORD_BYTES + record.source.length;
   if (record.type === "absence") return RECORD_BYTES + record.key.length;
   if (record.type === "wait") return RECORD_BYTES + lengthOf(record.args) + replyBytes(record.answer);
-  return (
-    RECORD_BYTES +
-    (record.type === "lock" ? record.name.length + record.tickets.length * TICKET_RECORD_BYTES : 0)
-  );
+  if (record.type === "lease") return leaseRecordBytes(record);
+  return RECORD_BYTES + (record.type === "lock" ? lockRecordBytes(record) : 0);
 }
 
 function lengthOf(texts: readonly string[]): number {

@@ -35,6 +35,8 @@ export const SINCE = Object.freeze({
   conditionsAtVote: 9,
   /** The internal command `await-turn`. */
   reservedTurns: 9,
+  /** Leases of keys, tickets as conditions of transactions, and the values of elections. */
+  keyLeases: 9,
   /** Members say whether they have a data directory. */
   durability: 9,
   /** Shards add to an integer of the `packed` codec. */

@@ -60,6 +60,10 @@ export const SCRIPT_DATA_BYTES_MAX = 384 * 1024 * 1024;
 export const LOCK_PERMITS_MAX = 1_000;
 /** Memory of the locks and their waiters in one shard. */
 export const LOCK_TABLE_BYTES_MAX = 16 * 1024 * 1024;
+/** The leases of one shard. */
+export const LEASES_MAX = 100_000;
+/** The value of a candidate in an election. */
+export const ELECTION_VALUE_BYTES_MAX = 64 * 1024;
 /** Earlier lives of one node id that it names when it comes back; the oldest are forgotten first. */
 export const FORMER_BOOTS_MAX = 64;
 /** Members a cluster map can list, dead ones included. */

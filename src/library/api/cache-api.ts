@@ -37,9 +37,10 @@ import {
 import type { EmbeddedApi, RequestApi } from "../../requests/contracts/request-api.ts";
 import { keyError } from "../../requests/replica/request-limits.ts";
 import { KEEP_TTL, type LogOp } from "../../storage/shard/log-op.ts";
+import type { SetOp } from "../../storage/shard/ops/set.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
-import type { Consistency, TransactionStep } from "../../storage/shard/shard-api.ts";
+import type { Consistency, TransactionCondition, TransactionStep } from "../../storage/shard/shard-api.ts";
 import { readUnordered } from "../../storage/shard/shard-api.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import {
@@ -60,7 +61,16 @@ import {
 } from "./cache-values.ts";
 import { CollectionCommands } from "./collections/collection-commands.ts";
 import type { Connecting } from "./connecting.ts";
-import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
+import { type Guard, runGuarded, withShards } from "./locks/guarded-transaction.ts";
+import { leaseEnded } from "./locks/ticket-holder.ts";
+import {
+  conditionsOf,
+  guardsOf,
+  type Operation,
+  type ResultsOf,
+  resultsOf,
+  stepsOf,
+} from "./transaction-operations.ts";
 import { clearAllShards, readSnapshot } from "./whole-cluster.ts";
 
 /** Converts between a program's values and stored bytes. */
@@ -100,6 +110,7 @@ export class CacheApi {
   /** The cluster version as far as it is known. A client knows it once it has connected. */
   readonly version: VersionGate;
   readonly #shardApi: EmbeddedApi;
+  readonly #clock: Pick<Clock, "nowMs">;
   /** Of a call that names none. */
   readonly requestTimeoutMs: number;
   readonly defaultTtlMs: number;
@@ -109,12 +120,13 @@ export class CacheApi {
   constructor(
     shardApi: EmbeddedApi,
     defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
-    clock: Pick<Clock, "defer">,
+    clock: Pick<Clock, "defer" | "nowMs">,
     version: VersionGate,
   ) {
     this.version = version;
     this.pace = new ReadPace(clock);
     this.#shardApi = shardApi;
+    this.#clock = clock;
     this.collections = new CollectionCommands(
       shardApi,
       defaults.requestTimeoutMs,
@@ -147,7 +159,22 @@ export class CacheApi {
   #put(key: string, value: CacheValue, options: PutOptions): Promise<{ version: number } | null> {
     const binaryKey = binaryFromText(key);
     const command = putCommand(binaryKey, value, options, this.defaultTtlMs);
-    return this.#write(binaryKey, command, options, versionOrNull, PUT_OPTIONS);
+    if (command.lease === undefined)
+      return this.#write(binaryKey, command, options, versionOrNull, PUT_OPTIONS);
+    return this.#putLeased(command, guardsOf([{ type: "put", key, value, lease: options.lease }]), options);
+  }
+
+  async #putLeased(
+    command: SetOp,
+    guards: readonly Guard[],
+    options: PutOptions,
+  ): Promise<{ version: number } | null> {
+    const { key } = command;
+    const timeoutMs = this.#timeoutMs(options, PUT_OPTIONS);
+    const steps = [{ shard: this.#shardOf(key), command, query: null }];
+    const replies = await this.#transact(steps, [], guards, { timeoutMs, signal: options.signal });
+    if (replies === null) throw leaseEnded();
+    return this.#written(key, throwFaults(replies as readonly Reply[])[0] ?? null, versionOrNull);
   }
 
   async putWithTtl(
@@ -343,21 +370,35 @@ export class CacheApi {
       return this.connecting.run(options, (leftMs) =>
         this.transactionWith(operations, further, { ...options, timeoutMs: leftMs }),
       );
-    const steps = operations.map((operation) =>
-      stepOf(operation, this.defaultTtlMs, (key) => this.#shardOf(key)),
-    );
+    const steps = stepsOf(operations, this.defaultTtlMs, (key) => this.#shardOf(key));
     const conditions = conditionsOf(options.ifVersions ?? {}, operations, (key) => this.#shardOf(key));
-    const reply = await promisedReply(
-      (sink) => this.#shardApi.transact([...steps, ...further], conditions, timeoutMs, sink),
-      options.signal,
-    );
+    const limits = { timeoutMs, signal: options.signal };
+    const reply = await this.#transact([...steps, ...further], conditions, guardsOf(operations), limits);
     if (reply === null) return null;
     const replies = reply as readonly Reply[];
     for (const { key } of operations) this.#tellWritten(binaryFromText(key));
-    for (const each of replies.slice(operations.length))
+    for (const each of replies.slice(steps.length))
       if (each instanceof ErrorReply)
         throw mayHaveChanged(faultError(each), "the rest of the transaction was applied");
     return resultsOf(operations, replies);
+  }
+
+  #transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    guards: readonly Guard[],
+    { timeoutMs, signal }: CallOptions & { readonly timeoutMs: number },
+  ): Promise<Reply> {
+    if (guards.length === 0)
+      return promisedReply((sink) => this.#shardApi.transact(steps, conditions, timeoutMs, sink), signal);
+    const endMs = this.#clock.nowMs() + timeoutMs;
+    const leftMs = (): number => Math.max(1, endMs - this.#clock.nowMs());
+    const send = (tickets: readonly TransactionCondition[]): Promise<Reply> => {
+      const job = withShards({ steps, conditions }, (key) => this.#shardOf(key));
+      const all = [...job.conditions, ...tickets];
+      return promisedReply((sink) => this.#shardApi.transact(job.steps, all, leftMs(), sink), signal);
+    };
+    return runGuarded({ cache: this, guards, leftMs, send });
   }
 
   /** Sets the time-to-live; whether the key exists. */

@@ -19,6 +19,7 @@ import {
 } from "../../storage/shard-codec/binary-text.ts";
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import type { StringValue } from "../../storage/store/value-table.ts";
+import { leaseOf } from "./locks/ticket-holder.ts";
 
 /** Half of what an integer can hold exactly: added to any machine time it still is one. */
 const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
@@ -41,9 +42,11 @@ export function putCommand(key: string, value: CacheValue, given: PutOptions, de
     throw new TypeError("ifAbsent and ifPresent are mutually exclusive");
   if (options.keepTtl && options.ttlMs !== undefined)
     throw new TypeError("keepTtl and ttlMs are mutually exclusive");
-  const ttlMs = options.keepTtl ? KEEP_TTL : checkedTtl(options.ttlMs ?? defaultTtlMs);
+  const lease = leaseOf(options);
+  if (options.keepTtl && lease !== null) throw new TypeError("keepTtl and lease are mutually exclusive");
+  const ttlMs = options.keepTtl ? KEEP_TTL : checkedTtl(options.ttlMs ?? (lease === null ? defaultTtlMs : 0));
   const condition = options.ifAbsent ? "if-absent" : options.ifPresent ? "if-present" : "always";
-  return {
+  const command: SetOp = {
     type: "set",
     key,
     value: stringValueOf(value),
@@ -52,6 +55,7 @@ export function putCommand(key: string, value: CacheValue, given: PutOptions, de
     expectedVersion: 0,
     returnOld: false,
   };
+  return lease === null ? command : { ...command, lease: lease.ticket };
 }
 
 /** Throws `RangeError` for what cannot be added to a counter. */

@@ -17,6 +17,7 @@ import {
   readOptions,
   type TransactionOptions,
 } from "../../requests/contracts/call-options.ts";
+import type { Lease } from "../../requests/contracts/lease.ts";
 import type { Tracer } from "../../requests/contracts/tracing.ts";
 import type { ChangeFeed, ChangeOptions } from "../../streams/changes/change-feed.ts";
 import type { Changes } from "../../streams/changes/stream/changes.ts";
@@ -36,7 +37,8 @@ import { invalidateTag } from "./computed/tags.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
 import { KeyUpdates, type UpdateOptions, type Updater } from "./key-updates.ts";
 import { LiveMap, type LiveMapOptions } from "./live-map.ts";
-import { Election, type ElectionOptions } from "./locks/election.ts";
+import { Election, type ElectionOptions, type Leader, leaderOf } from "./locks/election.ts";
+import { HeldLease, type LeaseOptions } from "./locks/held-lease.ts";
 import { Lock, type LockOptions, type TryLockOptions } from "./locks/lock.ts";
 import { Namespace, type NamespaceOptions } from "./namespace.ts";
 import { NearCaches } from "./near/near-caches.ts";
@@ -79,7 +81,7 @@ export abstract class CremaCache {
     this.#source();
   }
 
-  /** Stores a value. Returns the new version, or null if `ifAbsent` or `ifPresent` failed. */
+  /** Stores a value. Returns the new version, or null if `ifAbsent` or `ifPresent` failed. Rejects with CREMA_LEASE_ENDED if its `lease` has. */
   put(key: string, value: CacheValue, options?: PutOptions): Promise<{ version: number } | null> {
     return this.#source().cache.put(key, value, options);
   }
@@ -175,7 +177,7 @@ export abstract class CremaCache {
 
   /**
    * Runs `operations` atomically and in order, on keys of any shards. Returns null and changes nothing if a version in
-   * `ifVersions` differs. Rejects if an operation is refused, such as `increment` of a non-integer; the other
+   * `ifVersions` differs, or if a lock or lease that an operation names is not held. Rejects if an operation is refused, such as `increment` of a non-integer; the other
    * operations are still applied.
    */
   transaction<const Operations extends readonly Operation[]>(
@@ -339,6 +341,11 @@ export abstract class CremaCache {
     return invalidateTag(this.#source(), tag, options);
   }
 
+  /** Returns a lease that renews itself. The keys, locks and elections that get it as an option end with it. */
+  lease(options?: LeaseOptions): Promise<Lease> {
+    return withCallerStack(HeldLease.open(this.#source(), options));
+  }
+
   /**
    * Waits for the cluster-wide exclusive lock `name`. Waiters are served in request order. Rejects with CREMA_TIMEOUT
    * or CREMA_ABORTED.
@@ -377,6 +384,11 @@ export abstract class CremaCache {
     return new Election(name, this.#source, options);
   }
 
+  /** Returns the leader of the election `name`, or null if it has none. Linearizable. A dead leader counts until its time to live ends. */
+  leader(name: string, options?: CallOptions): Promise<Leader | null> {
+    return leaderOf(this.#source(), name, options);
+  }
+
   /** Returns a cluster-wide rate limit. All users must pass the same options. */
   rateLimit(name: string, options: RateLimitOptions): RateLimit {
     return new RateLimit(name, this.#source, options);
@@ -404,6 +416,8 @@ limitArguments(CremaCache.prototype, {
     entryCount: 1,
     stats: 1,
     position: 1,
+    lease: 1,
+    leader: 2,
     get: 2,
     getBytes: 2,
     consistentGet: 2,

@@ -19,6 +19,7 @@ import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { gaveUp, LoadWait, loadTermsOf } from "./computed/load-wait.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
 import { rememberedKeysUnder } from "./key-walk.ts";
+import { type Listening, listening } from "./listening.ts";
 import { freezeDeeply } from "./near/frozen-values.ts";
 import type { Decode } from "./typed-watch.ts";
 
@@ -175,12 +176,12 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
   on<Type extends keyof LiveMapEvents<Value>>(
     type: Type,
     listener: (event: LiveMapEvents<Value>[Type]) => void,
-  ): () => void {
+  ): Listening<LiveMapEvents<Value>> {
     if (!Object.hasOwn(this.#listeners, type))
       throw new TypeError(`unknown event '${type}': use change or error`);
     if (typeof listener !== "function") throw new TypeError("a listener must be a function");
     this.#listeners[type].add(listener);
-    return () => void this.#listeners[type].delete(listener);
+    return listening<LiveMapEvents<Value>>(this, () => void this.#listeners[type].delete(listener));
   }
 
   /** Stops following the changes. The map keeps its last contents. Idempotent. */

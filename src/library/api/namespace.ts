@@ -84,7 +84,13 @@ export interface NamespaceOperations<Value, Input = Value> {
   ifVersion(key: NamespaceKey, version: number): VersionGuard;
 }
 
-const PUT_OPERATION_OPTIONS = Object.freeze({ ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true });
+const PUT_OPERATION_OPTIONS = Object.freeze({
+  ttlMs: true,
+  keepTtl: true,
+  ifAbsent: true,
+  ifPresent: true,
+  lease: true,
+});
 const GET_MANY_OPTIONS = Object.freeze({ consistency: true, ...GET_OPTIONS });
 const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.freeze({
   ttlMs: true,
@@ -412,7 +418,7 @@ export class Namespace<Value, Input = Value> {
   /** Adds the default time to live, unless `given` names another or keeps the current one. */
   #withTtl<Options extends PutOptions>(given: Options): Options {
     const options = readOptions(given ?? {}, PUT_OPTIONS) as Options;
-    return options.keepTtl ? options : { ...this.#ttl, ...options };
+    return options.keepTtl || options.lease !== undefined ? options : { ...this.#ttl, ...options };
   }
 
   #placeOf(key: NamespaceKey): Place<Value> {

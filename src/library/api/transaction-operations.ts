@@ -25,6 +25,8 @@ import {
   versionedOrNull,
   versionOrNull,
 } from "./cache-values.ts";
+import type { Guard } from "./locks/guarded-transaction.ts";
+import { leaseOf, TicketHolder } from "./locks/ticket-holder.ts";
 
 /** An operation of a transaction. `type` names the method that performs it outside a transaction. */
 export type Operation =
@@ -35,7 +37,8 @@ export type Operation =
     >)
   | { readonly type: "increment"; readonly key: string; readonly by?: number | bigint | undefined }
   | { readonly type: "expire"; readonly key: string; readonly ttlMs: number }
-  | VersionGuard;
+  | VersionGuard
+  | LockGuard;
 
 /** Makes a transaction return null and change nothing unless `key` has `version`, as an entry of `ifVersions` does. */
 export interface VersionGuard {
@@ -43,6 +46,13 @@ export interface VersionGuard {
   readonly key: string;
   /** 0 means that the key must not exist. */
   readonly version: number;
+}
+
+/** Makes a transaction return null and change nothing unless a lock is still held. It is the property `ifHeld` of a {@link Lock}. */
+export interface LockGuard {
+  readonly type: "ifHeld";
+  /** The lock's name among the keys. */
+  readonly key: string;
 }
 
 /** A read of a transaction that returns a decoded value. {@link Namespace.operations} creates it. */
@@ -63,6 +73,7 @@ interface Results {
   readonly increment: number | bigint;
   readonly expire: boolean;
   readonly ifVersion: true;
+  readonly ifHeld: true;
 }
 
 /** The result of one operation of a transaction. */
@@ -86,6 +97,7 @@ const RESULTS: { readonly [Type in Operation["type"]]: (reply: Reply) => Results
   increment: asSum,
   expire: isOne,
   ifVersion: () => true,
+  ifHeld: () => true,
 };
 
 const BASIC = Object.freeze({ type: true, key: true });
@@ -96,14 +108,38 @@ const FIELDS: Readonly<Record<Operation["type"], object>> = {
   getVersioned: { ...BASIC, decode: true },
   contains: BASIC,
   delete: BASIC,
-  put: { ...BASIC, value: true, ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true },
+  put: { ...BASIC, value: true, ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true, lease: true },
   increment: { ...BASIC, by: true },
   expire: { ...BASIC, ttlMs: true },
   ifVersion: { ...BASIC, version: true },
+  ifHeld: BASIC,
 };
 
-/** Throws for what is no operation. */
-export function stepOf(
+/** Returns the steps of `operations`. The guard of a lock has none. Throws for what is no operation. */
+export function stepsOf(
+  operations: readonly Operation[],
+  defaultTtlMs: number,
+  shardOf: (key: string) => ShardId,
+): TransactionStep[] {
+  return operations
+    .filter(({ type }) => type !== "ifHeld")
+    .map((each) => stepOf(each, defaultTtlMs, shardOf));
+}
+
+/** Returns the locks and leases that `operations` depend on. */
+export function guardsOf(operations: readonly Operation[]): Guard[] {
+  const guards: Guard[] = [];
+  for (const operation of operations) {
+    const holder =
+      operation.type === "put" ? leaseOf(operation) : operation.type === "ifHeld" ? operation : null;
+    if (holder instanceof TicketHolder) guards.push([holder, binaryFromText(operation.key)]);
+    else if (holder !== null)
+      throw new TypeError("ifHeld must be the property of a lock, and not a copy of it");
+  }
+  return guards;
+}
+
+function stepOf(
   operation: Operation,
   defaultTtlMs: number,
   shardOf: (key: string) => ShardId,
@@ -161,10 +197,11 @@ export function resultsOf<const Operations extends readonly Operation[]>(
   operations: Operations,
   replies: readonly Reply[],
 ): ResultsOf<Operations> {
-  const results = operations.map((operation, at) => {
+  let at = 0;
+  const results = operations.map((operation) => {
     const { type, key } = operation;
     try {
-      const reply = replies[at] ?? null;
+      const reply = type === "ifHeld" ? null : (replies[at++] ?? null);
       if (reply instanceof ErrorReply) throw faultError(reply);
       return isTypedRead(operation) ? decodedResult(operation, reply) : RESULTS[type](reply);
     } catch (error) {

@@ -5,6 +5,7 @@ import type { ShardId } from "../../foundation/base/ids.ts";
 import { versionFloor } from "../../foundation/base/version-floor.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
+import { LEASED_EXPIRY_MS } from "../../storage/shard/changes/change-record.ts";
 import type { SnapshotRecord } from "../../storage/shard/snapshot/snapshot-record.ts";
 import { ownerAfterSplit } from "../../storage/shard/split/split-routing.ts";
 import { encodeSnapshotChunk } from "../../storage/shard-codec/snapshot-codec.ts";
@@ -72,7 +73,8 @@ export function* foundingSnapshot(copy: ReplicaCopy, shard: ShardId, wallMs: num
       return [{ ...record, revision: revisionFloor(copy), machineTimeMs: wallMs }, ...rules];
     if (record.type === "placement") return [];
     if (record.type === "end") return { ...record, entries: keys };
-    if (record.type === "entry") isHeld = holds(record.key);
+    // Leases stay in the old cluster, so their keys would never end.
+    if (record.type === "entry") isHeld = holds(record.key) && record.expiresAtMs !== LEASED_EXPIRY_MS;
     if ((record.type === "entry" || record.type === "more") && !isHeld) return [];
     // The copy's own revisions only order its keys.
     return record.type === "entry" ? { ...record, createdRevision: ++keys } : record;

@@ -6,6 +6,7 @@
 
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { flagArgument, numberArgument } from "../../foundation/base/arguments.ts";
+import type { Lease } from "./lease.ts";
 
 /** Options that most calls accept. */
 export interface CallOptions {
@@ -30,6 +31,8 @@ export interface PutOptions extends CallOptions {
   readonly ifAbsent?: boolean | undefined;
   /** Writes only if the key exists. */
   readonly ifPresent?: boolean | undefined;
+  /** Deletes the key when this lease ends, unless it is written again without it. Excludes `ttlMs` and `keepTtl`. */
+  readonly lease?: Lease | undefined;
 }
 
 export interface CasOptions extends CallOptions {
@@ -59,6 +62,7 @@ export const PUT_OPTIONS: Known<PutOptions> = Object.freeze({
   keepTtl: true,
   ifAbsent: true,
   ifPresent: true,
+  lease: true,
   ...CALL_OPTIONS,
 });
 export const TRANSACTION_OPTIONS: Known<TransactionOptions> = Object.freeze({

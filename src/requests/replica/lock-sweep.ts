@@ -1,4 +1,4 @@
-/** The leader's duties for the locks of its shards: it ends expired leases, and drops the waiters of processes that are gone. */
+/** The leader's duties for the locks of its shards: it ends expired tickets and leases, and drops the waiters of processes that are gone. */
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
@@ -12,6 +12,7 @@ export class LockSweep {
   readonly #service: ShardService;
   /** Shards whose last sweep is not decided yet. */
   readonly #underWay = new Set<ShardId>();
+  readonly #leasesUnderWay = new Set<ShardId>();
 
   constructor(groups: MultiRaft, service: ShardService) {
     this.#groups = groups;
@@ -25,7 +26,7 @@ export class LockSweep {
       const { machine } = group;
       if (!(machine instanceof ShardMachine)) continue;
       const { cache, lockQuestions } = machine;
-      if (lockQuestions.size === 0 && cache.locks.size === 0) continue;
+      if (lockQuestions.size === 0 && cache.locks.size === 0 && cache.locks.leases.size === 0) continue;
       if (!group.isReadyLeader) {
         lockQuestions.drop();
         continue;
@@ -33,8 +34,27 @@ export class LockSweep {
       delayMs = SOON;
       lockQuestions.release(cache, group.machineClock.nowMs());
       this.#sweep(shardOfGroup(group.id));
+      this.#sweepLeases(shardOfGroup(group.id));
     }
     return delayMs;
+  }
+
+  #sweepLeases(shard: ShardId): void {
+    const [group, machine] = [this.#service.group(shard), this.#service.machine(shard)];
+    if (group?.isReadyLeader !== true || machine === undefined || this.#leasesUnderWay.has(shard)) return;
+    if (!machine.cache.locks.leases.isDue(group.machineClock.nowMs())) return;
+    this.#leasesUnderWay.add(shard);
+    this.#service.sweepLocks(
+      group,
+      { type: "sweep-leases" },
+      {
+        answered: (hasMore) => {
+          this.#leasesUnderWay.delete(shard);
+          if (hasMore === 1) this.#sweepLeases(shard);
+        },
+        dropped: () => this.#leasesUnderWay.delete(shard),
+      },
+    );
   }
 
   #sweep(shard: ShardId): void {

@@ -27,6 +27,8 @@ const OPS_WHILE_CLOSED: ReadonlySet<LogOp["type"]> = new Set([
   "forget",
   "renew-lock",
   "release-lock",
+  "renew-lease",
+  "end-lease",
 ] as const);
 
 export function repairPhaseOf({ closed, recovered }: RepairState, shard: ShardId): ShardMachine["repair"] {

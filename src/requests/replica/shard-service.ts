@@ -26,6 +26,7 @@ import type {
 import { type CacheMachine, ExpiredFirst } from "../../storage/shard/cache-machine.ts";
 import type { KeyCopy } from "../../storage/shard/cross-shard/key-copy.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../storage/shard/execution/incremental.ts";
+import type { SweepLeasesOp } from "../../storage/shard/locks/lease-ops.ts";
 import type { SweepLocksOp } from "../../storage/shard/locks/lock-ops.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import type { DiscardCopyOp, MergeOp } from "../../storage/shard/merge/merge-ops.ts";
@@ -501,7 +502,7 @@ export class ShardService {
       this.#submit(group, { type: "drop-waits", ...missed }, { answered: () => {}, dropped: () => {} });
   }
 
-  sweepLocks(group: RaftGroup<Reply>, command: SweepLocksOp, sink: OutcomeSink<Reply>): void {
+  sweepLocks(group: RaftGroup<Reply>, command: SweepLocksOp | SweepLeasesOp, sink: OutcomeSink<Reply>): void {
     this.#beginTokenEra(group);
     this.#submit(group, command, sink);
   }

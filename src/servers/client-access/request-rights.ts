@@ -85,6 +85,8 @@ export const USER_OPS: Rules<LogOp> = {
   "end-waits": ownState,
   "renew-lock": ownState,
   "release-lock": ownState,
+  "renew-lease": (user) => needsCommand(user, "set"),
+  "end-lease": ownState,
 };
 
 export const USER_QUERIES: Rules<Query> = {
@@ -99,6 +101,7 @@ export const USER_QUERIES: Rules<Query> = {
   stats: (user) => needsCommand(user, "dbsize"),
   "wait-news": ownState,
   "lock-news": ownState,
+  "lock-holder": (user, { name }) => denialOfLock(user, name, "read"),
 };
 
 export function denialOfOp(user: UserRights, op: LogOp): Denial {
@@ -110,10 +113,10 @@ export function denialOfQuery(user: UserRights, query: Query): Denial {
 }
 
 /** Locks, semaphores and elections called N all count as the key `lock:N`. `name` is that of the lock table. */
-export function denialOfLock(user: UserRights, name: string): Denial {
+export function denialOfLock(user: UserRights, name: string, access: "read" | "write" = "write"): Denial {
   const semaphore = /^\{semaphore:(.*)\}:$/s.exec(name)?.[1];
   if (semaphore === undefined && !name.startsWith(lockName(""))) return notAvailable("this kind of lock");
-  const denialOf = (key: string): Denial => needsKey(user, "set", key, "write");
+  const denialOf = (key: string): Denial => needsKey(user, access === "read" ? "get" : "set", key, access);
   if (semaphore !== undefined) return denialOf(lockName(semaphore));
   // An election is the lock `election:N`, so a rule for that lock allows it too.
   return denialOf(name) && denialOf(name.replace(/^lock:election:/, "lock:"));
@@ -187,8 +190,12 @@ function denialOfGetMany(user: UserRights, { keys }: { readonly keys: readonly s
 }
 
 function denialOfPart(user: UserRights, { steps, conditions }: Part): Denial {
-  for (const { key } of conditions) {
-    const denial = needsKey(user, "get", key, "read");
+  for (const { key, ticket } of conditions) {
+    // The condition of a ticket names its lock, and that of a lease the key that is written.
+    const denial =
+      ticket === undefined
+        ? needsKey(user, "get", key, "read")
+        : denialOfLock(user, key) && needsKey(user, "set", key, "write");
     if (denial !== null) return denial;
   }
   for (const { command, query, seed } of steps) {

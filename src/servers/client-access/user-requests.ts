@@ -11,6 +11,7 @@ import { proposeSingly } from "../../requests/replica/batched-requests.ts";
 import { type Replicas, refusalBy } from "../../requests/replica/shard-service.ts";
 import type { RequestTarget } from "../../requests/routing/forwarding.ts";
 import type { Router } from "../../requests/routing/router.ts";
+import type { TicketName } from "../../storage/shard/locks/lock-records.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
@@ -153,6 +154,7 @@ export class UserRequests implements RequestTarget {
   #denialOfNames(shard: ShardId, command: LogOp): Denial {
     const { node, boot } = this.#client;
     if ("owner" in command && command.owner !== boot) return FOREIGN;
+    if (ticketsIn(command).some(({ owner }) => owner !== boot)) return FOREIGN;
     switch (command.type) {
       case "open-session":
         return command.node === node && command.boot === boot ? null : FOREIGN;
@@ -226,4 +228,14 @@ export class UserRequests implements RequestTarget {
       sink.answered(reply, this.#node.shards.appliedIndex(shard));
     };
   }
+}
+
+/** Returns the leases and tickets that a write or its steps and conditions name. */
+function ticketsIn(command: LogOp | null): readonly TicketName[] {
+  if (command?.type === "set") return command.lease === undefined ? [] : [command.lease];
+  if (command === null || !("conditions" in command)) return [];
+  return [
+    ...command.conditions.flatMap(({ ticket }) => ticket ?? []),
+    ...command.steps.flatMap((step) => ticketsIn(step.command)),
+  ];
 }

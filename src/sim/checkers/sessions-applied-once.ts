@@ -29,6 +29,7 @@ const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   "record-changes",
   "take-digest",
   "sweep-locks",
+  "sweep-leases",
   "begin-token-era",
   "split",
   "begin-copy",

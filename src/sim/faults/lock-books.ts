@@ -3,8 +3,8 @@
  * for failed calls also look at the lock table of the most advanced replica.
  */
 import type { ClusterId } from "../../foundation/base/ids.ts";
-import type { TicketRecord } from "../../storage/shard/locks/lock-records.ts";
-import type { LockTable, TicketName } from "../../storage/shard/locks/lock-table.ts";
+import type { TicketName, TicketRecord } from "../../storage/shard/locks/lock-records.ts";
+import type { LockTable } from "../../storage/shard/locks/lock-table.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
 

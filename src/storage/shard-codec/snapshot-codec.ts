@@ -33,6 +33,7 @@ import { readSplitState, writeSplitState } from "../../storage/shard/split/split
 import { stageOp } from "../../storage/shard/transactions/stage-op.ts";
 import type { DecisionRecord, KeyLockRecord } from "../../storage/shard/transactions/transaction-records.ts";
 import { kindOf, kindOfTag } from "../../storage/store/value-table.ts";
+import { readLeaseRecord, writeLeaseRecord } from "../shard/locks/lease-records.ts";
 import { readAbsenceRecord, writeAbsenceRecord } from "../shard/transactions/absence-marks.ts";
 import { decodeClockMarks, encodeClockMarks } from "./clock-marks-codec.ts";
 import { decodeSessionOp, encodeSessionOp } from "./log-op-codec.ts";
@@ -60,6 +61,7 @@ const CHILD_COPY = 171;
 const ABSENCE = 190;
 const LOCK = 80;
 const TOKENS = 81;
+const LEASE = 82;
 const SCRIPT = 120;
 const LIBRARY = 121;
 const PINNED_SCRIPT = 122;
@@ -170,6 +172,10 @@ export function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       writer.u8(LOCK);
       writeLockRecord(writer, record);
       return;
+    case "lease":
+      writer.u8(LEASE);
+      writeLeaseRecord(writer, record);
+      return;
     case "tokens":
       writer.u8(TOKENS);
       writer.varint(record.era);
@@ -279,6 +285,8 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       return readWaitRecord(reader);
     case LOCK:
       return readLockRecord(reader);
+    case LEASE:
+      return readLeaseRecord(reader);
     case TOKENS:
       return { type: "tokens", era: reader.varint(), lastToken: reader.varint() };
     case END:

@@ -194,6 +194,7 @@ export class CacheMachine {
       if (shard.removeDroppedGuards() || servesWaits) revision = shard.revision;
     }
     shard.history.endEntry();
+    shard.locks.leases.endEntry();
     const isReplaced = shard.keyspace !== this.#swept.keyspace;
     if (isReplaced || shard.isResharding || shard.keyspace instanceof DividedKeyspace) {
       this.merger.endEntry();
@@ -469,7 +470,7 @@ export class CacheMachine {
 
   /** Bytes as limits count them: keys, values and overhead. @see memory-cost.ts */
   get accountedBytes(): number {
-    return this.#shard.keyspace.accountedBytes(this.costs);
+    return this.#shard.keyspace.accountedBytes(this.costs) + this.#shard.locks.leases.bytes;
   }
 
   /** Bytes as a log entry of `clusterVersion` counts them. */

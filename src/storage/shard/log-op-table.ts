@@ -1,6 +1,7 @@
 /** Finds a command's declaration, by the command or by its first byte on the wire. */
 
 import type { KeyEvent } from "./effects/key-events.ts";
+import * as leases from "./locks/lease-ops.ts";
 import * as locks from "./locks/lock-ops.ts";
 import type { LogOp } from "./log-op.ts";
 import { LogOpIndex } from "./log-op-index.ts";
@@ -13,7 +14,7 @@ import * as transactions from "./transactions/all-transaction-ops.ts";
 /** Each declaration accepts only its own commands, so look it up by the command. */
 export type AnyLogOpSpec = LogOpSpec<LogOp> | StagedLogOpSpec<LogOp>;
 
-const specs: readonly unknown[] = [single, transactions, locks, splits, merges].flatMap((each) =>
+const specs: readonly unknown[] = [single, transactions, locks, leases, splits, merges].flatMap((each) =>
   Object.values(each),
 );
 const index = new LogOpIndex(specs as readonly AnyLogOpSpec[]);

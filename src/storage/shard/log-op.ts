@@ -7,6 +7,7 @@
  * to hold them in V8, and they never keep a network buffer alive (docs/decisions/0004).
  */
 // @public
+import type * as leases from "./locks/lease-ops.ts";
 import type * as locks from "./locks/lock-ops.ts";
 import type { LogOpOf } from "./log-op-spec.ts";
 import type * as merges from "./merge/merge-ops.ts";
@@ -20,6 +21,7 @@ export { firstKeyOf, isSingle } from "./transactions/step.ts";
 
 export type LogOp =
   | LogOpOf<(typeof all)[keyof typeof all]>
+  | LogOpOf<(typeof leases)[keyof typeof leases]>
   | LogOpOf<(typeof locks)[keyof typeof locks]>
   | LogOpOf<(typeof merges)[keyof typeof merges]>
   | LogOpOf<(typeof splits)[keyof typeof splits]>

@@ -21,7 +21,7 @@ import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { settleFields } from "./field-expiry.ts";
 import { LastChanges } from "./last-changes.ts";
-import { LockTable } from "./locks/lock-table.ts";
+import { type LockDeps, LockTable } from "./locks/lock-table.ts";
 import { PinnedStrings } from "./long-strings/pinned-strings.ts";
 import { type CopyProgress, type MergeState, NO_MERGES } from "./merge/merge-state.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
@@ -46,6 +46,8 @@ interface LockedKeys {
   /** A script is running that has not locked the whole shard. */
   readonly isGuarding: boolean;
   has(key: string): boolean;
+  /** @see KeyLocks.reliesOn */
+  reliesOn: LockDeps["claimed"]["reliesOn"];
   /** Returns the keys that some claim names. */
   keys(): Iterable<string>;
   /** Whether that script may use `keys` now; null: all of the shard. If not, it must be rolled back, and runs again later. */
@@ -57,6 +59,7 @@ const NOTHING_LOCKED: LockedKeys = Object.freeze({
   holdsAll: false,
   isGuarding: false,
   has: () => false,
+  reliesOn: () => false,
   keys: () => [],
   admits: () => true,
 });

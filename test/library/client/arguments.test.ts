@@ -113,6 +113,8 @@ const CACHE = {
   getOrSet: [KEY, load, LOAD],
   getOrSetMany: [KEYS, loadMany, LOAD],
   invalidateTag: [ID, CALL],
+  lease: [CAS],
+  leader: [ID, CALL],
   "lock readLock": [ID, CAS],
   "tryLock tryReadLock elect": [ID, TTL],
   semaphore: [ID, INTEGER, CAS],

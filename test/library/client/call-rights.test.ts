@@ -91,6 +91,20 @@ const CALLS = {
       semaphore: ["set", (client) => released(client.semaphore("app:s", 2))],
       trySemaphore: ["set", (client) => released(client.trySemaphore("app:s", 2))],
       elect: ["set", (client) => elected(client.elect("app:e"))],
+      leader: ["get", "app:e"],
+      lease: [
+        "set",
+        async (client) => {
+          const lease = await client.lease();
+          const lock = await client.lock("app:l", { lease });
+          const put = { type: "put", key: "app:leased", value: "1", lease };
+          expect(await client.transaction([lock.ifHeld, put])).not.toBeNull();
+          await expect(client.put("foreign", "1", { lease })).rejects.toMatchObject({
+            code: "CREMA_NOT_ALLOWED",
+          });
+          await lease.release();
+        },
+      ],
       publish: ["publish", "news", "m"],
       subscribe: [
         "subscribe",

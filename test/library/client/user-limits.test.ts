@@ -42,7 +42,7 @@ const REFUSED_OPS = words(`
   append ask begin-copy begin-token-era call-function change-libraries clear clear-all copy-batch discard-copy drop-waits evict fenced
   forget-scripts get-delete get-expire hold increment-float load-script mark-absent merge persist publish put-value raise-counters
   record-changes relay-session remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
-  set-placement set-range split swap-databases sweep-locks take-digest
+  set-placement set-range split swap-databases sweep-leases sweep-locks take-digest
 `);
 const REFUSED_QUERIES = words(`
   absence-marks copy-keys copy-piece copy-small-keys expiry expiry-counts foreign-key get-range get-versioned-range
@@ -416,7 +416,8 @@ test("fuzz: damaged requests neither read nor change what belongs to another use
       place: 0,
       waits: true,
     }),
-    () => ({ type: pick(["renew-lock", "release-lock"]), ...ticket() }),
+    () => ({ type: pick(["renew-lock", "release-lock", "end-lease"]), ...ticket() }),
+    () => ({ type: "renew-lease", ...ticket(), ttlMs: 100, opens: true }),
     () => ({ type: "clear-database", database: 0 }),
   ];
   const queries = [

@@ -15,7 +15,12 @@ const REFUSED = (text: string) => ({
 
 it("makes a cluster that others can join, with all data, rising versions and rising tokens", async () => {
   const source = await openNode({ keyHash: "crc16" });
+  const lease = await source.lease({ ttlMs: 60_000 });
+  await source.put("in the snapshot", "1", { lease });
+  await source.put("detached", "1", { lease });
   const replica = await openReplica(source);
+  await source.put("in the stream", "1", { lease });
+  await source.increment("detached");
   const atSource = await redisOf(source);
   await atSource(
     "FUNCTION LOAD",
@@ -31,6 +36,7 @@ it("makes a cluster that others can join, with all data, rising versions and ris
   const { version } = await source.put("gone", "1");
   await source.delete("gone");
   await replica.catchUp();
+  expect(await replica.get("in the stream")).toBe("1");
   await source.terminate();
 
   const { respAddress } = replica;
@@ -52,6 +58,7 @@ it("makes a cluster that others can join, with all data, rising versions and ris
   expect((await joined.put("gone", "2")).version).toBeGreaterThan(version);
   expect((await joined.lock("lock")).token).toBeGreaterThan(token);
   expect(await joined.invalidateTag("tag")).toBe(1);
+  expect(await redis("MGET", "in the snapshot", "in the stream", "detached")).toEqual([null, null, "2"]);
   await waitUntil("the key expires", 10_000, async () => !(await joined.contains("short")));
 });
 

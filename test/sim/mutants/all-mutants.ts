@@ -24,6 +24,7 @@ import { FOUND_BUGS } from "./found-bugs.ts";
 import { GUARANTEE_MUTANTS } from "./guarantee-mutants.ts";
 import { HISTORY_MUTANTS } from "./history-mutants.ts";
 import { HOST_MUTANTS } from "./host-mutants.ts";
+import { KEY_LEASE_MUTANTS } from "./key-lease-mutants.ts";
 import { MERGE_MUTANTS } from "./merge-mutants.ts";
 import { MESSAGE_MUTANTS } from "./message-mutants.ts";
 import type { Mutant } from "./mutant.ts";
@@ -78,6 +79,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...RESHARD_MUTANTS,
   ...SPLIT_MUTANTS,
   ...SPLIT_STREAM_MUTANTS,
+  ...KEY_LEASE_MUTANTS,
   ...MERGE_MUTANTS,
   ...MESSAGE_MUTANTS,
   ...WORKER_MUTANTS,

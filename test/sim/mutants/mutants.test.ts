@@ -46,6 +46,7 @@ const OTHER_FINDERS = [
   "impatient-calls",
   "pipelines",
   "publishing",
+  "key-leases",
   "feeds",
   "changes",
   "read-replicas",

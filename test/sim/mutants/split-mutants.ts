@@ -94,8 +94,8 @@ export const SPLIT_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: SPLITTER,
-        find: 'record.type === "tokens" || lockLeaves(record)',
-        replace: 'record.type === "tokens"',
+        find: "locks: recordsOfHalf(locks, leaves),",
+        replace: "locks: recordsOfHalf(locks, () => false),",
       },
     ],
     world: "split",

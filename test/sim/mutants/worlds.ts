@@ -371,6 +371,11 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["locks", "clock-step", "clock-drift", "isolation", "crash", "pause", "heavy-tail"],
     },
   },
+  /** Programs write keys with leases, and write while they hold locks. */
+  "key-leases": {
+    patience: 3,
+    options: { ...SMALL, nodes: 3, shards: 2, clients: 0, chaosMs: 8_000, faults: ["key-leases"] },
+  },
   /** Replicas move all the time, slowly, and ways break meanwhile. Nobody dies, so nothing waits for the fleet to be whole. */
   moves: {
     patience: 2,

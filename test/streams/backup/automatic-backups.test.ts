@@ -100,6 +100,22 @@ it("a stopped cluster returns with everything, from its backup location and from
   );
 }, 60_000);
 
+it("a restore leaves out the keys of a lease, unless they were written again", async () => {
+  const [backupTo, file] = [await testFolder(), join(await testFolder(), "cut.crema")];
+  const { node, redis, run } = await start({ backupTo });
+  const lease = await node.lease({ ttlMs: 60_000 });
+  for (const key of ["leased", "detached"]) await node.put(key, "1", { lease });
+  await node.increment("detached");
+  expect((await run("backup", "--out", file)).code).toBe(0);
+  await untilStored(backupTo, redis);
+  await node.terminate();
+
+  const [fromLocation, fromFile] = [await start({ restoreFrom: backupTo }), await start()];
+  expect((await fromFile.run("restore", file)).code).toBe(0);
+  for (const restored of [fromLocation, fromFile])
+    expect(await restored.redis.mget("leased", "detached")).toEqual([null, "2"]);
+});
+
 it("a restore stops at a moment, or before a damaged object, and another cluster leaves the history alone", async () => {
   const folder = await testFolder();
   const { node, redis, run, lines } = await start({ backupTo: folder });

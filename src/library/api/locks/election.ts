@@ -4,14 +4,33 @@
  */
 import { nameArgument } from "../../../foundation/base/arguments.ts";
 import { CremaError, type CremaErrorCode } from "../../../foundation/base/errors.ts";
-import { checkOptions } from "../../../requests/contracts/call-options.ts";
+import { ELECTION_VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { CALL_OPTIONS, type CallOptions, checkOptions } from "../../../requests/contracts/call-options.ts";
+import type { Lease } from "../../../requests/contracts/lease.ts";
+import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
+import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
-import { checkedLockTtl, Lock, termsOf } from "./lock.ts";
+import { type Listening, listening } from "../listening.ts";
+import { Lock, type LockOptions, termsOf } from "./lock.ts";
+import { checkedLockTtl } from "./renewal.ts";
+import { demandKeyLeases, leaseOf } from "./ticket-holder.ts";
 
 /** Options of {@link CremaCache.elect}. */
 export interface ElectionOptions {
   /** How long a dead leader keeps the leadership, in milliseconds. Default 10,000; at least 100. */
   readonly ttlMs?: number | undefined;
+  /** Renews the leadership with this lease, and ends the candidacy when the lease ends. Excludes `ttlMs`. */
+  readonly lease?: Lease | undefined;
+  /** A text of up to 64 KiB, such as an address, that {@link CremaCache.leader} returns while this candidate leads. */
+  readonly value?: string | undefined;
+}
+
+/** The leader of an election, returned by {@link CremaCache.leader}. */
+export interface Leader {
+  /** The `value` with which it stood, or null if it has none. */
+  readonly value: string | null;
+  /** The fencing token of its term. */
+  readonly token: number;
 }
 
 /** One term as leader. */
@@ -29,15 +48,19 @@ export interface ElectionEvents {
   /** This candidate has lost the leadership. It remains a candidate unless it has resigned. */
   readonly deposed: Leadership;
   /**
-   * The cluster refuses this candidate. CREMA_NOT_ALLOWED ends the candidacy, and is an unhandled rejection without a
-   * listener. After CREMA_NOT_AUTHENTICATED or CREMA_CERTIFICATE_INVALID it continues once the client can log in again.
+   * The cluster refuses this candidate. CREMA_NOT_ALLOWED and CREMA_UPGRADE_REQUIRED end the candidacy, and are unhandled
+   * rejections without a listener. After CREMA_NOT_AUTHENTICATED or CREMA_CERTIFICATE_INVALID it continues once the client can log in again.
    */
   readonly error: CremaError;
 }
 
 type Listener<Event> = (event: Event) => void;
 
-const OPTIONS: Readonly<Record<keyof ElectionOptions, true>> = Object.freeze({ ttlMs: true });
+const OPTIONS: Readonly<Record<keyof ElectionOptions, true>> = Object.freeze({
+  ttlMs: true,
+  lease: true,
+  value: true,
+});
 const TTL_MS = 10_000;
 /** Who could not stand because nobody leads the shard tries again after so long. */
 const AGAIN_MS = 200;
@@ -54,7 +77,9 @@ export class Election {
   /** The name of the election. */
   readonly name: string;
   readonly #source: () => DataSource;
-  readonly #ttlMs: number;
+  readonly #lifetime: Pick<LockOptions, "ttlMs" | "lease">;
+  /** Binary. */
+  readonly #value: string | undefined;
   readonly #lockName: string;
   readonly #resigned = new AbortController();
   readonly #listeners: { readonly [Type in keyof ElectionEvents]: Set<Listener<ElectionEvents[Type]>> } = {
@@ -66,12 +91,14 @@ export class Election {
   #term: { readonly lock: Lock; readonly leadership: Leadership } | null = null;
 
   /** A candidate from now on. */
-  constructor(name: string, source: () => DataSource, options: ElectionOptions = {}) {
-    checkOptions(options, OPTIONS);
+  constructor(name: string, source: () => DataSource, given: ElectionOptions = {}) {
+    const options = checkOptions(given, OPTIONS);
     this.name = name;
     this.#source = source;
-    this.#ttlMs = checkedLockTtl(options.ttlMs ?? TTL_MS);
-    this.#lockName = termsOf(`election:${nameArgument("the name of an election", name)}`, "exclusive").name;
+    const hasLease = leaseOf(options)?.isHeldBy(source().cache) !== undefined;
+    this.#lifetime = hasLease ? { lease: options.lease } : { ttlMs: checkedLockTtl(options.ttlMs ?? TTL_MS) };
+    this.#value = options.value === undefined ? undefined : checkedValue(options.value);
+    this.#lockName = termsOfElection(name).name;
     this.#ended = this.#stand();
   }
 
@@ -81,9 +108,12 @@ export class Election {
   }
 
   /** Adds a listener. Returns a function that removes it. */
-  on<Type extends keyof ElectionEvents>(type: Type, listener: Listener<ElectionEvents[Type]>): () => void {
+  on<Type extends keyof ElectionEvents>(
+    type: Type,
+    listener: Listener<ElectionEvents[Type]>,
+  ): Listening<ElectionEvents> {
     this.#listeners[type].add(listener);
-    return () => void this.#listeners[type].delete(listener);
+    return listening<ElectionEvents>(this, () => void this.#listeners[type].delete(listener));
   }
 
   /** Ends the candidacy, so that another candidate can lead at once. Idempotent. */
@@ -104,13 +134,14 @@ export class Election {
       const source = this.#source();
       const { locks } = source.router;
       try {
-        await this.#lead(
-          await Lock.acquire(source, this.#lockName, "exclusive", { ttlMs: this.#ttlMs, signal }),
-        );
+        if (this.#value !== undefined) await awaitKeyLeases(source, signal);
+        const options = { ...this.#lifetime, signal };
+        await this.#lead(await Lock.acquire(source, this.#lockName, "exclusive", options, this.#value));
         lastCode = null;
       } catch (error) {
         if (!(error instanceof CremaError)) throw error;
-        if (error.code === "CREMA_NOT_ALLOWED") {
+        if (error.code === "CREMA_LEASE_ENDED") return;
+        if (error.code === "CREMA_NOT_ALLOWED" || error.code === "CREMA_UPGRADE_REQUIRED") {
           if (this.#listeners.error.size === 0) throw error;
           return this.#tell("error", error);
         }
@@ -158,4 +189,47 @@ export class Election {
       }
     }
   }
+}
+
+/** Returns the leader of the election `name` as of a moment during the call, or null if it has none. */
+export async function leaderOf(
+  source: DataSource,
+  name: string,
+  given: CallOptions = {},
+): Promise<Leader | null> {
+  const { cache } = source;
+  const options = checkOptions(given, CALL_OPTIONS);
+  const query = { type: "lock-holder", name: binaryFromText(termsOfElection(name).tableName) } as const;
+  if (cache.connecting !== null)
+    return cache.connecting.run(options, (timeoutMs) => leaderOf(source, name, { ...options, timeoutMs }));
+  const shard = cache.shardOf(query.name);
+  demandKeyLeases(cache, "leader()");
+  const { timeoutMs = cache.requestTimeoutMs, signal } = options;
+  const reply = await promisedReply(
+    (sink) => cache.requests.read(shard, query, "linearizable", timeoutMs, sink),
+    signal,
+  );
+  if (reply === null) return null;
+  const [token, value] = reply as readonly [number, string | null];
+  return { value: value === null ? null : textFromBinary(value), token };
+}
+
+function termsOfElection(name: string): ReturnType<typeof termsOf> {
+  return termsOf(`election:${nameArgument("the name of an election", name)}`, "exclusive");
+}
+
+function checkedValue(value: string): string {
+  if (typeof value !== "string") throw new TypeError("the value of a candidate must be a string");
+  const binary = binaryFromText(value);
+  if (binary.length <= ELECTION_VALUE_BYTES_MAX) return binary;
+  throw new RangeError(
+    `the value of a candidate may have at most ${ELECTION_VALUE_BYTES_MAX} bytes, got ${binary.length}`,
+  );
+}
+
+/** Rejects unless the cluster takes values of candidates. Its version is known once a client has connected or a node has joined. */
+async function awaitKeyLeases({ cache }: DataSource, signal: AbortSignal): Promise<void> {
+  await cache.connecting?.run({ signal }, async () => {});
+  cache.shardOf("lock:");
+  demandKeyLeases(cache, "the value of a candidate");
 }

@@ -9,14 +9,14 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { faultError } from "../../../requests/contracts/promised-reply.ts";
 import type { LockGrantPoller, TicketListener } from "../../../requests/routing/locks/lock-grant-poller.ts";
+import type { TicketName } from "../../../storage/shard/locks/lock-records.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-wait.ts";
+import { CERTAIN_SHARE } from "./renewal.ts";
 
-/** Clock rates differ, so a holder relies on only this share of a lock's time to live. */
-const CERTAIN_SHARE = 0.99;
 /** A grant with less than this share of its lease left is renewed before the caller gets it. */
 const USABLE_SHARE = 2 / 3;
 /** The maximum renewals of a new grant. If round trips take most of the TTL, more would only keep the lock from other waiters. */
@@ -59,6 +59,10 @@ export class LockTicket implements Grant, TicketListener {
     this.#channel = router.locks.pollerOf(this.#shard);
     this.#id = router.locks.nextTicketId();
     this.untilMs = clock.nowMs() + ttlMs * CERTAIN_SHARE;
+  }
+
+  get ticket(): TicketName {
+    return { owner: this.#channel.owner, id: this.#id };
   }
 
   /** Resolves with this ticket once it holds the lock; null if the lock is taken and the call does not wait. */
@@ -125,11 +129,11 @@ export class LockTicket implements Grant, TicketListener {
   }
 
   async #request(waits: boolean): Promise<Status | null> {
-    const { permits } = this.#terms;
+    const { permits, value } = this.#terms;
     const ticket = { owner: this.#channel.owner, id: this.#id, name: this.#name, place: this.#place };
     this.#notice = null;
     try {
-      const command = { type: "acquire-lock", ...ticket, permits, ttlMs: this.#ttlMs, waits } as const;
+      const command = { type: "acquire-lock", ...ticket, permits, ttlMs: this.#ttlMs, waits, value } as const;
       const status = (await this.#send(command)) as Status | null;
       if (status !== null) this.#place = status[0];
       return status;

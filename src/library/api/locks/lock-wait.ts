@@ -1,4 +1,4 @@
-/** One call that waits for a lock, and what can end it early: its timeout, its signal, or the closing of its process. */
+/** One call that waits for a lock, and what can end it early: its timeout, its signal, its lease, or the closing of its process. */
 import {
   type AbortSignalLike,
   addAbortListener,
@@ -6,7 +6,8 @@ import {
 } from "../../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
-import type { LockUse } from "../../../requests/routing/locks/process-locks.ts";
+import type { LockUse, ProcessLocks } from "../../../requests/routing/locks/process-locks.ts";
+import type { TicketName } from "../../../storage/shard/locks/lock-records.ts";
 import type { DataSource } from "../data-source.ts";
 import type { Renewable } from "./renewal.ts";
 
@@ -23,14 +24,19 @@ export interface LockTerms {
   readonly tableName: string;
   /** 1 for an exclusive lock, `SHARED` for a read lock. */
   readonly permits: number;
+  /** The binary value of a candidate in an election. */
+  readonly value?: string | undefined;
 }
 
 /** A lock that was granted. */
 export interface Grant extends Renewable {
   readonly token: number;
+  readonly ticket: TicketName;
   /** Releases the lock. Resolves to false if it was already lost. */
   release(): Promise<boolean>;
 }
+
+type Uses = Pick<ProcessLocks, "add" | "delete">;
 
 export class LockWait implements LockUse {
   /** Whether the call waits for a lock that is taken. */
@@ -38,6 +44,7 @@ export class LockWait implements LockUse {
   readonly #source: DataSource;
   readonly #name: string;
   readonly #signal: AbortSignalLike | undefined;
+  readonly #lease: Uses | null;
   readonly #onAbort = (): void => void this.end(this.#aborted());
   #reason: CremaError | null = null;
   #timer: Timer | null = null;
@@ -48,16 +55,24 @@ export class LockWait implements LockUse {
   #onSettled: (() => void)[] = [];
 
   /** Throws CREMA_ABORTED and CREMA_CLOSED. */
-  constructor(source: DataSource, name: string, timeoutMs: number, signal: AbortSignalLike | undefined) {
+  constructor(
+    source: DataSource,
+    name: string,
+    timeoutMs: number,
+    signal: AbortSignalLike | undefined,
+    lease: Uses | null,
+  ) {
     this.waits = timeoutMs > 0;
     this.#source = source;
     this.#name = name;
     this.#signal = signal;
+    this.#lease = lease;
     if (signal?.aborted) throw this.#aborted();
     source.router.locks.add(this);
     addAbortListener(signal, this.#onAbort);
     if (this.waits && Number.isFinite(timeoutMs))
       this.#timer = source.clock.setTimer(timeoutMs, () => this.#timeOut(timeoutMs));
+    lease?.add(this);
   }
 
   /** Why the call has ended; null while it waits. */
@@ -134,6 +149,7 @@ export class LockWait implements LockUse {
     this.#timer?.cancel();
     removeAbortListener(this.#signal, this.#onAbort);
     this.#source.router.locks.delete(this);
+    this.#lease?.delete(this);
     for (const resolve of this.#onSettled.splice(0)) resolve();
   }
 

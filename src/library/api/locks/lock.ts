@@ -10,20 +10,25 @@ import { withCallerStack } from "../../../foundation/base/caller-stack.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, LOCK_PERMITS_MAX } from "../../../foundation/base/limits.ts";
 import { checkOptions } from "../../../requests/contracts/call-options.ts";
+import type { Lease } from "../../../requests/contracts/lease.ts";
 import type { LockUse } from "../../../requests/routing/locks/process-locks.ts";
 import { lockName, semaphoreName } from "../../../storage/shard/locks/key-leases.ts";
-import { SHARED } from "../../../storage/shard/locks/lock-records.ts";
+import { SHARED, type TicketName } from "../../../storage/shard/locks/lock-records.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
-import { checkedTtl } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
+import type { LockGuard } from "../transaction-operations.ts";
+import { HeldLease } from "./held-lease.ts";
 import { LockTicket } from "./lock-ticket.ts";
 import { type Grant, type LockTerms, LockWait, takenError } from "./lock-wait.ts";
-import { Renewal } from "./renewal.ts";
+import { checkedLockTtl, Renewal } from "./renewal.ts";
+import { leaseEnded, TicketHolder } from "./ticket-holder.ts";
 
 /** Options of calls that acquire a lock without waiting. */
 export interface TryLockOptions {
   /** How long the lock outlives a dead or partitioned holder, in milliseconds. Default 30,000; at least 100. */
   readonly ttlMs?: number | undefined;
+  /** Renews the lock with this lease, and gives it up when the lease ends. Excludes `ttlMs`. */
+  readonly lease?: Lease | undefined;
   /** Ends the call. It has no effect on a lock that was granted. */
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -36,6 +41,7 @@ export interface LockOptions extends TryLockOptions {
 
 const TRY_OPTIONS: Readonly<Record<keyof TryLockOptions, true>> = Object.freeze({
   ttlMs: true,
+  lease: true,
   signal: true,
 });
 const LOCK_OPTIONS: Readonly<Record<keyof LockOptions, true>> = Object.freeze({
@@ -43,7 +49,6 @@ const LOCK_OPTIONS: Readonly<Record<keyof LockOptions, true>> = Object.freeze({
   timeoutMs: true,
 });
 const TTL_MS = 30_000;
-const TTL_MS_MIN = 100;
 
 /** An exclusive lock, a read lock, or one permit of a semaphore. */
 export type LockKind = "exclusive" | "read" | { readonly permits: number };
@@ -57,34 +62,49 @@ export class Lock {
   readonly name: string;
   /** A fencing token that increases with every holder of this lock. */
   readonly token: number;
+  /** An operation that makes a transaction return null and change nothing unless this lock is still held. */
+  readonly ifHeld: LockGuard;
   readonly #source: DataSource;
   readonly #grant: Grant;
-  readonly #renewal: Renewal;
+  readonly #lease: HeldLease | null;
+  /** null if a lease renews the lock. */
+  readonly #renewal: Renewal | null;
   readonly #use: LockUse = {
     end: (reason, releases) => this.#lose(reason, releases),
-    verify: () => this.#renewal.verify(),
+    verify: () => this.#renewal?.verify(),
   };
   readonly #lost = new AbortController();
   #releasing: Promise<boolean> | null = null;
 
-  private constructor(source: DataSource, name: string, grant: Grant, ttlMs: number) {
+  private constructor(
+    source: DataSource,
+    terms: LockTerms,
+    grant: Grant,
+    ttlMs: number,
+    lease: HeldLease | null,
+  ) {
     source.router.locks.add(this.#use);
     this.#source = source;
-    this.name = name;
+    this.name = terms.name;
     this.token = grant.token;
     this.#grant = grant;
-    this.#renewal = new Renewal(source.clock, grant, ttlMs, () => void this.#lose(undefined, true));
+    this.ifHeld = new HeldGuard(source, terms, this, grant);
+    this.#lease = lease;
+    const lose = (): void => void this.#lose(undefined, true);
+    this.#renewal = lease === null ? new Renewal(source.clock, grant, ttlMs, lose) : null;
+    lease?.add(this.#use, grant);
   }
 
-  /** Rejects with CREMA_TIMEOUT while others hold it, CREMA_ABORTED and CREMA_CLOSED. */
+  /** Rejects with CREMA_TIMEOUT while others hold it, CREMA_ABORTED, CREMA_LEASE_ENDED and CREMA_CLOSED. `value`: see {@link LockTerms}. */
   static async acquire(
     source: DataSource,
     name: string,
     kind: LockKind,
     options: LockOptions = {},
+    value?: string,
   ): Promise<Lock> {
     const lock = await withCallerStack(
-      Lock.#acquire(source, termsOf(name, kind), checkOptions(options, LOCK_OPTIONS)),
+      Lock.#acquire(source, { ...termsOf(name, kind), value }, checkOptions(options, LOCK_OPTIONS)),
     );
     if (lock === null) throw takenError(name);
     return lock;
@@ -104,7 +124,9 @@ export class Lock {
 
   static #acquire(source: DataSource, terms: LockTerms, options: LockOptions): Promise<Lock | null> {
     const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
-    const ttlMs = checkedLockTtl(options.ttlMs ?? TTL_MS);
+    const lease = HeldLease.of(options);
+    const ttlMs = lease?.ttlMs ?? checkedLockTtl(options.ttlMs ?? TTL_MS);
+    if (lease?.isHeldBy(source.cache) === false) throw leaseEnded();
     if (!(timeoutMs >= 0)) throw new RangeError(`timeoutMs must be >= 0, got ${timeoutMs}`);
     const { connecting } = source.cache;
     // An attempt does not wait for the lock, but waits for the connection like any request.
@@ -112,15 +134,19 @@ export class Lock {
       return connecting.run({ timeoutMs: timeoutMs === 0 ? undefined : timeoutMs, signal }, (leftMs) =>
         Lock.#acquire(source, terms, { ...options, timeoutMs: Math.min(timeoutMs, leftMs) }),
       );
-    const wait = new LockWait(source, terms.name, timeoutMs, signal);
+    const wait = new LockWait(source, terms.name, timeoutMs, signal, lease);
     // The constructor throws before the node has joined, and the wait must end then, too.
     const take = async () => new LockTicket(source, terms, ttlMs).acquire(wait);
-    return wait.settle(take(), (grant) => new Lock(source, terms.name, grant, ttlMs));
+    return wait.settle(take(), (grant) => new Lock(source, terms, grant, ttlMs, lease));
   }
 
   /** Whether the lock is still held, so that no conflicting holder can exist. */
   get isHeld(): boolean {
-    return this.#releasing === null && this.#source.clock.nowMs() < this.#grant.untilMs;
+    return (
+      this.#releasing === null &&
+      this.#source.clock.nowMs() < this.#grant.untilMs &&
+      this.#lease?.isHeld !== false
+    );
   }
 
   /**
@@ -134,7 +160,7 @@ export class Lock {
   /** Releases the lock. Returns whether it was still held. Idempotent. */
   release(): Promise<boolean> {
     if (this.#releasing !== null) return this.#releasing;
-    this.#renewal.end();
+    this.#endRenewal();
     this.#releasing = this.#grant.release();
     // Closing waits for a release that is under way.
     const forget = (): void => this.#source.router.locks.delete(this.#use);
@@ -147,10 +173,15 @@ export class Lock {
     await this.release();
   }
 
+  #endRenewal(): void {
+    this.#renewal?.end();
+    this.#lease?.delete(this.#use);
+  }
+
   async #lose(cause: CremaError | undefined, releases: boolean): Promise<void> {
     let releasing = this.#releasing;
     if (releasing === null) {
-      this.#renewal.end();
+      this.#endRenewal();
       this.#releasing = Promise.resolve(false);
       const message = `the lock '${this.name}' was lost${cause === undefined ? "" : `: ${cause.message}`}`;
       this.#lost.abort(new CremaError("CREMA_ABORTED", message, { cause }));
@@ -167,10 +198,26 @@ export class Lock {
   }
 }
 
-/** Throws `RangeError`. */
-export function checkedLockTtl(ttlMs: number): number {
-  if (!(ttlMs >= TTL_MS_MIN)) throw new RangeError(`ttlMs must be at least ${TTL_MS_MIN}, got ${ttlMs}`);
-  return checkedTtl(ttlMs);
+class HeldGuard extends TicketHolder implements LockGuard {
+  readonly type = "ifHeld";
+  readonly key: string;
+  readonly #lock: Lock;
+  readonly #grant: Grant;
+
+  constructor(source: DataSource, { tableName }: LockTerms, lock: Lock, grant: Grant) {
+    super(source.cache);
+    this.key = tableName;
+    this.#lock = lock;
+    this.#grant = grant;
+  }
+
+  get isHeld(): boolean {
+    return this.#lock.isHeld;
+  }
+
+  get ticket(): TicketName {
+    return this.#grant.ticket;
+  }
 }
 
 /** Throws `RangeError` and CREMA_KEY_INVALID. */

@@ -2,7 +2,11 @@
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import { checkedTtl } from "../cache-values.ts";
 
+/** Clock rates differ, so a holder relies on only this share of a time to live. */
+export const CERTAIN_SHARE = 0.99;
+const TTL_MS_MIN = 100;
 /** Renewals within one time to live. */
 const RENEWALS = 3;
 /** The loss is reported this much before the lease ends, because timers are late on a busy machine. */
@@ -31,7 +35,7 @@ export class Renewal {
     this.#lease = lease;
     this.#ttlMs = ttlMs;
     this.#onLost = onLost;
-    this.#schedule();
+    this.schedule();
   }
 
   /** Stops renewing, without calling `onLost`. Idempotent. */
@@ -46,7 +50,8 @@ export class Renewal {
     if (!this.#ended) this.#renewIn(0);
   }
 
-  #schedule(): void {
+  /** Sets the timers by the present end of the lease. */
+  schedule(): void {
     const leftMs = this.#lease.untilMs - this.#clock.nowMs();
     const noticeMs = Math.min(NOTICE_MS_MAX, this.#ttlMs * NOTICE_SHARE);
     this.#deadline?.cancel();
@@ -71,7 +76,7 @@ export class Renewal {
       return;
     }
     if (this.#ended) return;
-    if (isHeld) this.#schedule();
+    if (isHeld) this.schedule();
     else this.#lose();
   }
 
@@ -79,4 +84,10 @@ export class Renewal {
     this.end();
     this.#onLost();
   }
+}
+
+/** Throws `RangeError`. */
+export function checkedLockTtl(ttlMs: number): number {
+  if (!(ttlMs >= TTL_MS_MIN)) throw new RangeError(`ttlMs must be at least ${TTL_MS_MIN}, got ${ttlMs}`);
+  return checkedTtl(ttlMs);
 }

@@ -90,6 +90,7 @@ function isSmall(command: LogOp): boolean {
       return command.name.length <= REQUEST_BYTES_MAX;
     case "renew-lock":
     case "release-lock":
+    case "renew-lease":
       return true;
     default:
       return false;

@@ -5,7 +5,7 @@
 
 import { ballotOf } from "../../../fleet/cluster/recovery/recovery.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { BootNonce, ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { LockGrantPoller, type LockGrantPollerDeps } from "./lock-grant-poller.ts";
@@ -43,6 +43,11 @@ export class ProcessLocks {
     this.#node = node;
     this.#writes = writes;
     this.#clock = clock;
+  }
+
+  /** The owner of this process's tickets and leases. */
+  get owner(): BootNonce {
+    return this.#node.boot;
   }
 
   get isClosed(): boolean {

@@ -34,6 +34,7 @@ const first: Merge = ([reply = null]) => reply;
 const sum: Merge = (replies) => replies.reduce<number>((total, reply) => total + Number(reply), 0);
 const concat: Merge = (replies) => (replies as readonly (readonly Reply[])[]).flat();
 const max: Merge = (replies) => Math.max(...replies.map(Number));
+const min: Merge = (replies) => Math.min(...replies.map(Number));
 
 /** Merges lists by position. The last of `merges` serves all further positions. */
 function columns(...merges: readonly Merge[]): Merge {
@@ -59,6 +60,8 @@ const MERGES: Readonly<Partial<Record<LogOp["type"] | Query["type"], Merge>>> = 
   "raise-counters": first,
   "renew-lock": max,
   "release-lock": max,
+  "renew-lease": min,
+  "end-lease": sum,
   count: sum,
   "key-counts": columns(sum),
   "expiry-counts": columns(columns(sum, sum, max)),

@@ -61,6 +61,8 @@ export function startTransaction(
     (hasLongValues || sizes.some((bytes) => bytes > COMMAND_BYTES_MAX)) &&
     // A trial does not know the versions that its writes will get.
     steps.every(({ command, ignoresVersion }) => command === null || ignoresVersion === true) &&
+    // It has no copy of the lock table either.
+    conditions.every(({ ticket }) => ticket === undefined) &&
     router.crossShard?.canRun(steps) === true;
   if (first === undefined) {
     sink.reply([]);

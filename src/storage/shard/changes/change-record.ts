@@ -16,11 +16,14 @@ export interface RecordOrigin {
   readonly sequence: number;
 }
 
+/** Stands for the expiry of a key that ends with a lease and has no other expiry. It is a moment in the year 9999 that no program would choose. */
+export const LEASED_EXPIRY_MS = 253_370_764_800_731;
+
 /** The state of a key after a change, besides its value. */
 export interface KeyState extends RecordOrigin {
   readonly key: string;
   readonly version: number;
-  /** The key's expiry as a Unix time, or 0 if it has none. */
+  /** The key's expiry as a Unix time, {@link LEASED_EXPIRY_MS}, or 0 if it has none. */
   readonly expiresAtMs: number;
 }
 

@@ -165,7 +165,7 @@ export class Victims {
       const hand = this.#idleHand;
       if (!hand.next() || hand.entry === undefined) break;
       if (meter.idleMs(hand.entry.heat) < idleMs) continue;
-      if (retentionOf(hand.key, hand.entry) !== "evictable") continue;
+      if (retentionOf(this.#shard, hand.key, hand.entry) !== "evictable") continue;
       items.push({ key: hand.key, version: hand.entry.version });
       itemBytes += hand.key.length;
     }
@@ -209,7 +209,7 @@ export class Victims {
       this.#hasAdvanced = true;
       if (entry === undefined || (onlyExpiring && !entry.hasExpiry)) continue;
       if (usesOf(entry.heat) > 0) entry.heat = withoutUses(entry.heat);
-      else if (retentionOf(key, entry) === "evictable") return key;
+      else if (retentionOf(this.#shard, key, entry) === "evictable") return key;
     }
     return null;
   }
@@ -263,7 +263,7 @@ export class Victims {
 
   /** Counts a key that the hand passes, and returns whether it can be a victim. */
   #mayEvict(key: string, entry: Entry): boolean {
-    const retention = retentionOf(key, entry);
+    const retention = retentionOf(this.#shard, key, entry);
     const passed = this.#passed;
     if (retention === "evictable")
       passed.evictableBytes += entryBytes(this.#shard.costs, key, entry.valueBytes, false);
@@ -291,9 +291,9 @@ const RATE_LIMIT_STATE = /^[\d.e+]{1,24}( [\d.e+]{1,24}){1,2}$/;
  * Which keys eviction must spare, because losing them costs more than a cached value. Only the leader's choice of victims depends on this, so
  * replicas of different releases stay equal.
  */
-export function retentionOf(key: string, entry: Entry): Retention {
+function retentionOf({ locks }: ShardState, key: string, entry: Entry): Retention {
   if (!entry.isString) return isTagRecord(key, entry) ? "pinned" : "evictable";
-  if (isCheckpointKey(key)) return "pinned";
+  if (isCheckpointKey(key) || locks.leases.has(key, entry.version)) return "pinned";
   if (!entry.hasExpiry || entry.valueBytes > SPECIAL_VALUE_BYTES_MAX) return "evictable";
   if (isKeyLease(key, entry)) return "pinned";
   const value = entry.value as string;

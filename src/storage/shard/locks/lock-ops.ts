@@ -4,7 +4,6 @@
  */
 
 import {
-  type FieldReader,
   type FieldWriter,
   readKey,
   readKeys,
@@ -13,7 +12,7 @@ import {
   writeKeys,
 } from "../../../foundation/base/field-codec.ts";
 import type { BootNonce } from "../../../foundation/base/ids.ts";
-import { LOCK_PERMITS_MAX } from "../../../foundation/base/limits.ts";
+import { ELECTION_VALUE_BYTES_MAX, LOCK_PERMITS_MAX } from "../../../foundation/base/limits.ts";
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
@@ -21,7 +20,8 @@ import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../metering/prices.ts";
 import type { ShardState } from "../shard-state.ts";
-import { type LockRequest, SWEEP_ITEMS_MAX, type TicketName } from "./lock-table.ts";
+import { readTicketName, type TicketName, writeTicketName } from "./lock-records.ts";
+import { type LockRequest, SWEEP_ITEMS_MAX } from "./lock-table.ts";
 
 /** @see LockTable.acquire */
 export interface AcquireLockOp extends LockRequest {
@@ -65,6 +65,7 @@ const RELEASE = 82;
 const SWEEP = 83;
 const BEGIN_ERA = 84;
 const RAISE = 85;
+const ACQUIRE_WITH_VALUE = 86;
 const REFERENCE_BYTES = 8;
 const NONCE_BYTES = 8;
 /** The cap on a raised revision. It leaves enough safe integers for later revisions. */
@@ -77,24 +78,35 @@ const KEYLESS = { carry: (): void => {}, growth: neverGrows, ignoresKeyLocks: tr
 export const acquireLockOp: LogOpSpec<AcquireLockOp> = {
   ...KEYLESS,
   type: "acquire-lock",
-  tags: [ACQUIRE],
+  tags: [ACQUIRE, ACQUIRE_WITH_VALUE],
   applied: "once",
   changes: "no-key",
   write(writer, op) {
-    writeTicket(writer, ACQUIRE, op);
+    writeTicket(writer, op.value === undefined ? ACQUIRE : ACQUIRE_WITH_VALUE, op);
     writeKey(writer, op.name);
     writer.varint(op.permits);
     writer.varint(op.ttlMs);
     writer.varint(op.place);
     writer.bool(op.waits);
+    if (op.value !== undefined) writer.latin1(op.value);
   },
-  read(reader) {
-    const { owner, id } = readTicket(reader);
+  read(reader, tag) {
+    const { owner, id } = readTicketName(reader);
     const name = readKey(reader);
     const permits = reader.varint();
     if (permits > LOCK_PERMITS_MAX) reader.fail(`a semaphore with ${permits} permits`);
     const [ttlMs, place] = [reader.varint(), reader.varint()];
-    return { type: "acquire-lock", owner, id, name, permits, ttlMs, place, waits: reader.bool() };
+    const op = {
+      type: "acquire-lock",
+      owner,
+      id,
+      name,
+      permits,
+      ttlMs,
+      place,
+      waits: reader.bool(),
+    } as const;
+    return tag === ACQUIRE ? op : { ...op, value: reader.latin1(ELECTION_VALUE_BYTES_MAX) };
   },
   price: (shard, { name, permits }) => priceOfServing(shard, name, permits),
   notifies: NO_EVENTS,
@@ -109,7 +121,7 @@ export const renewLockOp: LogOpSpec<RenewLockOp> = {
   applied: "once",
   changes: "no-key",
   write: (writer, op) => writeTicket(writer, RENEW, op),
-  read: (reader) => ({ type: "renew-lock", ...readTicket(reader) }),
+  read: (reader) => ({ type: "renew-lock", ...readTicketName(reader) }),
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
   apply: (shard, op) => shard.locks.renew(op),
@@ -122,7 +134,7 @@ export const releaseLockOp: LogOpSpec<ReleaseLockOp> = {
   applied: "once",
   changes: "no-key",
   write: (writer, op) => writeTicket(writer, RELEASE, op),
-  read: (reader) => ({ type: "release-lock", ...readTicket(reader) }),
+  read: (reader) => ({ type: "release-lock", ...readTicketName(reader) }),
   price(shard, op) {
     const ticket = shard.locks.find(op);
     return ticket === undefined ? 0 : priceOfServing(shard, ticket.lock.name, ticket.permits);
@@ -199,16 +211,9 @@ export const raiseCountersOp: LogOpSpec<RaiseCountersOp> = {
   },
 };
 
-function writeTicket(writer: FieldWriter, tag: number, { owner, id }: TicketName): void {
+function writeTicket(writer: FieldWriter, tag: number, name: TicketName): void {
   writer.u8(tag);
-  writer.hex64(owner);
-  writer.varint(id);
-}
-
-function readTicket(reader: FieldReader): TicketName {
-  const owner = reader.bootNonce();
-  const id = reader.varint();
-  return id === 0 ? reader.fail("a lock ticket with id 0") : { owner, id };
+  writeTicketName(writer, name);
 }
 
 /** The price of finding lease keys and advancing the queue. Each grant was paid for by the request that queued its ticket. */

@@ -2,16 +2,25 @@
  * The locks, semaphores and elections of one shard: replicated state beside the keyspace, so that nothing which removes keys touches it.
  *
  * Invariant: a ticket that its owner may rely on (`granted` or `held`) ends only by its owner's release, or by a sweep after its lease
- * has ended in machine time. Waiters and offers may be dropped at any time; their owner queues them again at their old place.
+ * has ended in machine time, and never while a prepared transaction relies on it. Waiters and offers may be dropped at any time; their owner queues them again at their old place.
  * @see docs/decisions/0043-lock-table.md
  */
 import type { BootNonce } from "../../../foundation/base/ids.ts";
 import { LOCK_TABLE_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import type { Keyspace } from "../../store/keyspace.ts";
 import { FAULTS, type Reply } from "../reply.ts";
 import { countKeyLeases, lineKeyOf } from "./key-leases.ts";
+import { keyOfAttachment, type LeaseRecord } from "./lease-records.ts";
+import { type LeaseDeps, LeaseTable } from "./lease-table.ts";
 import { LockQueue, type Ticket } from "./lock-queue.ts";
-import { type LockTableRecord, SHARED, type TicketRecord } from "./lock-records.ts";
+import {
+  type LockRecord,
+  SHARED,
+  type TicketName,
+  type TicketRecord,
+  type TokensRecord,
+} from "./lock-records.ts";
+
+export type LockTableRecord = LeaseRecord | LockRecord | TokensRecord;
 
 /** The increase of the token counter for a new era. It skips tokens that only lost replicas knew, even if the wall clock is behind. */
 const ERA_GAP = 2 ** 22;
@@ -67,20 +76,12 @@ const GRANT_PAUSE = "recovery";
 export const GRANT_PAUSE_MS = 7_000;
 
 /** The shard state that the lock table reads. */
-export interface LockDeps {
-  readonly keyspace: Keyspace;
-  readonly machineTimeMs: number;
-  readonly revision: number;
+export interface LockDeps extends LeaseDeps {
   readonly limitScale: number;
+  readonly claimed: { reliesOn(lock: string, ticket: Pick<TicketRecord, "owner" | "id">): boolean };
 }
 
-export interface TicketName {
-  readonly owner: BootNonce;
-  /** The ticket's id, above 0. */
-  readonly id: number;
-}
-
-export interface LockRequest extends TicketName, Pick<TicketRecord, "permits" | "ttlMs"> {
+export interface LockRequest extends TicketName, Pick<TicketRecord, "permits" | "ttlMs" | "value"> {
   readonly name: string;
   /** The place that an earlier reply named for this ticket; 0: the end of the queue. */
   readonly place: number;
@@ -107,6 +108,7 @@ interface Owner {
 
 export class LockTable {
   readonly tokens = new FencingTokens();
+  readonly leases: LeaseTable;
   readonly #shard: LockDeps;
   readonly #locks = new Map<string, LockQueue>();
   readonly #owners = new Map<BootNonce, Owner>();
@@ -118,6 +120,7 @@ export class LockTable {
 
   constructor(shard: LockDeps) {
     this.#shard = shard;
+    this.leases = new LeaseTable(shard);
   }
 
   /** The number of locks that are held or waited for. */
@@ -134,6 +137,18 @@ export class LockTable {
     return this.#owners.get(owner)?.tickets.get(id);
   }
 
+  /** Whether `name` is a ticket that holds its lock, or a lease, and has not expired. */
+  isHeld(name: TicketName): boolean {
+    const ticket = this.find(name);
+    if (ticket === undefined) return this.leases.isLive(name);
+    return isHolder(ticket) && ticket.atMs > this.#shard.machineTimeMs;
+  }
+
+  holderOf(name: string): Readonly<Ticket> | undefined {
+    const first = this.#locks.get(name)?.firstHolder;
+    return first !== undefined && isHolder(first) ? first : undefined;
+  }
+
   /** The locks of users, for inspection. */
   *queues(): Generator<Readonly<LockQueue>> {
     for (const lock of this.#locks.values()) if (lock.name !== GRANT_PAUSE) yield lock;
@@ -147,13 +162,13 @@ export class LockTable {
   acquire(request: LockRequest): Reply {
     const known = this.find(request);
     if (known !== undefined) return statusOf(known);
-    const { name, owner, id, permits, ttlMs } = request;
+    const { name, owner, id, permits, ttlMs, value } = request;
     const lockBytes = this.#locks.has(name) ? 0 : LOCK_BYTES + name.length;
-    if (this.#bytes + lockBytes + TICKET_BYTES > LOCK_TABLE_BYTES_MAX * this.#shard.limitScale)
+    if (this.#bytes + lockBytes + bytesOf(request) > LOCK_TABLE_BYTES_MAX * this.#shard.limitScale)
       return FAULTS["shard-full"];
     const last = this.#nextNumber();
     const place = request.place === 0 ? last : Math.min(request.place, last);
-    const ticket = this.#enqueue(name, { owner, id, permits, ttlMs, place });
+    const ticket = this.#enqueue(name, { owner, id, permits, ttlMs, place, value });
     this.#advance(ticket.lock);
     // This reply notifies the owner of the grant.
     if (ticket.state === "granted") this.#confirm(ticket);
@@ -175,6 +190,10 @@ export class LockTable {
   release(name: TicketName): boolean {
     const ticket = this.find(name);
     if (ticket === undefined) return false;
+    if (this.#isReliedOn(ticket)) {
+      this.#lease(ticket, 0);
+      return true;
+    }
     this.#remove(ticket);
     this.#advance(ticket.lock);
     return ticket.state !== "waiting";
@@ -205,7 +224,7 @@ export class LockTable {
       if (lock === undefined) continue;
       touched.add(lock);
       for (const ticket of lock.holders) {
-        if (ticket.atMs > this.#shard.machineTimeMs) continue;
+        if (ticket.atMs > this.#shard.machineTimeMs || this.#isReliedOn(ticket)) continue;
         // An owner that ignored a grant would delay the queue again with each of its waiters.
         if (ticket.state !== "held" && ticket.owner !== null) owners.add(ticket.owner);
         this.#remove(ticket);
@@ -286,10 +305,8 @@ export class LockTable {
 
   /** A copy of the whole table. */
   records(): LockTableRecord[] {
-    if (!this.isActive) return [];
-    const records: LockTableRecord[] = [
-      { type: "tokens", era: this.tokens.era, lastToken: this.tokens.last },
-    ];
+    const records: LockTableRecord[] = [...this.leases.records()];
+    if (this.isActive) records.push({ type: "tokens", era: this.tokens.era, lastToken: this.tokens.last });
     for (const { name, holders, waiters } of this.#locks.values()) {
       const tickets = [...holders, ...waiters].map(({ lock: _lock, ...record }) => record);
       records.push({ type: "lock", name, tickets });
@@ -299,6 +316,10 @@ export class LockTable {
 
   /** Adds one of {@link records} to a new table. */
   restore(record: LockTableRecord): void {
+    if (record.type === "lease") {
+      this.leases.restore(record);
+      return;
+    }
     if (record.type === "tokens") {
       this.tokens.era = record.era;
       this.tokens.last = record.lastToken;
@@ -311,6 +332,7 @@ export class LockTable {
   /** Adds one of the {@link records} of another shard, whose times are already those of this one. */
   absorb(record: LockTableRecord): void {
     if (record.type === "tokens") this.tokens.last = Math.max(this.tokens.last, record.lastToken);
+    else if (record.type === "lease") this.leases.restore(record);
     // Only the pause has the same name on two shards.
     else if (!this.#locks.has(record.name))
       this.restore({
@@ -323,6 +345,10 @@ export class LockTable {
     return this.#locks.get(GRANT_PAUSE)?.standIn != null;
   }
 
+  #isReliedOn(ticket: Ticket): boolean {
+    return this.#shard.claimed.reliesOn(ticket.lock.name, ticket);
+  }
+
   /** Places and tokens come from one counter. */
   #nextNumber(): number {
     return this.tokens.next(this.#shard.revision);
@@ -332,15 +358,15 @@ export class LockTable {
     return this.#add(name, { ...request, state: "waiting", token: 0, atMs: this.#shard.machineTimeMs });
   }
 
-  #add(name: string, { owner, id, permits, ttlMs, place, state, token, atMs }: TicketRecord): Ticket {
+  #add(name: string, { owner, id, permits, ttlMs, place, state, token, atMs, value }: TicketRecord): Ticket {
     let lock = this.#locks.get(name);
     if (lock === undefined) {
       lock = new LockQueue(name);
       this.#locks.set(name, lock);
       this.#bytes += LOCK_BYTES + name.length;
     }
-    const ticket: Ticket = { owner, id, permits, ttlMs, place, state, token, atMs, lock };
-    this.#bytes += TICKET_BYTES;
+    const ticket: Ticket = { owner, id, permits, ttlMs, place, state, token, atMs, value, lock };
+    this.#bytes += bytesOf(ticket);
     if (state === "waiting") {
       lock.enqueue(ticket);
       this.#contended.add(lock);
@@ -368,7 +394,7 @@ export class LockTable {
 
   /** Removes a ticket from everything but the holders and waiters of its lock. */
   #forget(ticket: Ticket): void {
-    this.#bytes -= TICKET_BYTES;
+    this.#bytes -= bytesOf(ticket);
     const owner = this.#ownerOf(ticket);
     if (ticket.owner === null || owner === undefined) {
       ticket.lock.standIn = null;
@@ -458,6 +484,25 @@ export class LockTable {
   #ownerOf({ owner }: Ticket): Owner | undefined {
     return owner === null ? undefined : this.#owners.get(owner);
   }
+}
+
+/** Returns the records that one half of a split shard gets. Both get every lease, because its owner may be about to write there. */
+export function recordsOfHalf(
+  records: readonly LockTableRecord[],
+  isOfHalf: (name: string) => boolean,
+): LockTableRecord[] {
+  return records.flatMap((record): LockTableRecord | [] => {
+    if (record.type !== "lease") return record.type === "tokens" || isOfHalf(record.name) ? record : [];
+    return { ...record, attachments: record.attachments.filter((each) => isOfHalf(keyOfAttachment(each))) };
+  });
+}
+
+function isHolder({ state }: Ticket): boolean {
+  return state === "granted" || state === "held";
+}
+
+function bytesOf({ value = "" }: Pick<TicketRecord, "value">): number {
+  return TICKET_BYTES + value.length;
 }
 
 function announce(owner: Owner, ticket: Ticket): void {

@@ -8,12 +8,12 @@ import { NOBODY_WAITS, type WaitLine, type WaitRecord } from "../blocking/wait-l
 import { ChangeHistory } from "../change-history.ts";
 import { applyRecord } from "../changes/apply-record.ts";
 import type { ChangeRecord } from "../changes/change-record.ts";
-import type { LockTableRecord } from "../locks/lock-records.ts";
+import type { LockTableRecord } from "../locks/lock-table.ts";
 import { NO_COMPONENTS, ShardState } from "../shard-state.ts";
 import type { AbsenceRecord } from "../transactions/absence-marks.ts";
 
 /**
- * A part of a child's state other than its keys: a lock, a blocked client, an absence mark or a script. These records are sent last, after the
+ * A part of a child's state other than its keys: a lock, a lease, a blocked client, an absence mark or a script. These records are sent last, after the
  * child has retired.
  */
 export type SideRecord =
@@ -94,6 +94,7 @@ function addSideRecords(copy: ShardState, records: readonly SideRecord[], offset
     else if (record.type === "wait") waits.push({ ...record, sinceMs: record.sinceMs + offsetMs });
     else if (record.type === "absence") copy.absences.set(record.key, record.mark);
     else if (record.type === "tokens") copy.locks.restore(record);
+    else if (record.type === "lease") copy.locks.restore({ ...record, untilMs: record.untilMs + offsetMs });
     else {
       const tickets = record.tickets.map((ticket) => ({ ...ticket, atMs: ticket.atMs + offsetMs }));
       copy.locks.absorb({ ...record, tickets });

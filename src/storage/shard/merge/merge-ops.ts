@@ -10,6 +10,7 @@ import { readRecords, writeRecords } from "../changes/record-codec.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
+import { readLeaseRecord, writeLeaseRecord } from "../locks/lease-records.ts";
 import { readLockRecord, writeLockRecord } from "../locks/lock-records.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { readPlacement, type ShardPlacement, writePlacement } from "../placement/shard-placement.ts";
@@ -82,7 +83,7 @@ const MERGE = 167;
  */
 const REVISION_GAP = 2 ** 26;
 /** The index of a type in this list is its encoding, so new types must be added at the end. */
-const SIDE_TYPES = ["tokens", "lock", "wait", "script", "absence"] as const;
+const SIDE_TYPES = ["tokens", "lock", "wait", "script", "absence", "lease"] as const;
 const COPIED_TYPES: ReadonlySet<string> = new Set(["set", "more", "command", "expire", "delete", "clear"]);
 
 const KEYLESS = {
@@ -231,6 +232,7 @@ export const mergeOp: LogOpSpec<MergeOp> = {
 function writeSideRecord(writer: FieldWriter, record: SideRecord): void {
   writer.u8(SIDE_TYPES.indexOf(record.type));
   if (record.type === "lock") writeLockRecord(writer, record);
+  else if (record.type === "lease") writeLeaseRecord(writer, record);
   else if (record.type === "wait") writeWaitRecord(writer, record);
   else if (record.type === "absence") writeAbsenceRecord(writer, record);
   else if (record.type === "script") for (const text of [record.name, record.source]) writer.latin1(text);
@@ -241,6 +243,7 @@ function readSideRecord(reader: FieldReader): SideRecord {
   const type = SIDE_TYPES[reader.u8()] ?? reader.fail("unknown record in the copy of a shard");
   if (type === "script") return { type, name: reader.latin1(), source: reader.latin1(SCRIPT_BYTES_MAX) };
   if (type === "absence") return readAbsenceRecord(reader);
+  if (type === "lease") return readLeaseRecord(reader);
   if (type === "tokens") return { type, era: reader.varint(), lastToken: reader.varint() };
   return reader.reading(() => (type === "lock" ? readLockRecord(reader) : readWaitRecord(reader)));
 }

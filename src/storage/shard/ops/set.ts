@@ -11,6 +11,7 @@ import { events } from "../effects/key-events.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { growthOfValue } from "../growth.ts";
 import { leasedName } from "../locks/key-leases.ts";
+import { readTicketName, type TicketName, writeTicketName } from "../locks/lock-records.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { OpenKey } from "../open-key.ts";
 import { FAULTS } from "../reply.ts";
@@ -31,11 +32,13 @@ export interface SetOp extends WithMoment {
   /** Only for `if-version`; 0 means "absent". */
   readonly expectedVersion: number;
   readonly returnOld: boolean;
+  /** The key ends with this lease. The write must be a step of a transaction that has the lease as a condition. */
+  readonly lease?: TicketName;
 }
 
 export const SET = 1;
 const SET_WITH_MOMENT = 90;
-/** Flags: bits 0-1 the condition, bit 2 `returnOld`, bits 3-4 how the expiry is given. */
+/** Flags: bits 0-1 the condition, bit 2 `returnOld`, bits 3-4 how the expiry is given, bit 5 whether a lease follows. */
 export const SET_CONDITIONS: readonly SetOp["condition"][] = [
   "always",
   "if-absent",
@@ -45,7 +48,8 @@ export const SET_CONDITIONS: readonly SetOp["condition"][] = [
 const RETURN_OLD = 0b0_0100;
 const WITH_KEPT_TTL = 0b0_1000;
 export const WITH_TTL = 0b1_0000;
-const FLAGS_MAX = 0b1_1111;
+const WITH_LEASE = 0b10_0000;
+const FLAGS_MAX = 0b11_1111;
 
 export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
   type: "set",
@@ -56,6 +60,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     const { ttlMs, condition } = op;
     let flags = SET_CONDITIONS.indexOf(condition);
     if (op.returnOld) flags |= RETURN_OLD;
+    if (op.lease !== undefined) flags |= WITH_LEASE;
     if (ttlMs === KEEP_TTL) flags |= WITH_KEPT_TTL;
     else if (ttlMs !== NO_TTL) flags |= WITH_TTL;
     writer.u8(SET);
@@ -64,6 +69,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     writeValue(writer, op.value);
     if ((flags & WITH_TTL) !== 0) writer.varint(ttlMs);
     if (condition === "if-version") writer.varint(op.expectedVersion);
+    if (op.lease !== undefined) writeTicketName(writer, op.lease);
   },
   read(reader) {
     const flags = reader.u8();
@@ -76,7 +82,8 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     const ttlMs = withTtl ? reader.varint() : keepTtl ? KEEP_TTL : NO_TTL;
     const expectedVersion = condition === "if-version" ? reader.varint() : 0;
     const returnOld = (flags & RETURN_OLD) !== 0;
-    return { type: "set", key, value, ttlMs, condition, expectedVersion, returnOld };
+    const op = { type: "set", key, value, ttlMs, condition, expectedVersion, returnOld } as const;
+    return (flags & WITH_LEASE) === 0 ? op : { ...op, lease: readTicketName(reader) };
   },
   carry(op, payload) {
     payload.key(op.key);
@@ -86,7 +93,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     const { bytes, entries } = growthOfValue(shard, key, value.length);
     return { bytes: bytes + (ttlMs > 0 && !renewsExpiry(shard, key) ? shard.costs.expiryBytes : 0), entries };
   },
-  isPredictable: ({ condition }) => condition !== "if-version",
+  isPredictable: ({ condition, lease }) => condition !== "if-version" && lease === undefined,
   notifies: [...events("string", "set"), ...events("generic", "expire")],
   replicates: ({ key, value, ttlMs }) =>
     ttlMs === KEEP_TTL && typeof value === "string" ? [onKey("SET", key, value, "KEEPTTL")] : null,
@@ -111,6 +118,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     // A key-based holder uses the version as its fencing token, which must be in order with those of the lock table.
     if (token !== null) (key.resolve() as Entry).version = token;
     const version = token ?? written;
+    if (op.lease !== undefined) shard.locks.leases.attach(op.lease, op.key, version);
     return returnOld ? [version, old] : version;
   },
 });

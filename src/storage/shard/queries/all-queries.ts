@@ -11,6 +11,7 @@ export { keySampleQuery } from "./key-sample.ts";
 export { keysUnderQuery } from "./keys-under.ts";
 export { countQuery, keyCountsQuery, keysQuery, randomKeyQuery, scanQuery, statsQuery } from "./keyspace.ts";
 export { lastChangeQuery } from "./last-change.ts";
+export { lockHolderQuery } from "./lock-holder.ts";
 export { lockNewsQuery, waitNewsQuery } from "./long-polls.ts";
 export { markedExistsQuery, markedGetManyQuery } from "./marked.ts";
 export { objectQuery } from "./object.ts";

@@ -9,7 +9,7 @@ import type { ClockMarks } from "../../store/clock-marks.ts";
 import type { KeyBlock } from "../../store/keyspace.ts";
 import type { Collection, StoredValue } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
-import type { LockTableRecord } from "../locks/lock-records.ts";
+import type { LockTableRecord } from "../locks/lock-table.ts";
 import type { CopyProgress, MergeState } from "../merge/merge-state.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
 import type { Reply } from "../reply.ts";

@@ -176,6 +176,7 @@ export class ShardSnapshotSink {
         return;
       case "tokens":
       case "lock":
+      case "lease":
         this.#locks.restore(record);
         return;
       case "absence":

@@ -13,8 +13,7 @@ import type { Keyspace } from "../../store/keyspace.ts";
 import type { BlockedClients } from "../blocking/blocked-clients.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
-import type { LockTableRecord } from "../locks/lock-records.ts";
-import { LockTable } from "../locks/lock-table.ts";
+import { LockTable, type LockTableRecord, recordsOfHalf } from "../locks/lock-table.ts";
 import type { SessionOp } from "../log-op.ts";
 import { NO_MERGES } from "../merge/merge-state.ts";
 import type { ShardMerger } from "../merge/shard-merger.ts";
@@ -115,8 +114,7 @@ export class ShardSplitter {
     shard.raiseRevision(placement.movedRevision);
     while (!keyspace.isDivided) keyspace.advance(STEP_BYTES);
     const locks = shard.locks.records();
-    const lockLeaves = (record: LockTableRecord): boolean => record.type === "lock" && leaves(record.name);
-    this.#restoreLocks(locks.filter((record) => !lockLeaves(record)));
+    this.#restoreLocks(recordsOfHalf(locks, (name) => !leaves(name)));
     this.#division = null;
     shard.childCopy = null;
     shard.keyspace = keyspace.staying;
@@ -131,7 +129,7 @@ export class ShardSplitter {
       placement: { ...placement, shard: childOf(placement) },
       parent: shard,
       keyspace: keyspace.leaving,
-      locks: locks.filter((record) => record.type === "tokens" || lockLeaves(record)),
+      locks: recordsOfHalf(locks, leaves),
       waits,
       absences,
     };

@@ -7,6 +7,7 @@
 import { assert } from "../../../foundation/base/assert.ts";
 import { LateResult } from "../../../foundation/base/late-result.ts";
 import { callsIn } from "../execution/commands-in.ts";
+import type { TicketRecord } from "../locks/lock-records.ts";
 import type { LogOp } from "../log-op.ts";
 import type { Reply } from "../reply.ts";
 import { payloadBytes } from "./keys-of.ts";
@@ -109,6 +110,13 @@ export class KeyLocks {
   /** Whether some claim names `key`. */
   has(key: string): boolean {
     return this.#queues.has(key);
+  }
+
+  /** Whether a prepared transaction has the condition that `ticket` holds `lock`. */
+  reliesOn(lock: string, { owner, id }: Pick<TicketRecord, "owner" | "id">): boolean {
+    const oldest = this.#queues.get(lock)?.[0];
+    if (oldest?.command.type !== "prepare" || oldest.heldSinceMs === null) return false;
+    return oldest.command.conditions.some(({ ticket }) => ticket?.id === id && ticket.owner === owner);
   }
 
   keys(): Iterable<string> {

@@ -6,6 +6,7 @@ import { BY_VALUE } from "../effects/replication.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
 import type { Growth } from "../growth.ts";
 import { watchedExpiryOf } from "../key-lookup.ts";
+import { readTicketName, type TicketName, writeTicketName } from "../locks/lock-records.ts";
 import type { LogOpSpec, Payload } from "../log-op-spec.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
 import { exceededLimitIn, isLimitReply } from "../metering/limit-replies.ts";
@@ -35,12 +36,15 @@ export interface Condition {
   readonly expiresAtMs?: number;
   /** For an absent key, in place of `expiresAtMs`: it has not been created since it got this mark. @see absence-marks.ts */
   readonly mark?: number;
+  /** In place of `version`: this ticket holds the lock `key`, or this lease is live on the shard of `key`. Needs `SINCE.keyLeases`. */
+  readonly ticket?: TicketName;
 }
 
 /** The field that follows the version of an encoded condition. */
 const NOTHING_MORE = 0;
 const WITH_EXPIRY = 1;
 const WITH_MARK = 2;
+const WITH_TICKET = 3;
 
 /** What a transaction does on one shard. */
 export interface Part {
@@ -125,7 +129,8 @@ export function runCommittedPart(shard: ShardState, part: Part, index: number, i
 }
 
 export function conditionsHold(shard: ShardState, { conditions }: Part): boolean {
-  return conditions.every(({ key, version, expiresAtMs, mark }) => {
+  return conditions.every(({ key, version, expiresAtMs, mark, ticket }) => {
+    if (ticket !== undefined) return shard.locks.isHeld(ticket);
     const entry = shard.live(key);
     if ((entry?.version ?? 0) !== version) return false;
     if (mark !== undefined) return shard.absences.get(key) === mark;
@@ -135,10 +140,13 @@ export function conditionsHold(shard: ShardState, { conditions }: Part): boolean
 
 export function writePart(writer: FieldWriter, { steps, conditions }: Part): void {
   writer.varint(conditions.length);
-  for (const { key, version, expiresAtMs, mark } of conditions) {
+  for (const { key, version, expiresAtMs, mark, ticket } of conditions) {
     writeKey(writer, key);
     writer.varint(version);
-    if (mark !== undefined) {
+    if (ticket !== undefined) {
+      writer.u8(WITH_TICKET);
+      writeTicketName(writer, ticket);
+    } else if (mark !== undefined) {
       writer.u8(WITH_MARK);
       writer.varint(mark);
     } else if (expiresAtMs !== undefined) {
@@ -159,6 +167,7 @@ function readCondition(reader: FieldReader): Condition {
   const key = readKey(reader);
   const version = reader.varint();
   const form = reader.u8();
+  if (form === WITH_TICKET) return { key, version, ticket: readTicketName(reader) };
   if (form === WITH_MARK) return { key, version, mark: reader.varint() };
   if (form === WITH_EXPIRY) return { key, version, expiresAtMs: reader.f64() };
   return form === NOTHING_MORE ? { key, version } : reader.fail(`unknown form ${form} of a condition`);

@@ -9,7 +9,7 @@ import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
 import { SETTINGS_ID } from "../../../keyspaces/eventual/collection.ts";
 import { type KeyedRecord, Replica } from "../../../keyspaces/eventual/replica.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
-import type { SetRecord } from "../../../storage/shard/changes/change-record.ts";
+import { LEASED_EXPIRY_MS, type SetRecord } from "../../../storage/shard/changes/change-record.ts";
 import { type Collection, collectionKindOf, type StoredValue } from "../../../storage/store/value-table.ts";
 import { Mirror } from "../../changes/stream/mirror.ts";
 import { SHARD_WITH_LIBRARIES } from "../../changes/stream/record-filter.ts";
@@ -214,7 +214,8 @@ class Replay {
   #add(to: BackupEntry[], shard: ShardId, key: string, value: StoredValue, expiresAtMs: number): void {
     const remainingMs = expiresAtMs === 0 ? null : Math.ceil(expiresAtMs - this.#point.asOfMs);
     this.#open.delete(shard);
-    if (remainingMs !== null && remainingMs < 1) return;
+    // No process would end the lease of a restored key.
+    if ((remainingMs !== null && remainingMs < 1) || expiresAtMs === LEASED_EXPIRY_MS) return;
     to.push({ key, value, remainingMs });
     if (typeof value !== "string") this.#open.set(shard, { key, remainingMs, from: sizeOf(value) });
   }

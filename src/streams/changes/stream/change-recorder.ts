@@ -9,6 +9,7 @@ import { databaseOf } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { type Change, FIELDS_EXPIRED } from "../../../storage/shard/change.ts";
+import { LEASED_EXPIRY_MS } from "../../../storage/shard/changes/change-record.ts";
 import {
   END_OF_RECORDS,
   type RecordBody,
@@ -240,7 +241,7 @@ export class ChangeRecorder implements ShardObserver {
     const entry = this.#state.keyspace.get(key);
     if (entry === undefined) return { type: "delete", key, reason: "deleted" };
     const { version } = entry;
-    const expiresAtMs = this.#expiryOf(entry);
+    const expiresAtMs = this.#expiryOf(key, entry);
     if (how === EXPIRY) return { type: "expire", key, version, expiresAtMs };
     // A new collection is recorded whole, because its seed decides the order of its members.
     const isWhole = entry.isString ? entry.valueBytes <= WHOLE_STRING_BYTES_MAX : how === CREATED;
@@ -249,9 +250,9 @@ export class ChangeRecorder implements ShardObserver {
     return { type: "set", key, version, expiresAtMs, value: portable(entry.value) };
   }
 
-  #expiryOf(entry: Entry): number {
-    if (!entry.hasExpiry) return 0;
-    const { keyspace } = this.#state;
+  #expiryOf(key: string, entry: Entry): number {
+    const { keyspace, locks } = this.#state;
+    if (!entry.hasExpiry) return locks.leases.has(key, entry.version) ? LEASED_EXPIRY_MS : 0;
     const momentMs = keyspace.momentOf(entry);
     return momentMs === NO_MOMENT ? this.#settings.wallMsOf(keyspace.expiryOf(entry)) : momentMs;
   }

@@ -1,7 +1,8 @@
 /** The snapshot of one shard for one consumer, as frames of records. It does not change while the replica goes on applying entries. */
 
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
-import type { ChangeRecord } from "../../../storage/shard/changes/change-record.ts";
+import { type ChangeRecord, LEASED_EXPIRY_MS } from "../../../storage/shard/changes/change-record.ts";
+import { type Attachment, attachmentOf } from "../../../storage/shard/locks/lease-records.ts";
 import type { SnapshotRecord } from "../../../storage/shard/snapshot/snapshot-record.ts";
 import type { ShardSnapshotSource } from "../../../storage/shard/snapshot/snapshot-source.ts";
 import { FRAME_KINDS } from "../format/change-frame.ts";
@@ -29,6 +30,8 @@ export class ServedSnapshot {
   readonly #writer = new ByteWriter();
   /** Libraries come before keys, and are sent as one record. null once that has happened. */
   #libraries: string[] | null = [];
+  /** The keys that end with a lease. Leases come before keys. */
+  readonly #leased = new Set<Attachment>();
   #lastKey = "";
   #isComplete = false;
 
@@ -81,6 +84,7 @@ export class ServedSnapshot {
     const { shard, sequence } = this.#deps.head;
     if (record.type === "placement") to.push({ ...record, shard, sequence });
     if (record.type === "library") this.#libraries?.push(record.source);
+    if (record.type === "lease") for (const each of record.attachments) this.#leased.add(each);
     if (record.type === "more")
       to.push({ type: "more", shard, sequence, key: this.#lastKey, value: record.value });
     if (record.type !== "entry" && record.type !== "end") return;
@@ -91,8 +95,11 @@ export class ServedSnapshot {
       return;
     }
     const { key, value, version, momentMs } = record;
+    const neverMs =
+      this.#leased.size > 0 && this.#leased.has(attachmentOf(key, version)) ? LEASED_EXPIRY_MS : 0;
     // Expired keys are included: the records that follow remove them.
-    const expiresAtMs = record.expiresAtMs === null ? 0 : (momentMs ?? this.#wallMsOf(record.expiresAtMs));
+    const expiresAtMs =
+      record.expiresAtMs === null ? neverMs : (momentMs ?? this.#wallMsOf(record.expiresAtMs));
     to.push({ type: "set", shard, sequence, key, version, expiresAtMs, value });
     this.#lastKey = key;
   }

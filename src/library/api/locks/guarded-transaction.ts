@@ -1,0 +1,59 @@
+/** Sends a transaction whose conditions include leases and locks. The shards check them, because the holder may be paused at any moment. */
+import type { VersionGate } from "../../../foundation/base/cluster-version.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
+import { IGNORE_KEYS } from "../../../storage/shard/execution/command-table.ts";
+import { firstKeyOf } from "../../../storage/shard/log-op.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
+import type { TransactionCondition } from "../../../storage/shard/shard-api.ts";
+import { demandKeyLeases, LeaseHolder, type TicketHolder } from "./ticket-holder.ts";
+
+/** A lock with its name in the lock table, or a lease with a key that is written with it. The name is binary. */
+export type Guard = readonly [holder: TicketHolder, name: string];
+
+export interface GuardedTransaction {
+  readonly cache: { readonly version: VersionGate; shardOf(key: string): ShardId };
+  readonly guards: readonly Guard[];
+  /** Returns the time that is left for the call. */
+  leftMs(): number;
+  /** Makes one attempt. */
+  send(conditions: readonly TransactionCondition[]): Promise<Reply>;
+}
+
+/** Resolves with the replies of the steps, or with null if a condition does not hold. The first attempt leaves synchronously. */
+export async function runGuarded(transaction: GuardedTransaction): Promise<Reply> {
+  const { cache, guards, leftMs } = transaction;
+  demandKeyLeases(cache, "ifHeld");
+  const reply = await attempt(transaction);
+  if (reply !== null) return reply;
+  // The request that opens a lease on a shard may have failed, or a new placement rule may have led the write to another shard.
+  const shards = new Map<LeaseHolder, Set<ShardId>>();
+  for (const [holder, name] of guards)
+    if (holder instanceof LeaseHolder)
+      shards.set(holder, (shards.get(holder) ?? new Set()).add(cache.shardOf(name)));
+  const confirming = [...shards].flatMap(([lease, own]) =>
+    [...own].map((shard) => lease.confirm(shard, leftMs())),
+  );
+  return confirming.length > 0 && (await Promise.all(confirming)).every(Boolean)
+    ? attempt(transaction)
+    : null;
+}
+
+/** Returns `job` with the shards that its keys have now, because a second attempt may follow a split. Each step has one key. */
+export function withShards({ steps, conditions }: Job, shardOf: (key: string) => ShardId): Job {
+  return {
+    steps: steps.map((step) => ({ ...step, shard: shardOf(firstKeyOf([step], IGNORE_KEYS) as string) })),
+    conditions: conditions.map((each) => ({ ...each, shard: shardOf(each.key) })),
+  };
+}
+
+function attempt({ cache, guards, send }: GuardedTransaction): Promise<Reply> | null {
+  if (!guards.every(([holder]) => holder.isHeldBy(cache))) return null;
+  return send(
+    guards.map(([holder, key]) => {
+      const shard = cache.shardOf(key);
+      if (holder instanceof LeaseHolder) holder.prepare(shard);
+      return { shard, key, version: 0, ticket: holder.ticket };
+    }),
+  );
+}

@@ -69,6 +69,7 @@ export type {
 } from "./library/api/computed/computed-options.ts";
 export type { Load } from "./library/api/computed/computed-values.ts";
 export type { CremaCache } from "./library/api/crema-cache.ts";
+export type { KeyRangeEntry, KeyRangeOptions, KeyRangePage } from "./library/api/key-ranges.ts";
 export type { UpdateOptions, Updater } from "./library/api/key-updates.ts";
 export type { Listening } from "./library/api/listening.ts";
 export type { LiveMap, LiveMapEvents, LiveMapOptions } from "./library/api/live-map.ts";

@@ -47,7 +47,7 @@ export function keyView(shown: Picture): Content {
         "p",
         { class: "actions" },
         isSearching ? "Searching… " : "",
-        `${plain(keys.keys.length)} found, ${share(keys.searched)} of the shards searched. `,
+        `${plain(keys.keys.length)} found${keys.searched === null ? " so far" : `, ${share(keys.searched)} of the shards searched`}. `,
         keys.cursor !== null && !isSearching && html("button", { onclick: more }, "More"),
       ),
     ],

@@ -41,6 +41,8 @@ export const SINCE = Object.freeze({
   durability: 9,
   /** Shards add to an integer of the `packed` codec. */
   packedCounters: 9,
+  /** The query `key-range`. */
+  keyRanges: 9,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -20,6 +20,9 @@ export function isGuardValue(value: unknown): boolean {
 /** By how much a guard's name is longer than its key, at most. */
 export const GUARD_NAME_BYTES = GUARD_PREFIX.length + 2;
 
+/** The parts that a guard's name may have in front of its key. */
+export const GUARD_PREFIXES = [`${GUARD_PREFIX}{`, `${GUARD_PREFIX}:`] as const;
+
 /** A glob that matches the part of a guard's name in front of its key. */
 export const GUARD_GLOB = `${GUARD_PREFIX}[{:]`;
 

@@ -164,3 +164,9 @@ function addRange(words: number[], first: number, last: number): void {
     words[word] = (words[word] as number) | ((2 << high) - (1 << low));
   }
 }
+
+/** Splits a pattern into the text with which all its matches begin, and the pattern for the rest. */
+export function splitGlob(pattern: string): { readonly prefix: string; readonly rest: string } {
+  const [literal = ""] = /^(?:\\.|[^\\*?[])*/s.exec(pattern) ?? [];
+  return { prefix: literal.replaceAll(/\\(.)/gs, "$1"), rest: pattern.slice(literal.length) };
+}

@@ -288,8 +288,12 @@ export class CacheApi {
 
   /** Removes `key`; whether it existed. */
   async delete(key: string, options: CallOptions = NO_OPTIONS): Promise<boolean> {
-    const binaryKey = binaryFromText(key);
-    return this.#write(binaryKey, { type: "delete", keys: [binaryKey] }, options, isOne);
+    return this.deleteBinary(binaryFromText(key), options);
+  }
+
+  /** Likewise for a binary key. Throws what is wrong with it. */
+  deleteBinary(key: string, options: CallOptions = NO_OPTIONS): Promise<boolean> {
+    return this.#write(key, { type: "delete", keys: [key] }, options, isOne);
   }
 
   /**

@@ -19,6 +19,7 @@ import {
 } from "../../requests/contracts/call-options.ts";
 import type { Lease } from "../../requests/contracts/lease.ts";
 import type { Tracer } from "../../requests/contracts/tracing.ts";
+import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { ChangeFeed, ChangeOptions } from "../../streams/changes/change-feed.ts";
 import type { Changes } from "../../streams/changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
@@ -35,6 +36,7 @@ import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import { ComputedValues, type Load, type Place } from "./computed/computed-values.ts";
 import { invalidateTag } from "./computed/tags.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
+import { countKeys, type KeyRangeOptions, type KeyRangePage, readRange } from "./key-ranges.ts";
 import { KeyUpdates, type UpdateOptions, type Updater } from "./key-updates.ts";
 import { LiveMap, type LiveMapOptions } from "./live-map.ts";
 import { Election, type ElectionOptions, type Leader, leaderOf } from "./locks/election.ts";
@@ -203,6 +205,19 @@ export abstract class CremaCache {
    */
   clear(options?: CallOptions): Promise<number> {
     return this.#source().cache.clear(options);
+  }
+
+  /**
+   * Returns keys in byte order, with their text values and versions. Each key is read linearizably, but not all at one moment. Pages
+   * that continue with `after` neither miss nor repeat a key that stays. The first listing makes the nodes build an index.
+   */
+  async range(options?: KeyRangeOptions): Promise<KeyRangePage<string>> {
+    return await readRange(this.#source(), "", (_key, stored) => textFromBinary(stored), options);
+  }
+
+  /** Returns the number of keys that begin with `prefix`. */
+  async count(prefix = "", options?: CallOptions): Promise<number> {
+    return await countKeys(this.#source(), "", prefix, options);
   }
 
   /** Returns the number of keys in Redis database 0 of the cluster. */
@@ -414,6 +429,8 @@ limitArguments(CremaCache.prototype, {
   async: {
     clear: 1,
     entryCount: 1,
+    range: 1,
+    count: 2,
     stats: 1,
     position: 1,
     lease: 1,

@@ -13,13 +13,14 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { nextTurn, sleep } from "../../foundation/ports/clock.ts";
 import { CALL_OPTIONS, checkOptions } from "../../requests/contracts/call-options.ts";
-import { binaryFromBytes } from "../../storage/shard-codec/binary-text.ts";
+import type { RangeRow } from "../../requests/contracts/indexed-range.ts";
+import { binaryFromBytes, bytesFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { WatchChange } from "../../streams/changes/watch-feed.ts";
 import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { gaveUp, LoadWait, loadTermsOf } from "./computed/load-wait.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
-import { rememberedKeysUnder } from "./key-walk.ts";
 import { type Listening, listening } from "./listening.ts";
+import { rowsUnder, textOf } from "./key-ranges.ts";
 import { freezeDeeply } from "./near/frozen-values.ts";
 import type { Decode } from "./typed-watch.ts";
 
@@ -280,21 +281,22 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
 
   async #readAll(): Promise<ReadonlyMap<string, Update<Value>>> {
     const found = new Map<string, Update<Value>>();
-    const batch: string[] = [];
-    const readBatch = (): Promise<unknown> =>
-      Promise.all(
-        batch.splice(0).map(async (key) => found.set(key, this.#prepare(key, await this.#read(key)))),
-      );
+    const add = async ({ key: binaryKey, version, value }: RangeRow): Promise<void> => {
+      const key = textOf(binaryKey);
+      if (key === null) return;
+      const stored = value === null ? await this.#read(key) : { bytes: bytesFromBinary(value), version };
+      found.set(key, this.#prepare(key, stored));
+    };
     this.#listedAt.clear();
     const onShard = (shard: ShardId, revision: number): void => void this.#listedAt.set(shard, revision);
-    for await (const key of rememberedKeysUnder(this.#deps.source(), this.#deps.prefix, onShard)) {
+    for await (const rows of rowsUnder(this.#deps.source(), this.#deps.prefix, onShard)) {
+      for (let at = 0; at < rows.length && !this.#isClosed; at += READS_AT_ONCE) {
+        // Listed values, and reads under a lease, never yield to the event loop.
+        if (at > 0) await nextTurn(this.#deps.source().clock);
+        await Promise.all(rows.slice(at, at + READS_AT_ONCE).map(add));
+      }
       if (this.#isClosed) break;
-      if (batch.push(key) < READS_AT_ONCE) continue;
-      await readBatch();
-      // Under a lease the reads end at once.
-      await nextTurn(this.#deps.source().clock);
     }
-    await readBatch();
     return found;
   }
 

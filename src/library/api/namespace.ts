@@ -25,8 +25,16 @@ import { binaryOf, type CacheValue, checkedStep, isStringValue, type StoredValue
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
+import {
+  countKeys,
+  guardedKeysUnder,
+  type KeyRangeOptions,
+  type KeyRangePage,
+  keysUnder,
+  readRange,
+  sortedKeysUnder,
+} from "./key-ranges.ts";
 import type { KeyUpdates, UpdateOptions, Updater } from "./key-updates.ts";
-import { guardedKeysUnder, keysUnder } from "./key-walk.ts";
 import { LiveMap, type LiveMapOptions } from "./live-map.ts";
 import type { NearCache, NearOptions, NearStats } from "./near/near-cache.ts";
 import type { NearCaches } from "./near/near-caches.ts";
@@ -310,10 +318,22 @@ export class Namespace<Value, Input = Value> {
       );
   }
 
-  /** Yields the keys of the namespace that begin with `prefix`. Keys that are added or removed meanwhile may be missed or appear twice. */
+  /** Like {@link CremaCache.range}, within this namespace, with decoded values. */
+  async range(options?: KeyRangeOptions): Promise<KeyRangePage<Value>> {
+    const decode = (key: string, stored: string): Value => this.#codec.decodeStored(key, stored);
+    return await readRange(this.#source(), this.keyOf(""), decode, options);
+  }
+
+  /** Like {@link CremaCache.count}, within this namespace. */
+  async count(prefix = "", options?: CallOptions): Promise<number> {
+    return await countKeys(this.#source(), this.keyOf(""), prefix, options);
+  }
+
+  /** Yields the keys of the namespace that begin with `prefix`, once each, in byte order. Keys that are added or removed meanwhile may be missed. */
   async *keys(prefix = ""): AsyncGenerator<string, void> {
     const hiddenLength = this.keyOf("").length;
-    for await (const key of keysUnder(this.#source(), this.keyOf(prefix))) yield key.slice(hiddenLength);
+    for await (const key of sortedKeysUnder(this.#source(), this.keyOf(prefix)))
+      yield key.slice(hiddenLength);
   }
 
   /**
@@ -326,7 +346,7 @@ export class Namespace<Value, Input = Value> {
     const batch: string[] = [];
     const source = this.#source();
     const settle = async (): Promise<void> => {
-      removed += (await allWrites(batch.splice(0).map((key) => source.cache.delete(key)))).filter(
+      removed += (await allWrites(batch.splice(0).map(async (key) => source.cache.deleteBinary(key)))).filter(
         Boolean,
       ).length;
     };
@@ -437,6 +457,8 @@ limitArguments<Namespace<unknown>>(Namespace.prototype, {
   sync: { keyOf: 1, peek: 1, keys: 1, watch: 2 },
   async: {
     clear: 1,
+    range: 1,
+    count: 2,
     get: 2,
     consistentGet: 2,
     getVersioned: 2,

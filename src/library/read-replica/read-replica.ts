@@ -110,7 +110,11 @@ export class ReadReplica {
   constructor(ports: ReplicaPorts, settings: ReplicaSettings) {
     const { clock, random, keyHash, files, log } = ports;
     const scripts = new LuaScripts(keyHash.modulo);
-    const options = { changeHistoryMax: 1, hashSeed: [random.nextU32(), random.nextU32()] } as const;
+    const options = {
+      changeHistoryMax: 1,
+      hashSeed: [random.nextU32(), random.nextU32()],
+      reserveIndex: (bytes: number) => this.#limitExceededWith(bytes) === null,
+    } as const;
     const copy = new ReplicaCopy(
       () => new CacheMachine(options, null, scripts, SHARD_COMMANDS),
       keyHash.modulo,
@@ -447,21 +451,23 @@ export class ReadReplica {
 
   /** Throws CREMA_CAPACITY while the copy is too large. */
   #checkMemory(): void {
-    if (this.copy.isStaging && this.#exceededLimit !== null) {
+    if (this.#limitExceededWith(0) !== null) for (const { order } of this.copy.shards) order.drop();
+    if (this.copy.isStaging && this.#limitExceededWith(0) !== null) {
       this.#ports.log(
         "warn",
         "no memory for the old copy beside the new one; reads are refused until the replica has caught up",
       );
       this.copy.unstage();
     }
-    const limit = this.#exceededLimit;
+    const limit = this.#limitExceededWith(0);
     const message = `the copy exceeds ${limit}, so the replica neither follows nor serves reads: raise the limit, or hold fewer keys with --replica-prefix`;
     this.#capacityError = limit === null ? null : new CremaError("CREMA_CAPACITY", message);
     if (this.#capacityError !== null) throw this.#capacityError;
   }
 
-  get #exceededLimit(): string | null {
-    const { bytes, heapBytes } = this.copy.size;
+  #limitExceededWith(addedBytes: number): string | null {
+    const { bytes: heldBytes, heapBytes } = this.copy.size;
+    const bytes = heldBytes + addedBytes;
     const { memory } = this.#ports;
     const { maxMemoryBytes } = this;
     if (maxMemoryBytes !== 0 && bytes > maxMemoryBytes) return `--max-memory of ${maxMemoryBytes} bytes`;

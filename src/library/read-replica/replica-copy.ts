@@ -139,8 +139,8 @@ export class ReplicaCopy {
     const staged = this.#staged;
     const resent = staged === null ? [] : Array.from(staged.resent, (shard) => staged.mirror.shard(shard));
     const size = { bytes: staged?.waitingBytes ?? 0, heapBytes: staged?.waitingBytes ?? 0 };
-    for (const { accountedBytes, heapBytes } of [...this.shards, ...resent]) {
-      size.bytes += accountedBytes;
+    for (const { accountedBytes, heapBytes, order } of [...this.shards, ...resent]) {
+      size.bytes += accountedBytes + order.bytes;
       size.heapBytes += heapBytes;
     }
     return size;

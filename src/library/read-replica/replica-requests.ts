@@ -306,6 +306,8 @@ function refusalOfKeys(prefixes: readonly string[], query: Query): CremaError | 
 function isHeld(prefixes: readonly string[], query: Query): boolean {
   const holds = (name: string): boolean => prefixes.some((prefix) => keyOf(name).startsWith(prefix));
   if (query.type === "of-database" || query.type === "uncounted") return isHeld(prefixes, query.query);
+  if (query.type === "key-range")
+    return holds(query.prefix) || prefixes.some((prefix) => prefix.startsWith(query.prefix));
   if (query.type === "scan" || query.type === "keys") {
     const [start = ""] = (query.pattern ?? "").split(/[*?[\\]/, 1);
     return holds(start) || prefixes.some((prefix) => prefix.startsWith(start));

@@ -226,7 +226,7 @@ function summaryOf(shard: ShardId, operations: readonly Operation[]): RequestSum
   const payload = { key: (key: string) => keys.size < SUMMARY_KEYS_MAX && keys.add(key), value: () => {} };
   for (const { command, query } of operations.slice(0, SUMMARY_KEYS_MAX)) {
     if (command?.type === "acquire-lock") keys.add(command.name);
-    else if (query?.type === "keys-under") keys.add(query.prefix);
+    else if (query?.type === "keys-under" || query?.type === "key-range") keys.add(query.prefix);
     else if (command !== null) logOpSpec(command).carry(command, payload, SHARD_COMMANDS);
     else if (query !== null) querySpec(query).carry(query, payload, SHARD_COMMANDS);
   }

@@ -9,11 +9,13 @@ import { scriptCommand } from "../../execution/scripts/script-commands.ts";
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import {
   GUARD_GLOB,
+  GUARD_PREFIXES,
   guardedKeyOf,
   parseIndexMember,
   TAG_INDEX_PREFIX,
 } from "../../foundation/base/computed-keys.ts";
 import { DATABASE_MARK_START, databaseOf } from "../../foundation/base/databases.ts";
+import { splitGlob } from "../../foundation/base/glob.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { someRules } from "../../foundation/base/selectors.ts";
 import type { AccessRules, UserRights } from "../../network/transport/logins.ts";
@@ -97,6 +99,12 @@ export const USER_QUERIES: Rules<Query> = {
   "tag-age": (user, { key }) => needsKey(user, "get", key, "read"),
   scan: (user, { pattern }) => needsPrefix(user, "scan", literalPrefix(pattern ?? "*"), "read"),
   "keys-under": (user, { prefix }) => needsPrefix(user, "get", prefix, "read"),
+  "key-range": (user, { content, database, prefix }) => {
+    if (database !== 0) return notAvailable(`database ${database}`);
+    if (content === "entries") return needsPrefix(user, "get", prefix, "read");
+    return needsPrefix(user, "scan", guardedPrefix(prefix), "read");
+  },
+  versions: (user, { keys }) => needsKeys(user, "scan", keys, "read"),
   count: (user) => needsCommand(user, "dbsize"),
   stats: (user) => needsCommand(user, "dbsize"),
   "wait-news": ownState,
@@ -262,8 +270,12 @@ function needsKeys(user: UserRights, command: string, keys: readonly string[], a
 /** Returns the prefix of all matches of a glob. For a pattern of load guards, it is the prefix of the guarded keys. */
 function literalPrefix(pattern: string): string {
   const glob = pattern.startsWith(GUARD_GLOB) ? pattern.slice(GUARD_GLOB.length) : pattern;
-  const [literal = ""] = /^(?:\\.|[^\\*?[])*/s.exec(glob.slice(0, 2 * KEY_BYTES_MAX)) ?? [];
-  return literal.replaceAll(/\\(.)/gs, "$1");
+  return splitGlob(glob.slice(0, 2 * KEY_BYTES_MAX)).prefix;
+}
+
+/** The names of load guards count as their keys. */
+function guardedPrefix(prefix: string): string {
+  return prefix.slice(GUARD_PREFIXES.find((start) => prefix.startsWith(start))?.length);
 }
 
 function ruleRequired(rule: string): string {

@@ -18,8 +18,8 @@ export interface KeyList {
   readonly keys: readonly ListedKey[];
   /** Where to go on; null at the end. */
   readonly cursor: string | null;
-  /** Share of the shards that were looked through, 0 .. 1. */
-  readonly searched: number;
+  /** Share of the shards that were looked through, 0 .. 1. Null if all shards are read together, in the order of their keys, and more follow. */
+  readonly searched: number | null;
 }
 
 export interface KeyValue {

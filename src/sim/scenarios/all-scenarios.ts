@@ -48,6 +48,7 @@ import { bulkPipelines } from "./sized/bulk-pipelines.ts";
 import { busyConsumer } from "./sized/busy-consumer.ts";
 import { busyCopy, fullFollowerReturns, hopelessCopy } from "./sized/catching-up.ts";
 import { distantReplica } from "./sized/distant-replica.ts";
+import { keyRanges } from "./sized/key-ranges.ts";
 import { similarCache, similarStore } from "./sized/similar-machines.ts";
 import { slowConsumers } from "./sized/slow-consumers.ts";
 import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
@@ -116,6 +117,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   bulkReaders,
   bulkWriters,
   bulkPipelines,
+  keyRanges,
   powerCut,
   onePowerCut,
   defaultDirectories,

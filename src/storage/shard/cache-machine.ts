@@ -483,6 +483,11 @@ export class CacheMachine {
     return ENGINE_COSTS;
   }
 
+  /** The ordered index. Its memory differs between replicas, so it is not part of {@link CacheMachine.accountedBytes}. */
+  get order(): Pick<Keyspace["order"], "bytes" | "drop"> {
+    return this.#shard.keyspace.order;
+  }
+
   get heapBytes(): number {
     return this.#shard.keyspace.heapBytes;
   }

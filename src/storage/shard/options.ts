@@ -27,6 +27,8 @@ export interface CacheOptions {
   readonly hashSeed: HashSeed;
   /** Called during long work that cannot pause. It must not use the shard. A replica's own. @see TurnNotes.progress */
   readonly onProgress: (expectedMs?: number) => void;
+  /** Called before the ordered index is begun. Returns whether it may take `bytes`. A replica's own. */
+  readonly reserveIndex: (bytes: number) => boolean;
 }
 
 const KEYS_LIMIT = 8_000_000;
@@ -40,12 +42,13 @@ export const DEFAULT_CACHE_OPTIONS: CacheOptions = Object.freeze({
   waitingBytesMax: 64 * 1024 * 1024,
   hashSeed: [0, 0] as const,
   onProgress: () => {},
+  reserveIndex: () => true,
 });
 
 /** Fills in defaults and validates. Throws `RangeError` naming the option. */
 export function resolveCacheOptions(given: Partial<CacheOptions> = {}): CacheOptions {
   const options: CacheOptions = { ...DEFAULT_CACHE_OPTIONS, ...given };
-  const { hashSeed: _, onProgress: __, ...limits } = options;
+  const { hashSeed: _, onProgress: __, reserveIndex: ___, ...limits } = options;
   for (const [name, value] of Object.entries(limits)) {
     if (!Number.isSafeInteger(value) || value < 1) {
       throw new RangeError(`cache option ${name} must be an integer >= 1, got ${value}`);

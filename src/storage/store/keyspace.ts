@@ -127,6 +127,21 @@ export interface ByteKeyspace {
   setExpiry(expiresAtMs: number, momentMs: number): boolean;
 }
 
+/** The keys in byte order. This index is derived state of one replica, and costs nothing until it is built. */
+export interface KeyOrder {
+  /** The memory of the index. While it is being built, this is the expected size. */
+  readonly bytes: number;
+  /** The memory that the next {@link KeyOrder.build} adds to that. It is 0 once the index has been begun. */
+  readonly bytesToBegin: number;
+  /** Indexes about `keysMax` further keys, and returns whether the index is complete. Changes of the keyspace maintain it from then on. */
+  build(keysMax: number): boolean;
+  drop(): void;
+  /** Yields the keys from `from` up to `to`, which is excluded. The index must be complete, and the keyspace must not change meanwhile. */
+  keys(from: string, to: string, reverse: boolean): Generator<string, void>;
+  /** Returns the number of those keys. */
+  count(from: string, to: string): number;
+}
+
 export interface Keyspace {
   /** Number of keys, including those that have expired and are not removed yet. */
   readonly size: number;
@@ -141,6 +156,7 @@ export interface Keyspace {
   readonly computed: ComputedKeys;
   readonly fieldExpiries: FieldExpiries;
   readonly byBytes: ByteKeyspace;
+  readonly order: KeyOrder;
 
   /** {@link Keyspace.size} of one database. */
   sizeOf(database: number): number;

@@ -80,6 +80,14 @@ const [CALL, PUT, TTL, TYPED] = [WAIT, { ...WAIT, ...WRITE }, { ttlMs: MS }, { c
 const CAS = options({ ...WAIT, ttlMs: MS });
 const LOAD = options({ ...WAIT, ttlMs: MS, nullTtlMs: MS, loadTimeoutMs: MS });
 const WATCH = options({ signal: SIGNAL, from: new Kind([{}, { 0: "1" }], [5, { 0: "last" }, { 0: -2 }]) });
+const TEXT = new Kind(["key"], [{}, ["key"], /key/]);
+const RANGE = options({
+  ...WAIT,
+  prefix: TEXT,
+  after: TEXT,
+  limit: new Kind([1, "1"], [...NOT_NUMBERS, -1, 0.5]),
+  reverse: FLAG,
+});
 const [load, loadMany] = [() => "1", (keys) => keys.map(() => "1")];
 /** For calls that would change the cluster, only the wrong arguments are sent. */
 const REFUSALS_ONLY = new Set(["join", "leave", "drain", "reshard", "skipEntry", "serve", "importPart"]);
@@ -105,6 +113,8 @@ const CACHE = {
   ],
   expire: [KEY, new Kind(MS.good, [...MS.bad, null, undefined]), CALL],
   "clear entryCount stats position": [CALL],
+  range: [RANGE],
+  count: [PREFIX, CALL],
   watch: [KEY, WATCH],
   liveMap: [KEY, CALL],
   changes: [options({ signal: SIGNAL, from: new Kind(["now"], [5]) })],
@@ -163,6 +173,8 @@ const NAMESPACE = {
   increment: [ID, INTEGER, CAS],
   expire: [ID, MS, CALL],
   "keys clear": [PREFIX],
+  range: [RANGE],
+  count: [PREFIX, CALL],
   getMany: [KEYS, CALL],
   setMany: [ENTRIES, PUT],
   getOrSet: [ID, load, LOAD],

@@ -47,7 +47,7 @@ const REFUSED_OPS = words(`
 const REFUSED_QUERIES = words(`
   absence-marks copy-keys copy-piece copy-small-keys expiry expiry-counts foreign-key get-range get-versioned-range
   held-listing key-counts key-sample keys known-scripts last-change length libraries marked-exists object of-database
-  random-key script-source session-owner try-calls ttl type-of versions
+  random-key script-source session-owner try-calls ttl type-of
 `);
 const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.exits cluster.founding cluster.history cluster.invite cluster.join cluster.join-state
@@ -423,6 +423,16 @@ test("fuzz: damaged requests neither read nor change what belongs to another use
   const queries = [
     () => ({ type: pick(["get", "get-versioned", "tag-age"]), key: key() }),
     () => ({ type: pick(["get-many", "exists"]), keys: [key(), key()] }),
+    () => ({
+      type: "key-range",
+      content: pick(["keys", "entries", "count"] as const),
+      database: pick([0, 0, 1]),
+      prefix: pick(["app:", "", "o", "crema:load:{"]),
+      after: pick([null, "app:", "o"]),
+      reverse: pick([false, true]),
+      limit: 100,
+      effort: 1_000,
+    }),
     () => ({ type: "keys-under", position: 0, end: 0, prefix: pick(["app:", "", "o"]) }),
     () => ({ type: "scan", position: 0, count: 100, pattern: pick(["app:*", "*", "[ao]*"]) }),
     () => ({ type: "call", args: args() }),

@@ -33,6 +33,7 @@ import { OVERLOAD_MUTANTS } from "./overload-mutants.ts";
 import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
 import { PLANNER_MUTANTS } from "./planner-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
+import { RANGE_MUTANTS } from "./range-mutants.ts";
 import { READ_LEASE_MUTANTS } from "./read-lease-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REDIS_MUTANTS } from "./redis-mutants.ts";
@@ -69,6 +70,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...NODE_MUTANTS,
   ...DATA_MUTANTS,
   ...COMPUTED_MUTANTS,
+  ...RANGE_MUTANTS,
   ...CHANGE_MUTANTS,
   ...REPLICA_MUTANTS,
   ...REPLICA_READ_MUTANTS,

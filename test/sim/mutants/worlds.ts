@@ -473,6 +473,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "similar-store": { patience: 1, scenario: "similar-store", options: {} },
   "unequal-machines": { patience: 1, scenario: "unequal-machines", options: {} },
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },
+  "key-ranges": { patience: 3, scenario: "key-ranges", options: {} },
   "bulk-pipelines": { patience: 1, scenario: "bulk-pipelines", options: {} },
   "default-directories": { patience: 1, scenario: "default-directories", options: {} },
   "founder-remembers": { patience: 1, scenario: "founder-remembers", options: {} },

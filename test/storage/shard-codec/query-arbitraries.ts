@@ -17,6 +17,16 @@ export const query: fc.Arbitrary<Query> = fc.oneof(
     position: fc.maxSafeNat(),
     end: fc.maxSafeNat(),
   }),
+  fc.record({
+    type: fc.constant("key-range" as const),
+    content: fc.constantFrom("keys", "entries", "count" as const),
+    database: fc.nat(15),
+    prefix: key,
+    after: fc.option(key),
+    reverse: fc.boolean(),
+    limit: fc.maxSafeNat(),
+    effort: fc.maxSafeNat(),
+  }),
   fc.record({ type: fc.constant("foreign-key" as const), placement, after: fc.maxSafeNat() }),
   fc.record({
     type: fc.constantFrom("get", "get-versioned", "length", "tag-age", "ttl", "type-of" as const),

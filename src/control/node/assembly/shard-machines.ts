@@ -41,6 +41,7 @@ export function createShardMachine(
       // The boot nonce is random, and only members of the cluster know it.
       hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
       onProgress: node.turns.progress,
+      reserveIndex: (bytes) => node.capacity.reserveIndex(bytes),
     },
   });
   machine.repair = repairPhaseOf(repairStateOf(node.control.map?.shared), shard);

@@ -109,6 +109,8 @@ export class Capacity {
   readonly #heldBack = new Set<ShardId>();
   readonly #counters = { asks: 0, callsFailed: 0, hintsSent: 0, hintsReceived: 0 };
   #checkScheduled = false;
+  /** The bytes of the ordered indexes that were begun since all replicas were last counted. */
+  #newIndexBytes = 0;
   /** The bytes of plain entries that may still be applied before the next count. */
   #bytesUntilCount = 0;
   /** The limit was passed, and has not been left by far since. */
@@ -239,6 +241,20 @@ export class Capacity {
     return this.limits.refuses ? this.usedShare : this.#memory.usedShare;
   }
 
+  /** Returns whether a replica may begin an ordered index of `bytes`. It must fit, unless any key may be evicted to make room for it. */
+  reserveIndex(bytes: number): boolean {
+    if (!this.counts) return true;
+    // The indexes of all shards begin in one turn. Counting each time would take quadratic time.
+    this.#newIndexBytes += bytes;
+    const { refuses, volatile, limit } = this.#limits;
+    const evictsFreely = !refuses && volatile === null && this.#newIndexBytes < limit.bytes / 2;
+    const fits = evictsFreely || this.held.bytes + this.#newIndexBytes <= limit.bytes;
+    const isAllowed = fits && this.#memory.takes(this.#newIndexBytes);
+    if (isAllowed) this.#node.tasks.wake();
+    else this.#newIndexBytes -= bytes;
+    return isAllowed;
+  }
+
   /** For what lies beside the shards. */
   hasMemoryFor(bytes: number): boolean {
     return this.#memory.takes(bytes);
@@ -363,6 +379,7 @@ export class Capacity {
       this.#count(shard, machine.cache);
     }
     this.held.keepOnly(present);
+    this.#newIndexBytes = 0;
     this.#followShare();
     const isOver = this.limits.volatile !== null && this.limits.isOver(this.held);
     this.#expiring.sweep(present, isOver, this.#node.clock.nowMs());
@@ -372,7 +389,7 @@ export class Capacity {
   #count(shard: ShardId, cache: CacheMachine): void {
     // The keys of a retired shard count in its parent, and a merge must not cause eviction.
     if (cache.merger.state.isRetired) this.held.update(shard, 0, 0, 0);
-    else this.held.update(shard, cache.accountedBytes, cache.entryCount, cache.heapBytes);
+    else this.held.update(shard, cache.accountedBytes, cache.entryCount, cache.heapBytes, cache.order.bytes);
     if (this.#limits.volatile !== null) this.#expiring.update(shard, cache);
   }
 
@@ -511,7 +528,10 @@ export class Capacity {
     });
     const level = (unit: keyof Holding): number => {
       if (held[unit] <= limit[unit]) return Number.POSITIVE_INFINITY;
-      const shared = all.reduce((left, { pinned }) => left - pinned[unit], target[unit]);
+      const shared = all.reduce(
+        (left, { pinned }) => left - pinned[unit],
+        target[unit] - (unit === "bytes" ? held.indexBytes : 0),
+      );
       const amounts = all.map(({ size, pinned }) => Math.max(0, size[unit] - pinned[unit]));
       return fairShare(amounts, Math.max(0, shared));
     };

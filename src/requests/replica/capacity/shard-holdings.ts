@@ -7,8 +7,13 @@ import type { Holding } from "./capacity-limits.ts";
 import type { HeldBytes } from "./memory-headroom.ts";
 
 export class ShardHoldings implements Holding, HeldBytes {
-  readonly #shards = new Map<ShardId, { bytes: number; entries: number; heapBytes: number }>();
+  readonly #shards = new Map<
+    ShardId,
+    { bytes: number; entries: number; heapBytes: number; indexBytes: number }
+  >();
+  /** The total includes the ordered indexes. The size of a shard does not, because its leader may have no index. */
   bytes = 0;
+  indexBytes = 0;
   entries = 0;
   heapBytes = 0;
 
@@ -17,13 +22,15 @@ export class ShardHoldings implements Holding, HeldBytes {
   }
 
   /** The replica of `shard` now holds this much. */
-  update(shard: ShardId, bytes: number, entries: number, heapBytes: number): void {
+  update(shard: ShardId, bytes: number, entries: number, heapBytes: number, indexBytes = 0): void {
     let before = this.#shards.get(shard);
     if (before === undefined) {
-      before = { bytes: 0, entries: 0, heapBytes: 0 };
+      before = { bytes: 0, entries: 0, heapBytes: 0, indexBytes: 0 };
       this.#shards.set(shard, before);
     }
-    this.bytes += bytes - before.bytes;
+    this.bytes += bytes - before.bytes + indexBytes - before.indexBytes;
+    this.indexBytes += indexBytes - before.indexBytes;
+    before.indexBytes = indexBytes;
     this.entries += entries - before.entries;
     this.heapBytes += heapBytes - before.heapBytes;
     before.bytes = bytes;
@@ -33,10 +40,11 @@ export class ShardHoldings implements Holding, HeldBytes {
 
   /** Forgets the replicas that are not among `present`: they were closed. */
   keepOnly(present: ReadonlySet<ShardId>): void {
-    for (const [shard, { bytes, entries, heapBytes }] of this.#shards) {
+    for (const [shard, { bytes, entries, heapBytes, indexBytes }] of this.#shards) {
       if (present.has(shard)) continue;
       this.#shards.delete(shard);
-      this.bytes -= bytes;
+      this.bytes -= bytes + indexBytes;
+      this.indexBytes -= indexBytes;
       this.entries -= entries;
       this.heapBytes -= heapBytes;
     }

@@ -2,11 +2,16 @@
  * Looks through the keys of the cluster, for people: some at a time, and of each value only the beginning.
  */
 
+import { setImmediate } from "node:timers/promises";
 import { replyArray, replyNumber } from "../../../execution/commands/replies/reply-forms.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
+import { Glob, splitGlob } from "../../../foundation/base/glob.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { askEveryShard } from "../../../requests/contracts/every-shard.ts";
+import { IndexedRange, type ShardReads } from "../../../requests/contracts/indexed-range.ts";
+import { UNSURE } from "../../../storage/shard/queries/key-range.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
@@ -26,6 +31,16 @@ const LOOKED_AT_ONCE = 500;
 const QUESTIONS_MAX = 128;
 /** The running searches of a node advance together, so with many more all of them would end late. Further ones wait in order. */
 const SEARCHES = Object.freeze({ runningMax: 8, waitMsMax: 3_000 });
+/** The cursor of a search in the index is this, and the last key in base64url. */
+const KEY_CURSOR = "k.";
+const START = "0.0";
+/** This node compares the keys from the index with the pattern behind its prefix. These bound that work for one answer. */
+const FILTER = Object.freeze({
+  patternBytesMax: 64,
+  stepsMax: 2 * 1024 * 1024,
+  pagesMax: 16,
+  pageKeys: 4_000,
+});
 const TEXT_BYTES_MAX = 64 * 1024;
 const MEMBERS_SHOWN_MAX = 100;
 const MEMBER_BYTES_MAX = 1_024;
@@ -92,15 +107,56 @@ class KeyBrowser {
     }
   }
 
-  /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
   async #search(request: HttpRequest): Promise<KeyList> {
+    const cursor = request.query("cursor") ?? START;
+    if (cursor !== START && !cursor.startsWith(KEY_CURSOR)) return await this.#scan(request, cursor);
+    const after =
+      cursor === START ? null : Buffer.from(cursor.slice(KEY_CURSOR.length), "base64url").toString("latin1");
+    return (await this.#searchIndex(request, after)) ?? (await this.#scan(request, START));
+  }
+
+  /** Lists keys in byte order. Returns null if the pattern has no prefix to look up, or if there is no index. */
+  async #searchIndex(request: HttpRequest, after: string | null): Promise<KeyList | null> {
+    const database = databaseIn(request);
+    const { prefix, rest } = splitGlob(binaryFromText(request.query("match") ?? "*"));
+    const isSuited = rest === "*" || (prefix !== "" && rest.length <= FILTER.patternBytesMax);
+    if (!isSuited || this.#services.admin.clusterVersion < SINCE.keyRanges) return null;
+    const reads: ShardReads = {
+      router: this.#services.shardApi,
+      read: (shard, query) => this.#keys.readShard(shard, query),
+      pause: () => setImmediate(),
+    };
+    const range = new IndexedRange(reads, { content: "keys", database, prefix, after, reverse: false });
+    const glob = new Glob(rest);
+    const found: string[] = [];
+    const answer = async (last: string | null): Promise<KeyList> => ({
+      keys: await Promise.all(found.map((key) => this.#listed(key, database, request))),
+      cursor: last === null ? null : KEY_CURSOR + Buffer.from(last, "latin1").toString("base64url"),
+      searched: last === null ? 1 : null,
+    });
+    for (let pages = 0; pages < FILTER.pagesMax && !range.isDone; pages++) {
+      const rows = await range.next(pages === 0 ? KEYS_WANTED + 1 : FILTER.pageKeys);
+      if (rows === null) return null;
+      for (const [at, { key, version }] of rows.entries()) {
+        const matches = rest === "*" || glob.matches(key.slice(prefix.length));
+        if (matches && (version !== UNSURE || (await this.#keys.version(nameIn(database, key))) !== null))
+          found.push(key);
+        if (found.length === KEYS_WANTED || glob.steps > FILTER.stepsMax)
+          return await answer(range.isDone && at === rows.length - 1 ? null : key);
+      }
+    }
+    return await answer(range.isDone ? null : range.after);
+  }
+
+  /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
+  async #scan(request: HttpRequest, cursor: string): Promise<KeyList> {
     const { shardMap } = this.#services.shardApi;
     const database = databaseIn(request);
     const match = request.query("match") ?? "*";
     const pattern = match === "*" ? null : binaryFromText(match);
     const found: string[] = [];
     const { halvings = 0 } = shardMap.layout;
-    const [start, startPosition] = cursorIn(request.query("cursor") ?? "0.0", halvings);
+    const [start, startPosition] = cursorIn(cursor, halvings);
     let shard: ShardId | null = shardMap.has(start) ? start : null;
     let position = startPosition;
     for (let asked = 0; asked < QUESTIONS_MAX && shard !== null && found.length < KEYS_WANTED; asked++) {

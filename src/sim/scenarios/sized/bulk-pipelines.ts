@@ -7,6 +7,7 @@ import type { FleetLife } from "../../machine.ts";
 import { ENTRY } from "../../virtual-process.ts";
 import type { Scenario } from "../scenario.ts";
 import type { ScenarioWorld } from "../scenario-world.ts";
+import { reshard } from "./reshard.ts";
 
 const LARGE_KEY = "large";
 const LARGE_VALUE = "x".repeat(128 * 1_024);
@@ -16,7 +17,6 @@ const WRITES = 64;
 /** Some writes cannot be sent within the shorter timeouts. */
 const TIMEOUTS_MS = [1_500, 3_000, 20_000] as const;
 const BURSTS = 3;
-const ORDERS_MAX = 10;
 const LIMIT_MS = 60_000;
 
 interface Write {
@@ -50,18 +50,6 @@ export const bulkPipelines: Scenario = {
     for (const writes of await Promise.all(pipelines)) await check(world, writes);
   },
 };
-
-/** Repeats the order if it is refused, which happens while a leadership is being transferred. */
-async function reshard(world: ScenarioWorld, { node }: FleetLife, shards: number): Promise<void> {
-  for (let attempts = 1; ; attempts++) {
-    const ended = node.resharding.run({ shards }).then(() => null, String);
-    await world.settled(ended, `the cluster gets ${shards} shards`, 2 * LIMIT_MS);
-    const refusal = await ended;
-    if (refusal === null) return;
-    world.demand(attempts < ORDERS_MAX, "the order to reshard is accepted", () => refusal);
-    await world.pass(1_000);
-  }
-}
 
 /** Kills the leader of the first pipeline's shard, or another node if a sender leads it, and starts a replacement. */
 function loseLeader(world: ScenarioWorld, senders: readonly FleetLife[]): void {

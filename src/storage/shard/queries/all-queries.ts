@@ -7,6 +7,7 @@ export { expiryCountsQuery } from "./expiry-counts.ts";
 export { foreignKeyQuery } from "./foreign-key.ts";
 export { copyKeysQuery, copySmallKeysQuery, heldListingQuery, tryCallsQuery } from "./key-copies.ts";
 export { existsQuery, expiryQuery, ttlQuery, typeOfQuery } from "./key-info.ts";
+export { keyRangeQuery } from "./key-range.ts";
 export { keySampleQuery } from "./key-sample.ts";
 export { keysUnderQuery } from "./keys-under.ts";
 export { countQuery, keyCountsQuery, keysQuery, randomKeyQuery, scanQuery, statsQuery } from "./keyspace.ts";

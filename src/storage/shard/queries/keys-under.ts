@@ -1,13 +1,15 @@
 import { databaseOf } from "../../../foundation/base/databases.ts";
 import { affordableOnce } from "../metering/prices.ts";
 import type { QuerySpec } from "../query-spec.ts";
-import { PAGE_KEYS, walk } from "./prefix-listings.ts";
 
+/** A page looks at this many keys, or at fewer if they have {@link PAGE_BYTES}. */
+const PAGE_KEYS = 5_000;
+const PAGE_BYTES = 1024 * 1024;
 /** The price of passing one key. */
 const STEPS_PER_KEY = 6;
 
 /**
- * Lists the keys of database 0 that begin with `prefix`, for a live map. The reply is [next position, end, keys], and the position 0 ends the
+ * Lists the keys of database 0 that begin with `prefix`, without an index. The reply is [next position, end, keys], and the position 0 ends the
  * listing. It may name keys that have expired, or that an undecided transaction may create.
  */
 export interface KeysUnderQuery {
@@ -38,16 +40,16 @@ export const keysUnderQuery: QuerySpec<KeysUnderQuery> = {
   }),
   carry: ({ prefix }, payload) => payload.value(prefix),
   price: ({ keyspace }) => affordableOnce(Math.min(keyspace.size, PAGE_KEYS) * STEPS_PER_KEY),
-  answer({ shard, cursors, isAlone }, { prefix, position, end: given }) {
-    const end = position === 0 ? shard.revision : given;
-    // Replicas differ in their listings, and a query in the log must be answered equally.
-    const page = isAlone
-      ? cursors.prefixes.page(shard, prefix, position, end)
-      : walk(shard.keyspace, prefix, position, end);
-    const keys = page.keys.map(({ key }) => key);
-    if (position === 0)
-      for (const key of shard.claimed.keys())
-        if (key.startsWith(prefix) && databaseOf(key) === 0) keys.push(key);
-    return [page.isLast ? 0 : page.position, end, keys];
+  answer({ shard }, { prefix, position: after, end: given }) {
+    const end = after === 0 ? shard.revision : given;
+    const isListed = (key: string): boolean => key.startsWith(prefix) && databaseOf(key) === 0;
+    const keys = after === 0 ? [...shard.claimed.keys()].filter(isListed) : [];
+    const cursor = shard.keyspace.cursor(after);
+    for (let looked = 0, bytes = 0; looked < PAGE_KEYS && bytes < PAGE_BYTES; looked++) {
+      if (!cursor.next() || cursor.entry.createdRevision > end) return [0, end, keys];
+      bytes += cursor.key.length;
+      if (isListed(cursor.key)) keys.push(cursor.key);
+    }
+    return [cursor.entry.createdRevision, end, keys];
   },
 };

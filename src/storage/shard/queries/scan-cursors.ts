@@ -7,11 +7,12 @@
  */
 import type { Keyspace } from "../../store/keyspace.ts";
 import type { Reply } from "../reply.ts";
-import { type ListedShard, PrefixListings } from "./prefix-listings.ts";
 
 /** Positions for which the end of the scan is remembered. */
 const ENDS_MAX = 4_096;
 const TRANSFER_IDLE_MS = 15_000;
+/** The ordered index is dropped when no range has been read for this long. */
+const ORDER_IDLE_MS = 3_600_000;
 
 /** Where the last search for a random key stopped. */
 export interface RandomPosition {
@@ -22,7 +23,10 @@ export interface RandomPosition {
 
 export class ScanCursors {
   random: RandomPosition | null = null;
-  readonly prefixes = new PrefixListings();
+  /** Whether a range has been read since the last sweep. */
+  hasUsedOrder = false;
+  /** The machine time of the first sweep after that, or null without an ordered index. */
+  #orderUsedAtMs: number | null = null;
   /** Collections that are being read in pieces. `usedAtMs` is machine time. @see copy-piece.ts */
   readonly transfers = new Map<string, { readonly pieces: Iterator<Reply>; readonly usedAtMs: number }>();
   /** By position: the last revision that a scan at this position returns. The most recently used one is last. */
@@ -48,10 +52,12 @@ export class ScanCursors {
     }
   }
 
-  /** Drops the reference to a keyspace that has been replaced, and abandoned transfers, so that their memory is freed. Called between entries. */
-  sweep(shard: ListedShard): void {
-    const { keyspace, machineTimeMs } = shard;
-    this.prefixes.sweep(shard);
+  /** Drops the reference to a keyspace that has been replaced, abandoned transfers and an unused index, so that their memory is freed. Called between entries. */
+  sweep({ keyspace, machineTimeMs }: { readonly keyspace: Keyspace; readonly machineTimeMs: number }): void {
+    if (keyspace.order.bytes === 0) this.#orderUsedAtMs = null;
+    else if (this.hasUsedOrder || this.#orderUsedAtMs === null) this.#orderUsedAtMs = machineTimeMs;
+    else if (machineTimeMs - this.#orderUsedAtMs > ORDER_IDLE_MS) keyspace.order.drop();
+    this.hasUsedOrder = false;
     if (this.random?.keyspace !== keyspace) this.random = null;
     if (this.transfers.size === 0) return;
     for (const [name, { usedAtMs }] of this.transfers)

@@ -15,6 +15,7 @@ import type {
   Entry,
   ExpiryItem,
   KeyCursor,
+  KeyOrder,
   Keyspace,
   KeyspaceSnapshot,
 } from "../keyspace.ts";
@@ -28,6 +29,7 @@ import {
   MergedSnapshot,
   mergedComputed,
   mergedFieldExpiries,
+  mergedOrder,
 } from "./merged-views.ts";
 
 /** Positions of {@link DividedKeyspace.sample} have the half in their lowest bit. */
@@ -42,6 +44,7 @@ export class DividedKeyspace implements Keyspace, Halves {
   readonly computed: ComputedKeys;
   readonly fieldExpiries: FieldExpiries;
   readonly byBytes: ByteKeyspace;
+  readonly order: KeyOrder;
   insertions = 0;
   readonly #leaves: (key: string) => boolean;
   /** The cursor over the unexamined keys of `staying`, or null when every key is in its half. */
@@ -58,6 +61,7 @@ export class DividedKeyspace implements Keyspace, Halves {
     this.computed = mergedComputed(this);
     this.fieldExpiries = mergedFieldExpiries(this);
     this.byBytes = new MergedBytes(this);
+    this.order = mergedOrder(this);
   }
 
   get isDivided(): boolean {

@@ -6,6 +6,7 @@ import type {
   Entry,
   FrozenEntry,
   KeyCursor,
+  KeyOrder,
   Keyspace,
   KeyspaceSnapshot,
   StringSink,
@@ -208,6 +209,42 @@ export function mergedComputed(halves: Halves): ComputedKeys {
       other.restored(key, nowMs);
     },
   };
+}
+
+export function mergedOrder(halves: Halves): KeyOrder {
+  const [one, other] = [halves.staying.order, halves.leaving.order];
+  return {
+    get bytes() {
+      return one.bytes + other.bytes;
+    },
+    get bytesToBegin() {
+      return one.bytesToBegin + other.bytesToBegin;
+    },
+    build: (keysMax) => [one.build(keysMax), other.build(keysMax)].every(Boolean),
+    drop() {
+      one.drop();
+      other.drop();
+    },
+    keys: (from, to, reverse) =>
+      mergedKeys(one.keys(from, to, reverse), other.keys(from, to, reverse), reverse),
+    count: (from, to) => one.count(from, to) + other.count(from, to),
+  };
+}
+
+/** Merges two ordered sequences. A key that is in both comes once. */
+export function* mergedKeys(
+  one: Iterator<string, void>,
+  other: Iterator<string, void>,
+  reverse: boolean,
+): Generator<string, void> {
+  let [left, right] = [one.next(), other.next()];
+  while (!left.done || !right.done) {
+    const isLeft = !left.done && (right.done || left.value < right.value !== reverse);
+    const key = (isLeft ? left : right).value as string;
+    yield key;
+    if (left.value === key) left = one.next();
+    if (right.value === key) right = other.next();
+  }
 }
 
 export function mergedFieldExpiries(halves: Halves): FieldExpiries {

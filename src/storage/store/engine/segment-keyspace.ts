@@ -30,6 +30,7 @@ import { ExpiryHeap } from "./expiry-heap.ts";
 import { HashIndex } from "./hash-index.ts";
 import { type HashSeed, KeyHasher } from "./key-hasher.ts";
 import { KeyLog } from "./key-log.ts";
+import { OrderedIndex } from "./ordered-index.ts";
 import {
   expiryPositionAt,
   HEADER_BYTES,
@@ -58,6 +59,7 @@ export class SegmentKeyspace implements Keyspace, Records {
   readonly fieldExpiries: FieldExpiryIndex;
   readonly values: RecordValues;
   readonly byBytes: ByteAccess;
+  readonly order: OrderedIndex;
   size = 0;
   keyBytes = 0;
   valueBytes = 0;
@@ -86,6 +88,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.#hasher = new KeyHasher(seed);
     this.fieldExpiries = new FieldExpiryIndex(this.#hasher.hash(wanted, 0, 0) >>> 1);
     this.values = new RecordValues(this.#pool, this.#log);
+    this.order = new OrderedIndex(this.#pool, this);
     this.byBytes = new ByteAccess({
       hasher: this.#hasher,
       pool: this.#pool,
@@ -115,8 +118,13 @@ export class SegmentKeyspace implements Keyspace, Records {
       this.#pool.allocatedBytes +
       this.#index.allocatedBytes +
       this.#expiries.allocatedBytes +
-      this.values.allocatedBytes
+      this.values.allocatedBytes +
+      this.order.bytes
     );
+  }
+
+  get lastCreated(): number {
+    return this.#lastCreated;
   }
 
   sizeOf(database: number): number {
@@ -158,6 +166,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     writeKey(segment.bytes, segment.view, at + HEADER_BYTES, key);
     this.values.write(segment, at, value);
     this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
+    if (this.order.exists) this.order.added(segment, at);
     this.#lastKey = key;
     this.#lastAddress = segment.addressOf(at);
     this.#count(key, database, valueBytes, 1);
@@ -208,6 +217,7 @@ export class SegmentKeyspace implements Keyspace, Records {
       reattach: () => {
         this.#detached.delete(address);
         this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
+        if (this.order.exists) this.order.added(segment, at);
         this.#lastKey = null;
         this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), 1);
         this.computed.added(key, new RecordEntry(this, key, segment, at));
@@ -298,6 +308,7 @@ export class SegmentKeyspace implements Keyspace, Records {
   loadBlock(block: KeyBlock, revisionMax: number, heat: number): number {
     const loader = new BlockLoader(this.#parts(), this.#lastCreated, heat);
     this.#lastKey = null;
+    this.order.drop();
     loader.load(block, revisionMax);
     this.#lastCreated = loader.lastCreated;
     this.size += block.keys;
@@ -378,6 +389,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
     this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), -1);
     this.#index.remove(this.#hashAt(segment, at), segment.addressOf(at));
+    if (this.order.exists) this.order.removed(segment, at);
     this.#lastKey = null;
     this.computed.removed(key);
     return segment;
@@ -399,6 +411,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     const address = segment.addressOf(at);
     this.#lastKey = null;
     this.#index.move(this.#hashAt(segment, at), from, address);
+    if (this.order.exists) this.order.moved(from, segment, at);
     const position = expiryPositionAt(segment.view, at);
     if (position !== NOT_EXPIRING) this.#expiries.setAddress(position, address);
     this.values.moved(segment, at);

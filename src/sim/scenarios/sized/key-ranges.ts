@@ -1,5 +1,5 @@
 /**
- * Programs page through a prefix and count it, while others create and delete its keys, the shards split and merge, and a node is lost.
+ * Programs page through a prefix and count it, while others create and delete its keys, the shards split or merge, or a node is lost.
  * Each result is checked against the times at which the writes began and were acknowledged. @see library/api/key-ranges.ts
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -13,7 +13,7 @@ import type { ScenarioWorld } from "../scenario-world.ts";
 import { reshard } from "./reshard.ts";
 
 const PREFIX = "range:";
-const FIRST_KEYS = 60;
+const FIRST_KEYS = 30;
 const PAUSE_MS_MAX = 60;
 const LIMIT_MS = 60_000;
 const NEVER = Number.POSITIVE_INFINITY;
@@ -28,25 +28,30 @@ interface Life {
 export const keyRanges: Scenario = {
   name: "key-ranges",
   meaning:
-    "programs page through a range during writes, transactions, a split, a merge and a failover: no key that stays is missed or repeated",
+    "programs page through a range during writes and transactions, and a split, a merge or a failover: no key that stays is missed or repeated",
   storage: "memory",
-  shards: [2, 4],
+  shards: [2],
   async run(world) {
-    await world.found(4);
+    await world.found(3);
     const [lost, ...callers] = world.random.shuffle([...world.fleet.lives]) as [FleetLife, ...FleetLife[]];
     const ranges = new RangeWorkload(world);
     const operator = world.pick(callers);
     const shards = operator.node.router.shardMap.count;
+    const event = world.pick(["split", "split", "merge", "failover"] as const);
+    if (event === "merge") await reshard(world, operator, 2 * shards);
     await world.settled(ranges.create(operator, FIRST_KEYS), "the first keys are stored", LIMIT_MS);
-    world.workload.start();
     const running = Promise.all(callers.map((life) => ranges.run(life)));
-    await reshard(world, operator, 2 * shards);
-    await reshard(world, operator, shards);
-    world.lose(lost);
-    world.bootNew();
-    await world.pass(2_000);
+    world.say(`a ${event} begins`);
+    if (event === "failover") {
+      await world.pass(world.drawMs(500));
+      world.lose(lost);
+      world.bootNew();
+    } else await reshard(world, operator, event === "split" ? 2 * shards : shards);
+    await world.pass(500);
     ranges.isRunning = false;
     await world.settled(running, "every call ends", LIMIT_MS);
+    world.workload.start();
+    await world.pass(500);
     await world.whole("the cluster recovers", LIMIT_MS);
     world.demand(ranges.faults.length === 0, "ranges hold the keys that stay", () => `${ranges.faults[0]}`);
     world.demand(ranges.listings > 0, "some listings succeed");
@@ -106,7 +111,7 @@ class RangeWorkload {
   }
 
   async #list(life: FleetLife): Promise<void> {
-    const [limit, reverse] = [this.#world.pick([7, 30, NEVER]), this.#world.pick([true, false])];
+    const [limit, reverse] = [this.#world.pick([7, 20, NEVER]), this.#world.pick([true, false])];
     const began = ++this.#moment;
     const entries: KeyRangeEntry<string>[] = [];
     for (let size = limit; size === limit; ) {

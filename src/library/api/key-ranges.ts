@@ -1,7 +1,7 @@
 /**
  * `range`, `count`, and the listings behind namespaces and live maps. They use the ordered indexes of the shards. Before cluster version 9,
  * and if an index does not fit into a node's memory, they walk over all keys instead. Keys are binary strings unless they are called text.
- * @see docs/decisions/0090-ordered-ranges.md
+ * @see docs/decisions/0084-ordered-ranges.md
  */
 import { numberArgument } from "../../foundation/base/arguments.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";

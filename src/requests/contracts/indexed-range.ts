@@ -1,7 +1,7 @@
 /**
  * Merges the ordered indexes of all shards. The position in a range is a key, so it stays valid through splits, merges and failovers.
  * Keys are binary strings.
- * @see docs/decisions/0090-ordered-ranges.md
+ * @see docs/decisions/0084-ordered-ranges.md
  */
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";

@@ -2,8 +2,9 @@
  * Lists or counts the keys under a prefix with the ordered index. The first queries of a replica build that index, a step each.
  *
  * The query does not wait for transactions. It names their keys as unsure instead, and the caller reads those one by one.
- * @see docs/decisions/0090-ordered-ranges.md
+ * @see docs/decisions/0084-ordered-ranges.md
  */
+// @public
 import { DATABASES, keyOf, nameIn } from "../../../foundation/base/databases.ts";
 import { mergedKeys } from "../../store/engine/merged-views.ts";
 import { endedHashes } from "../../store/keyspace.ts";

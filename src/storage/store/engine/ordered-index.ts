@@ -1,37 +1,36 @@
 /**
  * The keys of a keyspace in byte order: a sorted array of leaves, each with the addresses of up to 256 records. It copies no keys.
  *
- * A new address is appended to its leaf, and a leaf is sorted only when it is read or split. A write therefore compares its key with the
- * bounds of leaves, and reads no other record.
- * @see docs/decisions/0090-ordered-ranges.md
+ * A new address is appended to its leaf, and a leaf is sorted only when it is read. A write therefore compares its key with the
+ * bounds of leaves, and reads other records only to split a leaf. New keys are placed in batches, during which those bounds stay in the processor's cache.
+ * @see docs/decisions/0084-ordered-ranges.md
  */
-import { readLatin1 } from "../../../foundation/base/latin1.ts";
 import type { KeyCursor, KeyOrder } from "../keyspace.ts";
+import { agreement, isAtLeast, LeafBounds } from "./leaf-bounds.ts";
 import { HEADER_BYTES, keyBytesAt, revisionOffsetAt } from "./record.ts";
 import { keyAt, type RecordEntry } from "./record-handles.ts";
 import { offsetOf, type Segment, type SegmentPool } from "./segment.ts";
 
 const LEAF_KEYS = 256;
-/** The addresses of a leaf, and its objects. */
+/** A leaf is split at the median of this many of its keys. */
+const SAMPLE_KEYS = 16;
+const BATCH_KEYS = 1_024;
+/** The addresses of a leaf, its objects and the head of its bound. */
 const LEAF_BYTES = 4 * LEAF_KEYS + 256;
 /** Sorting compares this many bytes of each key as one number, whose lowest byte is the key's position in its leaf. */
 const ABBREVIATED_BYTES = 5;
 
-/** Scratch space for sorting, which all indexes share. */
+/** Scratch space, which all indexes share. */
 const abbreviations = new Float64Array(LEAF_KEYS);
 const unsorted = new Int32Array(LEAF_KEYS);
+const sample = new Int32Array(SAMPLE_KEYS);
+const keyLengths = new Int32Array(LEAF_KEYS);
 
 class Leaf {
-  /** The leaf holds the keys from this bound up to that of the next leaf. */
-  readonly low: string;
   readonly addresses = new Int32Array(LEAF_KEYS);
   count = 0;
   /** This many addresses at the start are in order. */
   sorted = 0;
-
-  constructor(low: string) {
-    this.low = low;
-  }
 }
 
 interface Indexed {
@@ -53,8 +52,13 @@ export class OrderedIndex implements KeyOrder {
   readonly #pool: SegmentPool;
   readonly #keyspace: Indexed;
   #leaves: Leaf[] = [];
+  /** Each leaf holds the keys from its bound up to that of the next leaf. */
+  #bounds = new LeafBounds();
   #leafBytes = 0;
   #build: Build | null = null;
+  /** The addresses of the keys that were created after `#placedRevision`. They are in no leaf yet. */
+  #batch: number[] = [];
+  #placedRevision = 0;
 
   constructor(pool: SegmentPool, keyspace: Indexed) {
     this.#pool = pool;
@@ -72,8 +76,9 @@ export class OrderedIndex implements KeyOrder {
   build(keysMax: number): boolean {
     if (!this.exists) {
       this.exists = true;
-      this.#addLeaf(0, "");
+      this.#addLeaf(0, new Uint8Array(), 0, 0);
       const keyspace = this.#keyspace;
+      this.#placedRevision = keyspace.lastCreated;
       this.#build = { cursor: keyspace.cursor(), endRevision: keyspace.lastCreated, doneRevision: 0 };
     }
     for (let left = keysMax; left > 0 && this.#build !== null; left--) {
@@ -81,7 +86,7 @@ export class OrderedIndex implements KeyOrder {
       if (cursor.next() && cursor.entry.createdRevision <= endRevision) {
         const entry = cursor.entry as RecordEntry;
         this.#build.doneRevision = entry.createdRevision;
-        this.added(entry.locate(), entry.at);
+        this.#place(entry.locate(), entry.at);
       } else this.#build = null;
     }
     return this.#build === null;
@@ -90,12 +95,15 @@ export class OrderedIndex implements KeyOrder {
   drop(): void {
     this.exists = false;
     this.#leaves = [];
+    this.#bounds = new LeafBounds();
+    this.#batch = [];
     this.#leafBytes = 0;
     this.#build = null;
   }
 
   *keys(from: string, to: string, reverse: boolean): Generator<string, void> {
     if (from >= to) return;
+    this.#placeBatch();
     const [first, last] = [this.#leafAround(from), this.#leafAround(to)];
     for (let step = 0; step <= last - first; step++) {
       const index = reverse ? last - step : first + step;
@@ -108,6 +116,7 @@ export class OrderedIndex implements KeyOrder {
 
   count(from: string, to: string): number {
     if (from >= to) return 0;
+    this.#placeBatch();
     const [first, last] = [this.#leafAround(from), this.#leafAround(to)];
     let count = this.#rank(this.#sort(last), to) - this.#rank(this.#sort(first), from);
     for (let index = first; index < last; index++) count += this.#leaf(index).count;
@@ -115,15 +124,15 @@ export class OrderedIndex implements KeyOrder {
   }
 
   added(segment: Segment, at: number): void {
-    if (this.#isAhead(segment, at)) return;
-    const index = this.#leafOf(segment, at);
-    const leaf = this.#leaf(index);
-    leaf.addresses[leaf.count++] = segment.addressOf(at);
-    if (leaf.count === LEAF_KEYS) this.#split(index);
+    const holder = this.#holderOf(segment, at);
+    if (holder === "leaf") this.#place(segment, at);
+    else if (holder === "batch" && this.#batch.push(segment.addressOf(at)) === BATCH_KEYS) this.#placeBatch();
   }
 
   removed(segment: Segment, at: number): void {
-    if (this.#isAhead(segment, at)) return;
+    const holder = this.#holderOf(segment, at);
+    if (holder === "batch") this.#batch.splice(this.#batch.indexOf(segment.addressOf(at)), 1);
+    if (holder !== "leaf") return;
     const index = this.#leafOf(segment, at);
     const leaf = this.#leaf(index);
     const position = leaf.addresses.indexOf(segment.addressOf(at));
@@ -134,8 +143,9 @@ export class OrderedIndex implements KeyOrder {
 
   /** The record at the address `from` lies at `at` of `segment` now. */
   moved(from: number, segment: Segment, at: number): void {
-    if (this.#isAhead(segment, at)) return;
-    const { addresses } = this.#leaf(this.#leafOf(segment, at));
+    const holder = this.#holderOf(segment, at);
+    if (holder === "none") return;
+    const addresses = holder === "batch" ? this.#batch : this.#leaf(this.#leafOf(segment, at)).addresses;
     addresses[addresses.indexOf(from)] = segment.addressOf(at);
   }
 
@@ -143,11 +153,27 @@ export class OrderedIndex implements KeyOrder {
     return (1 + Math.floor(this.#keyspace.size / (LEAF_KEYS / 2))) * LEAF_BYTES;
   }
 
-  /** Whether the build has yet to reach the record. */
-  #isAhead({ baseRevision, view }: Segment, at: number): boolean {
-    if (this.#build === null) return false;
+  /** Tells where the address of a record belongs. Nothing holds one that the build has yet to reach. */
+  #holderOf({ baseRevision, view }: Segment, at: number): "leaf" | "batch" | "none" {
     const createdRevision = baseRevision + revisionOffsetAt(view, at);
-    return createdRevision > this.#build.doneRevision && createdRevision <= this.#build.endRevision;
+    if (createdRevision > this.#placedRevision) return "batch";
+    const build = this.#build;
+    return build !== null && createdRevision > build.doneRevision && createdRevision <= build.endRevision
+      ? "none"
+      : "leaf";
+  }
+
+  #placeBatch(): void {
+    for (const address of this.#batch) this.#place(this.#pool.segmentOf(address), offsetOf(address));
+    this.#batch.length = 0;
+    this.#placedRevision = this.#keyspace.lastCreated;
+  }
+
+  #place(segment: Segment, at: number): void {
+    const index = this.#leafOf(segment, at);
+    const leaf = this.#leaf(index);
+    leaf.addresses[leaf.count++] = segment.addressOf(at);
+    if (leaf.count === LEAF_KEYS) this.#split(index);
   }
 
   #leaf(index: number): Leaf {
@@ -159,37 +185,14 @@ export class OrderedIndex implements KeyOrder {
     return keyAt(this.#pool.segmentOf(address), offsetOf(address));
   }
 
-  /** Returns the index of the leaf for a record. Bytes that its key shares with both ends of the search are not compared again. */
+  /** Returns the index of the leaf for a record. */
   #leafOf({ bytes, view }: Segment, at: number): number {
-    const leaves = this.#leaves;
-    const start = at + HEADER_BYTES;
-    const length = keyBytesAt(view, at);
-    let below = 0;
-    let above = leaves.length;
-    let sharedBelow = 0;
-    let sharedAbove = 0;
-    while (above - below > 1) {
-      const middle = (below + above) >>> 1;
-      const { low } = leaves[middle] as Leaf;
-      const end = Math.min(length, low.length);
-      let shared = Math.min(sharedBelow, sharedAbove);
-      while (shared < end && bytes[start + shared] === low.charCodeAt(shared)) shared++;
-      if (
-        shared === end ? length >= low.length : (bytes[start + shared] as number) > low.charCodeAt(shared)
-      ) {
-        below = middle;
-        sharedBelow = shared;
-      } else {
-        above = middle;
-        sharedAbove = shared;
-      }
-    }
-    return below;
+    return this.#bounds.find(bytes, at + HEADER_BYTES, keyBytesAt(view, at));
   }
 
   /** Returns the index of the leaf for a bound. */
   #leafAround(bound: string): number {
-    return firstNotBelow(this.#leaves.length, (index) => this.#leaf(index).low <= bound) - 1;
+    return firstNotBelow(this.#leaves.length, (index) => this.#bounds.at(index) <= bound) - 1;
   }
 
   /** Returns the number of keys below `bound` in a sorted leaf. */
@@ -200,10 +203,14 @@ export class OrderedIndex implements KeyOrder {
   #sort(index: number): Leaf {
     const leaf = this.#leaf(index);
     if (leaf.sorted === leaf.count) return leaf;
-    const next = this.#leaves[index + 1];
-    this.#sortSpan(leaf.addresses, 0, leaf.count, next === undefined ? 0 : sharedLength(leaf.low, next.low));
+    this.#sortSpan(leaf.addresses, 0, leaf.count, this.#sharedIn(index));
     leaf.sorted = leaf.count;
     return leaf;
+  }
+
+  /** Returns the number of bytes in which all keys of a leaf must agree. */
+  #sharedIn(index: number): number {
+    return sharedLength(this.#bounds.at(index), this.#bounds.at(index + 1));
   }
 
   /** Sorts the addresses from `start` to `end`, whose keys agree in their first `shared` bytes. */
@@ -262,20 +269,50 @@ export class OrderedIndex implements KeyOrder {
   }
 
   #split(index: number): void {
-    const leaf = this.#sort(index);
-    const half = LEAF_KEYS / 2;
-    const lowBytes = this.#sharedBytes(leaf.addresses, half - 1, half + 1, 0) + 1;
-    const address = leaf.addresses[half] as number;
-    const low = readLatin1(this.#pool.segmentOf(address).bytes, offsetOf(address) + HEADER_BYTES, lowBytes);
-    const upper = this.#addLeaf(index + 1, low);
-    upper.addresses.set(leaf.addresses.subarray(half));
-    leaf.count = leaf.sorted = upper.count = upper.sorted = half;
+    const lower = this.#leaf(index);
+    const shared = this.#sharedIn(index);
+    const upper = this.#addLeafWithin(index, shared);
+    const bound = this.#bounds.at(index + 1);
+    const { addresses, sorted } = lower;
+    lower.count = lower.sorted = 0;
+    // Loading all records first lets their cache misses overlap.
+    for (let position = 0; position < LEAF_KEYS; position++) {
+      const address = addresses[position] as number;
+      keyLengths[position] = keyBytesAt(this.#pool.segmentOf(address).view, offsetOf(address));
+    }
+    for (let position = 0; position < LEAF_KEYS; position++) {
+      const address = addresses[position] as number;
+      const { bytes } = this.#pool.segmentOf(address);
+      const start = offsetOf(address) + HEADER_BYTES;
+      const length = keyLengths[position] as number;
+      const agreed = agreement(bytes, start, length, bound, shared);
+      const half = isAtLeast(bytes, start, length, bound, agreed) ? upper : lower;
+      half.addresses[half.count++] = address;
+      if (position < sorted) half.sorted++;
+    }
   }
 
-  #addLeaf(index: number, low: string): Leaf {
-    const leaf = new Leaf(low);
+  /** Adds an empty leaf behind a full one, with a short bound that has about half its keys on each side. */
+  #addLeafWithin(index: number, shared: number): Leaf {
+    const { addresses } = this.#leaf(index);
+    for (let at = 0; at < SAMPLE_KEYS; at++) sample[at] = addresses[at * (LEAF_KEYS / SAMPLE_KEYS)] as number;
+    this.#sortSpan(sample, 0, SAMPLE_KEYS, shared);
+    const middle = SAMPLE_KEYS / 2;
+    const length = this.#sharedBytes(sample, middle - 1, middle + 1, shared) + 1;
+    const address = sample[middle] as number;
+    return this.#addLeaf(
+      index + 1,
+      this.#pool.segmentOf(address).bytes,
+      offsetOf(address) + HEADER_BYTES,
+      length,
+    );
+  }
+
+  #addLeaf(index: number, bytes: Uint8Array, boundStart: number, boundLength: number): Leaf {
+    const leaf = new Leaf();
     this.#leaves.splice(index, 0, leaf);
-    this.#leafBytes += LEAF_BYTES + low.length;
+    this.#bounds.insert(index, bytes, boundStart, boundLength);
+    this.#leafBytes += LEAF_BYTES + boundLength;
     return leaf;
   }
 
@@ -288,7 +325,8 @@ export class OrderedIndex implements KeyOrder {
     if (lower.sorted === lower.count) lower.sorted += upper.sorted;
     lower.count += upper.count;
     this.#leaves.splice(index, 1);
-    this.#leafBytes -= LEAF_BYTES + upper.low.length;
+    this.#leafBytes -= LEAF_BYTES + this.#bounds.at(index).length;
+    this.#bounds.remove(index);
     return true;
   }
 }

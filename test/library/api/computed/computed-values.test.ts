@@ -250,7 +250,7 @@ describe("eviction", () => {
     const { cluster, client, node, settle } = await open({ idleTtlMs: 1_000 });
     for (const key of ["used", "unused"]) await settle(client.getOrSet(key, () => 1, { tags: [key] }));
     for (let round = 0; round < 10; round++) await Promise.all([cluster.run(500), node.get("used")]);
-    expect(await settle(keysOf(node, "tag"))).toEqual(["used", "crema:index:{2}"]);
+    expect(await settle(keysOf(node, "tag"))).toEqual(["crema:index:{2}", "used"]);
     expect(await settle(node.invalidateTag("used"))).toBe(1);
   });
 

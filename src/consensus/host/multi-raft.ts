@@ -566,7 +566,8 @@ export class MultiRaft {
       if (this.#standing !== "leads") group.handOver();
       group.acks.tick();
       group.lagging.tick(elapsedMs);
-      if (!group.pacer.isIdle) group.pacer.tick(elapsedMs);
+      for (const source of group.creditSources)
+        source.tick?.(elapsedMs, group.raft.bytesThrough(group.raft.lastIndex));
       if (group.raft.quiesced) continue;
       for (const peer of busyPeers) group.raft.reportBusy(peer);
       this.#guarded(group, () => group.raft.tick());

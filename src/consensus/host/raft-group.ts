@@ -20,8 +20,8 @@ import type { Entry } from "../raft/entry.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Leadership, Ready } from "../raft/ready.ts";
+import type { CreditSource } from "./catch-up/credit-source.ts";
 import { LaggingMembers } from "./catch-up/lagging-members.ts";
-import { WritePacer } from "./catch-up/write-pacer.ts";
 import { EntryBatches } from "./entry-batches.ts";
 import { EntryWaiters } from "./entry-waiters.ts";
 import type { GroupCheckpoints } from "./group-checkpoints.ts";
@@ -122,7 +122,8 @@ export class RaftGroup<Result> {
   readonly acks = new RepeatedAcks();
   /** Messages that other replicas have sent to this one. */
   messagesStepped = 0;
-  readonly pacer = new WritePacer();
+  /** The copies and consumers that writes to this group must not outrun. */
+  readonly creditSources = new Set<CreditSource>();
   readonly lagging: LaggingMembers;
   #closed = false;
 
@@ -159,7 +160,7 @@ export class RaftGroup<Result> {
       machine,
       options,
       memory: observer.memory,
-      pacer: this.pacer,
+      creditSources: this.creditSources,
       onEvent: (node, event) => observer.onCatchUp(id, node, event),
     });
     // A machine that comes out of a checkpoint goes on from its newest stamp, until a leader steps the clock.
@@ -258,19 +259,22 @@ export class RaftGroup<Result> {
     this.#observer.onDirty();
   }
 
-  /** As {@link submit} for short commands whose outcomes go to `sink` in order. False, with no effect, if any might be refused. */
+  /** Whether {@link submit} would refuse none of some commands of `bytes` in all. */
+  takesMany(bytes: number): boolean {
+    if (!this.isLeader || this.isHalted || isShortOfSpace(this.#observer.standing())) return false;
+    return this.#batches.heldBytes + bytes <= this.#options.heldBytesMax;
+  }
+
+  /** As {@link submit} for short commands whose outcomes go to `sink` in order. {@link takesMany} must hold for them. */
   submitMany(
     commands: Uint8Array,
     ends: readonly number[],
     rewrittenBytes: readonly number[],
     sink: OutcomeSink<Result>,
-  ): boolean {
-    if (!this.isLeader || this.isHalted || isShortOfSpace(this.#observer.standing())) return false;
-    if (this.#batches.heldBytes + commands.length > this.#options.heldBytesMax) return false;
+  ): void {
     this.#batches.appendMany(commands, ends, rewrittenBytes);
     for (let left = ends.length; left > 0; left--) this.#batchSinks.push(sink);
     this.#observer.onDirty();
-    return true;
   }
 
   /** Asks for a linearizable read. Shares one quorum round with everything else of this turn. */

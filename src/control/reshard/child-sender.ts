@@ -117,12 +117,12 @@ export class ChildSender {
     if (begun !== null && status !== "held") begun = await this.#begin(merge, false);
     if (begun === "absorbed" || begun === "busy") return begun === "absorbed";
     const pace = new MergePace(this.#node.changeServer.memory.bytesMax, merge.placement.shardCount);
-    const pacer = this.#node.shards.group(this.#shard)?.pacer;
-    pacer?.add(pace);
+    const sources = this.#node.shards.group(this.#shard)?.creditSources;
+    sources?.add(pace);
     try {
       if (!(await this.#copy(merge, begun, pace))) return false;
     } finally {
-      pacer?.remove(pace);
+      sources?.delete(pace);
     }
     return this.#finish(merge, "absorb");
   }

@@ -20,7 +20,10 @@ const SLOW_TRANSACTION_MS = 500;
 export interface SplittingNode extends Member {
   readonly shards: ShardService;
   readonly background: Background;
-  readonly capacity: { readonly gate: { readonly isPaced: boolean }; readonly needsRelief: boolean };
+  readonly capacity: {
+    readonly gate: { readonly credit: { readonly isPaced: boolean } };
+    readonly needsRelief: boolean;
+  };
 }
 
 export class ReplicaSplits {
@@ -68,7 +71,7 @@ export class ReplicaSplits {
   #isHeldUp(shard: ShardId): boolean {
     const { shards, capacity } = this.#node;
     // While writers are paced, the end of a transaction may wait behind them in its lane, and they in turn wait for this split.
-    if (capacity.gate.isPaced) return false;
+    if (capacity.gate.credit.isPaced) return false;
     const nowMs = shards.group(shard)?.machineClock.nowMs() ?? 0;
     return (shards.machine(shard)?.cache.transactions.heldSince(nowMs - SLOW_TRANSACTION_MS).length ?? 0) > 0;
   }

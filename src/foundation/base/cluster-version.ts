@@ -17,6 +17,8 @@ export const CLUSTER_VERSION_FIRST = 1;
 export const SINCE = Object.freeze({
   /** The request kind `stale-read`. */
   staleReads: 9,
+  /** A lane tells its leader that delayed writes are overdue. */
+  overdueWrites: 9,
   /** The call with which a read replica fetches the cluster's users. */
   replicaUsers: 9,
   /** The default step limit of scripts, during which older members would close their links. */

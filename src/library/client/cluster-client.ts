@@ -509,6 +509,7 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   leased: () => undefined,
   onLocalRead: null,
   machine: () => undefined,
+  markOverdue: () => {},
   newestLayout: 0,
   propose: (_shard, _command, sink) => sink.dropped("not-leader"),
   proposeBatch: (_shard, { count }, sink) => refuseAll(count, sink),

@@ -8,9 +8,9 @@ export type AttemptFailure =
   | "capacity"
   /** The write was not appended, because no replica of the shard can apply its log. */
   | "quarantined"
-  /** The write was not appended, because an earlier write of its lane has failed here and must be resent first, or writers are slowed. */
+  /** The write was not appended, because an earlier write of its lane has failed here and must be resent first. */
   | "out-of-order"
-  /** The write was not appended, because it would outrun eviction or a copy of the shard. It should be resent gradually. */
+  /** The write was not appended, because a source of credit has none for it. It should be resent gradually. */
   | "paced"
   /** The request was executed, but its reply is too large to send. */
   | "too-large";

@@ -3,6 +3,7 @@
  * and sees to it that an expired key is gone by a committed entry before anybody is told that it is absent.
  */
 
+import type { DelayCause } from "../../consensus/host/catch-up/credit-source.ts";
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink } from "../../consensus/host/state-machine.ts";
@@ -38,13 +39,9 @@ import { markedShortOfMemory } from "../../storage/shard/scripts/short-of-memory
 import type { LocalStringSink } from "../../storage/shard/shard-api.ts";
 import type { SplitOp } from "../../storage/shard/split/split-ops.ts";
 import { isRefusedWhenRetired } from "../../storage/shard/split/split-routing.ts";
-import {
-  decodeSessionHeader,
-  decodeSessionOp,
-  encodeSessionOp,
-  mayTakeLong,
-} from "../../storage/shard-codec/log-op-codec.ts";
+import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
+import { Admission, type AdmissionDeps } from "./admission.ts";
 import { BatchRead, entrySharesOf, isKeyRead, proposeSingly } from "./batched-requests.ts";
 import { COUNTED_BYTES_MIN, type GrowthGate, whenDecided } from "./capacity/growth-gate.ts";
 import { stringsQuery } from "./confirmed-reads.ts";
@@ -70,6 +67,7 @@ export type Replicas = Pick<
   | "leased"
   | "onLocalRead"
   | "machine"
+  | "markOverdue"
   | "newestLayout"
   | "propose"
   | "proposeBatch"
@@ -98,10 +96,10 @@ export class ShardService {
   readonly #leased = new WeakMap<RaftGroup<Reply>, LeasedReplica>();
   /** The long writes in the log of each shard that are not decided yet. */
   readonly #longWrites = new WeakMap<ShardMachine, { count: number; effort: number }>();
+  readonly #admissions = new WeakMap<RaftGroup<Reply>, Admission>();
+  readonly #admissionDeps: AdmissionDeps;
   /** Who says whether a shard may grow. */
   gate: GrowthGate | null = null;
-  /** Shards whose writes are refused for now, so that their lanes retry them: a consumer of the change stream is behind. */
-  readonly slowed = new Set<ShardId>();
   /** The highest layout version that a replica here has, or is about to; after a merge also that of the cluster map. 0 before any change. */
   newestLayout = 0;
   /** Hears of the requests that the replicas here serve, while their distribution is being measured. */
@@ -124,6 +122,14 @@ export class ShardService {
     this.#groups = groups;
     this.#turns = turns;
     this.longReads = new IncrementalQueries(clock, turns);
+    this.#admissionDeps = {
+      clock,
+      gate: () => this.gate,
+      onDelay: (cause) => {
+        if (cause === "copy" || cause === "merge") groups.counters.writesPaced++;
+        else if (cause !== "consumer" && this.gate !== null) this.gate.counters.delays++;
+      },
+    };
   }
 
   /** Gives up what it still works on. */
@@ -165,30 +171,17 @@ export class ShardService {
     }
     if (command.length > DECODED_BYTES_PER_MS) this.#turns.progress(command.length / DECODED_BYTES_PER_MS);
     const { machine } = group;
-    const isPaced =
-      group.isLeader && machine instanceof ShardMachine && this.gate?.delays(shard, machine, command);
-    if (isPaced === true || (this.slowed.has(shard) && group.isLeader)) {
-      sink.dropped(this.gate?.evictionLag.slowsWriters === true ? "paced" : "out-of-order");
-      return;
-    }
-    if (this.#outrunsCopy(group, command)) {
-      sink.dropped("paced");
-      return;
-    }
-    if (group.mayNotGrow && machine instanceof ShardMachine && machine.cache.mayGrow(commandIn(command))) {
-      sink.dropped("disk-full");
+    const admitted =
+      group.isLeader && machine instanceof ShardMachine
+        ? this.#admissionOf(shard, group).admit(machine.cache, command, sink)
+        : sink;
+    if (typeof admitted === "string") {
+      if (admitted === "capacity") this.#proposeWithoutRoom(shard, command, sink);
+      else sink.dropped(admitted);
       return;
     }
     if (this.#awaitsEra(group)) this.#beginTokenEra(group);
-    const asks = this.gate !== null && group.isLeader && machine instanceof ShardMachine;
-    const inTurn = asks ? this.gate?.admitUpload(command, sink) : sink;
-    if (inTurn == null) {
-      sink.dropped("busy");
-      return;
-    }
-    const admitted = asks ? this.gate?.admit(shard, machine, command, inTurn) : sink;
-    if (admitted == null) this.#proposeWithoutRoom(shard, command, inTurn);
-    else if (machine instanceof ShardMachine && mayTakeLong(command)) {
+    if (machine instanceof ShardMachine && mayTakeLong(command)) {
       const decoded = commandIn(command);
       if (decoded.type === "acquire-lock") this.#beginTokenEra(group);
       const amplified = machine.cache.amplifiedBytesOf(decoded);
@@ -222,13 +215,25 @@ export class ShardService {
     });
   }
 
-  /** Whether `command` must be sent again later, so that a copy of the shard can keep up. A new session is never delayed. */
-  #outrunsCopy(group: RaftGroup<Reply>, command: Uint8Array): boolean {
-    if (group.pacer.isIdle || !group.isLeader) return false;
-    const header = decodeSessionHeader(new ByteReader(command));
-    if (header.session === 0 || group.pacer.admits(header, command.length, group.heldBytes)) return false;
-    this.#groups.counters.writesPaced++;
-    return true;
+  #admissionOf(shard: ShardId, group: RaftGroup<Reply>): Admission {
+    let admission = this.#admissions.get(group);
+    if (admission === undefined) {
+      admission = new Admission(this.#admissionDeps, shard, group);
+      this.#admissions.set(group, admission);
+    }
+    return admission;
+  }
+
+  /** @see Admission.cause */
+  delayCause(shard: ShardId): DelayCause | null {
+    const group = this.group(shard);
+    return (group && this.#admissions.get(group)?.cause) ?? null;
+  }
+
+  /** @see Admission.markOverdue */
+  markOverdue(shard: ShardId, session: number, sequence: number): void {
+    const group = this.group(shard);
+    if (group !== undefined) this.#admissions.get(group)?.markOverdue(session, sequence);
   }
 
   /** Refuses a command that does not fit, unless it has scripts, which may turn out to remove data. */
@@ -251,18 +256,22 @@ export class ShardService {
     const machine = group?.machine;
     // A large command ends its batch, and the gate counts it by itself.
     const lastBytes = bytes.length - (ends.length > 1 ? (ends[ends.length - 2] as number) : 0);
-    const isAdmitted =
-      group?.isLeader === true &&
+    if (
+      group?.takesMany(bytes.length) === true &&
       lastBytes < COUNTED_BYTES_MIN &&
       machine instanceof ShardMachine &&
       !this.#awaitsEra(group) &&
-      !isClosed(machine) &&
-      !this.slowed.has(shard) &&
-      this.gate?.admitsAll(shard) !== false &&
-      (group.pacer.isIdle || group.pacer.admitsAll(bytes.length, group.heldBytes));
-    const shares = isAdmitted ? entrySharesOf(machine.cache, bytes, ends, hasTokenEra(group)) : null;
-    if (shares === null || group?.submitMany(bytes, ends, shares, sink) !== true)
-      proposeSingly(this, shard, commands, sink);
+      !isClosed(machine)
+    ) {
+      const shares = entrySharesOf(machine.cache, bytes, ends, hasTokenEra(group));
+      const admitted =
+        shares && this.#admissionOf(shard, group).admitBatch(machine.cache, bytes, ends.length, sink);
+      if (shares !== null && admitted !== null) {
+        group.submitMany(bytes, ends, shares, admitted);
+        return;
+      }
+    }
+    proposeSingly(this, shard, commands, sink);
   }
 
   /** As {@link read} for each of `queries`. With `isLocal` they need no confirmation, as in {@link answerHere}. */

@@ -52,6 +52,8 @@ const IN_ROUND = 0x40;
 const BATCH = 0x20;
 /** Flag in the kind byte: an earlier attempt may have applied this write, so its lane retries it after any refusal. */
 const RESENT = 0x10;
+/** In place of a kind: the writes of a session up to a sequence are overdue. */
+const OVERDUE = 0x0e;
 /** Of W3C's `traceparent`. */
 const TRACE_BYTES_MAX = 64;
 /** A write that carries so much is not sent where more waits than this: the small ones of everybody else wait behind it. */
@@ -195,6 +197,10 @@ export class Forwarding {
     const tag = reader.u8();
     if (tag === TIME_LEFT) {
       this.acceptedReads.onTimeLeft(channel, number, reader.varint());
+      return;
+    }
+    if (tag === OVERDUE) {
+      this.#shards.markOverdue(readShardId(reader), number, reader.varint());
       return;
     }
     const kind = KINDS[tag % RESENT];
@@ -430,6 +436,23 @@ export class Forwarding {
     const leader = reader.bool() ? reader.nodeId() : null;
     this.#leaders.refused(group, from, leader, term);
   }
+}
+
+/** Tells a leader that delayed writes would soon fail. A full link drops the notice, which the next sweep repeats. @see Admission.markOverdue */
+export function sendOverdue(
+  channel: Channel | null,
+  shard: ShardId,
+  session: number,
+  sequence: number,
+): void {
+  if (channel === null || channel.terms.protocol < SINCE.overdueWrites) return;
+  const writer = channel.beginFrame(FRAME_REQUESTS, "ahead");
+  if (writer === null) return;
+  writer.varint(session);
+  writer.u8(OVERDUE);
+  writer.varint(shard);
+  writer.varint(sequence);
+  channel.endFrame();
 }
 
 /** The kind as which `request` is sent. A node of release 0.8.0 answers every local read at any age. */

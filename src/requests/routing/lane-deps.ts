@@ -2,6 +2,7 @@ import type { LeaderTable } from "../../fleet/cluster/leader-table.ts";
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId, ShardId } from "../../foundation/base/ids.ts";
 import type { Channel } from "../../network/transport/channel.ts";
+import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import type { ReplySink } from "../../storage/shard/shard-api.ts";
 import type { Replicas } from "../replica/shard-service.ts";
@@ -14,8 +15,10 @@ import type { PendingRequest } from "./pending-request.ts";
 export interface LaneDeps {
   readonly self: NodeId;
   readonly boot: BootNonce;
+  readonly isClient?: boolean | undefined;
   readonly batching: BatchContext;
   readonly shards: Replicas;
+  readonly commands: ShardCommands;
   readonly leaders: LeaderTable;
   readonly forwarding: Forwarding;
   /** Returns the replicas that the map plans for `shard`. They are asked when no leader is known. */

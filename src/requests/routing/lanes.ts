@@ -2,18 +2,19 @@
 import type { CremaError, CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
+import { AdaptiveWindow } from "../../foundation/scheduler/adaptive-window.ts";
 import { ErrorReply, isMisplaced, isShardSplit, type Reply, SHARD_SPLIT } from "../../storage/shard/reply.ts";
 import type { RequestSpan } from "../contracts/tracing.ts";
 import { Batcher } from "./batches/batcher.ts";
 import type { OpenBatches } from "./batches/open-batches.ts";
 import type { LaneDeps } from "./lane-deps.ts";
+import { LARGE_WRITES } from "./lane-pace.ts";
 import { deadlineError, misplacedError, PendingRequest, type RoutedRequest } from "./pending-request.ts";
 import type { RouterDeps } from "./router-deps.ts";
 import { ShardLane } from "./shard-lane.ts";
 import { Handover, type HandoverDeps } from "./splits/handover.ts";
 import type { RoutingLayout } from "./splits/routing-layout.ts";
 import { attributeTimeout } from "./stalled-client-error.ts";
-import { WriteWindow } from "./write-window.ts";
 
 /** The interval at which deadlines are checked and stalled lanes tried again. */
 export const SWEEP_MS = 25;
@@ -39,7 +40,7 @@ export class Lanes {
   readonly #lanes = new Map<ShardId, ShardLane>();
   /** The round in which a new lane begins. Peers may still fence the rounds of a lane that ended with a merge, and a split reuses its shard id. */
   #firstRound = 0;
-  readonly #largeWrites: WriteWindow;
+  readonly #largeWrites = new AdaptiveWindow(LARGE_WRITES);
   /** The number of sweeps in which a lane has waited for that window. */
   #backedUpSweeps = 0;
   /** The number of requests in all lanes. */
@@ -53,7 +54,6 @@ export class Lanes {
     const { node, clock, layout } = deps;
     this.#deps = deps;
     this.#layout = layout;
-    this.#largeWrites = new WriteWindow(node.isClient ? "client" : "node");
     this.batcher = new Batcher(clock, (work) => node.beforeSending(work));
     this.handover = new Handover({
       clock,
@@ -69,7 +69,9 @@ export class Lanes {
       batching: this.batcher,
       self: node.self,
       boot: node.boot,
+      isClient: node.isClient,
       shards: node.shards,
+      commands: node.commands,
       leaders: node.leaders,
       forwarding: node.forwarding,
       replicas: (shard) => node.replicas(shard),
@@ -203,8 +205,9 @@ export class Lanes {
       else lane.sweep(nowMs, graceMs);
     }
     const { transit } = this.#deps.node;
-    if (transit !== undefined && (backedUp.length > 0 || this.#largeWrites.isCrowded))
-      transit.backedUpMs = nowMs;
+    // A single write fills the window by its size alone.
+    const isCrowded = this.#largeWrites.isFull && this.#largeWrites.count > 1;
+    if (transit !== undefined && (backedUp.length > 0 || isCrowded)) transit.backedUpMs = nowMs;
     if (backedUp.length === 0) return;
     const first = this.#backedUpSweeps++ % backedUp.length;
     for (const lane of [...backedUp.slice(first), ...backedUp.slice(0, first)]) lane.sweep(nowMs, graceMs);

@@ -228,6 +228,14 @@ export function busyError(shard: ShardId): CremaError {
   );
 }
 
+export function slowedError(shard: ShardId): CremaError {
+  return new CremaError(
+    "CREMA_BUSY",
+    `writes to shard ${shard} are slowed, and crema status names the cause; nothing was changed`,
+    { retryable: true, retryAfterMs: 50 },
+  );
+}
+
 /** Whoever would have to decide does not answer. */
 export function noQuorumError(shard: ShardId, { voters, answering }: QuorumLoss): CremaError {
   const who = answering.length === 0 ? "none is reachable" : `only ${answering.join(" ")} is reachable`;

@@ -15,6 +15,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import { ByteWriter, LENT_BYTES_MIN } from "../../foundation/encoding/byte-writer.ts";
+import { AdaptiveWindow } from "../../foundation/scheduler/adaptive-window.ts";
 import { LARGE_WRITE_BYTES_MIN } from "../../foundation/scheduler/transit-budget.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
@@ -32,10 +33,12 @@ import { takeAppliedReplies } from "./applied-replies.ts";
 import { BatchQueue } from "./batches/batch-queue.ts";
 import { type BatchLane, OpenBatches } from "./batches/open-batches.ts";
 import { RequestBatch } from "./batches/request-batch.ts";
-import type { RequestEncoder } from "./forwarding.ts";
+import { type RequestEncoder, sendOverdue } from "./forwarding.ts";
 import type { LaneDeps } from "./lane-deps.ts";
+import { hasOverdueWrite, LARGE_WRITES, LanePace } from "./lane-pace.ts";
 import { LeaderSearch } from "./leader-search.ts";
 import { LocalReads } from "./local-reads.ts";
+import { PassingReads } from "./passing-reads.ts";
 import {
   busyError,
   type CommandNumber,
@@ -49,13 +52,12 @@ import {
   PendingRequest,
   type RequestOwner,
   resentError,
+  slowedError,
   THIS_NODE,
 } from "./pending-request.ts";
 import { ReplicaReads } from "./replica-reads/replica-reads.ts";
 import { NO_ROUND } from "./round-fences.ts";
-import { SendWindow } from "./send-window.ts";
 import { SenderSession } from "./sender-session.ts";
-import { WriteWindow } from "./write-window.ts";
 import { ZoneReads } from "./zone-reads.ts";
 
 const NO_SINK = Object.freeze({ reply: () => {}, fail: () => {} });
@@ -92,10 +94,8 @@ function attemptLocally(
   if (isLarge) release(command);
 }
 
-function isWriteInFlight(batch: RequestBatch): boolean {
-  return batch.kind === "write" && batch.wasSent && batch.requests().some(({ inFlight }) => inFlight > 0);
-}
-
+/** On a node, smaller writes do not wait for the window of large ones, because the requests of other connections would wait behind them. */
+const WAITING_BYTES_MIN = 64 * 1024;
 /** A longer lane is not searched for the keys of its writes. */
 const SEARCHED_BATCHES_MAX = 128;
 
@@ -116,8 +116,10 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #opening: PendingRequest | null = null;
   readonly #pending = new BatchQueue();
   readonly #batches: OpenBatches;
-  readonly #window = new SendWindow();
-  readonly #largeWrites: WriteWindow;
+  /** Both are null unless the leader delays writes. */
+  #pace: LanePace | null = null;
+  #passing: PassingReads | null = null;
+  readonly #largeWrites: AdaptiveWindow;
   /** Whether the lane has stalled because that window was full. */
   #isBackedUp = false;
   #stalled = false;
@@ -131,8 +133,14 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #hasUnsent = false;
   /** Where the requests in flight went. */
   #target: NodeId | null = null;
+  readonly #outsideRound: RequestEncoder = { encode: (request, to) => this.encode(request, to) };
 
-  constructor(shard: ShardId, node: LaneDeps, firstRound = 0, largeWrites = new WriteWindow("node")) {
+  constructor(
+    shard: ShardId,
+    node: LaneDeps,
+    firstRound = 0,
+    largeWrites = new AdaptiveWindow(LARGE_WRITES),
+  ) {
     this.#largeWrites = largeWrites;
     this.shard = shard;
     this.#round = firstRound;
@@ -197,6 +205,12 @@ export class ShardLane implements BatchLane, RequestEncoder {
     )
       return;
     this.#dispatch(batchOf(request));
+    if (
+      request.kind !== "write" &&
+      this.#passing !== null &&
+      this.#passing.waitingCount < SEARCHED_BATCHES_MAX
+    )
+      this.#passReads();
   }
 
   /**
@@ -299,7 +313,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   routeChanged(): void {
     if (this.#pending.size === 0 && this.#opening === null) return;
     const target = this.#search.route();
-    if (target === null || (target === this.#target && (!this.#stalled || this.#window.isLimited))) return;
+    if (target === null || (target === this.#target && (!this.#stalled || this.#pace !== null))) return;
     if (this.#search.mayHop()) this.#resume();
     else this.#stall();
   }
@@ -312,14 +326,15 @@ export class ShardLane implements BatchLane, RequestEncoder {
       else this.#finish(request, null, this.#lateError(request));
     }
     if (this.isBackedUp) this.#refuseHopeless(nowMs);
+    if (!this.#stalled && this.#pace?.isOver(nowMs) === true) this.#endPace();
     this.#search.onSweep();
     this.replicaReads.sweep(nowMs);
     this.zoneReads.sweep(nowMs);
     for (const request of this.localReads.takeLate()) this.#dispatch(batchOf(request));
     const leader = this.#target;
     const { first } = this.#pending;
-    if (this.#stalled) this.#tryAgain();
-    else if (first !== null && leader !== null && !this.replicaReads.holdsOldest)
+    if (this.#stalled) this.#tryAgain(nowMs);
+    else if (first !== null && leader !== null && this.#pace === null && !this.replicaReads.holdsOldest)
       this.#search.onSilence(leader, first.commandAt(first.oldestAt), () => this.#askBeside(leader));
   }
 
@@ -337,9 +352,42 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** One that was never sent because others filled the link, or that was paced, has not missed a leader. */
   #lateError(request: PendingRequest): CremaError {
-    return (this.#lacksRoom || this.#window.isLimited) && request.uncertain === 0
-      ? busyError(this.shard)
-      : deadlineError(request);
+    if (request.uncertain > 0 || !(this.#lacksRoom || this.#pace !== null)) return deadlineError(request);
+    return this.#pace === null ? busyError(this.shard) : slowedError(this.shard);
+  }
+
+  /** Sends the reads that need not wait for the delayed writes. They travel outside the round, which the leader has fenced. */
+  #passReads(): void {
+    const target = this.#target;
+    if (target === null || !this.#stalled || this.#isSending || this.#search.route() !== target) return;
+    this.replicaReads.clear();
+    this.#isSending = true;
+    this.#passing?.pass((read) => this.#send(read, target, this.#outsideRound));
+    this.#isSending = false;
+    this.#sendUnsent();
+  }
+
+  /** Serves a sweep of a lane whose writes are delayed, and returns whether it should send. */
+  #sweepPaced(pace: LanePace, nowMs: number): boolean {
+    this.#passReads();
+    const isOverdue = hasOverdueWrite(this.#pending, nowMs);
+    if (!pace.maySend(this.#pending, nowMs)) return false;
+    // An attempt that is in flight at its deadline would end as an ambiguous timeout.
+    for (const request of this.#pending.requests(nowMs + 2 * pace.roundTripMs))
+      if (request.kind === "write" && request.uncertain === 0)
+        this.#finish(request, null, slowedError(this.shard));
+    const { self, shards, channel } = this.#node;
+    if (!isOverdue || this.#target === null) return this.#stalled;
+    // Each batch may still need a number.
+    const [session, sequence] = [this.#session.id, this.#session.next + this.#pending.size];
+    if (this.#target === self) shards.markOverdue(this.shard, session, sequence);
+    else sendOverdue(channel(this.#target), this.shard, session, sequence);
+    return this.#stalled;
+  }
+
+  #endPace(): void {
+    this.#pace = null;
+    this.#passing = null;
   }
 
   /**
@@ -412,6 +460,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   onAttemptFailed(request: PendingRequest, failure: AttemptFailure, by = this.#node.self): void {
     if (request.finished) return;
+    this.#pace?.window.forget(request);
     const why = failure === "not-leader" ? (request.refusal ?? failure) : failure;
     if (why === "too-large" && request !== this.#opening) {
       this.#finish(request, null, replySizeError(request.kind === "write"));
@@ -447,7 +496,11 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#finish(request, null, capacityError(this.shard));
       return;
     }
-    if (why === "paced") this.#window.refused();
+    if (why === "paced") {
+      this.#pace ??= new LanePace();
+      this.#passing ??= new PassingReads(this.#pending, this.#node.commands);
+      this.#pace.refused();
+    }
     this.#node.counters.retries++;
     this.#stall();
   }
@@ -467,10 +520,10 @@ export class ShardLane implements BatchLane, RequestEncoder {
   }
 
   /** Nobody to send to, and nobody can be elected: whoever asked is better told now than at the deadline. */
-  #tryAgain(): void {
+  #tryAgain(nowMs: number): void {
     const loss = this.#search.route() === null ? this.#node.quorumLoss(this.shard) : null;
     if (loss !== null) this.#refuseWithoutQuorum(noQuorumError(this.shard, loss));
-    else if (this.#window.refill(() => this.#pending.some(isWriteInFlight))) this.#resume();
+    else if (this.#pace === null || this.#sweepPaced(this.#pace, nowMs)) this.#resume();
   }
 
   #refuseWithoutQuorum(error: CremaError): void {
@@ -511,7 +564,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.replicaReads.clear();
     this.#hasUnsent = false;
     const target = this.#search.route();
-    if (target !== this.#target) this.#window.lift();
+    if (target !== this.#target) this.#endPace();
     if (target === null) {
       this.#stall();
       this.#probe();
@@ -534,7 +587,6 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#sendBatch(batch, target, round);
     }
     this.#isSending = wasSending;
-    if (!this.#stalled) this.#window.lift();
     this.#sendUnsent();
   }
 
@@ -563,14 +615,15 @@ export class ShardLane implements BatchLane, RequestEncoder {
     // A request that the leader has refused is judged when its last attempt ends. On slow links further attempts would prevent that.
     if (request === null || asked === undefined || request.refusal !== null) return;
     // Outside the round, which the replica fences with its first refusal. The oldest request overtakes nothing.
-    this.#send(request, asked, { encode: (each, to) => this.encode(each, to) });
+    this.#send(request, asked, this.#outsideRound);
     this.#target = leader;
   }
 
   /** As {@link #attemptBatch}, but stalls if `batch` has large writes and their window is full. */
   #sendBatch(batch: RequestBatch, target: NodeId, skippedRound: number): void {
     const largeBytes = batch.unanswered === 0 ? 0 : this.#newLargeBytes(batch);
-    if (this.#largeWrites.isFull && largeBytes >= batch.size * this.#largeWrites.waitingBytesMin) {
+    const waitingBytesMin = this.#node.isClient === true ? LARGE_WRITE_BYTES_MIN : WAITING_BYTES_MIN;
+    if (this.#largeWrites.isFull && largeBytes >= batch.size * waitingBytesMin) {
       this.#stallForRoom();
       this.#isBackedUp = true;
       return;
@@ -584,15 +637,16 @@ export class ShardLane implements BatchLane, RequestEncoder {
    * attempt sends the buffer as it is. A retry sends each request in its own frame, which says whether that request may have been applied.
    */
   #attemptBatch(batch: RequestBatch, target: NodeId, skippedRound: number): void {
-    if (batch.writer !== null && !batch.wasSent && batch.unanswered === batch.count) {
-      if (!this.#window.take(batch.count) || !this.#sendBuffer(batch, target)) this.#stallForRoom();
+    if (this.#pace === null && batch.writer !== null && !batch.wasSent && batch.unanswered === batch.count) {
+      if (!this.#sendBuffer(batch, target)) this.#stallForRoom();
       return;
     }
     for (const request of batch.requests()) {
       if (this.#stalled) return;
       if (request.finished || (request.inFlight > 0 && request.round === skippedRound)) continue;
       if (request.acceptedBy === target || request.acceptedBy === THIS_NODE) continue;
-      if (!this.#window.take(1) || !this.#send(request, target)) this.#stallForRoom();
+      const isHeldBack = request.kind === "write" && this.#pace?.window.isFull === true;
+      if (isHeldBack || !this.#send(request, target)) this.#stallForRoom();
     }
   }
 
@@ -635,6 +689,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #begin(request: PendingRequest, target: NodeId): void {
     this.#target = target;
     if (request.batch !== null) batchOf(request).wasSent = true;
+    if (request.kind === "write") this.#pace?.window.add(request, 1);
     request.beginAttempt(this.#round);
     request.span?.sent(target, target !== this.#node.self);
   }
@@ -687,6 +742,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     const batch = request.batch as RequestBatch;
     const isLast = --batch.unanswered === 0;
     if (request.inFlight > 0) batch.isBufferPinned = true;
+    this.#pace?.window.answered(request);
     if (request.session !== 0) this.#session.answered(request.session, request.sequence);
     if (isLast) this.#remove(batch);
     this.#node.finish(request, reply, error);
@@ -696,10 +752,11 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Removes a finished batch. If the lane is then empty, the next request begins a new round. */
   #remove(batch: RequestBatch): void {
     this.#pending.remove(batch);
-    this.#largeWrites.remove(batch);
+    this.#largeWrites.answered(batch);
     this.replicaReads.advance();
     if (this.#pending.size > 0) return;
     this.#round++;
+    this.#endPace();
     this.#stalled = false;
     this.#hasUnsent = false;
     this.#target = null;

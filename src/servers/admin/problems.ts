@@ -242,9 +242,9 @@ const DEFINITIONS = {
     isNote: true,
     alert: "CremaWritesSlowed",
     alertAfter: "10m",
-    meaning: "Writes to a shard are slowed so that a copy of it can catch up",
+    meaning: "Writes to a shard are slowed for a copy, a merge, a consumer, eviction, a split or a follower",
     remedy:
-      "This ends with the copy. A higher --snapshot-bandwidth or more free memory lets more writes through.",
+      "The text names the cause. For a copy, raise --snapshot-bandwidth; for a consumer, check that it reads; otherwise add memory.",
   },
   "backup-failing": {
     severity: "warning",

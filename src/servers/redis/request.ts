@@ -171,6 +171,10 @@ export class Request extends CommandCall implements CommandContext {
     return this.client.order === "shard" ? undefined : this.client;
   }
 
+  get followsOwnRequest(): boolean {
+    return this.origin === undefined && this.owner.oldestRunning !== this;
+  }
+
   get timeoutMs(): number {
     return this.client.services.requestTimeoutMs;
   }

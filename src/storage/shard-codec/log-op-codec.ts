@@ -161,6 +161,11 @@ export function decodeIfStage(encoded: Uint8Array): StageOp | null {
   return decodeSessionOp(ByteReader.checking(encoded)).command as StageOp;
 }
 
+/** Returns the type of the encoded session command, from its first bytes. */
+export function typeOfEncoded(encoded: Uint8Array): string | undefined {
+  return specOfEncoded(encoded, 0)?.type;
+}
+
 function specOfEncoded(encoded: Uint8Array, start: number): ReturnType<typeof logOpSpecOfTag> {
   let at = start;
   // The tag follows three varints, whose last bytes are below 128.

@@ -27,6 +27,8 @@ export interface ReplySink {
   readonly mayOvertake?: boolean;
   /** Identifies a caller whose requests must stay in order if a split divides their shard. */
   readonly origin?: object | undefined;
+  /** For a read without an origin: whether its caller has an earlier request, which it must not pass in a lane whose writes are delayed. */
+  readonly followsOwnRequest?: boolean;
   /** For a transaction that only orders independent requests: the steps of each one that spans shards. Only their keys belong together. */
   readonly spanningRequests?: readonly (readonly TransactionStep[])[];
   /** Whether the local replica may answer a read with a `PackedReply`. */

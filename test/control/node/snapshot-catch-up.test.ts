@@ -68,14 +68,9 @@ test.each([
     fleet.network.setConditions({ delayMs: 15 });
     const leader = nodes.find(({ shards }) => shards.group(0).isLeader);
     const { cache, router } = nodes.find((node) => (node === leader) === leads);
-    const { raft, pacer } = leader.shards.group(0);
+    const { raft, creditSources } = leader.shards.group(0);
     const [beganMs, firstBytes] = [fleet.nowMs, raft.bytesThrough(raft.lastIndex)];
-    pacer.add({
-      creditBytes: -1,
-      get earnedBytes() {
-        return 500 * (fleet.nowMs - beganMs);
-      },
-    });
+    creditSources.add({ cause: "copy", covers: () => false, sharedRate: 375_000 });
     const numbers = Array.from({ length: 200 }, (_, at) => at + 1);
     const counts = numbers.map(async (at) => {
       const [, count] = await Promise.all([

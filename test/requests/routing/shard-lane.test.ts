@@ -7,13 +7,14 @@ import { describe, expect, test } from "vitest";
 import type { CremaError } from "../../../src/foundation/base/errors.ts";
 import { bootNonce, nodeId, type ShardId, shardId } from "../../../src/foundation/base/ids.ts";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
+import { AdaptiveWindow } from "../../../src/foundation/scheduler/adaptive-window.ts";
 import type { AttemptSink } from "../../../src/requests/contracts/attempt.ts";
 import { proposeSingly } from "../../../src/requests/replica/batched-requests.ts";
 import { Batcher } from "../../../src/requests/routing/batches/batcher.ts";
 import type { LaneDeps } from "../../../src/requests/routing/lane-deps.ts";
+import { LARGE_WRITES } from "../../../src/requests/routing/lane-pace.ts";
 import { PendingRequest } from "../../../src/requests/routing/pending-request.ts";
 import { ShardLane } from "../../../src/requests/routing/shard-lane.ts";
-import { WriteWindow } from "../../../src/requests/routing/write-window.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import { decodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 
@@ -129,7 +130,7 @@ test("a session that is opened before anybody writes follows the leadership", ()
 });
 
 /** A lane on the leader. `onProposal` decides each write at once or never. */
-function leadingLane(onProposal: (key: string, sink: AttemptSink) => void, largeWrites?: WriteWindow) {
+function leadingLane(onProposal: (key: string, sink: AttemptSink) => void, largeWrites?: AdaptiveWindow) {
   const proposed: string[] = [];
   const due: (() => void)[] = [];
   const batcher = new Batcher({ nowMs: () => 0 }, (work) => due.push(work));
@@ -231,7 +232,7 @@ test("a retry sends only the unanswered writes of a batch", () => {
 
 describe("writes of 1 MiB", () => {
   /** Returns a lane with `count` such writes, the sinks of those that it has sent, and the codes of those that have failed. */
-  function laneWith(count: number, window = new WriteWindow("node")) {
+  function laneWith(count: number, window = new AdaptiveWindow(LARGE_WRITES)) {
     const [sent, failed] = [[], []];
     const { lane, single } = leadingLane((_key, sink) => sent.push(sink), window);
     const sweep = (nowMs: number) => {
@@ -259,7 +260,7 @@ describe("writes of 1 MiB", () => {
   });
 
   test("share their window with other shards, whose small writes pass", () => {
-    const window = new WriteWindow("node");
+    const window = new AdaptiveWindow(LARGE_WRITES);
     const [first, second, idle] = [6, 6, 0].map((count) => laneWith(count, window));
     idle.single("small");
     expect([first, second, idle].map(({ sent }) => sent.length)).toEqual([6, 2, 1]);

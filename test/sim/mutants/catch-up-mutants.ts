@@ -8,8 +8,8 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/consensus/host/catch-up/lagging-members.ts",
-        find: "    pacer.add(catchUp);\n",
-        replace: "    void pacer;\n",
+        find: "    creditSources.add(catchUp);\n",
+        replace: "    void creditSources;\n",
       },
     ],
     world: "busy-copy",
@@ -46,7 +46,7 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A leader slows its writers for a copy however slow that is.",
     edits: [
       {
-        file: "src/consensus/host/catch-up/write-pacer.ts",
+        file: "src/consensus/host/catch-up/credit-source.ts",
         find: "const SLOW_TICKS_MAX = 30;",
         replace: "const SLOW_TICKS_MAX = 30_000;",
       },

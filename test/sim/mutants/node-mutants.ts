@@ -78,9 +78,9 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/requests/routing/shard-lane.ts",
-        find: "      if (!this.#window.take(1) || !this.#send(request, target)) this.#stallForRoom();\n",
+        find: "      if (isHeldBack || !this.#send(request, target)) this.#stallForRoom();\n",
         replace:
-          "      if (batch.writer !== null) request.session = 0;\n      if (!this.#window.take(1) || !this.#send(request, target)) this.#stallForRoom();\n",
+          "      if (batch.writer !== null) request.session = 0;\n      if (isHeldBack || !this.#send(request, target)) this.#stallForRoom();\n",
       },
     ],
     world: "partitions",

@@ -10,7 +10,7 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { LogIndex } from "../../../foundation/base/ids.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { SnapshotSource, StateMachine } from "../state-machine.ts";
-import type { PacedCopy } from "./write-pacer.ts";
+import { PacedCopy, type WriteCost } from "./credit-source.ts";
 
 /** The memory of an entry's objects, beyond the bytes that the log counts. */
 const ENTRY_HEAP_BYTES = 96;
@@ -41,9 +41,11 @@ export interface CatchUpStart {
   readonly budgetBytes: number;
   /** @see PacedCopy.mayBeSlow */
   readonly mayBeSlow: boolean;
+  /** Whether the member's previous catch-up was abandoned. */
+  readonly isRetry: boolean;
 }
 
-export class CatchUp implements PacedCopy {
+export class CatchUp extends PacedCopy {
   /** `snapshot`: the snapshot is being sent. `buffer`: the member replays the entries that came beside it. `log`: Raft sends the rest. */
   phase: "snapshot" | "buffer" | "log";
   /** The accounted size of the snapshot, which is close to the bytes that it sends. */
@@ -56,12 +58,15 @@ export class CatchUp implements PacedCopy {
   ageMs = 0;
   /** The time for which the member has not responded. */
   silentMs = 0;
+  #hasGivenWay = false;
   readonly #start: CatchUpStart;
   readonly #startOffset: number;
   #replayedOffset: number;
   readonly #cancellation = new AbortController();
 
   constructor(start: CatchUpStart) {
+    super();
+    this.mayBeSlow = start.mayBeSlow;
     this.#start = start;
     this.phase = start.snapshot === null ? "log" : "snapshot";
     this.snapshotBytes = start.snapshot === null ? 0 : start.machine.sizeBytes;
@@ -94,7 +99,7 @@ export class CatchUp implements PacedCopy {
   }
 
   /** A short command such as EXPIRE makes the snapshot copy a whole value, and then costs far more than its entry. */
-  get costFactor(): number {
+  override get costFactor(): number {
     const leaderBytes = this.#leaderBytes;
     return leaderBytes < this.#start.budgetBytes ? 1 : Math.max(1, leaderBytes / (this.backlogBytes + 1));
   }
@@ -115,8 +120,14 @@ export class CatchUp implements PacedCopy {
     return Math.max(this.backlogBytes, this.#leaderBytes) > OVERRUN_FACTOR * this.#start.budgetBytes;
   }
 
-  get mayBeSlow(): boolean {
-    return this.#start.mayBeSlow;
+  override covers(write: WriteCost): boolean {
+    return this.#hasGivenWay || super.covers(write);
+  }
+
+  /** Writers have already waited in vain for a member that is tried again, so they wait only until the first of them is overdue. */
+  override yields(): boolean {
+    this.#hasGivenWay = this.#start.isRetry;
+    return true;
   }
 
   /** Records that the member's log has reached `offset`. @see offsetOf */

@@ -11,7 +11,7 @@ import type { HostOptions } from "../options.ts";
 import type { SnapshotSource, StateMachine } from "../state-machine.ts";
 import { CatchUp, offsetOf } from "./catch-up.ts";
 import type { CatchUpMemory } from "./catch-up-memory.ts";
-import type { WritePacer } from "./write-pacer.ts";
+import type { CreditSource } from "./credit-source.ts";
 
 /** A member that has slowed the writers counts as slow if it needs another snapshot within this time without having been silent. */
 const SLOW_MEMORY_MS = 600_000;
@@ -28,7 +28,7 @@ export interface LaggingMembersDeps {
   readonly machine: StateMachine<unknown>;
   readonly options: Pick<HostOptions, "logBytesMax">;
   readonly memory: CatchUpMemory;
-  readonly pacer: WritePacer;
+  readonly creditSources: Set<CreditSource>;
   readonly onEvent: (node: NodeId, event: CatchUpEvent) => void;
 }
 
@@ -48,6 +48,11 @@ export class LaggingMembers {
 
   get catchUps(): ReadonlyMap<NodeId, CatchUp> {
     return this.#catchUps;
+  }
+
+  /** The members that are still behind after a catch-up was abandoned. */
+  get abandoned(): Iterable<NodeId> {
+    return this.#abandoned.keys();
   }
 
   /** Whether a member catches up with a shard that is larger than the log of any successor. A copy that has failed before does not count. */
@@ -74,7 +79,7 @@ export class LaggingMembers {
 
   /** Begins the catch-up of `node`, which needs the entries after `index`, and `snapshot` before them unless that is null. */
   begin(node: NodeId, index: LogIndex, snapshot: SnapshotSource | null): CatchUp {
-    const { raft, machine, memory, pacer } = this.#deps;
+    const { raft, machine, memory, creditSources } = this.#deps;
     this.end(node);
     const catchUp = new CatchUp({
       log: raft,
@@ -83,10 +88,11 @@ export class LaggingMembers {
       snapshot,
       budgetBytes: memory.budgetFor(machine.sizeBytes),
       mayBeSlow: snapshot === null || this.#slowForMs.has(node),
+      isRetry: this.#abandoned.has(node),
     });
     this.#catchUps.set(node, catchUp);
     this.#appliedBefore = raft.applied;
-    pacer.add(catchUp);
+    creditSources.add(catchUp);
     return catchUp;
   }
 
@@ -94,7 +100,7 @@ export class LaggingMembers {
     const catchUp = this.#catchUps.get(node);
     if (catchUp === undefined) return;
     this.#catchUps.delete(node);
-    this.#deps.pacer.remove(catchUp);
+    this.#deps.creditSources.delete(catchUp);
     catchUp.cancel();
   }
 
@@ -129,7 +135,7 @@ export class LaggingMembers {
 
   /** Returns whether the catch-up continues. */
   #advance(node: NodeId, catchUp: CatchUp, member: MemberProgress | undefined, elapsedMs: number): boolean {
-    const { raft, pacer, onEvent } = this.#deps;
+    const { raft, onEvent } = this.#deps;
     if (member === undefined) return false;
     catchUp.ageMs += elapsedMs;
     if (catchUp.phase === "log" && member.match >= catchUp.position) {
@@ -142,7 +148,8 @@ export class LaggingMembers {
       raft.snapshotFinished(node, false, catchUp.position);
       return false;
     }
-    if (pacer.isSlowing && catchUp.isLowOnCredit) {
+    if (catchUp.hasDelayed) {
+      catchUp.hasDelayed = false;
       if (!catchUp.hasSlowed) onEvent(node, "slowing");
       catchUp.hasSlowed = true;
       if (catchUp.phase !== "snapshot") this.#slowForMs.set(node, SLOW_MEMORY_MS);

@@ -63,6 +63,7 @@ export function createStatusLayer({ node, above }: StatusLayerDeps): StatusLayer
     ...serving,
     ownAddress: node.ownAddress,
     turns: node.turns,
+    shards: node.shards,
     capacity: node.capacity,
     digests: node.digests,
     abandonedImport: new AbandonedImport({ ...member, shards: node.shards, router }),

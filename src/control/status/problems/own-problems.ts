@@ -10,6 +10,7 @@ import type { MemoryClaim } from "../../../foundation/ports/machine.ts";
 import type { TurnWatch } from "../../../foundation/scheduler/turn-watch.ts";
 import type { Relays } from "../../../network/transport/relay/relays.ts";
 import { type Capacity, NEAR_SHARE } from "../../../requests/replica/capacity/capacity.ts";
+import type { ShardService } from "../../../requests/replica/shard-service.ts";
 import type { Router } from "../../../requests/routing/router.ts";
 import type { RequestMeter } from "../../../requests/traffic/request-meter.ts";
 import { type Finding, findings } from "../../../servers/admin/problems.ts";
@@ -35,6 +36,7 @@ export interface ExaminedMember extends ServingMember {
   readonly abandonedImport: { readonly problem: string | null };
   readonly connectedClients: ConnectedClients;
   readonly router: Router;
+  readonly shards: Pick<ShardService, "delayCause">;
   readonly meter: RequestMeter;
   readonly capacity: Capacity;
   readonly cacheCounters: CacheCounters;
@@ -86,7 +88,7 @@ export class OwnProblems {
       ...findings("import-abandoned", [this.#node.abandonedImport.problem]),
       ...findings("backups-stopped", [this.#backupProblem()]),
       ...findings("not-ready", [this.#startProblem()]),
-      ...catchUpFindings(this.#node.groups.groups()),
+      ...catchUpFindings(this.#node.groups.groups(), this.#node.shards),
       ...(memory === null ? [] : [memory]),
       ...counted.filter(({ kind }) => kind !== "writes-refused" || memory === null),
       ...this.ofProcess.findings(),

@@ -194,7 +194,7 @@ export class Capacity {
 
   /** There is no room for even the smallest key, and eviction is not about to make any. */
   get isFull(): boolean {
-    return this.#isAtCeiling && !this.gate.evictionLag.slowsWriters;
+    return this.#isAtCeiling && !this.gate.credit.awaitsEviction;
   }
 
   get #isAtCeiling(): boolean {
@@ -233,7 +233,7 @@ export class Capacity {
 
   /** Whether splits and moves are urgent, because writers wait for them or the node is near its limit. */
   get needsRelief(): boolean {
-    return this.gate.isPaced || this.usedShare >= NEAR_SHARE;
+    return this.gate.credit.isPaced || this.usedShare >= NEAR_SHARE;
   }
 
   /** The used share of the nearest limit at which writes are refused. A limit that eviction keeps does not count. */
@@ -267,7 +267,8 @@ export class Capacity {
   changed(shard: ShardId, cache: CacheMachine, plainBytes = Number.POSITIVE_INFINITY): void {
     this.#bytesUntilCount -= plainBytes;
     const { isLimited } = this.#limits;
-    if (!isLimited && !this.gate.isPaced && (this.#bytesUntilCount > 0 || !this.#memory.isBounded)) return;
+    if (!isLimited && !this.gate.credit.isPaced && (this.#bytesUntilCount > 0 || !this.#memory.isBounded))
+      return;
     this.#count(shard, cache);
     if (this.#awaitedRelief !== null && this.usedShare >= SPLIT_FILL) this.#paceGrowth(this.#awaitedRelief);
     if (this.#limits.volatile !== null) this.#followExhaustion();
@@ -294,8 +295,10 @@ export class Capacity {
   /** Counts the replicas and enforces the limits. Returns the delay until its next run. */
   #sweep(): number {
     this.#bytesUntilCount = 0;
-    this.gate.sweep();
-    this.gate.allowed = null;
+    this.gate.credit.sweep(this.#node.clock.nowMs(), () =>
+      [...this.gate.replicas()].reduce((sum, { statistics }) => sum + statistics.evictions, 0),
+    );
+    this.gate.credit.allowed = null;
     this.#awaitedRelief = null;
     const relief = this.#node.relief?.(this.held.replicaCount) ?? null;
     if (this.counts || relief !== null) {
@@ -309,7 +312,8 @@ export class Capacity {
       this.#earlyTargets().length > 0 ||
       this.isFull ||
       !this.#memory.takes(1);
-    if (isShort || this.gate.isPaced || this.#heldBack.size > 0 || this.limits.idleTtlMs > 0) return SOON;
+    if (isShort || this.gate.credit.isPaced || this.#heldBack.size > 0 || this.limits.idleTtlMs > 0)
+      return SOON;
     return this.#node.beside.bytes > 0 ? BESIDE_CHECK_MS : IDLE;
   }
 
@@ -334,12 +338,12 @@ export class Capacity {
     this.#awaitedRelief = relief.hasSpareMachines && fill < SPLIT_FILL ? relief : null;
     const factor = this.#pace.allowedGrowth(fill, this.held, relief.layout, clock.nowMs());
     if (factor !== null)
-      this.gate.allowed = { bytes: factor * this.held.bytes, entries: factor * this.held.entries };
+      this.gate.credit.allowed = { bytes: factor * this.held.bytes, entries: factor * this.held.entries };
   }
 
   /** While growth is paced, the size that each shard may have. Each gets an equal part of the growth. */
   *#paces(): Generator<readonly [ShardId, Holding]> {
-    const { allowed } = this.gate;
+    const { allowed } = this.gate.credit;
     if (allowed === null) return;
     const grown = (size: Holding, unit: keyof Holding): number =>
       Math.max(0, size[unit] + (allowed[unit] - this.held[unit]) / this.held.replicaCount);
@@ -457,7 +461,7 @@ export class Capacity {
 
   /** What is to be asked now of the other leaders. */
   #requests(tooMuch: boolean): ReadonlyMap<NodeId, RoomRequest> {
-    const { slowsWriters, headroom } = this.gate.evictionLag;
+    const slowsWriters = this.gate.credit.awaitsEviction;
     const full = (this.#isAtCeiling && !slowsWriters) || !this.#memory.takes(1);
     const requests = new Map<
       NodeId,
@@ -474,7 +478,7 @@ export class Capacity {
         if (leader === null) continue;
         requestTo(leader).shrink.push([shard, target]);
         const allowed = (unit: keyof Holding): number =>
-          target[unit] + headroom[unit] / this.held.replicaCount;
+          target[unit] + this.gate.credit.headroom(unit) / this.held.replicaCount;
         if (slowsWriters)
           requestTo(leader).pace.push([shard, { bytes: allowed("bytes"), entries: allowed("entries") }]);
       }
@@ -550,7 +554,12 @@ export class Capacity {
       if (this.#evicts) this.#evictions.shrink(shard, target, this.limits.volatile ?? volatile ?? null);
       else this.gate.hold(shard, asker, HOLD_MS);
     }
-    for (const [shard, allowed] of pace) this.gate.pace(shard, asker, allowed, PACE_MS);
+    for (const [shard, allowed] of pace) {
+      const raft = this.#node.shards.group(shard)?.raft;
+      const commit = raft?.commit ?? 0;
+      const yields = (): boolean => (raft?.status().progress.get(asker)?.match ?? commit) < commit;
+      this.gate.credit.pace(shard, asker, { allowed, untilMs: this.#node.clock.nowMs() + PACE_MS, yields });
+    }
     for (const shard of hold) this.gate.hold(shard, asker, HOLD_MS);
     for (const shard of release) this.gate.release(shard, asker);
     return null;

@@ -1,17 +1,14 @@
 /**
- * Refuses writes that would make a shard grow when some node that holds it has no room and removes nothing: by its
- * policy, or because eviction is stuck. The leader refuses before it proposes, so a refused write is in no log. Reads,
- * removals, and writes that add nothing go on.
- *
- * With the policy `none` what is proposed and not applied yet counts as held, so that the leader itself never goes
- * beyond its limit. Other nodes are heard of by holds, a little later.
+ * Decides whether the nodes that hold a shard have room for a write. The leader asks before it proposes, so a refused write is in no log.
+ * Reads, removals, and writes that add nothing go on. Near a limit, what is proposed and not applied yet counts as held, so that the leader
+ * itself never goes beyond it. Other nodes report that they are full by holds, a little later.
  *
  * Estimates can be wrong, and that of a script says nothing. So each log entry also carries the size that its shard may reach, which
  * every replica enforces while it applies the entry.
  */
 
+import type { CreditSource } from "../../../consensus/host/catch-up/credit-source.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
-import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import type { AttemptSink } from "../../../requests/contracts/attempt.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { EntryLimits } from "../../../storage/shard/current-entry.ts";
@@ -19,10 +16,10 @@ import { type Growth, NO_GROWTH } from "../../../storage/shard/growth.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { withReserve } from "../../../storage/shard/metering/reserve.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import { decodeIfStage, decodeSessionOp } from "../../../storage/shard-codec/log-op-codec.ts";
-import type { ShardMachine } from "../shard-machine.ts";
+import type { StageOp } from "../../../storage/shard/transactions/stage-op.ts";
+import { decodeIfStage } from "../../../storage/shard-codec/log-op-codec.ts";
 import type { CapacityLimits, Holding } from "./capacity-limits.ts";
-import { EvictionLag } from "./eviction-lag.ts";
+import { GrowthCredit, grows } from "./growth-credit.ts";
 import type { MemoryHeadroom } from "./memory-headroom.ts";
 import type { ShardHoldings } from "./shard-holdings.ts";
 
@@ -33,6 +30,8 @@ const SHARE_BYTES_MIN = 4 * 1024 * 1024;
 const TRIAL_BYTES_MIN = 32 * 1024 * 1024;
 /** A short key is accounted with several times the bytes that it has in the log. */
 const ACCOUNTED_PER_PENDING_BYTE = 4;
+/** Upper bounds on what one byte of a batch adds, as by a key of two bytes. */
+const GROWTH_PER_BATCH_BYTE: Holding = Object.freeze({ bytes: 32, entries: 1 / 2 });
 
 /** A write of this size counts as pending even far from the ceiling, which a burst of such writes could pass before any is applied. */
 export const COUNTED_BYTES_MIN = 32 * 1024;
@@ -43,10 +42,16 @@ const UPLOADS_MAX = 3;
 
 type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 
+/** A session command, which is decoded only if its growth matters. */
+export interface EstimatedWrite {
+  readonly encoded: Uint8Array;
+  decode(): Growth & { readonly op: LogOp };
+}
+
 export class GrowthGate {
   limits: CapacityLimits;
-  readonly evictionLag: EvictionLag;
-  readonly #held: ShardHoldings;
+  readonly credit: GrowthCredit;
+  readonly held: ShardHoldings;
   readonly #memory: MemoryHeadroom;
   readonly #processMemory: MemoryHeadroom;
   /** Estimated growth of proposed commands that add much more than they carry. */
@@ -56,17 +61,13 @@ export class GrowthGate {
   readonly #holds = new Map<ShardId, Map<NodeId, number>>();
   /** The size of each of these shards at its first and its latest entry during the hold. */
   readonly #sizesOnHold = new Map<ShardId, { readonly first: Holding; readonly now: Holding }>();
-  /** By shard and node, the size beyond which writes wait, and until when. @see growth-pace.ts */
-  readonly #paces = new Map<ShardId, Map<NodeId, { readonly allowed: Holding; readonly untilMs: number }>>();
-  /** By shard and session, the sequence number of a write that was delayed since the last sweep. */
-  readonly #delayed = new Map<string, number>();
   /** Growth that was admitted and is not decided yet. */
   readonly #pending = { bytes: 0, entries: 0 };
-  /** The uploads whose first pieces are proposed and not applied yet. */
-  readonly #beginning = { uploads: 0, bytes: 0 };
+  /** The size of the batches that were admitted whole below a limit that refuses, and are not decided yet. */
+  #batchBytes = 0;
+  /** The number and the size of the uploads whose first pieces are proposed and not applied yet. */
+  readonly #beginning = { entries: 0, bytes: 0 };
   readonly counters = { refusals: 0, delays: 0 };
-  /** Writes wait while all replicas here together hold more. Unlike a pace, it covers the children of a split at once. */
-  allowed: Holding | null = null;
   /** Returns the replicas on this node. */
   replicas: () => Iterable<CacheMachine> = () => [];
   /** This node itself has no room for a write. */
@@ -82,8 +83,8 @@ export class GrowthGate {
   ) {
     this.#processMemory = processMemory;
     this.limits = limits;
-    this.#held = held;
-    this.evictionLag = new EvictionLag(this, held, this.#pending);
+    this.held = held;
+    this.credit = new GrowthCredit(this);
     this.#memory = memory;
     this.#nowMs = nowMs;
   }
@@ -105,118 +106,89 @@ export class GrowthGate {
     this.#sizesOnHold.delete(shard);
   }
 
-  /** For `forMs`, writes wait while `shard` holds more than `node` has `allowed`. */
-  pace(shard: ShardId, node: NodeId, allowed: Holding, forMs: number): void {
-    const paces = this.#paces.get(shard) ?? new Map();
-    this.#paces.set(shard, paces.set(node, { allowed, untilMs: this.#nowMs() + forMs }));
+  /** Returns `held` and the growth that is admitted and not applied yet. */
+  withPending({ bytes, entries }: Holding): Holding {
+    return { bytes: bytes + this.#pending.bytes, entries: entries + this.#pending.entries };
   }
 
-  /** Whether writes to some shard may have to wait, for this node or another. */
-  get isPaced(): boolean {
-    return this.allowed !== null || this.#paces.size > 0;
+  /** Whether the growth of a write may delay it. */
+  get hasSources(): boolean {
+    return this.#batchBytes > 0 || this.credit.isPaced || this.credit.awaitsEviction;
   }
 
-  /** Forgets the paces that were not renewed. */
-  sweep(): void {
-    this.#delayed.clear();
-    this.evictionLag.sweep(this.#nowMs(), () =>
-      [...this.replicas()].reduce((sum, { statistics }) => sum + statistics.evictions, 0),
-    );
-    for (const [shard, paces] of this.#paces) {
-      for (const [node, { untilMs }] of paces) if (untilMs <= this.#nowMs()) paces.delete(node);
-      if (paces.size === 0) this.#paces.delete(shard);
+  *sourcesOf(shard: ShardId, { accountedBytes, entryCount }: ShardSize): Generator<CreditSource> {
+    yield* this.credit.sourcesOf(shard, { bytes: accountedBytes, entries: entryCount });
+    if (this.#batchBytes > 0)
+      yield {
+        cause: "pending",
+        covers: (write) => !grows(write.decode()) || this.#hasRoom(write.decode(), this.#batchBytes),
+      };
+  }
+
+  /** Returns the sink for the `count` commands of a batch of `bytes`, or null if each needs an estimate of its growth. */
+  admitBatch(shard: ShardId, bytes: number, count: number, sink: AttemptSink): AttemptSink | null {
+    if (!this.#isOpen(shard)) return null;
+    if (!this.#refusesAtLimit) return sink;
+    // Half of the room stays for the writes that are admitted singly.
+    if (!this.#hasRoom(NO_GROWTH, 2 * (this.#batchBytes + bytes))) return null;
+    this.#batchBytes += bytes;
+    let left = count;
+    return whenDecided(sink, () => {
+      if (--left === 0) this.#batchBytes -= bytes;
+    });
+  }
+
+  /** Returns the sink to propose `command` with, or the reason for its refusal. Uploads of long strings take turns. */
+  admit(
+    shard: ShardId,
+    cache: CacheMachine,
+    command: EstimatedWrite,
+    sink: AttemptSink,
+  ): AttemptSink | "busy" | "capacity" {
+    const stage = command.encoded.length < PIECE_BYTES_MIN ? null : decodeIfStage(command.encoded);
+    const piece = stage?.target === undefined ? null : stage;
+    if (piece?.piece === 0 && this.#delaysUpload(piece)) {
+      this.counters.delays++;
+      return "busy";
     }
+    const admitted =
+      piece === null || this.#hasRoomForPiece(piece) ? this.#admitGrowth(shard, cache, command, sink) : null;
+    if (admitted === null) this.counters.refusals++;
+    if (admitted === null || piece?.piece !== 0) return admitted ?? "capacity";
+    return counted(this.#beginning, { entries: 1, bytes: piece.growth.bytes }, admitted);
   }
 
-  /** Whether `command` has to wait: because it would let `shard` outgrow its pace or eviction, or because it must not overtake such a command. */
-  delays(shard: ShardId, { cache }: ShardMachine, command: Uint8Array): boolean {
-    const { slowsWriters } = this.evictionLag;
-    if (!this.isPaced && !slowsWriters) {
-      if (this.#delayed.size > 0) this.#delayed.clear();
-      return false;
-    }
-    const exceeds = ({ bytes, entries }: Holding, allowed: Holding): boolean =>
-      bytes + this.#pending.bytes > allowed.bytes || entries + this.#pending.entries > allowed.entries;
-    const size = { bytes: cache.accountedBytes, entries: cache.entryCount };
-    const isAhead =
-      (this.allowed !== null && exceeds(this.#held, this.allowed)) ||
-      [...(this.#paces.get(shard)?.values() ?? [])].some(({ allowed }) => exceeds(size, allowed));
-    if (!isAhead && !slowsWriters && this.#delayed.size === 0) return false;
-    const { session, sequence, command: op } = decodeSessionOp(new ByteReader(command));
-    // Other shards hold key locks until these steps are applied. The growth of a transaction is paced when it prepares.
-    if (op.type === "end" || op.type === "decide") return false;
-    const lane = `${shard} ${session}`;
-    const isBehindDelayed = sequence > (this.#delayed.get(lane) ?? sequence);
-    if (!isBehindDelayed) {
-      const exceedsPace = isAhead && op.type !== "commit";
-      const growth = exceedsPace || slowsWriters ? cache.growthOf(op) : NO_GROWTH;
-      const grows = growth.bytes > 0 || growth.entries > 0;
-      if (!grows || !(exceedsPace || this.evictionLag.delays(growth))) {
-        this.#delayed.delete(lane);
-        return false;
-      }
-      this.#delayed.set(lane, sequence);
-    }
-    this.counters.delays++;
-    return true;
-  }
-
-  /** Whether commands are proposed now without an estimate of their growth. */
-  admitsAll(shard: ShardId): boolean {
-    return (
-      !this.#countsPending && !this.#isOnHold(shard) && !this.limits.isBeyondCeiling(this.#held, ANYTHING)
-    );
-  }
-
-  /** The sink to propose `command` with, or null when it is refused. */
-  admit(shard: ShardId, machine: ShardMachine, command: Uint8Array, sink: AttemptSink): AttemptSink | null {
-    if (command.length >= PIECE_BYTES_MIN && !this.#hasRoomForPiece(command)) {
-      this.counters.refusals++;
-      return null;
-    }
-    if (this.admitsAll(shard))
-      return command.length >= COUNTED_BYTES_MIN && this.limits.isLimited
-        ? this.#counted({ bytes: command.length, entries: 0 }, sink)
+  #admitGrowth(
+    shard: ShardId,
+    cache: CacheMachine,
+    command: EstimatedWrite,
+    sink: AttemptSink,
+  ): AttemptSink | null {
+    const { length } = command.encoded;
+    if (!this.#refusesAtLimit && this.#isOpen(shard))
+      return length >= COUNTED_BYTES_MIN && this.limits.isLimited
+        ? counted(this.#pending, { bytes: length, entries: 0 }, sink)
         : sink;
-    const onHold = this.#isOnHold(shard);
-    const op = decodeSessionOp(new ByteReader(command)).command;
-    const growth = machine.cache.growthOf(op);
-    if (growth.bytes <= 0 && growth.entries <= 0) return sink;
-    const hasRoom = this.#hasRoom(growth);
-    if ((onHold || !hasRoom) && !this.#fitsReserve(shard, machine.cache, op, growth)) {
-      this.counters.refusals++;
+    const growth = command.decode();
+    if (!grows(growth)) return sink;
+    const hasRoom = this.#hasRoom(growth, 0);
+    if ((this.#isOnHold(shard) || !hasRoom) && !this.#fitsReserve(shard, cache, growth.op, growth)) {
       if (!hasRoom) this.onFull();
       return null;
     }
-    return this.#countsPending ? this.#counted(growth, sink) : sink;
+    return this.#refusesAtLimit || this.#isTight ? counted(this.#pending, growth, sink) : sink;
   }
 
-  /**
-   * Lets uploads of long strings take turns. Returns the sink to propose `command` with, or null if it begins an upload that has to wait:
-   * enough others are running, or they have announced the memory that it needs.
-   */
-  admitUpload(command: Uint8Array, sink: AttemptSink): AttemptSink | null {
-    if (command.length < PIECE_BYTES_MIN) return sink;
-    const op = decodeIfStage(command);
-    if (op?.target === undefined || op.piece !== 0) return sink;
-    const beginning = this.#beginning;
-    let { uploads, bytes } = beginning;
+  /** Whether the upload that `op` begins has to wait: enough others are running, or they have announced the memory that it needs. */
+  #delaysUpload({ id, growth }: StageOp): boolean {
+    let { entries: uploads, bytes } = this.#beginning;
     for (const { transactions } of this.replicas()) {
-      const { parts, announced } = transactions.stagedBeside(op.id);
+      const { parts, announced } = transactions.stagedBeside(id);
       uploads += parts;
       bytes += announced;
     }
     // An upload that does not fit even alone goes on, and is refused for its size.
-    if (this.#fits(op.growth.bytes) && (uploads >= UPLOADS_MAX || !this.#fits(op.growth.bytes + bytes))) {
-      this.counters.delays++;
-      return null;
-    }
-    beginning.uploads++;
-    beginning.bytes += op.growth.bytes;
-    return whenDecided(sink, () => {
-      beginning.uploads--;
-      beginning.bytes -= op.growth.bytes;
-    });
+    return this.#fits(growth.bytes) && (uploads >= UPLOADS_MAX || !this.#fits(growth.bytes + bytes));
   }
 
   /** Notes that a proposed command may add `bytes` to `shard`, until it is decided. Returns the sink to propose it with. */
@@ -237,7 +209,7 @@ export class GrowthGate {
   limitsOf(shard: ShardId, size: ShardSize, pendingBytes: number, stagedBytes = 0): EntryLimits {
     const { ceiling } = this.limits;
     // Entries of other shards grow at the same time, under other leaders too. Together they must not end the process.
-    const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.replicaCount));
+    const sharers = Math.max(1, Math.min(SHARERS_MAX, this.held.replicaCount));
     const share = Math.max(SHARE_BYTES_MIN, this.#processMemory.freeBytes / sharers);
     const replyBytesMax = Math.max(SHARE_BYTES_MIN, share / 2);
     const isOnHold = this.#isOnHold(shard);
@@ -246,10 +218,10 @@ export class GrowthGate {
     if (isOnHold) return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax, excess };
     const foreseen =
       (this.#expected.get(shard) ?? 0) + stagedBytes + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
-    const bytes = Math.min(ceiling.bytes - this.#held.bytes, freeBytes, share + foreseen);
+    const bytes = Math.min(ceiling.bytes - this.held.bytes, freeBytes, share + foreseen);
     return {
       bytesMax: size.accountedBytes + Math.max(0, bytes),
-      keysMax: size.entryCount + Math.max(0, ceiling.entries - this.#held.entries),
+      keysMax: size.entryCount + Math.max(0, ceiling.entries - this.held.entries),
       replyBytesMax,
       excess,
     };
@@ -262,18 +234,22 @@ export class GrowthGate {
 
   /** The bytes that neither the data nor the long strings that are being staged take. */
   get freeBytes(): number {
-    let bytes = Math.min(this.limits.ceiling.bytes - this.#held.bytes, this.#processMemory.freeBytes);
+    let bytes = Math.min(this.limits.ceiling.bytes - this.held.bytes, this.#processMemory.freeBytes);
     for (const { transactions } of this.replicas()) bytes -= transactions.stagedBeside(null).arrived;
     return bytes;
   }
 
-  get #countsPending(): boolean {
-    return (
-      (this.limits.refuses && this.limits.isLimited) ||
-      this.#memory.isNearlyFull ||
-      this.isPaced ||
-      this.evictionLag.slowsWriters
-    );
+  get #refusesAtLimit(): boolean {
+    return this.limits.refuses && this.limits.isLimited;
+  }
+
+  get #isTight(): boolean {
+    return this.#memory.isNearlyFull || this.credit.isPaced || this.credit.awaitsEviction;
+  }
+
+  /** Whether no node that holds `shard` is known to be short of room. */
+  #isOpen(shard: ShardId): boolean {
+    return !this.#isTight && !this.#isOnHold(shard) && !this.limits.isBeyondCeiling(this.held, ANYTHING);
   }
 
   #isOnHold(shard: ShardId): boolean {
@@ -296,8 +272,8 @@ export class GrowthGate {
     freeBytes: number,
   ): Holding | undefined {
     const { ceiling } = this.limits;
-    let bytes = Math.max(0, this.#held.bytes - ceiling.bytes, -freeBytes);
-    let entries = Math.max(0, this.#held.entries - ceiling.entries);
+    let bytes = Math.max(0, this.held.bytes - ceiling.bytes, -freeBytes);
+    let entries = Math.max(0, this.held.entries - ceiling.entries);
     if (isOnHold) {
       const now = { bytes: accountedBytes, entries: entryCount };
       this.#sizesOnHold.set(shard, { first: this.#sizesOnHold.get(shard)?.first ?? now, now });
@@ -324,12 +300,10 @@ export class GrowthGate {
   }
 
   /**
-   * Whether the long string of which `command` may be a piece fits beside those that are being staged on all replicas here. An upload that
+   * Whether the long string of which `op` is a piece fits beside those that are being staged on all replicas here. An upload that
    * has begun competes only with the bytes that have arrived, so of two that began together the one that is ahead can finish.
    */
-  #hasRoomForPiece(command: Uint8Array): boolean {
-    const op = decodeIfStage(command);
-    if (op?.target === undefined) return true;
+  #hasRoomForPiece(op: StageOp): boolean {
     let bytes = op.growth.bytes;
     for (const { transactions } of this.replicas()) {
       const { arrived, announced } = transactions.stagedBeside(op.id);
@@ -339,26 +313,30 @@ export class GrowthGate {
   }
 
   #fits(bytes: number): boolean {
-    return !this.limits.isBeyondCeiling(this.#held, { bytes, entries: 0 }) && this.#memory.takes(bytes);
+    return !this.limits.isBeyondCeiling(this.held, { bytes, entries: 0 }) && this.#memory.takes(bytes);
   }
 
-  #hasRoom(growth: Growth): boolean {
-    const withPending = {
-      bytes: this.#held.bytes + this.#pending.bytes,
-      entries: this.#held.entries + this.#pending.entries,
-    };
-    if (this.limits.isBeyondCeiling(withPending, growth)) return false;
-    return growth.bytes <= 0 || this.#memory.takes(this.#pending.bytes + growth.bytes);
+  /** Whether `growth` fits beside the pending writes, and the most that batches of `batchBytes` can add. */
+  #hasRoom(growth: Growth, batchBytes: number): boolean {
+    const bytes = growth.bytes + GROWTH_PER_BATCH_BYTE.bytes * batchBytes;
+    const entries = growth.entries + GROWTH_PER_BATCH_BYTE.entries * batchBytes;
+    if (this.limits.isBeyondCeiling(this.withPending(this.held), { bytes, entries })) return false;
+    return bytes <= 0 || this.#memory.takes(this.#pending.bytes + bytes);
   }
+}
 
-  #counted({ bytes, entries }: Growth, sink: AttemptSink): AttemptSink {
-    this.#pending.bytes += bytes;
-    this.#pending.entries += entries;
-    return whenDecided(sink, () => {
-      this.#pending.bytes -= bytes;
-      this.#pending.entries -= entries;
-    });
-  }
+/** Adds `growth` to `total` until the outcome of the returned sink is decided. */
+function counted(
+  total: Record<keyof Holding, number>,
+  { bytes, entries }: Growth,
+  sink: AttemptSink,
+): AttemptSink {
+  total.bytes += bytes;
+  total.entries += entries;
+  return whenDecided(sink, () => {
+    total.bytes -= bytes;
+    total.entries -= entries;
+  });
 }
 
 /** Returns a sink that calls `decided` before it passes an outcome on. */

@@ -5,13 +5,13 @@ import type { RequestBatch } from "./request-batch.ts";
 export class BatchQueue {
   size = 0;
   first: RequestBatch | null = null;
-  #last: RequestBatch | null = null;
+  last: RequestBatch | null = null;
 
   append(batch: RequestBatch): void {
-    batch.previous = this.#last;
-    if (this.#last === null) this.first = batch;
-    else this.#last.next = batch;
-    this.#last = batch;
+    batch.previous = this.last;
+    if (this.last === null) this.first = batch;
+    else this.last.next = batch;
+    this.last = batch;
     this.size++;
   }
 
@@ -20,7 +20,7 @@ export class BatchQueue {
     const { previous, next } = batch;
     if (previous === null) this.first = next;
     else previous.next = next;
-    if (next === null) this.#last = previous;
+    if (next === null) this.last = previous;
     else next.previous = previous;
     batch.previous = null;
     batch.next = null;

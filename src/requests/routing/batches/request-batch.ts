@@ -65,7 +65,7 @@ export class RequestBatch implements BatchSink {
   firstSent = 0;
   /** The number on the link of the request at {@link firstSent}, if the batch was forwarded. */
   firstNumber = 0;
-  /** The monotonic time from which the timeouts run. */
+  /** The monotonic time from which the timeouts run. A single request gets one only while its lane is paced. */
   sealedMs = 0;
   /** Whether an attempt has been made for any of the requests. */
   wasSent = false;

@@ -10,6 +10,7 @@ import { knownShardMap } from "../../../execution/commands/shared/scatter-gather
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { AdaptiveWindow, type WindowRule } from "../../../foundation/scheduler/adaptive-window.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { LOGGED_REPLY_BYTES_MAX, NO_MARK } from "../../../requests/contracts/request-api.ts";
 import type { Request, RequestOwner } from "../request.ts";
@@ -35,46 +36,11 @@ import { isCheckable, type Sequence, sequenceOf, Wave } from "./wave.ts";
 /** The footprint of the requests of a run. Their wave admits nothing else. */
 const IN_RUN: Footprint = Object.freeze({ path: "unordered", sequence: null, keys: null });
 
-const COPY_WINDOW_INITIAL_SIZE = 2;
-/** A reply that takes longer than this halves the window. */
-const COPY_LATENCY_MS_MAX = 100;
-
 /**
- * Limits how many commands that compute a value from other keys, such as BITOP or ZUNIONSTORE, one connection has in flight. Their cost depends
- * on data that the receiving node may not hold, and a shard applies its log in order: a pipeline of slow ones would delay all other clients of
- * the shard until its end. The window therefore opens while replies are fast, as in TCP's slow start.
+ * The window of one connection for commands that compute a value from other keys, such as BITOP. Their cost depends on data that this node
+ * may not hold, and a pipeline of slow ones would delay all other clients of the shard. Each pipeline begins with the first size.
  */
-class CopyWindow {
-  /** When each command in flight was started. */
-  readonly #startedMs = new Map<Request, number>();
-  readonly #nowMs: () => number;
-  #size = COPY_WINDOW_INITIAL_SIZE;
-
-  constructor(nowMs: () => number) {
-    this.#nowMs = nowMs;
-  }
-
-  admits(request: Request): boolean {
-    return this.#startedMs.size < this.#size || !copies(request);
-  }
-
-  started(request: Request): void {
-    if (copies(request)) this.#startedMs.set(request, this.#nowMs());
-  }
-
-  settled(request: Request): void {
-    const startedMs = this.#startedMs.size === 0 ? undefined : this.#startedMs.get(request);
-    if (startedMs === undefined) return;
-    this.#startedMs.delete(request);
-    const isFast = this.#nowMs() - startedMs <= COPY_LATENCY_MS_MAX;
-    this.#size = isFast ? this.#size + 1 : Math.max(1, this.#size >> 1);
-  }
-
-  /** Starts over at the end of a pipeline, because the next one may concern larger values. */
-  reset(): void {
-    this.#size = COPY_WINDOW_INITIAL_SIZE;
-  }
-}
+const COPIES: WindowRule = Object.freeze({ min: 1, first: 2, max: 2 ** 16, growthShare: 1, slowMs: 100 });
 
 function copies({ entry: { spec } }: Request): boolean {
   const command = spec.inShard;
@@ -151,7 +117,7 @@ export class RequestQueue implements RequestOwner {
   /** The number of running reads that already have their reply. */
   #settledReads = 0;
   readonly #footprints = new RunningFootprints(() => this.#started().map(({ footprint }) => footprint));
-  readonly #copies = new CopyWindow(() => this.#allowance.turnTimeMs());
+  readonly #copies = new AdaptiveWindow(COPIES);
   #isExclusiveRunning = false;
   /** The request at the cursor has had to wait for a conflict. */
   #hasWaited = false;
@@ -240,7 +206,7 @@ export class RequestQueue implements RequestOwner {
   }
 
   settled(request: Request): void {
-    this.#copies.settled(request);
+    if (this.#copies.count > 0) this.#copies.answered(request, this.#allowance.turnTimeMs());
     this.#handler.onSettled?.(request);
     const bytes = request.answerBytes;
     this.#answerBytesPeak = Math.max(bytes, this.#answerBytesPeak - this.#answerBytesPeak / 128);
@@ -393,7 +359,7 @@ export class RequestQueue implements RequestOwner {
   }
 
   #endPipeline(): void {
-    this.#copies.reset();
+    this.#copies.size = COPIES.first;
     this.expectsRun = this.#hasHadRun;
     this.#hasHadRun = false;
     this.#hasWholeInput = false;
@@ -456,7 +422,8 @@ export class RequestQueue implements RequestOwner {
   /** Starts the next request if it may start, and returns whether it did. */
   #startNext(): boolean {
     const request = this.#cursor;
-    if (request === null || this.#isExclusiveRunning || !this.#copies.admits(request)) return false;
+    if (request === null || this.#isExclusiveRunning || (this.#copies.isFull && copies(request)))
+      return false;
     if (this.#awaitsWave && this.#running > 0) return false;
     if (!this.#hasRoom() || !this.#turnHasTime()) return false;
     const { client } = request;
@@ -559,7 +526,7 @@ export class RequestQueue implements RequestOwner {
     this.#running++;
     this.#footprints.add(footprint);
     this.#spendOn(request);
-    this.#copies.started(request);
+    if (copies(request)) this.#copies.add(request, 1, this.#allowance.turnTimeMs());
     this.#handler.start(request);
   }
 

@@ -1,6 +1,6 @@
 /**
  * Pipelines of large and small writes exceed what the links carry, so their nodes queue and refuse some. Meanwhile the shards split or
- * merge, or a leader is lost. @see requests/routing/write-window.ts
+ * merge, or a leader is lost. @see requests/routing/lane-pace.ts
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { FleetLife } from "../../machine.ts";

@@ -83,7 +83,7 @@ export class ChangeServer {
     this.#brake = new WriterBrake({
       consumers: this.consumers,
       backlogBytes: this.memory.bytesMax,
-      slowed: deps.shards.slowed,
+      creditSourcesOf: (shard) => deps.shards.group(shard)?.creditSources,
       ledLog: (shard) =>
         deps.shards.group(shard)?.isLeader === true ? (this.#taps.get(shard)?.startedLog ?? null) : null,
     });
@@ -128,7 +128,7 @@ export class ChangeServer {
       consumer.holds.delete(shard);
       consumer.closeSpill(shard);
     }
-    this.#deps.shards.slowed.delete(shard);
+    this.#brake.update(shard);
   }
 
   /** The backlog of `shard`, which is led here and records from now on; null if that has failed. */
@@ -177,10 +177,10 @@ export class ChangeServer {
             epochMs: tap.wallMsOf(0),
             filter,
           });
-          const pacer = pacesWriters === true ? this.#deps.shards.group(shard)?.pacer : undefined;
+          const sources = pacesWriters === true ? this.#deps.shards.group(shard)?.creditSources : undefined;
           const pace = this.#budget.paceOf(snapshot);
-          pacer?.add(pace);
-          return { snapshot, onClosed: () => pacer?.remove(pace) };
+          sources?.add(pace);
+          return { snapshot, onClosed: () => sources?.delete(pace) };
         });
         consumer.spills.set(shard, new SpilledFrames(this.#openSpill(), log.head.sequence));
         this.counters.snapshots++;
@@ -218,7 +218,7 @@ export class ChangeServer {
       changes_backlog_bytes: this.memory.bytes,
       changes_spilled_bytes: this.#budget.spilledBytes,
       changes_consumers: this.consumers.size,
-      changes_slowed_shards: this.#deps.shards.slowed.size,
+      changes_slowed_shards: this.#brake.slowed.size,
     };
   }
 

@@ -3,7 +3,7 @@
  * frames on disk. A consumer that is faster than the writers stays within both. A slower one loses its copy, unless it may pace them.
  * @see docs/decisions/0055-change-stream.md
  */
-import type { PacedCopy } from "../../../consensus/host/catch-up/write-pacer.ts";
+import { PacedCopy } from "../../../consensus/host/catch-up/credit-source.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { ServedConsumer, ServedConsumers } from "./served-consumers.ts";
@@ -49,14 +49,15 @@ export class CopyBudget {
         PACED_SHARE.formerValues * this.#formerBytesMax - this.#formerBytes,
         PACED_SHARE.spill * this.#spilledBytesMax - this.spilledBytes,
       );
-    return {
-      get creditBytes() {
+    return new (class extends PacedCopy {
+      get creditBytes(): number {
         return credit();
-      },
-      get earnedBytes() {
+      }
+
+      get earnedBytes(): number {
         return CREDIT_PER_SENT_BYTE * snapshot.sentBytes;
-      },
-    };
+      }
+    })();
   }
 
   /** Abandons the most expensive copies while a limit is exceeded. Call it about once a second. */

@@ -33,7 +33,10 @@ class World {
   admit(command: LogOp): AttemptSink | null {
     const writer = new ByteWriter(64);
     encodeSessionOp(writer, { session: 1, sequence: 2, lowWater: 1, command });
-    return this.gate.admit(SHARD, this.machine, writer.view(), SINK);
+    const { cache } = this.machine;
+    const write = { encoded: writer.view(), decode: () => ({ op: command, ...cache.growthOf(command) }) };
+    const admitted = this.gate.admit(SHARD, cache, write, SINK);
+    return admitted === "capacity" ? null : admitted;
   }
 }
 

@@ -272,7 +272,9 @@ test("a consumer that slows the writers misses nothing, and the writes that wait
   })();
   await cluster.run(20_000);
   expect(written).toBeLessThan(600);
-  expect(cluster.members.map(({ node }) => node.shards.slowed.size).sort()).toEqual([0, 0, 1]);
+  expect(cluster.members.map(({ node }) => node.changeServer.gauges().changes_slowed_shards).sort()).toEqual([
+    0, 0, 1,
+  ]);
   const seen: number[] = [];
   while (seen.length < 600)
     for (const { records } of (await cluster.settle(stream.next())).events)

@@ -1,26 +1,45 @@
-/** A model of one catch-up: writers of any rate against a snapshot and a replay of a given speed. */
+/** The admission beside a model of one catch-up: writers of any rate against a snapshot and a replay of a given speed. */
 import { expect, test } from "vitest";
-import { CatchUp, offsetOf } from "../../../../src/consensus/host/catch-up/catch-up.ts";
-import { WritePacer } from "../../../../src/consensus/host/catch-up/write-pacer.ts";
+import { CatchUp, offsetOf } from "../../../src/consensus/host/catch-up/catch-up.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { Admission } from "../../../src/requests/replica/admission.ts";
+import { encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 
 const MIB = 2 ** 20;
 const [SHARD_BYTES, BUDGET_BYTES] = [900 * MIB, 180 * MIB];
+const COMMAND = new Uint8Array(8 * MIB);
 
-function model({ mayBeSlow = false, copiedPerByte = 0 } = {}) {
+function model({ mayBeSlow = false, copiedPerByte = 0, isRetry = false } = {}) {
   const ends = [0];
   const log = { lastIndex: 0, bytesThrough: (index) => ends[index] };
   const snapshot = { copiedBytes: () => copiedPerByte * ends.at(-1) };
   const machine = { sizeBytes: SHARD_BYTES };
-  const copy = new CatchUp({ log, machine, index: 0, snapshot, budgetBytes: BUDGET_BYTES, mayBeSlow });
-  const pacer = new WritePacer();
-  pacer.add(copy);
+  const copy = new CatchUp({
+    log,
+    machine,
+    index: 0,
+    snapshot,
+    budgetBytes: BUDGET_BYTES,
+    mayBeSlow,
+    isRetry,
+  });
+  let nowMs = 1_000;
+  const deps = { clock: { nowMs: () => nowMs }, gate: () => null, onDelay() {} };
+  const admission = new Admission(deps, 0, { creditSources: new Set([copy]), heldBytes: 0 });
+  const admits = (header, bytes) => {
+    const writer = new ByteWriter();
+    encodeSessionOp(writer, { ...header, command: { type: "persist", key: "k" } });
+    COMMAND.set(writer.view());
+    return admission.admit(null, COMMAND.subarray(0, Math.max(bytes, writer.length)), {}) !== "paced";
+  };
+  copy.tick(100, 0);
   const sequences = new Map();
   let replayed = 0;
   /** Returns how many of `count` writes of a session are admitted. */
   const write = (session, count, bytes = MIB / 10) => {
     for (let done = 0; done < count; done++) {
       const sequence = sequences.get(session) ?? 1;
-      if (!pacer.admits({ session, sequence, lowWater: sequence }, bytes, 0)) return done;
+      if (!admits({ session, sequence, lowWater: sequence }, bytes)) return done;
       sequences.set(session, sequence + 1);
       log.lastIndex = ends.push(ends.at(-1) + bytes) - 1;
     }
@@ -36,9 +55,10 @@ function model({ mayBeSlow = false, copiedPerByte = 0 } = {}) {
       replayed = Math.min(replayed + bytes, offsetOf(log, log.lastIndex));
       copy.replayedTo(replayed);
     }
-    pacer.tick(100);
+    nowMs += 100;
+    copy.tick(100, ends.at(-1));
   };
-  return { copy, pacer, write, tick };
+  return { copy, admission, admits, write, tick };
 }
 
 test.each([
@@ -75,14 +95,26 @@ test("a session that always comes first starves neither small nor large writes o
 });
 
 test("no write overtakes a refused one of its session, until its sender has given that up", () => {
-  const { pacer, write, tick } = model();
+  const { admission, admits, write, tick } = model();
   tick(64);
   write(1, 1_000);
-  expect(pacer.admits({ session: 2, sequence: 1, lowWater: 1 }, 8 * MIB, 0)).toBe(false);
+  expect(admits({ session: 2, sequence: 1, lowWater: 1 }, 8 * MIB)).toBe(true);
+  expect(admits({ session: 2, sequence: 2, lowWater: 2 }, 10)).toBe(false);
+  for (let ticks = 0; ticks < 9; ticks++) tick(640);
+  expect(admits({ session: 2, sequence: 3, lowWater: 2 }, 10)).toBe(false);
+  expect(admission.admitBatch(null, COMMAND.subarray(0, 10), 1, {})).toBeNull();
+  expect(admits({ session: 2, sequence: 3, lowWater: 3 }, 10)).toBe(true);
+});
+
+test.each([
+  [false, 0],
+  [true, 1_000],
+])("overdue writes pass a copy, and all later ones if it is a retry: %s", (isRetry, later) => {
+  const { admission, write, tick } = model({ isRetry });
   tick(64);
-  expect(pacer.admits({ session: 2, sequence: 2, lowWater: 1 }, 10, 0)).toBe(false);
-  expect(pacer.admitsAll(10, 0)).toBe(false);
-  expect(pacer.admits({ session: 2, sequence: 2, lowWater: 2 }, 10, 0)).toBe(true);
+  const admitted = write(1, 1_000);
+  admission.markOverdue(1, admitted + 20);
+  expect([write(1, 20), write(1, 1_000)]).toEqual([20, later]);
 });
 
 test.each([
@@ -99,10 +131,10 @@ test.each([
 });
 
 test("short writes that make the snapshot copy long values are paced by those values", () => {
-  const { copy, pacer, write, tick } = model({ copiedPerByte: 100 });
+  const { copy, admission, write, tick } = model({ copiedPerByte: 100 });
   for (let ticks = 0; ticks < 50; ticks++) {
     tick(64);
     write(1, 300, 1_000);
   }
-  expect([pacer.isSlowing, copy.isOverrun]).toEqual([true, false]);
+  expect([admission.cause, copy.isOverrun]).toEqual(["copy", false]);
 });

@@ -58,6 +58,8 @@ interface UnderWay {
 
 const SLICE_BYTES_MAX = 64 * 1024;
 const SLICES_PER_TURN_MAX = 16;
+/** A checkpoint stops resting between its slices while its snapshot keeps more than this alive. */
+const FORMER_BYTES_FREE = 32 * 1024 * 1024;
 
 export class GroupCheckpoints {
   readonly #parts: GroupCheckpointsParts;
@@ -175,10 +177,13 @@ export class GroupCheckpoints {
     const { line, clock, background } = this.#parts;
     line.written(slice.length);
     const step = (): void => this.#step(underWay);
-    const next = (): void => (line.isBehind ? clock.defer(step) : background.queue("checkpoint", step));
+    // Small writes to large collections add little to the log, but much to the former values.
+    const isCostly = (underWay.source.copiedBytes?.() ?? 0) > FORMER_BYTES_FREE;
+    const next = (): void =>
+      isCostly || line.isBehind ? clock.defer(step) : background.queue("checkpoint", step);
     const taken = underWay.writer.write(new Uint8Array(slice));
     if (taken !== undefined) taken.then(next, (error: unknown) => this.#failed(underWay, error));
-    else if (line.isBehind && slicesLeft > 1) this.#step(underWay, slicesLeft - 1);
+    else if ((isCostly || line.isBehind) && slicesLeft > 1) this.#step(underWay, slicesLeft - 1);
     else next();
   }
 

@@ -14,7 +14,7 @@ import type { Work } from "../../storage/store/work.ts";
 export const UNREADABLE = "unreadable";
 /** The share of the budget that is available before any progress. */
 const ADVANCE_SHARE = 1 / 4;
-/** Written bytes count at this share, because the snapshot does not measure what it keeps of flushed keys and large collections. */
+/** Written bytes count at this share, because the snapshot does not measure what it keeps of flushed keys. */
 const WRITTEN_SHARE = 1 / 2;
 /** A step that seems to take longer was interrupted, for example by a pause of the process. */
 const STEP_MS_MAX = 10;

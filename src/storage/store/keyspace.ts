@@ -92,7 +92,7 @@ export interface KeyspaceSnapshot {
   /** Changed keys whose former state is held for this snapshot, and the memory that takes. */
   readonly keptCount: number;
   readonly keptBytes: number;
-  /** An estimate of that memory without the pages that large collections still share with the keyspace. */
+  /** An estimate of what only the snapshot keeps alive, including the key that it has returned last. Large collections count with a delay. */
   readonly copiedBytes: number;
   close(): void;
 }

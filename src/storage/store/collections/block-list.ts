@@ -2,6 +2,7 @@
  * A list of pages that grows and is copied without a pause, however long it is. An array of a million elements moves as a whole when it grows,
  * which blocks the thread for tens of milliseconds. Here pages lie in blocks, which copies share until one of them writes.
  */
+import type { PartVisitor } from "../memory-parts.ts";
 import type { PackedTexts } from "./packed-texts.ts";
 import { PageArray, type SealedTotal } from "./page-array.ts";
 
@@ -63,6 +64,11 @@ export class BlockList {
     const page = this.#rest.get(last);
     this.#rest.remove(last, last + 1);
     return page;
+  }
+
+  visitParts(visit: PartVisitor): void {
+    for (const block of this.#full) block.visitParts(visit);
+    this.#rest.visitParts(visit);
   }
 
   /** The list as it is now. Costs a reference for each block. */

@@ -3,6 +3,7 @@
  * reported. Deadlines are stored with the shard's epoch added, so that both are usually one number.
  * @see docs/decisions/0007-machine-time.md
  */
+import type { PartVisitor } from "../memory-parts.ts";
 import type { TextHash } from "../text-hash.ts";
 import { SortedSet } from "./sorted-set.ts";
 import { type TableShape, TextTable } from "./text-table.ts";
@@ -101,6 +102,11 @@ export class FieldExpiries {
       const momentMs = this.momentOf(field) as number;
       this.set(field, momentMs - epochMs, momentMs);
     }
+  }
+
+  visitParts(visit: PartVisitor): void {
+    this.#ends.visitParts(visit);
+    this.#skews?.visitParts(visit);
   }
 
   copy(): FieldExpiries {

@@ -2,7 +2,9 @@
  * A hash: fields with values, some of which may expire. It knows no clock, so it still contains fields whose time has passed; `hash-view.ts`
  * hides them. Without expiries it is stored and accounted exactly as a plain table.
  */
+
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { FieldExpiries } from "./field-expiries.ts";
@@ -27,6 +29,11 @@ export class Hash extends TextTable {
 
   override get bytes(): number {
     return this.#expiries === null ? super.bytes : super.bytes + this.#expiries.bytes;
+  }
+
+  override visitParts(visit: PartVisitor): void {
+    super.visitParts(visit);
+    this.#expiries?.visitParts(visit);
   }
 
   get hasExpiries(): boolean {

@@ -6,6 +6,7 @@
  * made for, so a copy shares all of them. What it answers does not depend on how the tree has grown, so replicas need not
  * have equal ones.
  */
+import type { PartVisitor } from "../memory-parts.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../work.ts";
 import {
   Branch,
@@ -52,6 +53,10 @@ export class MemberOrder {
 
   get size(): number {
     return this.#size;
+  }
+
+  visitParts(visit: PartVisitor): void {
+    if (this.#root instanceof Branch) this.#root.visitParts(visit);
   }
 
   /** Bytes of the leaves that lie outside the heap. */

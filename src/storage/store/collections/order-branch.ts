@@ -3,6 +3,7 @@
  * where each begins.
  */
 
+import type { PartVisitor } from "../memory-parts.ts";
 import {
   compareFirst,
   divided,
@@ -70,6 +71,14 @@ export class Branch {
     let size = 0;
     for (const count of this.counts) size += count;
     return size;
+  }
+
+  visitParts(visit: PartVisitor): void {
+    const { parts } = this;
+    parts.visitParts(visit);
+    // All parts of a branch have the same depth.
+    if (!parts.isObject(0) || !(parts.get(0) instanceof Branch)) return;
+    for (let at = 0; at < parts.length; at++) (parts.get(at) as Branch).visitParts(visit);
   }
 
   /** This branch, if `owner` may change it, or a copy that it may change. */

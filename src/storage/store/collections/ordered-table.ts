@@ -5,8 +5,10 @@
  *
  * Replicas have equal pages: a table is a result of its changes, and snapshots carry the pages as they are.
  */
+
 import { assert } from "../../../foundation/base/assert.ts";
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import type { TextHash } from "../text-hash.ts";
 import {
   appendMember,
@@ -56,6 +58,10 @@ export class OrderedTable {
   /** What the pages take in memory. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  visitParts(visit: PartVisitor): void {
+    for (const page of this.#pages) visit(page, pageBytes(page));
   }
 
   /** Bytes of the pages that lie outside the heap. */

@@ -5,12 +5,15 @@
  * A page that is written is a string on the heap. When such pages have grown to a third of the others, all are sealed into one new buffer, and the
  * array holds their offsets. Reading a sealed page copies it. A buffer never changes, so copies of the array share it.
  */
+
 import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import { SharedItems } from "./shared-items.ts";
 
 /** A sealed page is its length in two bytes, and its characters. Longer pages stay on the heap. */
 const LENGTH_BYTES = 2;
 const PAGE_BYTES_MAX = 0xffff;
+const ELEMENT_BYTES = 8;
 const NOTHING_SEALED = new Uint8Array(0);
 
 /** The totals that are shared by the arrays of one collection. */
@@ -41,6 +44,13 @@ export class PageArray<Other extends object> {
 
   get sealedBytes(): number {
     return this.#sealedBytes;
+  }
+
+  visitParts(visit: PartVisitor): void {
+    const isSealed = this.#sealed.length > 0;
+    // Sealing replaces the buffer and all loose pages at once.
+    if (isSealed) visit(this.#sealed, this.#sealed.length + this.#looseBytes);
+    visit(this, ELEMENT_BYTES * this.length + (isSealed ? 0 : this.#looseBytes));
   }
 
   /** Whether the element is an object, without copying a page. */

@@ -7,9 +7,11 @@
  * @see docs/decisions/0047-storage-engine.md
  */
 // @public
+
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
 import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
 import { STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import { SharedItems } from "./shared-items.ts";
 
 const PAGE_SHIFT = 13;
@@ -216,6 +218,10 @@ export class PagedString {
   }
 
   /** Returns a copy that shares the pages of this string. It takes amortized constant time. */
+  visitParts(visit: PartVisitor): void {
+    for (const { bytes } of this.#pages.items) visit(bytes, bytes.length);
+  }
+
   copy(): PagedString {
     const copy = new PagedString();
     copy.#pages = this.#pages.copy();

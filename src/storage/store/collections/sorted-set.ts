@@ -13,6 +13,7 @@ import {
   type ValueWriter,
   writeValue,
 } from "../../../foundation/base/field-codec.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { MemberOrder } from "./member-order.ts";
@@ -90,6 +91,11 @@ export class SortedSet {
   /** What it takes in memory. */
   get bytes(): number {
     return SET_BYTES + this.#orderBytes + (this.#table?.bytes ?? 0);
+  }
+
+  visitParts(visit: PartVisitor): void {
+    if (this.#order instanceof MemberOrder) this.#order.visitParts(visit);
+    this.#table?.visitParts(visit);
   }
 
   /** The part of that which lies outside the heap. */

@@ -1,5 +1,7 @@
 /** A stream: entries in the order of their ids, and the groups of consumers that read them. */
+
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import type { TextHash } from "../text-hash.ts";
 import { type Fields, keyAt, type OrderedPage, pageBytes } from "./ordered-page.ts";
 import { OrderedTable, type PageLimits } from "./ordered-table.ts";
@@ -119,6 +121,11 @@ export class Stream {
   }
 
   /** The stream as it is now. Costs a reference for each page. */
+  visitParts(visit: PartVisitor): void {
+    this.#entries.visitParts(visit);
+    this.#groups.table.visitParts(visit);
+  }
+
   copy(): Stream {
     const copy = this.#empty();
     copy.#entries = this.#entries.copy();

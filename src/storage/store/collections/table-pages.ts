@@ -9,6 +9,7 @@
 
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { BlockList } from "./block-list.ts";
@@ -131,6 +132,10 @@ export class TablePages {
   /** What it takes in memory. */
   get bytes(): number {
     return LIST_BYTES + this.#bytes;
+  }
+
+  visitParts(visit: PartVisitor): void {
+    this.#pages.visitParts(visit);
   }
 
   get sealedBytes(): number {

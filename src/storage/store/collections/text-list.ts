@@ -8,6 +8,7 @@
 
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
 import { LIST_DEPTH_MAX } from "../../../foundation/base/limits.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { TextReader } from "./packed-texts.ts";
@@ -58,6 +59,10 @@ export class TextList {
   /** The same of the texts from `first` to `last`: reading them takes this memory, and time for it. */
   savedBetween(first: number, last: number): number {
     return typeof this.#texts === "string" ? 0 : this.#texts.savedBetween(first, last);
+  }
+
+  visitParts(visit: PartVisitor): void {
+    if (typeof this.#texts !== "string") this.#texts.visitParts(visit);
   }
 
   /** Bytes that lie outside the heap. */

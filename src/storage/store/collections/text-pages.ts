@@ -2,7 +2,9 @@
  * Texts in an order, in pages of up to two kilobytes each. A change copies a page and not the list, and a place is
  * found by counting pages. A copy shares the pages, because these never change.
  */
+
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import type { TextHash } from "../text-hash.ts";
 import type { Work } from "../work.ts";
 import {
@@ -74,6 +76,10 @@ export class TextPages {
 
   get savedBytes(): number {
     return this.#savedBytes;
+  }
+
+  visitParts(visit: PartVisitor): void {
+    for (const page of this.#pages) visit(page, plainBytes(page) - savedBytes(page));
   }
 
   /** Bytes of the pages that lie outside the heap. */

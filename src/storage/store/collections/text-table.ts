@@ -6,6 +6,7 @@
 import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { flatConcat } from "../flat-string.ts";
+import type { PartVisitor } from "../memory-parts.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import {
@@ -67,6 +68,10 @@ export class TextTable {
   /** What it takes in memory. */
   get bytes(): number {
     return TABLE_BYTES + (typeof this.#members === "string" ? this.#members.length : this.#members.bytes);
+  }
+
+  visitParts(visit: PartVisitor): void {
+    if (typeof this.#members !== "string") this.#members.visitParts(visit);
   }
 
   /** The part of that which lies outside the heap. */

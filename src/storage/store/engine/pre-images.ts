@@ -3,22 +3,39 @@
 import { MinHeap } from "../../../foundation/base/min-heap.ts";
 import type { Entry, FrozenEntry, Keyspace } from "../keyspace.ts";
 import { OUTSIDE_HEAP_BYTES_MIN } from "../memory-cost.ts";
-import { isString, kindOf, plainBytesOf } from "../value-table.ts";
+import { unsharedBytes } from "../memory-parts.ts";
+import { bytesOf, type Collection, isString, kindOf, plainBytesOf } from "../value-table.ts";
 
 /** The memory of the two records that hold a pre-image, without its key and value. */
 const RECORDS_BYTES = 128;
-/** A larger collection shares its pages with its pre-image. */
+/** A larger collection shares its parts with its pre-image, which counts as this much until the two have been compared. */
 const COPIED_COLLECTION_BYTES_MAX = 16 * 1024;
+/** The parts that may be compared for each change of a large collection, and for each reading of the total. */
+const COMPARED_PARTS = Object.freeze({ perChange: 8, perReading: 64, savedMax: 1_024 });
+
+/** A frozen value that shares parts with the live one. */
+interface SharingValue {
+  readonly key: string;
+  readonly value: Collection;
+  /** What it keeps alive beyond {@link COPIED_COLLECTION_BYTES_MAX}, as of the last comparison. */
+  excessBytes: number;
+}
 
 export class PreImages {
-  /** @see KeyspaceSnapshot.copiedBytes */
-  copiedBytes = 0;
+  #copiedBytes = 0;
   readonly #keyspace: Keyspace;
   /** Holds the pre-images, because there may be more than the heap can take. Each is two keys named after its creation revision. */
   #kept: Keyspace | null = null;
   #keptRevision = 0;
   /** The creation revisions of the pre-images. */
   readonly #order = new MinHeap();
+  /** The large pre-images and the value that the snapshot's reader is working on, by creation revision. */
+  readonly #sharing = new Map<number, SharingValue>();
+  /** Those whose keys have changed since they were last compared, oldest first. */
+  readonly #changed = new Set<SharingValue>();
+  #comparableParts = 0;
+  /** The creation revision of the value that the reader is working on. */
+  #lent = 0;
 
   constructor(keyspace: Keyspace) {
     this.#keyspace = keyspace;
@@ -26,6 +43,12 @@ export class PreImages {
 
   get size(): number {
     return (this.#kept?.size ?? 0) / 2;
+  }
+
+  /** @see KeyspaceSnapshot.copiedBytes */
+  get copiedBytes(): number {
+    if (this.#changed.size > 0) this.#compare();
+    return this.#copiedBytes;
   }
 
   get allocatedBytes(): number {
@@ -50,7 +73,52 @@ export class PreImages {
     kept.setExpiry(name, copy, expiresAtMs, momentMs);
     kept.maintain();
     this.#order.push(created);
-    this.copiedBytes += copiedBytesOf(key, value);
+    this.#copiedBytes += copiedBytesOf(key, value);
+    this.#track(created, key, value);
+  }
+
+  /** Notes that the key of the creation revision `created` is about to change. */
+  noteChange(created: number): void {
+    const sharing = this.#sharing.size === 0 ? undefined : this.#sharing.get(created);
+    if (sharing === undefined) return;
+    this.#changed.add(sharing);
+    this.#comparableParts += COMPARED_PARTS.perChange;
+  }
+
+  /** Counts `entry`, which the reader may hold for many turns, in place of the one that it had before. */
+  lend(entry: FrozenEntry | null): void {
+    const previous = this.#lent === 0 ? undefined : this.#sharing.get(this.#lent);
+    if (previous !== undefined) {
+      this.#sharing.delete(this.#lent);
+      this.#changed.delete(previous);
+      this.#copiedBytes -= previous.excessBytes;
+    }
+    this.#lent = entry?.createdRevision ?? 0;
+    if (entry !== null && !this.#sharing.has(this.#lent)) this.#track(this.#lent, entry.key, entry.value);
+  }
+
+  #track(created: number, key: string, value: FrozenEntry["value"]): void {
+    if (!isWhole(value) && plainBytesOf(value) > COPIED_COLLECTION_BYTES_MAX)
+      this.#sharing.set(created, { key, value: value as Collection, excessBytes: 0 });
+  }
+
+  /** Compares changed values with their frozen ones, as far as the changes and readings so far have paid for it. */
+  #compare(): void {
+    const { perReading, savedMax } = COMPARED_PARTS;
+    this.#comparableParts = Math.min(savedMax, this.#comparableParts + perReading);
+    for (const sharing of this.#changed) {
+      if (this.#comparableParts <= 0) return;
+      const live = this.#keyspace.get(sharing.key)?.value;
+      const { bytes, parts } =
+        live === undefined || typeof live === "string"
+          ? { bytes: bytesOf(sharing.value), parts: 1 }
+          : unsharedBytes(sharing.value, live);
+      const excessBytes = Math.max(0, bytes - COPIED_COLLECTION_BYTES_MAX);
+      this.#copiedBytes += excessBytes - sharing.excessBytes;
+      sharing.excessBytes = excessBytes;
+      this.#comparableParts -= parts;
+      this.#changed.delete(sharing);
+    }
   }
 
   /** Removes and returns the pre-image of {@link PreImages.firstCreated}. */
@@ -63,22 +131,27 @@ export class PreImages {
     kept.remove(`k${created}`, key);
     kept.remove(`v${created}`, copy);
     this.#order.pop();
-    this.copiedBytes -= copiedBytesOf(frozen.key, frozen.value);
+    this.#copiedBytes -= copiedBytesOf(frozen.key, frozen.value);
     return frozen;
   }
 
   clear(): void {
     this.#kept = null;
     this.#order.clear();
-    this.copiedBytes = 0;
+    this.#sharing.clear();
+    this.#changed.clear();
+    this.#copiedBytes = 0;
   }
 }
 
+/** A string below this size is usually overwritten whole, so its pre-image shares no page. */
+function isWhole(value: FrozenEntry["value"]): boolean {
+  return typeof value === "string" || (isString(value) && value.length < OUTSIDE_HEAP_BYTES_MIN);
+}
+
 function copiedBytesOf(key: string, value: FrozenEntry["value"]): number {
-  // A string of this size is usually overwritten whole, so its pre-image shares no page.
-  const isWhole = typeof value === "string" || (isString(value) && value.length < OUTSIDE_HEAP_BYTES_MIN);
-  const valueBytes = isWhole ? value.length : Math.min(plainBytesOf(value), COPIED_COLLECTION_BYTES_MAX);
-  return RECORDS_BYTES + key.length + valueBytes;
+  const bytes = plainBytesOf(value);
+  return RECORDS_BYTES + key.length + (isWhole(value) ? bytes : Math.min(bytes, COPIED_COLLECTION_BYTES_MAX));
 }
 
 export function freeze(

@@ -83,6 +83,7 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
   keep(key: string, entry: Entry): void {
     const created = entry.createdRevision;
     if (created <= this.#lastCreated && created > this.#passed) this.#preImages.add(key, entry, created);
+    this.#preImages.noteChange(created);
   }
 
   next(): FrozenEntry | null {
@@ -97,6 +98,7 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
     if (!this.#isOpen) return null;
     this.#writer ??= new KeyBlockWriter();
     const writer = this.#writer;
+    if (this.#pending === null) this.#preImages.lend(null);
     while (this.#pending === null && writer.blockBytes < bytesMax) {
       const created = this.#seek();
       if (created < this.#preImages.firstCreated && this.#copyRecord(writer, created)) {
@@ -149,8 +151,14 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
     return END;
   }
 
-  /** Returns the next key: the record that was created at `created`, or a pre-image that replaces or precedes it. */
   #takeEntry(created: number): FrozenEntry | null {
+    const entry = this.#freezeNext(created);
+    this.#preImages.lend(entry);
+    return entry;
+  }
+
+  /** Returns the next key: the record that was created at `created`, or a pre-image that replaces or precedes it. */
+  #freezeNext(created: number): FrozenEntry | null {
     const { firstCreated } = this.#preImages;
     if (created === END && firstCreated === END) return null;
     this.#passed = Math.min(created, firstCreated);

@@ -9,18 +9,27 @@ import type { ShardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
+import { EFFORT_AT_ONCE_MAX } from "../../storage/shard/execution/incremental.ts";
+import type { Growth } from "../../storage/shard/growth.ts";
+import type { LogOp } from "../../storage/shard/log-op.ts";
 import {
   decodeSessionHeader,
   decodeSessionOp,
+  mayTakeLong,
   typeOfEncoded,
 } from "../../storage/shard-codec/log-op-codec.ts";
-import type { AttemptSink } from "../contracts/attempt.ts";
-import type { EstimatedWrite, GrowthGate } from "./capacity/growth-gate.ts";
+import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
+import { counted, type GrowthGate } from "./capacity/growth-gate.ts";
 
 /** A session that has not been delayed for this long is forgotten. */
 const IDLE_MS = 1_000;
 /** A session saves its share of a rate for at most this long. */
 const SAVED_MS_MAX = 100;
+/**
+ * A log takes writes that compute large values until it has this many, and together they take one to two seconds. Most of them take turns
+ * before they are sent, but not those of a node without a replica, nor those in a transaction.
+ */
+const LONG_WRITES = Object.freeze({ countMin: 8, effortMax: 256 * EFFORT_AT_ONCE_MAX });
 
 export interface AdmissionDeps {
   readonly clock: Pick<Clock, "nowMs">;
@@ -44,6 +53,8 @@ export class Admission {
   readonly #shard: ShardId;
   readonly #group: Pick<RaftGroup<unknown>, "creditSources" | "heldBytes" | "mayNotGrow">;
   readonly #sessions = new Map<number, SlowedSession>();
+  /** The number of long writes that are not decided yet, and their effort in place of bytes. */
+  readonly #longWrites = { entries: 0, bytes: 0 };
   #sweptMs = 0;
   #latest: SlowedSession["delayed"] = null;
 
@@ -58,22 +69,25 @@ export class Admission {
       : null;
   }
 
-  /** Returns the sink to propose the session command `encoded` with. Otherwise it comes later (`paced`), or is refused. */
-  admit(
-    cache: CacheMachine,
-    encoded: Uint8Array,
-    sink: AttemptSink,
-  ): AttemptSink | "paced" | "disk-full" | "busy" | "capacity" {
-    const gate = this.#deps.gate();
-    const write = new Write(cache, encoded, this.#group.heldBytes);
-    const mayWait = this.#hasSessions() || this.#group.creditSources.size > 0 || gate?.hasSources === true;
-    if (
-      mayWait &&
-      this.#delays(write, [...this.#group.creditSources, ...(gate?.sourcesOf(this.#shard, cache) ?? [])])
-    )
+  /** Returns the sink to propose `write` with. Otherwise the write comes later (`paced`), or is refused. */
+  admit(cache: CacheMachine, write: Write, sink: AttemptSink): AttemptSink | AttemptFailure {
+    const [gate, { creditSources, mayNotGrow }] = [this.#deps.gate(), this.#group];
+    const mayWait = this.#hasSessions() || creditSources.size > 0 || gate?.hasSources === true;
+    if (mayWait && this.#delays(write, [...creditSources, ...(gate?.sourcesOf(this.#shard, cache) ?? [])]))
       return "paced";
-    if (this.#group.mayNotGrow && cache.mayGrow(write.decode().op)) return "disk-full";
-    return gate?.admit(this.#shard, cache, write, sink) ?? sink;
+    if (mayNotGrow && cache.mayGrow(write.op)) return "disk-full";
+    const amplified = mayTakeLong(write.encoded) ? cache.amplifiedBytesOf(write.op) : 0;
+    const effort =
+      amplified > 0 && (write.op.type === "call" || write.op.type === "transaction")
+        ? cache.effortOf(write.op)
+        : 0;
+    const long = effort > EFFORT_AT_ONCE_MAX ? this.#longWrites : null;
+    if (long !== null && long.entries >= LONG_WRITES.countMin && long.bytes > LONG_WRITES.effortMax)
+      return "busy";
+    let admitted = gate?.admit(this.#shard, cache, write, sink) ?? sink;
+    if (typeof admitted === "string") return admitted;
+    if (long !== null) admitted = counted(long, { entries: 1, bytes: effort }, admitted);
+    return amplified > 0 && gate !== null ? gate.expect(this.#shard, amplified, admitted) : admitted;
   }
 
   /** Returns the sink for all `count` commands of a batch, or null if they must be admitted singly. */
@@ -137,11 +151,13 @@ export class Admission {
   }
 }
 
-class Write implements WriteCost, EstimatedWrite {
+/** A session command, which is decoded only if that matters. */
+export class Write implements WriteCost {
   readonly encoded: Uint8Array;
   readonly logBytes: number;
   readonly #cache: CacheMachine;
-  #decoded: (ReturnType<WriteCost["decode"]> & ReturnType<EstimatedWrite["decode"]>) | null = null;
+  #op: LogOp | undefined;
+  #growth: Growth | undefined;
 
   constructor(cache: CacheMachine, encoded: Uint8Array, logBytes: number) {
     this.#cache = cache;
@@ -149,11 +165,13 @@ class Write implements WriteCost, EstimatedWrite {
     this.logBytes = logBytes;
   }
 
-  decode() {
-    if (this.#decoded !== null) return this.#decoded;
-    const op = decodeSessionOp(new ByteReader(this.encoded)).command;
-    const { bytes, entries } = this.#cache.growthOf(op);
-    this.#decoded = { op, type: op.type, bytes, entries };
-    return this.#decoded;
+  get op(): LogOp {
+    this.#op ??= decodeSessionOp(new ByteReader(this.encoded)).command;
+    return this.#op;
+  }
+
+  get growth(): Growth {
+    this.#growth ??= this.#cache.growthOf(this.op);
+    return this.#growth;
   }
 }

@@ -26,7 +26,6 @@ import type {
 } from "../../requests/contracts/attempt.ts";
 import { type CacheMachine, ExpiredFirst } from "../../storage/shard/cache-machine.ts";
 import type { KeyCopy } from "../../storage/shard/cross-shard/key-copy.ts";
-import { EFFORT_AT_ONCE_MAX } from "../../storage/shard/execution/incremental.ts";
 import type { SweepLeasesOp } from "../../storage/shard/locks/lease-ops.ts";
 import type { SweepLocksOp } from "../../storage/shard/locks/lock-ops.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
@@ -41,9 +40,9 @@ import type { SplitOp } from "../../storage/shard/split/split-ops.ts";
 import { isRefusedWhenRetired } from "../../storage/shard/split/split-routing.ts";
 import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
-import { Admission, type AdmissionDeps } from "./admission.ts";
+import { Admission, type AdmissionDeps, Write } from "./admission.ts";
 import { BatchRead, entrySharesOf, isKeyRead, proposeSingly } from "./batched-requests.ts";
-import { COUNTED_BYTES_MIN, type GrowthGate, whenDecided } from "./capacity/growth-gate.ts";
+import { COUNTED_BYTES_MIN, type GrowthGate } from "./capacity/growth-gate.ts";
 import { stringsQuery } from "./confirmed-reads.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
 import { LeasedReplica } from "./leases/leased-replica.ts";
@@ -51,9 +50,6 @@ import type { MissedOwner } from "./long-polls.ts";
 import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
 import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
 import { DECODED_BYTES_PER_MS, ShardMachine } from "./shard-machine.ts";
-
-/** A log takes long writes until it has this many, and together they have this effort, which takes one to two seconds. */
-const LONG_WRITES = Object.freeze({ countMin: 8, effortMax: 256 * EFFORT_AT_ONCE_MAX });
 
 /** What requests need of the replicas on their way. A client has none. */
 export type Replicas = Pick<
@@ -94,8 +90,6 @@ export class ShardService {
   readonly #writer = new ByteWriter(4_096);
   readonly longReads: IncrementalQueries;
   readonly #leased = new WeakMap<RaftGroup<Reply>, LeasedReplica>();
-  /** The long writes in the log of each shard that are not decided yet. */
-  readonly #longWrites = new WeakMap<ShardMachine, { count: number; effort: number }>();
   readonly #admissions = new WeakMap<RaftGroup<Reply>, Admission>();
   readonly #admissionDeps: AdmissionDeps;
   /** Who says whether a shard may grow. */
@@ -171,48 +165,19 @@ export class ShardService {
     }
     if (command.length > DECODED_BYTES_PER_MS) this.#turns.progress(command.length / DECODED_BYTES_PER_MS);
     const { machine } = group;
-    const admitted =
-      group.isLeader && machine instanceof ShardMachine
-        ? this.#admissionOf(shard, group).admit(machine.cache, command, sink)
-        : sink;
-    if (typeof admitted === "string") {
-      if (admitted === "capacity") this.#proposeWithoutRoom(shard, command, sink);
-      else sink.dropped(admitted);
+    if (!group.isLeader || !(machine instanceof ShardMachine)) {
+      group.submit(command, sink);
       return;
     }
-    if (this.#awaitsEra(group)) this.#beginTokenEra(group);
-    if (machine instanceof ShardMachine && mayTakeLong(command)) {
-      const decoded = commandIn(command);
-      if (decoded.type === "acquire-lock") this.#beginTokenEra(group);
-      const amplified = machine.cache.amplifiedBytesOf(decoded);
-      const queued = amplified > 0 ? this.#queueLongWrite(machine, decoded, admitted) : admitted;
-      if (queued === null) {
-        admitted.dropped("busy");
-        return;
-      }
-      const expected = amplified > 0 ? this.gate?.expect(shard, amplified, queued) : queued;
-      group.submit(command, expected ?? queued, machine.cache.entryShareOf(decoded));
-    } else group.submit(command, admitted);
-  }
-
-  /**
-   * Counts the effort of a command or transaction that computes large values, until it is decided. Returns null if so much waits in the log
-   * already that the requests behind it would time out. Most such commands take turns before they are sent, but not those of a node without
-   * a replica, nor those in a transaction.
-   */
-  #queueLongWrite(machine: ShardMachine, command: LogOp, sink: AttemptSink): AttemptSink | null {
-    const effort =
-      command.type === "call" || command.type === "transaction" ? machine.cache.effortOf(command) : 0;
-    if (effort <= EFFORT_AT_ONCE_MAX) return sink;
-    const queued = this.#longWrites.get(machine) ?? { count: 0, effort: 0 };
-    if (queued.count >= LONG_WRITES.countMin && queued.effort > LONG_WRITES.effortMax) return null;
-    this.#longWrites.set(machine, queued);
-    queued.count++;
-    queued.effort += effort;
-    return whenDecided(sink, () => {
-      queued.count--;
-      queued.effort -= effort;
-    });
+    const write = new Write(machine.cache, command, group.heldBytes);
+    const admitted = this.#admissionOf(shard, group).admit(machine.cache, write, sink);
+    if (admitted === "capacity") this.#proposeWithoutRoom(shard, command, sink);
+    else if (typeof admitted === "string") sink.dropped(admitted);
+    else {
+      const op = mayTakeLong(command) ? write.op : null;
+      if (op?.type === "acquire-lock" || this.#awaitsEra(group)) this.#beginTokenEra(group);
+      group.submit(command, admitted, op === null ? 0 : machine.cache.entryShareOf(op));
+    }
   }
 
   #admissionOf(shard: ShardId, group: RaftGroup<Reply>): Admission {
@@ -618,10 +583,6 @@ function machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undef
   const isBehind =
     appliedIndex < floor || (appliedIndex < group.heldAtStart && appliedIndex < neededBy(group, floor));
   return isBehind ? undefined : machine;
-}
-
-function commandIn(encoded: Uint8Array): LogOp {
-  return decodeSessionOp(new ByteReader(encoded)).command;
 }
 
 /** Whether the machine holds what a leader, or the founding of the group, has said that this replica holds. */

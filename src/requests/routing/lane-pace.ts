@@ -30,7 +30,7 @@ const OVERDUE = Object.freeze({ afterMs: 1_000, leftMs: 500 });
 /** The state of a lane from the first delay of a write until all its requests have been sent without one. */
 export class LanePace {
   readonly window = new AdaptiveWindow(RESENDS);
-  /** The time from the last delayed attempt to the sweep after its refusal. */
+  /** The age that the oldest attempt had when a sweep last saw one in flight. */
   roundTripMs = 0;
   #sentMs: number | null = null;
   #isRefused = true;
@@ -50,9 +50,9 @@ export class LanePace {
   maySend(pending: BatchQueue, nowMs: number): boolean {
     this.window.sweep(nowMs);
     this.#sentMs ??= nowMs;
-    if (this.#isRefused) this.roundTripMs = nowMs - this.#sentMs;
-    if (this.#isRefused && this.roundTripMs < RESENDS.countedMsMax && pending.some(isWriteInFlight))
-      return false;
+    if (this.window.count > 0) this.roundTripMs = this.window.roundTripMs;
+    const mayWait = this.#isRefused && nowMs - this.#sentMs < RESENDS.countedMsMax;
+    if (mayWait && pending.some(isWriteInFlight)) return false;
     this.#isRefused = false;
     this.#sentMs = nowMs;
     return true;

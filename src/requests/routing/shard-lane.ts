@@ -96,6 +96,8 @@ function attemptLocally(
 
 /** On a node, smaller writes do not wait for the window of large ones, because the requests of other connections would wait behind them. */
 const WAITING_BYTES_MIN = 64 * 1024;
+/** A delayed write is not sent again within two round trips and this time of its deadline. Sweeps measure a round trip only roughly. */
+const LAST_ATTEMPT_MS = 75;
 /** A longer lane is not searched for the keys of its writes. */
 const SEARCHED_BATCHES_MAX = 128;
 
@@ -373,7 +375,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     const isOverdue = hasOverdueWrite(this.#pending, nowMs);
     if (!pace.maySend(this.#pending, nowMs)) return false;
     // An attempt that is in flight at its deadline would end as an ambiguous timeout.
-    for (const request of this.#pending.requests(nowMs + 2 * pace.roundTripMs))
+    for (const request of this.#pending.requests(nowMs + 2 * pace.roundTripMs + LAST_ATTEMPT_MS))
       if (request.kind === "write" && request.uncertain === 0)
         this.#finish(request, null, slowedError(this.shard));
     const { self, shards, channel } = this.#node;

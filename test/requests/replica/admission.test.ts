@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { CatchUp, offsetOf } from "../../../src/consensus/host/catch-up/catch-up.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
-import { Admission } from "../../../src/requests/replica/admission.ts";
+import { Admission, Write } from "../../../src/requests/replica/admission.ts";
 import { encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 
 const MIB = 2 ** 20;
@@ -30,7 +30,10 @@ function model({ mayBeSlow = false, copiedPerByte = 0, isRetry = false } = {}) {
     const writer = new ByteWriter();
     encodeSessionOp(writer, { ...header, command: { type: "persist", key: "k" } });
     COMMAND.set(writer.view());
-    return admission.admit(null, COMMAND.subarray(0, Math.max(bytes, writer.length)), {}) !== "paced";
+    return (
+      admission.admit(null, new Write(null, COMMAND.subarray(0, Math.max(bytes, writer.length)), 0), {}) !==
+      "paced"
+    );
   };
   copy.tick(100, 0);
   const sequences = new Map();

@@ -7,8 +7,9 @@ export type DelayCause = "copy" | "merge" | "consumer" | "eviction" | "split" | 
 export interface WriteCost {
   /** The bytes that enter the log before the write. A write may overdraw a credit, or a very large one would never pass. */
   readonly logBytes: number;
-  /** The type of the operation, and what it adds to its shard. */
-  decode(): { readonly type: string; readonly bytes: number; readonly entries: number };
+  readonly op: { readonly type: string };
+  /** What the write adds to its shard. Reading it decodes the write. */
+  readonly growth: { readonly bytes: number; readonly entries: number };
 }
 
 export interface CreditSource {

@@ -63,9 +63,8 @@ export class GrowthCredit {
     const { allowed } = this;
     // A commit holds key locks on other shards, so only eviction delays it.
     const keeps = (held: Holding, most: Holding) => (write: WriteCost) =>
-      !this.#exceeds(held, most) || !grows(write.decode()) || write.decode().type === "commit";
-    if (this.awaitsEviction)
-      yield { cause: "eviction", covers: (write) => this.#isEvictedFor(write.decode()) };
+      !this.#exceeds(held, most) || !grows(write.growth) || write.op.type === "commit";
+    if (this.awaitsEviction) yield { cause: "eviction", covers: (write) => this.#isEvictedFor(write.growth) };
     if (allowed !== null) yield { cause: "split", covers: keeps(this.#gate.held, allowed) };
     for (const pace of this.#paces.get(shard)?.values() ?? [])
       yield { cause: "follower", covers: keeps(size, pace.allowed), yields: pace.yields };

@@ -42,11 +42,7 @@ const UPLOADS_MAX = 3;
 
 type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 
-/** A session command, which is decoded only if its growth matters. */
-export interface EstimatedWrite {
-  readonly encoded: Uint8Array;
-  decode(): Growth & { readonly op: LogOp };
-}
+type EstimatedWrite = { readonly encoded: Uint8Array; readonly op: LogOp; readonly growth: Growth };
 
 export class GrowthGate {
   limits: CapacityLimits;
@@ -121,7 +117,7 @@ export class GrowthGate {
     if (this.#batchBytes > 0)
       yield {
         cause: "pending",
-        covers: (write) => !grows(write.decode()) || this.#hasRoom(write.decode(), this.#batchBytes),
+        covers: (write) => !grows(write.growth) || this.#hasRoom(write.growth, this.#batchBytes),
       };
   }
 
@@ -169,10 +165,10 @@ export class GrowthGate {
       return length >= COUNTED_BYTES_MIN && this.limits.isLimited
         ? counted(this.#pending, { bytes: length, entries: 0 }, sink)
         : sink;
-    const growth = command.decode();
+    const { growth } = command;
     if (!grows(growth)) return sink;
     const hasRoom = this.#hasRoom(growth, 0);
-    if ((this.#isOnHold(shard) || !hasRoom) && !this.#fitsReserve(shard, cache, growth.op, growth)) {
+    if ((this.#isOnHold(shard) || !hasRoom) && !this.#fitsReserve(shard, cache, command.op, growth)) {
       if (!hasRoom) this.onFull();
       return null;
     }
@@ -326,7 +322,7 @@ export class GrowthGate {
 }
 
 /** Adds `growth` to `total` until the outcome of the returned sink is decided. */
-function counted(
+export function counted(
   total: Record<keyof Holding, number>,
   { bytes, entries }: Growth,
   sink: AttemptSink,
@@ -340,7 +336,7 @@ function counted(
 }
 
 /** Returns a sink that calls `decided` before it passes an outcome on. */
-export function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
+function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
   return {
     answered: (reply: Reply, index: number) => {
       decided();

@@ -34,7 +34,7 @@ class World {
     const writer = new ByteWriter(64);
     encodeSessionOp(writer, { session: 1, sequence: 2, lowWater: 1, command });
     const { cache } = this.machine;
-    const write = { encoded: writer.view(), decode: () => ({ op: command, ...cache.growthOf(command) }) };
+    const write = { encoded: writer.view(), op: command, growth: cache.growthOf(command) };
     const admitted = this.gate.admit(SHARD, cache, write, SINK);
     return admitted === "capacity" ? null : admitted;
   }

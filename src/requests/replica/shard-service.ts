@@ -40,7 +40,7 @@ import type { SplitOp } from "../../storage/shard/split/split-ops.ts";
 import { isRefusedWhenRetired } from "../../storage/shard/split/split-routing.ts";
 import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
 import type { ExpiryItem } from "../../storage/store/keyspace.ts";
-import { Admission, type AdmissionDeps, Write } from "./admission.ts";
+import { Admission } from "./admission.ts";
 import { BatchRead, entrySharesOf, isKeyRead, proposeSingly } from "./batched-requests.ts";
 import { COUNTED_BYTES_MIN, type GrowthGate } from "./capacity/growth-gate.ts";
 import { stringsQuery } from "./confirmed-reads.ts";
@@ -50,6 +50,7 @@ import type { MissedOwner } from "./long-polls.ts";
 import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
 import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
 import { DECODED_BYTES_PER_MS, ShardMachine } from "./shard-machine.ts";
+import { Write } from "./write.ts";
 
 /** What requests need of the replicas on their way. A client has none. */
 export type Replicas = Pick<
@@ -91,7 +92,6 @@ export class ShardService {
   readonly longReads: IncrementalQueries;
   readonly #leased = new WeakMap<RaftGroup<Reply>, LeasedReplica>();
   readonly #admissions = new WeakMap<RaftGroup<Reply>, Admission>();
-  readonly #admissionDeps: AdmissionDeps;
   /** Who says whether a shard may grow. */
   gate: GrowthGate | null = null;
   /** The highest layout version that a replica here has, or is about to; after a merge also that of the cluster map. 0 before any change. */
@@ -116,14 +116,6 @@ export class ShardService {
     this.#groups = groups;
     this.#turns = turns;
     this.longReads = new IncrementalQueries(clock, turns);
-    this.#admissionDeps = {
-      clock,
-      gate: () => this.gate,
-      onDelay: (cause) => {
-        if (cause === "copy" || cause === "merge") groups.counters.writesPaced++;
-        else if (cause !== "consumer" && this.gate !== null) this.gate.counters.delays++;
-      },
-    };
   }
 
   /** Gives up what it still works on. */
@@ -169,8 +161,8 @@ export class ShardService {
       group.submit(command, sink);
       return;
     }
-    const write = new Write(machine.cache, command, group.heldBytes);
-    const admitted = this.#admissionOf(shard, group).admit(machine.cache, write, sink);
+    const write = new Write(shard, machine.cache, command, group.heldBytes);
+    const admitted = this.#admissionOf(group).admit(write, this.gate, sink);
     if (admitted === "capacity") this.#proposeWithoutRoom(shard, command, sink);
     else if (typeof admitted === "string") sink.dropped(admitted);
     else {
@@ -180,10 +172,13 @@ export class ShardService {
     }
   }
 
-  #admissionOf(shard: ShardId, group: RaftGroup<Reply>): Admission {
+  #admissionOf(group: RaftGroup<Reply>): Admission {
     let admission = this.#admissions.get(group);
     if (admission === undefined) {
-      admission = new Admission(this.#admissionDeps, shard, group);
+      admission = new Admission(this.#clock, group, (cause) => {
+        if (cause === "copy" || cause === "merge") this.#groups.counters.writesPaced++;
+        else if (cause !== "consumer" && this.gate !== null) this.gate.counters.delays++;
+      });
       this.#admissions.set(group, admission);
     }
     return admission;
@@ -229,8 +224,8 @@ export class ShardService {
       !isClosed(machine)
     ) {
       const shares = entrySharesOf(machine.cache, bytes, ends, hasTokenEra(group));
-      const admitted =
-        shares && this.#admissionOf(shard, group).admitBatch(machine.cache, bytes, ends.length, sink);
+      const batch = new Write(shard, machine.cache, bytes, group.heldBytes + bytes.length);
+      const admitted = shares && this.#admissionOf(group).admitBatch(batch, ends.length, this.gate, sink);
       if (shares !== null && admitted !== null) {
         group.submitMany(bytes, ends, shares, admitted);
         return;

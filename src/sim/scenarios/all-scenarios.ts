@@ -46,7 +46,13 @@ import { seedsDown } from "./seeds-down.ts";
 import { silentLeaver } from "./silent-leaver.ts";
 import { bulkPipelines } from "./sized/bulk-pipelines.ts";
 import { busyConsumer } from "./sized/busy-consumer.ts";
-import { busyCopy, fullFollowerReturns, hopelessCopy } from "./sized/catching-up.ts";
+import {
+  busyCopy,
+  copyOfALargeValue,
+  fullFollowerReturns,
+  hopelessCopy,
+  slowFollower,
+} from "./sized/catching-up.ts";
 import { distantReplica } from "./sized/distant-replica.ts";
 import { keyRanges } from "./sized/key-ranges.ts";
 import { similarCache, similarStore } from "./sized/similar-machines.ts";
@@ -85,6 +91,8 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   silentLeaver,
   busyCopy,
   hopelessCopy,
+  copyOfALargeValue,
+  slowFollower,
   distantReplica,
   fullFollowerReturns,
   slowDrains,

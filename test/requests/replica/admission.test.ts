@@ -2,7 +2,8 @@
 import { expect, test } from "vitest";
 import { CatchUp, offsetOf } from "../../../src/consensus/host/catch-up/catch-up.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
-import { Admission, Write } from "../../../src/requests/replica/admission.ts";
+import { Admission } from "../../../src/requests/replica/admission.ts";
+import { Write } from "../../../src/requests/replica/write.ts";
 import { encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 
 const MIB = 2 ** 20;
@@ -24,16 +25,13 @@ function model({ mayBeSlow = false, copiedPerByte = 0, isRetry = false } = {}) {
     isRetry,
   });
   let nowMs = 1_000;
-  const deps = { clock: { nowMs: () => nowMs }, gate: () => null, onDelay() {} };
-  const admission = new Admission(deps, 0, { creditSources: new Set([copy]), heldBytes: 0 });
+  const admission = new Admission({ nowMs: () => nowMs }, { creditSources: new Set([copy]) }, () => {});
   const admits = (header, bytes) => {
     const writer = new ByteWriter();
     encodeSessionOp(writer, { ...header, command: { type: "persist", key: "k" } });
     COMMAND.set(writer.view());
-    return (
-      admission.admit(null, new Write(null, COMMAND.subarray(0, Math.max(bytes, writer.length)), 0), {}) !==
-      "paced"
-    );
+    const write = new Write(0, null, COMMAND.subarray(0, Math.max(bytes, writer.length)), 0);
+    return admission.admit(write, null, {}) !== "paced";
   };
   copy.tick(100, 0);
   const sequences = new Map();
@@ -105,7 +103,7 @@ test("no write overtakes a refused one of its session, until its sender has give
   expect(admits({ session: 2, sequence: 2, lowWater: 2 }, 10)).toBe(false);
   for (let ticks = 0; ticks < 9; ticks++) tick(640);
   expect(admits({ session: 2, sequence: 3, lowWater: 2 }, 10)).toBe(false);
-  expect(admission.admitBatch(null, COMMAND.subarray(0, 10), 1, {})).toBeNull();
+  expect(admission.admitBatch({ logBytes: 10 }, 1, null, {})).toBeNull();
   expect(admits({ session: 2, sequence: 3, lowWater: 3 }, 10)).toBe(true);
 });
 

@@ -55,6 +55,45 @@ export const CATCH_UP_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["scenario"],
   },
   {
+    name: "overdue-write-waits-for-a-copy",
+    what: "A write waits for a slow follower until its deadline, although a majority is healthy.",
+    edits: [
+      {
+        file: "src/requests/replica/admission.ts",
+        find: "    if (slowed !== undefined) slowed.overdueTo = sequence;\n",
+        replace: "",
+      },
+    ],
+    world: "slow-follower",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "read-waits-behind-delayed-writes",
+    what: "A read of another key stays in its lane behind the writes that wait for a slow follower.",
+    edits: [
+      {
+        file: "src/requests/routing/passing-reads.ts",
+        find: "    let hasRoom = true;\n",
+        replace: "    let hasRoom = false;\n",
+      },
+    ],
+    world: "slow-follower",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "former-pages-are-not-counted",
+    what: "A large value counts as 16 KiB of former values, however much of it writes have replaced during a copy.",
+    edits: [
+      {
+        file: "src/storage/store/engine/segment-snapshot.ts",
+        find: "    this.#preImages.noteChange(created);\n",
+        replace: "",
+      },
+    ],
+    world: "copy-of-a-large-value",
+    caughtBy: ["scenario"],
+  },
+  {
     name: "arriving-bytes-are-not-confirmed",
     what: "The receiver of a long frame stays silent, so the sender closes the link and begins again.",
     edits: [

@@ -463,6 +463,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "data-members-replaced": { patience: 1, scenario: "data-members-replaced", options: {} },
   "busy-copy": { patience: 1, scenario: "busy-copy", options: {} },
   "hopeless-copy": { patience: 1, scenario: "hopeless-copy", options: {} },
+  "slow-follower": { patience: 1, scenario: "slow-follower", options: {} },
+  "copy-of-a-large-value": { patience: 1, scenario: "copy-of-a-large-value", options: {} },
   "distant-replica": { patience: 1, scenario: "distant-replica", options: {} },
   "full-follower-returns": { patience: 1, scenario: "full-follower-returns", options: {} },
   "slow-drains": { patience: 1, scenario: "slow-drains", options: {} },

@@ -3,8 +3,9 @@
  * for either. A large value may need hundreds of small keys to be evicted, so writers can outrun eviction. They are then stopped shortly
  * below the ceiling, and go on as keys are removed. Writes are refused at the ceiling only if waiting would not help.
  */
-import type { CreditSource, WriteCost } from "../../../consensus/host/catch-up/credit-source.ts";
+import type { CreditSource } from "../../../consensus/host/catch-up/credit-source.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
+import type { Write } from "../write.ts";
 import type { Holding } from "./capacity-limits.ts";
 import type { GrowthGate } from "./growth-gate.ts";
 
@@ -19,15 +20,12 @@ const EXCESS_MAX: Holding = Object.freeze({ bytes: 128 * 1024 * 1024, entries: 2
 const STUCK_MS = 3_000;
 
 /** The size that a follower allows one shard. It yields while the follower is behind, because a slow member must not fail writes. */
-type FollowerPace = Pick<Required<CreditSource>, "yields"> & {
-  readonly allowed: Holding;
-  readonly untilMs: number;
-};
+type FollowerPace = { readonly allowed: Holding; readonly untilMs: number; readonly yields: () => boolean };
 
 export class GrowthCredit {
   /** Writes wait while all replicas here together hold more. Unlike a follower's pace, it covers the children of a split at once. */
   allowed: Holding | null = null;
-  readonly #gate: Pick<GrowthGate, "limits" | "held" | "withPending">;
+  readonly #gate: GrowthGate;
   readonly #paces = new Map<ShardId, Map<NodeId, FollowerPace>>();
   /** The number of evicted keys, and the time at which it last changed. It is null while eviction keeps up. */
   #progress: { readonly evictions: number; readonly atMs: number } | null = null;
@@ -58,16 +56,17 @@ export class GrowthCredit {
     this.#paces.set(shard, (this.#paces.get(shard) ?? new Map()).set(node, pace));
   }
 
-  /** Returns the present sources of `shard`, which holds `size`. */
-  *sourcesOf(shard: ShardId, size: Holding): Generator<CreditSource> {
-    const { allowed } = this;
-    // A commit holds key locks on other shards, so only eviction delays it.
-    const keeps = (held: Holding, most: Holding) => (write: WriteCost) =>
-      !this.#exceeds(held, most) || !grows(write.growth) || write.op.type === "commit";
-    if (this.awaitsEviction) yield { cause: "eviction", covers: (write) => this.#isEvictedFor(write.growth) };
-    if (allowed !== null) yield { cause: "split", covers: keeps(this.#gate.held, allowed) };
-    for (const pace of this.#paces.get(shard)?.values() ?? [])
-      yield { cause: "follower", covers: keeps(size, pace.allowed), yields: pace.yields };
+  sourcesOf({ shard, cache }: Write): readonly CreditSource[] {
+    const sources: CreditSource[] = [];
+    if (this.awaitsEviction)
+      sources.push({ cause: "eviction", covers: ({ growth }) => this.#evicts(growth) });
+    if (this.allowed !== null)
+      sources.push({ cause: "split", covers: this.#keeps(this.#gate.held, this.allowed) });
+    for (const { allowed, yields } of this.#paces.get(shard)?.values() ?? []) {
+      const size = { bytes: cache.accountedBytes, entries: cache.entryCount };
+      sources.push({ cause: "follower", covers: this.#keeps(size, allowed), yields });
+    }
+    return sources;
   }
 
   /** Forgets the paces that were not renewed, and checks that the number of evicted keys grows while writers wait for it. */
@@ -91,7 +90,12 @@ export class GrowthCredit {
     return !this.#gate.limits.refuses && this.#exceeds(this.#gate.held, this.#level(STEPS_BELOW.lagging));
   }
 
-  #isEvictedFor(growth: Holding): boolean {
+  /** A commit holds key locks on other shards, so only eviction delays it. */
+  #keeps(held: Holding, most: Holding): CreditSource["covers"] {
+    return (write) => !this.#exceeds(held, most) || !grows(write.growth) || write.op.type === "commit";
+  }
+
+  #evicts(growth: Holding): boolean {
     const { held, limits } = this.#gate;
     const isSmall = growth.bytes <= SMALL_WRITE.bytes && growth.entries <= SMALL_WRITE.entries;
     const isBelow = !this.#exceeds(held, this.#level(STEPS_BELOW[isSmall ? "smallWrites" : "largeWrites"]));

@@ -13,11 +13,10 @@ import type { AttemptSink } from "../../../requests/contracts/attempt.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { EntryLimits } from "../../../storage/shard/current-entry.ts";
 import { type Growth, NO_GROWTH } from "../../../storage/shard/growth.ts";
-import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { withReserve } from "../../../storage/shard/metering/reserve.ts";
-import type { Reply } from "../../../storage/shard/reply.ts";
 import type { StageOp } from "../../../storage/shard/transactions/stage-op.ts";
 import { decodeIfStage } from "../../../storage/shard-codec/log-op-codec.ts";
+import type { Write } from "../write.ts";
 import type { CapacityLimits, Holding } from "./capacity-limits.ts";
 import { GrowthCredit, grows } from "./growth-credit.ts";
 import type { MemoryHeadroom } from "./memory-headroom.ts";
@@ -41,8 +40,7 @@ const PIECE_BYTES_MIN = 512 * 1024;
 const UPLOADS_MAX = 3;
 
 type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
-
-type EstimatedWrite = { readonly encoded: Uint8Array; readonly op: LogOp; readonly growth: Growth };
+type Total = Record<keyof Holding, number>;
 
 export class GrowthGate {
   limits: CapacityLimits;
@@ -51,7 +49,7 @@ export class GrowthGate {
   readonly #memory: MemoryHeadroom;
   readonly #processMemory: MemoryHeadroom;
   /** Estimated growth of proposed commands that add much more than they carry. */
-  readonly #expected = new Map<ShardId, number>();
+  readonly #expected = new Map<ShardId, Total>();
   readonly #nowMs: () => number;
   /** Shards that other nodes asked not to let grow, and until when. */
   readonly #holds = new Map<ShardId, Map<NodeId, number>>();
@@ -87,10 +85,7 @@ export class GrowthGate {
 
   /** `node`, which holds `shard`, is full. */
   hold(shard: ShardId, node: NodeId, forMs: number): void {
-    const untilMs = this.#nowMs() + forMs;
-    const holders = this.#holds.get(shard);
-    if (holders === undefined) this.#holds.set(shard, new Map([[node, untilMs]]));
-    else holders.set(node, untilMs);
+    this.#holds.set(shard, (this.#holds.get(shard) ?? new Map()).set(node, this.#nowMs() + forMs));
   }
 
   /** It has room again. */
@@ -107,94 +102,76 @@ export class GrowthGate {
     return { bytes: bytes + this.#pending.bytes, entries: entries + this.#pending.entries };
   }
 
-  /** Whether the growth of a write may delay it. */
-  get hasSources(): boolean {
-    return this.#batchBytes > 0 || this.credit.isPaced || this.credit.awaitsEviction;
+  /** Returns the sources of credit that limit the growth of the shard of `write`. Usually there are none. */
+  sourcesOf(write: Write): readonly CreditSource[] {
+    const sources = this.credit.sourcesOf(write);
+    if (this.#batchBytes === 0 || !grows(write.growth) || this.#hasRoom(write.growth, this.#batchBytes))
+      return sources;
+    return [...sources, { cause: "pending", covers: () => false }];
   }
 
-  *sourcesOf(shard: ShardId, { accountedBytes, entryCount }: ShardSize): Generator<CreditSource> {
-    yield* this.credit.sourcesOf(shard, { bytes: accountedBytes, entries: entryCount });
-    if (this.#batchBytes > 0)
-      yield {
-        cause: "pending",
-        covers: (write) => !grows(write.growth) || this.#hasRoom(write.growth, this.#batchBytes),
-      };
-  }
-
-  /** Returns the sink for the `count` commands of a batch of `bytes`, or null if each needs an estimate of its growth. */
-  admitBatch(shard: ShardId, bytes: number, count: number, sink: AttemptSink): AttemptSink | null {
-    if (!this.#isOpen(shard)) return null;
-    if (!this.#refusesAtLimit) return sink;
+  /** Returns the sink for the `count` commands of a batch, or null if each needs an estimate of its growth. */
+  admitBatch({ shard, encoded: { length } }: Write, count: number, sink: AttemptSink): AttemptSink | null {
+    if (!this.#refusesAtLimit) return this.#isOpen(shard) ? sink : null;
     // Half of the room stays for the writes that are admitted singly.
-    if (!this.#hasRoom(NO_GROWTH, 2 * (this.#batchBytes + bytes))) return null;
-    this.#batchBytes += bytes;
+    if (!this.#isOpen(shard) || !this.#hasRoom(NO_GROWTH, 2 * (this.#batchBytes + length))) return null;
+    this.#batchBytes += length;
     let left = count;
     return whenDecided(sink, () => {
-      if (--left === 0) this.#batchBytes -= bytes;
+      if (--left === 0) this.#batchBytes -= length;
     });
   }
 
-  /** Returns the sink to propose `command` with, or the reason for its refusal. Uploads of long strings take turns. */
-  admit(
-    shard: ShardId,
-    cache: CacheMachine,
-    command: EstimatedWrite,
+  /** Returns the sink to propose `write` with, or the reason for its refusal. */
+  admit(write: Write, sink: AttemptSink): AttemptSink | "busy" | "capacity" {
+    const piece = write.encoded.length < PIECE_BYTES_MIN ? null : decodeIfStage(write.encoded);
+    const admitted =
+      piece?.target === undefined ? this.#admitGrowth(write, sink) : this.#admitPiece(write, piece, sink);
+    if (typeof admitted === "string") this.counters[admitted === "busy" ? "delays" : "refusals"]++;
+    return admitted;
+  }
+
+  #admitGrowth(write: Write, sink: AttemptSink): AttemptSink | "capacity" {
+    if (!this.#refusesAtLimit && this.#isOpen(write.shard)) {
+      const bytes = this.limits.isLimited ? write.encoded.length : 0;
+      return bytes < COUNTED_BYTES_MIN ? sink : counted(this.#pending, { bytes, entries: 0 }, sink);
+    }
+    if (!grows(write.growth)) return sink;
+    const hasRoom = this.#hasRoom(write.growth, 0);
+    if ((this.#isOnHold(write.shard) || !hasRoom) && !this.#fitsReserve(write)) {
+      if (!hasRoom) this.onFull();
+      return "capacity";
+    }
+    return this.#refusesAtLimit || this.#isTight ? counted(this.#pending, write.growth, sink) : sink;
+  }
+
+  /**
+   * Lets the uploads of long strings take turns. One begins only if it fits beside what the others have announced. Later it competes only
+   * with the bytes that have arrived, so of two that began together the one that is ahead can finish.
+   */
+  #admitPiece(
+    write: Write,
+    { id, piece, growth }: StageOp,
     sink: AttemptSink,
   ): AttemptSink | "busy" | "capacity" {
-    const stage = command.encoded.length < PIECE_BYTES_MIN ? null : decodeIfStage(command.encoded);
-    const piece = stage?.target === undefined ? null : stage;
-    if (piece?.piece === 0 && this.#delaysUpload(piece)) {
-      this.counters.delays++;
-      return "busy";
-    }
-    const admitted =
-      piece === null || this.#hasRoomForPiece(piece) ? this.#admitGrowth(shard, cache, command, sink) : null;
-    if (admitted === null) this.counters.refusals++;
-    if (admitted === null || piece?.piece !== 0) return admitted ?? "capacity";
-    return counted(this.#beginning, { entries: 1, bytes: piece.growth.bytes }, admitted);
-  }
-
-  #admitGrowth(
-    shard: ShardId,
-    cache: CacheMachine,
-    command: EstimatedWrite,
-    sink: AttemptSink,
-  ): AttemptSink | null {
-    const { length } = command.encoded;
-    if (!this.#refusesAtLimit && this.#isOpen(shard))
-      return length >= COUNTED_BYTES_MIN && this.limits.isLimited
-        ? counted(this.#pending, { bytes: length, entries: 0 }, sink)
-        : sink;
-    const { growth } = command;
-    if (!grows(growth)) return sink;
-    const hasRoom = this.#hasRoom(growth, 0);
-    if ((this.#isOnHold(shard) || !hasRoom) && !this.#fitsReserve(shard, cache, command.op, growth)) {
-      if (!hasRoom) this.onFull();
-      return null;
-    }
-    return this.#refusesAtLimit || this.#isTight ? counted(this.#pending, growth, sink) : sink;
-  }
-
-  /** Whether the upload that `op` begins has to wait: enough others are running, or they have announced the memory that it needs. */
-  #delaysUpload({ id, growth }: StageOp): boolean {
-    let { entries: uploads, bytes } = this.#beginning;
+    let { entries: uploads, bytes } = piece === 0 ? this.#beginning : NO_GROWTH;
     for (const { transactions } of this.replicas()) {
-      const { parts, announced } = transactions.stagedBeside(id);
-      uploads += parts;
-      bytes += announced;
+      const { parts, announced, arrived } = transactions.stagedBeside(id);
+      uploads += piece === 0 ? parts : 0;
+      bytes += piece === 0 ? announced : arrived;
     }
-    // An upload that does not fit even alone goes on, and is refused for its size.
-    return this.#fits(growth.bytes) && (uploads >= UPLOADS_MAX || !this.#fits(growth.bytes + bytes));
+    if (uploads >= UPLOADS_MAX || !this.#fits(growth.bytes + bytes))
+      return piece === 0 && this.#fits(growth.bytes) ? "busy" : "capacity";
+    const admitted = this.#admitGrowth(write, sink);
+    if (piece !== 0 || admitted === "capacity") return admitted;
+    return counted(this.#beginning, { entries: 1, bytes: growth.bytes }, admitted);
   }
 
   /** Notes that a proposed command may add `bytes` to `shard`, until it is decided. Returns the sink to propose it with. */
   expect(shard: ShardId, bytes: number, sink: AttemptSink): AttemptSink {
-    this.#expected.set(shard, (this.#expected.get(shard) ?? 0) + bytes);
-    return whenDecided(sink, () => {
-      const left = (this.#expected.get(shard) ?? 0) - bytes;
-      if (left > 0) this.#expected.set(shard, left);
-      else this.#expected.delete(shard);
-    });
+    const expected = this.#expected.get(shard) ?? { bytes: 0, entries: 0 };
+    this.#expected.set(shard, expected);
+    return counted(expected, { bytes, entries: 0 }, sink);
   }
 
   /**
@@ -213,7 +190,7 @@ export class GrowthGate {
     const excess = this.#excess(shard, size, isOnHold, freeBytes);
     if (isOnHold) return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax, excess };
     const foreseen =
-      (this.#expected.get(shard) ?? 0) + stagedBytes + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
+      (this.#expected.get(shard)?.bytes ?? 0) + stagedBytes + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
     const bytes = Math.min(ceiling.bytes - this.held.bytes, freeBytes, share + foreseen);
     return {
       bytesMax: size.accountedBytes + Math.max(0, bytes),
@@ -245,7 +222,11 @@ export class GrowthGate {
 
   /** Whether no node that holds `shard` is known to be short of room. */
   #isOpen(shard: ShardId): boolean {
-    return !this.#isTight && !this.#isOnHold(shard) && !this.limits.isBeyondCeiling(this.held, ANYTHING);
+    return (
+      !this.#isTight &&
+      !this.#isOnHold(shard) &&
+      !this.limits.isBeyondCeiling(this.held, { bytes: 1, entries: 1 })
+    );
   }
 
   #isOnHold(shard: ShardId): boolean {
@@ -282,7 +263,7 @@ export class GrowthGate {
     return bytes > 0 || entries > 0 ? { bytes: Math.ceil(bytes), entries } : undefined;
   }
 
-  #fitsReserve(shard: ShardId, cache: CacheMachine, op: LogOp, growth: Growth): boolean {
+  #fitsReserve({ shard, cache, op, growth }: Write): boolean {
     const usesReserve =
       op.type === "prepare" || op.type === "commit"
         ? op.options?.usesReserve
@@ -293,19 +274,6 @@ export class GrowthGate {
       cache.accountedBytes + this.#pending.bytes + growth.bytes <= bytesMax &&
       cache.entryCount + this.#pending.entries + growth.entries <= keysMax
     );
-  }
-
-  /**
-   * Whether the long string of which `op` is a piece fits beside those that are being staged on all replicas here. An upload that
-   * has begun competes only with the bytes that have arrived, so of two that began together the one that is ahead can finish.
-   */
-  #hasRoomForPiece(op: StageOp): boolean {
-    let bytes = op.growth.bytes;
-    for (const { transactions } of this.replicas()) {
-      const { arrived, announced } = transactions.stagedBeside(op.id);
-      bytes += op.piece === 0 ? announced : arrived;
-    }
-    return this.#fits(bytes);
   }
 
   #fits(bytes: number): boolean {
@@ -322,11 +290,7 @@ export class GrowthGate {
 }
 
 /** Adds `growth` to `total` until the outcome of the returned sink is decided. */
-export function counted(
-  total: Record<keyof Holding, number>,
-  { bytes, entries }: Growth,
-  sink: AttemptSink,
-): AttemptSink {
+export function counted(total: Total, { bytes, entries }: Growth, sink: AttemptSink): AttemptSink {
   total.bytes += bytes;
   total.entries += entries;
   return whenDecided(sink, () => {
@@ -338,7 +302,7 @@ export function counted(
 /** Returns a sink that calls `decided` before it passes an outcome on. */
 function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
   return {
-    answered: (reply: Reply, index: number) => {
+    answered: (reply, index) => {
       decided();
       sink.answered(reply, index);
     },
@@ -349,5 +313,3 @@ function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
     appliedLater: (reply, index) => sink.appliedLater?.(reply, index),
   };
 }
-
-const ANYTHING: Growth = Object.freeze({ bytes: 1, entries: 1 });

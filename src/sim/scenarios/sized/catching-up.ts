@@ -1,9 +1,11 @@
 /** Replicas catch up with a full shard whose writers are faster than its snapshots. */
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import { groupOfShard, shardId } from "../../../foundation/base/ids.ts";
+import { PAGE_BYTES } from "../../../storage/store/collections/paged-string.ts";
 import type { FleetLife } from "../../machine.ts";
 import type { Scenario } from "../scenario.ts";
 import type { ScenarioWorld } from "../scenario-world.ts";
+import { HealthyMajority } from "./healthy-majority.ts";
 import { demandData, storeData } from "./stored-data.ts";
 
 const KIB = 1_024;
@@ -23,6 +25,8 @@ const SHORT_LOGS = {
 const LEADER_LOG_BYTES_MAX = 320 * KIB;
 /** Together the writers offer 500 KiB a second. */
 const WRITERS = Object.freeze({ count: 5, valueBytes: 20 * KIB, intervalMs: 200 });
+/** These writers send at a fixed rate, however late the replies are. */
+const STEADY = Object.freeze({ bytesPerMs: 150, everyMs: 100, forMs: 14_000, timeoutMs: 2_500 });
 const LIMIT_MS = 60_000;
 const GROUP = groupOfShard(shardId(0));
 const FULL_SHARD = { storage: "either", shards: [1], host: SHORT_LOGS } as const;
@@ -70,6 +74,70 @@ export const hopelessCopy: Scenario = {
     await writers.stop();
     leader.node.bulk.bytesPerSecondMax = DATA_BYTES;
     world.measure("copied after (ms)", await world.whole("the copy is made once it can be", LIMIT_MS));
+    world.workload.start();
+    await world.pass(1_000);
+  },
+};
+
+export const slowFollower: Scenario = {
+  ...FULL_SHARD,
+  name: "slow-follower",
+  meaning:
+    "a follower's link is too slow for writers that do not wait for replies: no write fails, and reads of other keys stay prompt",
+  async run(world) {
+    await fill(world, 3);
+    const leader = leaderOf(world);
+    const slow = world.pick(world.fleet.lives.filter((life) => life !== leader));
+    const healthy = world.fleet.lives.filter((life) => life !== slow);
+    world.fleet.network.limitBandwidth(slow.address, STEADY.bytesPerMs / 3);
+    const checker = new HealthyMajority(world);
+    const value = new Uint8Array(STEADY.bytesPerMs * STEADY.everyMs);
+    for (let step = 0; step < STEADY.forMs / STEADY.everyMs; step++) {
+      const { cache } = world.pick(healthy).node;
+      checker.write(cache.put(`steady-${step % 8}`, value, { timeoutMs: STEADY.timeoutMs }));
+      checker.read(cache.consistentGet("unrelated"));
+      await world.pass(STEADY.everyMs);
+    }
+    world.demand(leader.node.groups.counters.writesPaced > 0, "the follower slows the writers");
+    world.measure("slowest read (ms)", await checker.judge());
+    world.fleet.network.heal();
+    await untilLevel(world, slow);
+    world.workload.start();
+    await world.pass(1_000);
+  },
+};
+
+export const copyOfALargeValue: Scenario = {
+  ...FULL_SHARD,
+  name: "copy-of-a-large-value",
+  meaning:
+    "short writes replace the pages of a large value during its copy: the leader does not keep that value twice",
+  async run(world) {
+    await world.found(1, () => OPTIONS);
+    const leader = leaderOf(world);
+    const writeAt = async (offset: number, value: string): Promise<void> => {
+      const command = { type: "set-range", key: "large", offset, value } as const;
+      const written = new Promise((reply, fail) =>
+        leader.node.router.write(shardId(0), command, 5_000, { reply, fail }),
+      );
+      await world.settled(written, "a write is answered", LIMIT_MS);
+      await written;
+    };
+    for (const offset of [0, DATA_BYTES / 2]) await writeAt(offset, "x".repeat(DATA_BYTES / 2));
+    const { node } = world.bootNew(OPTIONS);
+    const copyOf = () => replicaOf(leader).lagging.catchUps.get(node.nodeId);
+    await world.until("the copy begins", LIMIT_MS, () =>
+      (copyOf()?.sentBytes ?? 0) > 0 ? null : "nothing is sent",
+    );
+    const copy = copyOf();
+    let offset = 0;
+    for (; offset < DATA_BYTES && copyOf() === copy && copy?.phase === "snapshot"; offset += PAGE_BYTES) {
+      await writeAt(offset, "y");
+      await world.pass(20);
+    }
+    world.demand(offset < 0.75 * DATA_BYTES, "former values stay within the budget of their copy");
+    world.measure("replaced during one copy (KiB)", offset / KIB);
+    await world.whole("the copy is made", LIMIT_MS);
     world.workload.start();
     await world.pass(1_000);
   },

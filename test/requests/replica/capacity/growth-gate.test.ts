@@ -7,6 +7,7 @@ import { CapacityLimits } from "../../../../src/requests/replica/capacity/capaci
 import { GrowthGate } from "../../../../src/requests/replica/capacity/growth-gate.ts";
 import { MemoryHeadroom } from "../../../../src/requests/replica/capacity/memory-headroom.ts";
 import { ShardMachine } from "../../../../src/requests/replica/shard-machine.ts";
+import { Write } from "../../../../src/requests/replica/write.ts";
 import type { LogOp } from "../../../../src/storage/shard/log-op.ts";
 import { encodeSessionOp } from "../../../../src/storage/shard-codec/log-op-codec.ts";
 import { BOOT, NODE, outside, setCommand } from "../../../storage/shard/shard-driver.ts";
@@ -33,9 +34,7 @@ class World {
   admit(command: LogOp): AttemptSink | null {
     const writer = new ByteWriter(64);
     encodeSessionOp(writer, { session: 1, sequence: 2, lowWater: 1, command });
-    const { cache } = this.machine;
-    const write = { encoded: writer.view(), op: command, growth: cache.growthOf(command) };
-    const admitted = this.gate.admit(SHARD, cache, write, SINK);
+    const admitted = this.gate.admit(new Write(SHARD, this.machine.cache, writer.view(), 0), SINK);
     return admitted === "capacity" ? null : admitted;
   }
 }

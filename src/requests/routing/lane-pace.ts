@@ -25,7 +25,7 @@ const RESENDS = Object.freeze({
   countedMsMax: 300,
 });
 /** A write is overdue when it has waited this long, or has only this much of its time left. */
-const OVERDUE = Object.freeze({ afterMs: 1_000, leftMs: 500 });
+const OVERDUE = Object.freeze({ afterMs: 2_000, leftMs: 1_000 });
 
 /** The state of a lane from the first delay of a write until all its requests have been sent without one. */
 export class LanePace {

@@ -26,7 +26,7 @@ const LEADER_LOG_BYTES_MAX = 320 * KIB;
 /** Together the writers offer 500 KiB a second. */
 const WRITERS = Object.freeze({ count: 5, valueBytes: 20 * KIB, intervalMs: 200 });
 /** These writers send at a fixed rate, however late the replies are. */
-const STEADY = Object.freeze({ bytesPerMs: 150, everyMs: 100, forMs: 14_000, timeoutMs: 2_500 });
+const STEADY = Object.freeze({ bytesPerMs: 150, everyMs: 100, forMs: 14_000, timeoutMs: 2_000 });
 const LIMIT_MS = 60_000;
 const GROUP = groupOfShard(shardId(0));
 const FULL_SHARD = { storage: "either", shards: [1], host: SHORT_LOGS } as const;

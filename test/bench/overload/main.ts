@@ -14,6 +14,7 @@ import { startCrema } from "../clusters/crema.ts";
 import { exitInOrder, expectBuilt, secondsOf, understood, wholeNumber } from "../command-line.ts";
 import { request } from "../load/resp-batches.ts";
 import { plotSvg } from "../plots/plot.ts";
+import { TemporaryDirectory } from "../temporary-directory.ts";
 import { Bystander } from "./bystander.ts";
 import type { Order } from "./generator.ts";
 import { RedisConnection } from "./redis-connection.ts";
@@ -71,25 +72,31 @@ class LimitedCluster {
   #filledFor: string | null = null;
   #cluster;
   #groups;
+  #directory: TemporaryDirectory | null = null;
 
-  static async start(memory: MemoryGroups, shards: number): Promise<LimitedCluster> {
+  static async start(memory: MemoryGroups, shards: number, isOnDisk: boolean): Promise<LimitedCluster> {
     const limited = new LimitedCluster();
+    if (isOnDisk) limited.#directory = new TemporaryDirectory();
     limited.#groups = Array.from({ length: NODES }, () =>
       memory.create(`node-${++LimitedCluster.#started}`, CONTAINER_MIB * 2 ** 20),
     );
     limited.#cluster = await startCrema({
       nodes: NODES,
       shards,
-      flags: { preset: "cache", "max-memory": `${MAX_MEMORY_MIB}mb` },
+      flags: { preset: isOnDisk ? "store" : "cache", "max-memory": `${MAX_MEMORY_MIB}mb` },
       controlGroups: limited.#groups.map(({ folder }) => folder),
       onLine(line) {
         if (line.includes('"member-died"')) limited.#deaths++;
         if (given.log !== undefined) appendFileSync(given.log, `${line}\n`);
       },
-      dataDirectory: null,
+      dataDirectory: limited.#directory?.path ?? null,
       profileDirectory: null,
     });
     return limited;
+  }
+
+  get isOnDisk(): boolean {
+    return this.#directory !== null;
   }
 
   get isWhole(): boolean {
@@ -137,6 +144,7 @@ class LimitedCluster {
   async close(): Promise<void> {
     await Promise.all(this.#cluster.nodes.map(({ server }) => server.kill()));
     for (const group of this.#groups) group.remove();
+    this.#directory?.remove();
   }
 
   async #fill(workload: string): Promise<void> {
@@ -207,9 +215,10 @@ try {
     let cluster: LimitedCluster | null = null;
     try {
       for (const { workload, via } of given.chosen) {
-        if (cluster?.isWhole !== true) {
+        const { isOnDisk = false } = WORKLOADS[workload];
+        if (cluster?.isWhole !== true || cluster.isOnDisk !== isOnDisk) {
           await cluster?.close();
-          cluster = await LimitedCluster.start(memory, shards);
+          cluster = await LimitedCluster.start(memory, shards, isOnDisk);
         }
         const row = await cluster.measure(workload, via, shards);
         rows.push(row);

@@ -30,6 +30,8 @@ export interface Workload {
   readonly redis?: (number: number) => RedisRequest;
   readonly http?: (number: number) => readonly [method: string, path: string, body?: string | Buffer];
   readonly client?: (crema, number: number) => Promise<unknown>;
+  /** Whether the cluster is a `store` with data directories. Default: a `cache` in memory. */
+  readonly isOnDisk?: boolean;
   /** Whether each request opens a connection of its own. */
   readonly reconnects?: boolean;
   /** With receivers, a request has succeeded when as many deliveries have arrived as there are receivers. */
@@ -72,7 +74,7 @@ const accountsOf = (number: number): string[] => [
   `credit:${(7 * number) % 5_000}`,
 ];
 
-export const WORKLOADS: Readonly<Record<string, Workload>> = {
+const IN_MEMORY: Readonly<Record<string, Workload>> = {
   "small requests": {
     busyCallers: 2_000,
     callersMax: 20_000,
@@ -150,4 +152,14 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     http: () => ["GET", "/kv/greeting"],
     client: (crema) => crema.get("greeting"),
   },
+};
+
+export const WORKLOADS: Readonly<Record<string, Workload>> = {
+  ...IN_MEMORY,
+  ...Object.fromEntries(
+    ["small requests", "values of 1 MiB", "transactions"].map((name) => [
+      `${name} on disk`,
+      { ...IN_MEMORY[name], isOnDisk: true },
+    ]),
+  ),
 };

@@ -101,7 +101,9 @@ export class CatchUp extends PacedCopy {
   /** A short command such as EXPIRE makes the snapshot copy a whole value, and then costs far more than its entry. */
   override get costFactor(): number {
     const leaderBytes = this.#leaderBytes;
-    return leaderBytes < this.#start.budgetBytes ? 1 : Math.max(1, leaderBytes / (this.backlogBytes + 1));
+    if (leaderBytes < this.#start.budgetBytes) return 1;
+    // One large collection frees nothing until it is sent whole, and must stay below the overrun nevertheless.
+    return Math.max(1, (OVERRUN_FACTOR * leaderBytes) / (this.backlogBytes + 1));
   }
 
   get isLowOnCredit(): boolean {

@@ -26,7 +26,7 @@ const LEADER_LOG_BYTES_MAX = 320 * KIB;
 /** Together the writers offer 500 KiB a second. */
 const WRITERS = Object.freeze({ count: 5, valueBytes: 20 * KIB, intervalMs: 200 });
 /** These writers send at a fixed rate, however late the replies are. */
-const STEADY = Object.freeze({ bytesPerMs: 150, everyMs: 100, forMs: 14_000, timeoutMs: 2_000 });
+const STEADY = Object.freeze({ bytesPerMs: 300, everyMs: 100, forMs: 12_000, timeoutMs: 2_000 });
 const LIMIT_MS = 60_000;
 const GROUP = groupOfShard(shardId(0));
 const FULL_SHARD = { storage: "either", shards: [1], host: SHORT_LOGS } as const;
@@ -89,7 +89,7 @@ export const slowFollower: Scenario = {
     const leader = leaderOf(world);
     const slow = world.pick(world.fleet.lives.filter((life) => life !== leader));
     const healthy = world.fleet.lives.filter((life) => life !== slow);
-    world.fleet.network.limitBandwidth(slow.address, STEADY.bytesPerMs / 3);
+    world.fleet.network.limitBandwidth(slow.address, STEADY.bytesPerMs * 0.65);
     const checker = new HealthyMajority(world);
     const value = new Uint8Array(STEADY.bytesPerMs * STEADY.everyMs);
     for (let step = 0; step < STEADY.forMs / STEADY.everyMs; step++) {
@@ -133,7 +133,7 @@ export const copyOfALargeValue: Scenario = {
     let offset = 0;
     for (; offset < DATA_BYTES && copyOf() === copy && copy?.phase === "snapshot"; offset += PAGE_BYTES) {
       await writeAt(offset, "y");
-      await world.pass(20);
+      await world.pass(4);
     }
     world.demand(offset < 0.75 * DATA_BYTES, "former values stay within the budget of their copy");
     world.measure("replaced during one copy (KiB)", offset / KIB);

@@ -217,11 +217,11 @@ export class PagedString {
     return all;
   }
 
-  /** Returns a copy that shares the pages of this string. It takes amortized constant time. */
   visitParts(visit: PartVisitor): void {
     for (const { bytes } of this.#pages.items) visit(bytes, bytes.length);
   }
 
+  /** Returns a copy that shares the pages of this string. It takes amortized constant time. */
   copy(): PagedString {
     const copy = new PagedString();
     copy.#pages = this.#pages.copy();

@@ -120,12 +120,12 @@ export class Stream {
     return page.count <= removed ? null : keyAt(page, removed);
   }
 
-  /** The stream as it is now. Costs a reference for each page. */
   visitParts(visit: PartVisitor): void {
     this.#entries.visitParts(visit);
     this.#groups.table.visitParts(visit);
   }
 
+  /** The stream as it is now. Costs a reference for each page. */
   copy(): Stream {
     const copy = this.#empty();
     copy.#entries = this.#entries.copy();

@@ -261,8 +261,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Writes to a shard are slowed so that a copy of it can catch up{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
-          description: "This ends with the copy. A higher --snapshot-bandwidth or more free memory lets more writes through."
+          summary: "Writes to a shard are slowed for a copy, a merge, a consumer, eviction, a split or a follower{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "The text names the cause. For a copy, raise --snapshot-bandwidth; for a consumer, check that it reads; otherwise add memory."
 
       - alert: CremaBackupOld
         expr: max by (node) (crema_problems{job="crema",kind="backup-failing"}) > 0

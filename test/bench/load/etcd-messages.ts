@@ -47,7 +47,25 @@ export function hasField(bytes: Uint8Array, start: number, end: number, number: 
   return false;
 }
 
-function field(number: number, bytes: Buffer): Buffer {
+/** Returns the values of a message's fields by their numbers. */
+export function fieldsOf(message: Buffer): Record<number, (number | Buffer)[]> {
+  const fields: Record<number, (number | Buffer)[]> = {};
+  for (let at = 0; at < message.length; ) {
+    const tag = readVarint(message, at, message.length);
+    const { value, end } = readVarint(message, tag.end, message.length);
+    const hasBytes = (tag.value & 7) === LENGTH_DELIMITED;
+    at = hasBytes ? end + value : end;
+    fields[tag.value >> 3] ??= [];
+    fields[tag.value >> 3].push(hasBytes ? message.subarray(end, at) : value);
+  }
+  return fields;
+}
+
+export function numberField(number: number, value: number): Buffer {
+  return Buffer.concat([Buffer.from([number << 3]), varint(value)]);
+}
+
+export function field(number: number, bytes: Buffer): Buffer {
   return Buffer.concat([Buffer.from([(number << 3) | LENGTH_DELIMITED]), varint(bytes.length), bytes]);
 }
 

@@ -118,7 +118,7 @@ function redisStore(redis): Store {
   };
 }
 
-const built = (file: string) => import(pathToFileURL(resolve("lib", file)).href);
+export const built = (file: string) => import(pathToFileURL(resolve("lib", file)).href);
 
 const OPENERS = {
   async client(port: number) {

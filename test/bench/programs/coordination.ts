@@ -1,5 +1,6 @@
 /** The calls that `bench programs` compares with etcd, on a `CremaClient` and on etcd's gRPC API. Each resolves with whether its result was right. */
 import { Buffer } from "node:buffer";
+import { explainFailure } from "../load/etcd-call.ts";
 import {
   field,
   fieldsOf,
@@ -16,8 +17,8 @@ import { built } from "./stores.ts";
 
 export const PAGE_KEYS = 100;
 const VALUE = "v".repeat(32);
-const LOCK_SECONDS = 3_600;
-const LEASE_SECONDS = 60;
+/** Nothing renews the lease on etcd. */
+const LEASE_SECONDS = 3_600;
 
 export interface Coordinator {
   /** Stores the keys of one page. */
@@ -42,7 +43,7 @@ const LEASED = "online:";
 export async function cremaCoordinator(port: number): Promise<Coordinator> {
   const { CremaClient } = await built("client.js");
   const crema = await CremaClient.connect({ nodes: [`127.0.0.1:${port}`] });
-  const lock = await crema.lock("writer", { ttlMs: 1_000 * LOCK_SECONDS });
+  const lock = await crema.lock("writer", { ttlMs: 1_000 * LEASE_SECONDS });
   return {
     fill: (page) => Promise.all(keysOf(page).map((key) => crema.put(key, VALUE))),
     page: async (page) =>
@@ -112,7 +113,7 @@ function methodOf(port: number, path: string) {
     new Promise<ReturnType<typeof fieldsOf>>((resolve, reject) =>
       connection.call(grpcMessage(Buffer.concat(fields)), (bytes, start, end) =>
         end === 0
-          ? reject(new Error(`etcd refused ${path}`))
+          ? explainFailure(port, path, grpcMessage(Buffer.concat(fields))).catch(reject)
           : resolve(fieldsOf(Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start))),
       ),
     );

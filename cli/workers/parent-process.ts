@@ -30,7 +30,11 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   if (settings.exitWithParent) stop.watchParent();
   // The parent accepts each connection and hands it to the next idle worker.
   cluster.schedulingPolicy = cluster.SCHED_RR;
-  cluster.setupPrimary({ exec: WORKER_PROGRAM, args: [] });
+  cluster.setupPrimary({
+    exec: WORKER_PROGRAM,
+    args: [],
+    execArgv: ["--no-memory-reducer", ...process.execArgv],
+  });
 
   const options = await reserveSharedPorts(settings.node).catch((error: unknown) => startFailed(log, error));
   const { host, respPort, httpPort, sentinelPort, serverCert } = { ...DEFAULT_NODE_OPTIONS, ...options };

@@ -1,0 +1,27 @@
+// @tier long
+/** An idle daemon keeps its compiled code, because V8's memory reducer does not run in it. */
+import { spawn } from "node:child_process";
+import { expect, it, onTestFinished } from "vitest";
+import { ROOT } from "../architecture/imports.ts";
+import { packageProgram } from "./package-program.ts";
+
+/** Starts a daemon that logs its garbage collections. */
+function traced(flagsOfNode) {
+  const ports = ["--port", "0", "--resp-port", "0", "--http-port", "0"];
+  const argv = ["--trace-gc", ...flagsOfNode, packageProgram(ROOT, "crema-node"), ...ports];
+  const child = spawn(process.execPath, argv, { stdio: ["ignore", "pipe", "inherit"] });
+  onTestFinished(() => child.kill("SIGKILL"));
+  const log = { text: "" };
+  child.stdout.setEncoding("utf8").on("data", (text) => {
+    log.text += text;
+  });
+  return log;
+}
+
+it("runs no memory reducer, unless the operator asks for it", async () => {
+  const warm = traced([]);
+  await expect.poll(() => warm.text, { timeout: 60_000 }).toContain("ready to serve");
+  const control = traced(["--memory-reducer"]);
+  await expect.poll(() => control.text, { timeout: 150_000 }).toContain("(reduce)");
+  expect(warm.text).not.toContain("(reduce)");
+}, 240_000);

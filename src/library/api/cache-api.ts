@@ -405,7 +405,7 @@ export class CacheApi {
     return runGuarded({ cache: this, guards, leftMs, send });
   }
 
-  /** Sets the time-to-live; whether the key exists. */
+  /** Sets the time to live, in milliseconds; 0 deletes the key. Returns whether the key exists. */
   async expire(key: string, ttlMs: number, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     const binaryKey = binaryFromText(key);
     const command: LogOp = {

@@ -263,7 +263,7 @@ export class Namespace<Value, Input = Value> {
     });
   }
 
-  /** Sets the time to live, in milliseconds; 0 removes it. Returns whether the key exists. */
+  /** Sets the time to live, in milliseconds; 0 deletes the key. Returns whether the key exists. */
   async expire(key: NamespaceKey, ttlMs: number, options?: CallOptions): Promise<boolean> {
     return this.#source().cache.expire(this.keyOf(key), ttlMs, options);
   }

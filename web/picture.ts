@@ -30,6 +30,8 @@ export interface Edit {
 export interface Question {
   readonly title: string;
   readonly text: string;
+  /** What the order would cost, or why that is unknown. */
+  readonly warning?: string | null;
   /** What the button says that gives the order. */
   readonly yes: string;
   readonly order: () => Promise<unknown>;
@@ -63,6 +65,8 @@ export interface Picture {
   readonly showsRoutine: boolean;
   /** The node does not answer. */
   readonly isLost: boolean;
+  /** A reachable member, which is only offered because the page has an edit that is not saved. */
+  readonly successor: string | null;
   /** Why the node does not tell its status; null: it does. */
   readonly refused: string | null;
   /** The node that was lost before this one took its place. */
@@ -78,8 +82,12 @@ export interface Picture {
   readonly database: number;
   readonly databases: DatabaseList;
   readonly match: string;
+  /** Whether `*` and `?` in {@link match} are plain text. */
+  readonly isLiteral: boolean;
   readonly keys: KeyList | null;
   readonly key: KeyValue | null;
+  /** The cursors that led from the first page of a collection to the shown one. */
+  readonly pages: readonly string[];
   readonly edit: Edit | null;
   /** Why keys cannot be shown. */
   readonly keysRefused: string | null;
@@ -107,6 +115,7 @@ const BEGINNING: Picture = {
   events: null,
   showsRoutine: false,
   isLost: false,
+  successor: null,
   refused: null,
   before: null,
   member: null,
@@ -117,8 +126,10 @@ const BEGINNING: Picture = {
   database: 0,
   databases: [],
   match: "",
+  isLiteral: false,
   keys: null,
   key: null,
+  pages: [],
   edit: null,
   keysRefused: null,
   isSearching: false,
@@ -133,6 +144,11 @@ let isDue = false;
 
 export function picture(): Picture {
   return current;
+}
+
+/** Whether the user may give orders to the cluster, such as a drain. */
+export function mayManage({ reshard }: Picture): boolean {
+  return reshard?.mayChange === true;
 }
 
 /** Draws soon, once for all changes until then. */

@@ -1,8 +1,8 @@
 /**
- * Keeps the picture true: asks again when something has happened and every few seconds, and finds another node when this one is lost.
+ * Keeps the picture true: asks again when something has happened and every few seconds.
  */
 import type { ClusterStatus } from "../src/index.ts";
-import { followEvents, messageOf, node, Refused, untilAnswered } from "./ask.ts";
+import { followEvents, messageOf, node, Refused } from "./ask.ts";
 import { change, picture } from "./picture.ts";
 
 const CALM_MS = 5_000;
@@ -13,11 +13,7 @@ const SOON_MS = 250;
 const PAUSE_PER_ANSWER = 4;
 const HISTORY_MS = 10_000;
 const RETRY_MS = 1_000;
-/** Answers that may fail to come before the node counts as lost. */
-const FAILURES_MAX = 2;
 
-/** Ports of members when the page was opened; null: not heard of yet. */
-let known: ReadonlySet<string> | null = null;
 let hasNews = false;
 let hasNewEvents = false;
 let wake: () => void = () => {};
@@ -29,24 +25,22 @@ export function lookSoon(): void {
 }
 
 export async function watchStatus(): Promise<never> {
-  let failures = 0;
   for (;;) {
     const begunMs = performance.now();
+    let isAnswered = true;
     try {
       const [status, rebalance] = await Promise.all([node.status(), node.rebalance()]);
-      failures = 0;
-      keepKnown(status);
-      change({ status, rebalance, isLost: false, refused: null });
+      change({ status, rebalance, refused: null });
       if (isReshardOutdated(status)) await askResharding();
     } catch (error) {
-      // It is there: a node that waits for its cluster refuses, or its users have changed.
-      if (error instanceof Refused) change({ isLost: false, refused: error.message });
-      else if (++failures >= FAILURES_MAX) await lookForAnother();
+      // A node that waits for its cluster refuses, and so does one whose users have changed.
+      isAnswered = error instanceof Refused;
+      change({ refused: messageOf(error) });
     }
-    const tookMs = performance.now() - begunMs;
+    const tookMs = isAnswered ? performance.now() - begunMs : 0;
     const { status, rebalance } = picture();
     const isBusy =
-      failures > 0 ||
+      !isAnswered ||
       status === null ||
       (status.merge ?? status.split)?.paused === false ||
       (rebalance?.moves.length ?? 0) > 0;
@@ -122,7 +116,7 @@ async function askLoad(): Promise<void> {
   }, leaveAsItWas);
 }
 
-/** Whether the node is lost, the status says. */
+/** The notices of the page say whether the node is lost or refuses. */
 function leaveAsItWas(): void {}
 
 /** Only while somebody looks: a browser has few connections to one node, and all its pages share them. */
@@ -146,11 +140,11 @@ export async function watchEvents(): Promise<never> {
   }
 }
 
-function delay(ms: number): Promise<void> {
+export function delay(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-async function untilSeen(): Promise<void> {
+export async function untilSeen(): Promise<void> {
   while (document.hidden)
     await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
 }
@@ -168,52 +162,4 @@ async function pause(shortMs: number, longMs: number): Promise<void> {
       };
     });
   hasNews = false;
-}
-
-async function lookForAnother(): Promise<void> {
-  const { status } = picture();
-  change({ isLost: true });
-  if (status === null || status.clusterId === null) return;
-  const { clusterId } = status;
-  const asked = othersIn(status).filter((address) => known?.has(portOf(address)));
-  const found = await Promise.any(
-    asked.map(async (address) => {
-      await untilAnswered(address, clusterId);
-      return address;
-    }),
-  ).catch(() => null);
-  if (found === null) return;
-  location.replace(
-    `${location.protocol}//${found}/#${picture().view}?before=${encodeURIComponent(location.host)}`,
-  );
-  // The page ends here.
-  await new Promise(() => undefined);
-}
-
-/** Where other members serve their pages. */
-function othersIn({ members }: ClusterStatus): readonly string[] {
-  return members.flatMap(({ self, state, address, httpPort }) =>
-    self || httpPort === 0 || state !== "alive" ? [] : [httpAddress(address, httpPort)],
-  );
-}
-
-/**
- * The browser lets the page ask only the ports that members had when it was opened. Once all others have new ones it is opened again,
- * unless somebody is at work in it.
- */
-function keepKnown(status: ClusterStatus): void {
-  const others = othersIn(status).map(portOf);
-  known ??= new Set(status.members.map(({ httpPort }) => String(httpPort)));
-  const { view, question, member, reshardDraft } = picture();
-  const isAtWork = view === "keys" || view === "memory" || (question ?? member ?? reshardDraft) !== null;
-  if (others.length > 0 && !others.some((port) => known?.has(port)) && !isAtWork) location.reload();
-}
-
-function portOf(address: string): string {
-  return address.slice(address.lastIndexOf(":") + 1);
-}
-
-/** Where a member serves its page. */
-export function httpAddress(clusterAddress: string, httpPort: number): string {
-  return `${clusterAddress.slice(0, clusterAddress.lastIndexOf(":"))}:${httpPort}`;
 }

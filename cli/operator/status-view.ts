@@ -2,6 +2,7 @@
  * The cluster in tables of 80 columns: who is a member, and who holds, leads and votes in which shard.
  */
 
+import { machineLossText, zoneLossText } from "../../src/control/status/health/loss-tolerance.ts";
 import {
   groupState,
   memberState,
@@ -10,7 +11,7 @@ import {
 } from "../../src/control/status/health/status-problems.ts";
 import { type MachineStatus, machinesIn } from "../../src/control/status/machine-status.ts";
 import { labelsOf, type NodeLabels } from "../../src/control/status/node-labels.ts";
-import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus, Problem } from "../../src/index.ts";
+import type { ClusterStatus, GroupStatus, MemberStatus, Problem } from "../../src/index.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
@@ -25,12 +26,6 @@ const CAPACITY_COLUMNS = [
   { title: "LIMIT", align: "right" },
   { title: "FULL", align: "right" },
 ] as const;
-
-const OUTCOMES: Readonly<Record<LossOutcome, string>> = {
-  safe: "yes",
-  "no-room": "no, the other machines lack the memory for its replicas",
-  "no-majority": "no, some shards or the system group would have no majority",
-};
 
 /** The verdict, what is wrong, members, shards and memory. */
 export function statusLines(status: ClusterStatus, colours: Colours): readonly string[] {
@@ -106,7 +101,8 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
 /** How full each machine is, and which failures the cluster can take. Empty if the responding node reports no capacity. */
 function capacityLines(status: ClusterStatus, colours: Colours): readonly string[] {
   if (status.capacity === undefined) return [];
-  const { machines, hosts, machineLoss, machineLossExcess: excess, zoneLoss, unmetGoals } = status.capacity;
+  const { machines, machineLossExcess: excess, unmetGoals } = status.capacity;
+  const zoneLoss = zoneLossText(status.capacity);
   const labels = labelsOf(status);
   const rows = machinesIn(status.members).flatMap(({ id, first }) => {
     const usage = machines.find(({ machine }) => machine === (first.worker?.machine ?? first.nodeId));
@@ -119,11 +115,11 @@ function capacityLines(status: ClusterStatus, colours: Colours): readonly string
   return [
     "",
     ...textTable(CAPACITY_COLUMNS, rows, colours.dim),
-    `can lose a machine: ${hosts === 1 && machines.length > 1 ? "no, all members share one host" : OUTCOMES[machineLoss]}`,
+    `can lose a machine: ${machineLossText(status.capacity)}`,
     ...(excess === undefined
       ? []
       : [`  up to ${bytesText(excess.bytes)} (about ${excess.keys} keys) would not fit on the others`]),
-    ...(zoneLoss === null ? [] : [`can lose a zone: ${OUTCOMES[zoneLoss]}`]),
+    ...(zoneLoss === null ? [] : [`can lose a zone: ${zoneLoss}`]),
     ...unmetGoals.map((goal) => colours.yellow(`note: ${goal}`)),
   ];
 }

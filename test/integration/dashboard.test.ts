@@ -4,30 +4,15 @@
 // @tier full-browser
 import { writeFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
-import { expect, it, onTestFinished } from "vitest";
-import { DrivenPage, type Looks } from "../support/driven-page.ts";
+import { expect, it } from "vitest";
 import { lacksPrograms } from "../support/requirements.ts";
+import { opened, untilShown, WAIT_MS } from "../support/shown-page.ts";
 import { TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { waitUntil } from "./wait-until.ts";
 
-const WAIT_MS = 60_000;
 /** What browsers make most trouble of, where there is one. */
 const HOST = (networkInterfaces().lo ?? []).some(({ family }) => family === "IPv6") ? "::1" : "127.0.0.1";
-
-async function opened(url: string, looks?: Looks): Promise<DrivenPage> {
-  const page = await DrivenPage.open(url, looks);
-  onTestFinished(() => page.close());
-  return page;
-}
-
-function untilShown(page: DrivenPage, text: string): Promise<true> {
-  return waitUntil(
-    `the page shows '${text}'`,
-    WAIT_MS,
-    async () => (await page.text()).includes(text) || null,
-  );
-}
 
 /** Ada, Bob and Eve. */
 async function startNamed(cluster: TestCluster, host: string): Promise<readonly NodeProcess[]> {
@@ -51,7 +36,7 @@ it.skipIf(lacksPrograms("chromium"))(
     if (ada === undefined || bob === undefined || eve === undefined) throw new Error("three nodes run");
     const page = await opened(`http://${ada.ready.http}/`);
     await untilShown(page, "3 of 3 members alive · 16 of 16 shards led");
-    await untilShown(page, "No problems.");
+    await untilShown(page, "No problems. Can lose a machine: no, all members share one host.");
 
     await page.evaluate("location.hash = '#load'");
     await waitUntil(
@@ -75,6 +60,7 @@ it.skipIf(lacksPrograms("chromium"))(
       return true;
     });
     await untilShown(page, "Drain eve?");
+    expect(await page.text()).toContain("each shard would have 2 of its 3 copies");
     expect(eve.exit).toBeNull();
     await page.click("dialog button", "Drain");
     await untilShown(page, "eve has left the cluster.");
@@ -127,6 +113,11 @@ it.skipIf(lacksPrograms("chromium"))(
       headers,
       body,
     });
+    const refused = await fetch(`http://${http}/`, {
+      headers: { accept: "text/html", authorization: "Bearer x" },
+    });
+    expect([refused.status, refused.headers.has("www-authenticate")]).toEqual([401, true]);
+    expect(await refused.text()).toContain("<h1>Not signed in</h1>");
     const page = await opened(`http://default:sesame@${http}/#keys`);
     await untilShown(page, "Prefix, or pattern");
     await page.evaluate("document.querySelector('#match').value = '<scr'");

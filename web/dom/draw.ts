@@ -66,6 +66,8 @@ function setAttribute(element: Element, name: string, value: unknown): void {
   if (name === "style") setStyle(element, value);
   // Once somebody has chosen, the attribute says nothing more.
   else if (element instanceof HTMLOptionElement && name === "selected") element.selected = value === true;
+  else if (element instanceof HTMLInputElement && name === "checked") element.checked = value === true;
+  else if (element instanceof HTMLInputElement && name === "value") element.value = String(value);
   else if (name.startsWith("on")) Object.assign(element, { [name]: isListener(value) ? value : null });
   else if (value === undefined || value === null || value === false) element.removeAttribute(name);
   else element.setAttribute(name, value === true ? "" : String(value));

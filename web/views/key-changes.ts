@@ -12,13 +12,14 @@ const CHANGED = "The key was changed or deleted after it was shown. Reload it to
 /** Counts requests, so that only the newest one is shown. */
 let requests = 0;
 
-export async function openKey(key: string): Promise<void> {
+/** Shows the page of `key` to which the cursors in `pages` lead. */
+export async function openKey(key: string, pages: readonly string[] = []): Promise<void> {
   const request = ++requests;
   const { database } = picture();
-  const found = await node.key(database, key).catch(messageOf);
+  const found = await node.key(database, key, pages.at(-1) ?? null).catch(messageOf);
   if (request !== requests || database !== picture().database) return;
   if (typeof found === "string") return change({ key: null, edit: null, keysRefused: found });
-  change({ key: found, edit: null, keysRefused: null });
+  change({ key: found, pages, edit: null, keysRefused: null });
   // Focus after the page is drawn.
   setTimeout(() => document.querySelector<HTMLElement>("#value")?.focus());
 }
@@ -33,6 +34,7 @@ export function editor(value: KeyValue, edit: Edit): Content {
   const { member, text, isSaving, failure } = edit;
   const label =
     member === null ? "New value" : `New ${value.type === "zset" ? "score" : "value"} of ${member}`;
+  const expires = value.ttlMs !== null || value.memberTtlsMs !== undefined;
   return html(
     "form",
     {
@@ -42,13 +44,13 @@ export function editor(value: KeyValue, edit: Edit): Content {
     },
     html("label", { for: "edited" }, label),
     html("textarea", { id: "edited", rows: member === null ? 8 : 2, spellcheck: "false" }, text),
-    failure !== null && html("p", { class: "notice bad", role: "alert" }, `Not saved: ${failure}`),
+    failure !== null && html("p", { class: "notice bad", role: "alert" }, failure),
     html(
       "p",
-      { class: "actions" },
-      html("button", { disabled: isSaving }, "Save"),
+      { key: "actions", class: "actions" },
+      html("button", { "aria-disabled": isSaving && "true" }, "Save"),
       html("button", { type: "button", onclick: () => change({ edit: null }) }, "Cancel"),
-      value.ttlMs !== null && html("span", { class: "quiet" }, "The key keeps its expiry time."),
+      expires && html("span", { class: "quiet" }, "The expiry time is kept."),
     ),
   );
 }
@@ -56,16 +58,18 @@ export function editor(value: KeyValue, edit: Edit): Content {
 async function save(event: SubmitEvent, value: KeyValue, edit: Edit): Promise<void> {
   event.preventDefault();
   const field = document.querySelector("#edited");
-  if (!(field instanceof HTMLTextAreaElement)) return;
+  if (!(field instanceof HTMLTextAreaElement) || edit.isSaving) return;
   const saving = { ...edit, isSaving: true, failure: null };
   change({ edit: saving });
   try {
     await node.editKey(picture().database, value, edit.member, field.value);
     change({ notice: { text: `Saved ${value.key}.`, isFailure: false } });
-    if (picture().edit === saving) await openKey(value.key);
+    if (picture().edit === saving) await openKey(value.key, picture().pages);
   } catch (error) {
-    if (picture().edit === saving) change({ edit: { ...edit, failure: failureOf(error) } });
-    else change({ notice: { text: `${value.key} was not saved: ${failureOf(error)}`, isFailure: true } });
+    const isRefused = error instanceof Refused && error.status < 500;
+    const failure = `${isRefused ? "Not saved" : "Saving failed"}: ${failureOf(error)}`;
+    if (picture().edit === saving) change({ edit: { ...edit, failure } });
+    else change({ notice: { text: `${value.key}: ${failure}`, isFailure: true } });
   }
 }
 

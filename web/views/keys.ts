@@ -14,7 +14,7 @@ import { shownValue } from "./value.ts";
 let searches = 0;
 
 export function keyView(shown: Picture): Content {
-  const { match, keys, key, edit, keysRefused, isSearching } = shown;
+  const { match, isLiteral, keys, key, isSearching } = shown;
   return html(
     "section",
     { key: "keys", "aria-labelledby": "keys" },
@@ -22,7 +22,7 @@ export function keyView(shown: Picture): Content {
     html(
       "p",
       { class: "actions" },
-      databaseSelector(shown, () => searchKeys(picture().match)),
+      databaseSelector(shown, () => searchKeys(picture().match, picture().isLiteral)),
     ),
     html(
       "form",
@@ -37,18 +37,24 @@ export function keyView(shown: Picture): Content {
         spellcheck: "false",
       }),
       html("button", {}, "Search"),
+      html(
+        "label",
+        { class: "quiet" },
+        html("input", { type: "checkbox", name: "literal", checked: isLiteral }),
+        " * and ? are part of the prefix",
+      ),
     ),
-    keysRefused !== null && html("p", { class: "notice bad", role: "alert" }, keysRefused),
-    key !== null && shownValue(key, edit),
+    key !== null && shownValue(key, shown),
     keys !== null && [
       keys.keys.length === 0 && keys.cursor === null && html("p", {}, "No such key."),
       keys.keys.length > 0 && listed(keys.keys),
       html(
         "p",
-        { class: "actions" },
+        { key: "progress", class: "actions" },
         isSearching ? "Searching… " : "",
         `${plain(keys.keys.length)} found${keys.searched === null ? " so far" : `, ${share(keys.searched)} of the shards searched`}. `,
-        keys.cursor !== null && !isSearching && html("button", { onclick: more }, "More"),
+        keys.cursor !== null &&
+          html("button", { key: "more", "aria-disabled": isSearching && "true", onclick: more }, "More"),
       ),
     ],
   );
@@ -62,14 +68,16 @@ function listed(keys: readonly ListedKey[]): Content {
       html(
         "td",
         {},
-        hasName ? html("button", { class: "link", onclick: () => void openKey(key) }, key) : key,
+        hasName && type !== null
+          ? html("button", { class: "link", onclick: () => void openKey(key) }, key)
+          : key,
       ),
       html("td", {}, type ?? "–"),
       html("td", {}, type === null ? "–" : ttlMs === null ? "no expiry" : duration(ttlMs)),
     );
   return html(
     "div",
-    { class: "scrolls" },
+    { key: "list", class: "scrolls" },
     html(
       "table",
       { class: "keys" },
@@ -90,36 +98,41 @@ function listed(keys: readonly ListedKey[]): Content {
 function search(event: SubmitEvent): void {
   event.preventDefault();
   if (!(event.target instanceof HTMLFormElement)) return;
-  searchKeys(String(new FormData(event.target).get("match") ?? ""));
+  const fields = new FormData(event.target);
+  searchKeys(String(fields.get("match") ?? ""), fields.has("literal"));
 }
 
-export function searchKeys(match: string): void {
-  change({ match, keys: null, key: null, edit: null });
+export function searchKeys(match: string, isLiteral: boolean): void {
+  change({ match, isLiteral, keys: null, key: null, edit: null });
   void ask("0.0");
 }
 
-/** What has no sign of a pattern is a prefix. */
-function patternOf(match: string): string {
-  return /[*?[\]\\]/.test(match) ? match : `${match}*`;
+/** Only `*` and `?` are wildcards, and a text without them is a prefix. */
+function patternOf({ match, isLiteral }: Picture): string {
+  const isPattern = !isLiteral && /[*?]/.test(match);
+  return isPattern ? match.replace(/[[\]\\]/g, "\\$&") : `${match.replace(/[*?[\]\\]/g, "\\$&")}*`;
 }
 
 function more(): void {
-  const { keys } = picture();
-  if (keys?.cursor != null) void ask(keys.cursor);
+  const { keys, isSearching } = picture();
+  if (keys?.cursor != null && !isSearching) void ask(keys.cursor);
 }
 
 /** Asks on until there is something to show. A newer search takes the place of an older one. */
 async function ask(from: string): Promise<void> {
   const search = ++searches;
-  const { database, match } = picture();
+  const { database } = picture();
+  const pattern = patternOf(picture());
   change({ isSearching: true, keysRefused: null });
   try {
     for (let cursor: string | null = from; cursor !== null; ) {
-      const found = await node.keys(database, patternOf(match), cursor);
+      const found = await node.keys(database, pattern, cursor);
       if (search !== searches || database !== picture().database) break;
       const before = picture().keys?.keys ?? [];
-      change({ keys: { ...found, keys: [...before, ...found.keys] } });
-      cursor = found.keys.length > 0 ? null : found.cursor;
+      // A scan repeats keys during a split or a merge.
+      const all = new Map([...before, ...found.keys].map((each) => [`${each.hasName} ${each.key}`, each]));
+      change({ keys: { ...found, keys: [...all.values()] } });
+      cursor = all.size > before.length ? null : found.cursor;
     }
   } catch (error) {
     if (search === searches) change({ keysRefused: messageOf(error) });

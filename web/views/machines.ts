@@ -5,12 +5,13 @@
 import { memberState } from "../../src/control/status/health/status-problems.ts";
 import type { MachineStatus } from "../../src/control/status/machine-status.ts";
 import type { MemberStatus } from "../../src/index.ts";
-import { node } from "../ask.ts";
+import { messageOf, node } from "../ask.ts";
 import { type Content, type ElementData, html } from "../dom/element.ts";
+import { httpAddress } from "../failover.ts";
 import { colourOf } from "../leader-colours.ts";
-import { change, type Picture } from "../picture.ts";
+import { change, mayManage, type Picture, picture } from "../picture.ts";
 import { fleetIn, namesIn, remembered } from "../remembered.ts";
-import { httpAddress, showLoadOf } from "../watching.ts";
+import { showLoadOf } from "../watching.ts";
 
 /** More of a zone are shown in fewer words. */
 const MANY = 24;
@@ -76,7 +77,8 @@ export function machines({ status, member }: Picture): Content {
 }
 
 /** The member that was chosen, with what can be done to it. */
-export function memberDialog({ status, member }: Picture): readonly ElementData[] {
+export function memberDialog(shown: Picture): readonly ElementData[] {
+  const { status, member } = shown;
   const found = status?.members.find(({ nodeId }) => nodeId === member);
   if (status === null || found === undefined) return [];
   const { id = found.nodeId, workers = [found] } = fleetIn(status).byMember.get(found.nodeId) ?? {};
@@ -125,11 +127,12 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
           ),
         found.state === "alive" &&
           html("a", { class: "button", href: "#load", onclick: showLoad }, "Show load"),
-        found.state !== "left" &&
+        mayManage(shown) &&
+          found.state !== "left" &&
           found.state !== "draining" &&
           html(
             "button",
-            { class: "risky", onclick: () => askToDrain(found, workers, name, { leads, holds }) },
+            { class: "risky", onclick: () => void askToDrain(found, workers, name, { leads, holds }) },
             drainWord(found),
           ),
         html("button", { onclick: close, autofocus: true }, "Close"),
@@ -142,31 +145,46 @@ function drainWord({ state }: MemberStatus): string {
   return state === "dead" ? "Remove" : "Drain";
 }
 
-function askToDrain(
+async function askToDrain(
   member: MemberStatus,
   workers: readonly MemberStatus[],
   name: string,
   { leads, holds }: Share,
-): void {
+): Promise<void> {
   const isDead = member.state === "dead";
+  const warning = isDead ? null : await drainWarning(member);
+  // The user has closed the dialog meanwhile.
+  if (picture().member !== member.nodeId) return;
+  const transfer = warning === null ? `transfers ${leads} leaderships and ${holds} replicas, then ` : "";
   change({
     member: null,
     question: {
       title: isDead ? `Remove ${name}?` : `Drain ${name}?`,
       text: isDead
         ? "The cluster stops waiting for this machine. If it returns, it joins as a new node."
-        : `The node transfers ${leads} leaderships and ${holds} replicas, then leaves the cluster permanently and exits.`,
+        : `The node ${transfer}leaves the cluster permanently and exits.`,
+      warning,
       yes: drainWord(member),
       order: async () => {
         // The page's own node answers before it has gone.
         const isOwn = !isDead && workers.some(({ self }) => self);
         // A living worker leaves with its whole machine; dead ones are removed one by one.
         for (const { nodeId } of isDead ? workers.filter(({ state }) => state === "dead") : [member])
-          await node.order("/admin/leave", isOwn ? {} : { nodeId });
+          await node.order("/admin/leave", isOwn ? {} : { nodeId }).catch((error: unknown) => {
+            // The page offers no force, which can lose data.
+            throw new Error(messageOf(error).replace("Use force to", "Run 'crema leave --force' to"));
+          });
         return isOwn ? `${name} is leaving the cluster.` : `${name} has left the cluster.`;
       },
     },
   });
+}
+
+function drainWarning({ nodeId }: MemberStatus): Promise<string | null> {
+  return node.leaveCost(nodeId).then(
+    ({ cost }) => cost && `Copies or keys will be lost: ${cost}. Add a machine first to avoid that.`,
+    (error: unknown) => `It is unknown whether copies will be lost: ${messageOf(error)}.`,
+  );
 }
 
 const sharesOf = remembered((status): ReadonlyMap<string, Share> => {

@@ -23,7 +23,7 @@ export async function measureMemory(memoryPrefix: string): Promise<void> {
 export function memoryView(shown: Picture): Content {
   const { memory, memoryPrefix: prefix } = shown;
   const parent = prefix.replace(/[^:/]*[:/]$/, "");
-  const showKeys = () => searchKeys(`${prefix.replace(/[*?[\]\\]/g, "\\$&")}*`);
+  const showKeys = () => searchKeys(prefix, true);
   return html(
     "section",
     { key: "memory", class: "memory", "aria-labelledby": "memory" },

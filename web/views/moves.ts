@@ -5,12 +5,13 @@ import { stateText } from "../../cli/operator/move-text.ts";
 import type { GroupMove, RebalanceStatus } from "../../src/index.ts";
 import { node } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
-import { change, type Picture } from "../picture.ts";
+import { change, mayManage, type Picture } from "../picture.ts";
 import { namesIn } from "../remembered.ts";
 
 const MOVES_LISTED_MAX = 32;
 
-export function rebalancing({ rebalance, status }: Picture): Content {
+export function rebalancing(picture: Picture): Content {
+  const { rebalance, status } = picture;
   if (rebalance === null || status === null) return null;
   const { paused, shards, moves, replicasToMove, leadersToMove } = rebalance;
   const total = Object.values(shards).reduce((sum, count) => sum + count, 0);
@@ -56,11 +57,12 @@ export function rebalancing({ rebalance, status }: Picture): Content {
         ),
         moves.length > MOVES_LISTED_MAX && html("p", {}, `and ${moves.length - MOVES_LISTED_MAX} more`),
       ),
-    html(
-      "p",
-      { class: "actions" },
-      html("button", { onclick: () => askToSwitch(paused) }, paused ? "Resume" : "Pause"),
-    ),
+    mayManage(picture) &&
+      html(
+        "p",
+        { class: "actions" },
+        html("button", { onclick: () => askToSwitch(paused) }, paused ? "Resume" : "Pause"),
+      ),
   );
 }
 

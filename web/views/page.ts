@@ -2,7 +2,7 @@
  * The whole page: its head, what is wrong, and one of its views.
  */
 import { type Content, type ElementData, html } from "../dom/element.ts";
-import { change, type Picture, type View } from "../picture.ts";
+import type { Picture, View } from "../picture.ts";
 import { fleetIn, namesIn } from "../remembered.ts";
 import { activityView } from "./activity.ts";
 import { eventList } from "./events.ts";
@@ -11,6 +11,7 @@ import { clusterLoad, loadView } from "./load.ts";
 import { machines, memberDialog } from "./machines.ts";
 import { memoryView } from "./memory.ts";
 import { rebalancing } from "./moves.ts";
+import { notices } from "./notices.ts";
 import { questionDialog } from "./question.ts";
 import { resharding } from "./resharding.ts";
 import { shards } from "./shards.ts";
@@ -53,40 +54,6 @@ function navigation(view: View): ElementData {
     html("a", { href: `#${name}`, "aria-current": name === view ? "page" : false }, title),
   );
   return html("nav", { "aria-label": "Views" }, links);
-}
-
-function notices({ isLost, refused, before, notice }: Picture): Content {
-  return html(
-    "div",
-    { key: "notices", role: "status" },
-    isLost &&
-      html(
-        "p",
-        { key: "lost", class: "notice bad" },
-        `The node at ${location.host} is not responding. This page shows the last known state while it looks for another reachable node.`,
-      ),
-    refused !== null &&
-      html(
-        "p",
-        { key: "refused", class: "notice bad" },
-        `The node at ${location.host} refused the status request: ${refused}`,
-      ),
-    before !== null &&
-      html(
-        "p",
-        { key: "before", class: "notice" },
-        `Lost the connection to the node at ${before}. This page is now served by another node of the same cluster. `,
-        html("button", { onclick: () => change({ before: null }) }, "Dismiss"),
-      ),
-    notice !== null &&
-      html(
-        "p",
-        { key: "notice", class: notice.isFailure ? "notice bad" : "notice" },
-        notice.text,
-        " ",
-        html("button", { onclick: () => change({ notice: null }) }, "Dismiss"),
-      ),
-  );
 }
 
 function content(picture: Picture): Content {

@@ -5,7 +5,7 @@ import { type ElementData, html } from "../dom/element.ts";
 import { change, type Question } from "../picture.ts";
 import { lookSoon } from "../watching.ts";
 
-export function questionDialog({ title, text, yes, order }: Question): readonly ElementData[] {
+export function questionDialog({ title, text, warning, yes, order }: Question): readonly ElementData[] {
   const close = () => change({ question: null });
   const agree = () => {
     change({ question: null, notice: { text: `${title.slice(0, -1)}: requested.`, isFailure: false } });
@@ -22,6 +22,7 @@ export function questionDialog({ title, text, yes, order }: Question): readonly 
       { key: "question", "aria-labelledby": "question", onclose: close },
       html("h2", { id: "question" }, title),
       html("p", {}, text),
+      typeof warning === "string" && html("p", { class: "notice bad" }, warning),
       html(
         "p",
         { class: "actions" },

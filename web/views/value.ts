@@ -3,7 +3,7 @@
  */
 import type { KeyValue } from "../../src/servers/http/key-answers.ts";
 import { type Content, html } from "../dom/element.ts";
-import { change, type Edit } from "../picture.ts";
+import { change, type Picture } from "../picture.ts";
 import { askToDelete, beginEdit, editor, openKey } from "./key-changes.ts";
 import { bytes, duration, plain } from "./numbers.ts";
 import { table } from "./table.ts";
@@ -27,12 +27,14 @@ const KINDS: Readonly<Record<string, Kind>> = Object.freeze({
   stream: { called: ["entry", "entries"], titles: ["Entry", "Fields"], row: entry },
 });
 
-export function shownValue(value: KeyValue, edit: Edit | null): Content {
+export function shownValue(value: KeyValue, { edit, pages }: Picture): Content {
   const { key, type, ttlMs, text, members, isShortened, editable, editRefusal, deleteRefusal } = value;
+  const { cursor = null, firstIndex = 0, memberTtlsMs } = value;
   const kind = KINDS[type];
   const editButton = ([first = "", second = ""]: readonly string[], at: number): Content => {
     if (editable[at] !== true) return html("span", { class: "quiet" }, "binary or long");
-    const onclick = () => (type === "list" ? beginEdit(String(at), first) : beginEdit(first, second));
+    const onclick = () =>
+      type === "list" ? beginEdit(String(firstIndex + at), first) : beginEdit(first, second);
     return html("button", { class: "link", onclick }, "Edit");
   };
   return html(
@@ -42,38 +44,47 @@ export function shownValue(value: KeyValue, edit: Edit | null): Content {
     html(
       "p",
       { class: "quiet" },
-      `${value.isPacked === true ? "packed value" : type}, ${amountOf(value)}, ${ttlMs === null ? "no expiry" : `expires in ${duration(ttlMs)}`}`,
+      `${value.isPacked === true ? "packed value" : type}, ${amountOf(value)}, ${expiryText(ttlMs)}`,
     ),
     text !== null && edit === null && html("pre", { tabindex: 0 }, inLines(text)),
     kind !== undefined &&
       members.length > 0 &&
       table(
-        `The first ${kind.called[1]}`,
-        editRefusal === null ? [...kind.titles, "Change"] : kind.titles,
+        isShortened ? `Page ${pages.length + 1} of the ${kind.called[1]}` : `All ${kind.called[1]}`,
+        [
+          ...kind.titles,
+          ...(memberTtlsMs ? ["Time to live"] : []),
+          ...(editRefusal === null ? ["Change"] : []),
+        ],
         members.map((member, at) => [
-          ...kind.row(member, at),
+          ...kind.row(member, firstIndex + at),
+          ...(memberTtlsMs ? [expiryText(memberTtlsMs[at] ?? null)] : []),
           ...(editRefusal === null ? [editButton(member, at)] : []),
         ]),
       ),
-    isShortened && html("p", { class: "quiet" }, "The value is truncated."),
+    isShortened && kind === undefined && html("p", { class: "quiet" }, "The value is truncated."),
     edit !== null && editor(value, edit),
     html(
       "p",
-      { class: "actions" },
-      text !== null &&
-        edit === null &&
-        html("button", { disabled: editRefusal !== null, onclick: () => beginEdit(null, text) }, "Edit"),
-      html(
-        "button",
-        { class: "risky", disabled: deleteRefusal !== null, onclick: () => askToDelete(value) },
-        "Delete",
-      ),
-      html("button", { onclick: () => void openKey(key) }, "Reload"),
-      html("button", { onclick: () => change({ key: null, edit: null }) }, "Close"),
+      { key: "actions", class: "actions" },
+      pages.length > 0 && button("Previous page", () => void openKey(key, pages.slice(0, -1))),
+      cursor !== null && button("Next page", () => void openKey(key, [...pages, cursor])),
+      text !== null && edit === null && editRefusal === null && button("Edit", () => beginEdit(null, text)),
+      deleteRefusal === null && button("Delete", () => askToDelete(value), "risky"),
+      button("Reload", () => void openKey(key, pages)),
+      button("Close", () => change({ key: null, edit: null })),
     ),
     editRefusal !== null && html("p", { class: "quiet" }, `Cannot edit: ${editRefusal}.`),
     deleteRefusal !== null && html("p", { class: "quiet" }, `Cannot delete: ${deleteRefusal}.`),
   );
+}
+
+function button(label: string, onclick: () => void, style?: string): Content {
+  return html("button", { key: label, class: style, onclick }, label);
+}
+
+function expiryText(ttlMs: number | null): string {
+  return ttlMs === null ? "no expiry" : `expires in ${duration(ttlMs)}`;
 }
 
 function amountOf({ type, size }: KeyValue): string {
@@ -90,7 +101,7 @@ function entry([id = "", ...fields]: readonly string[]): readonly Content[] {
   const pairs = fields.flatMap((name, at) =>
     at % 2 === 0 ? [html("dt", {}, name), html("dd", { class: "text" }, inLines(fields[at + 1] ?? ""))] : [],
   );
-  return [id, html("dl", {}, pairs)];
+  return [html("span", { class: "id" }, id), html("dl", {}, pairs)];
 }
 
 /** Objects and lists in JSON, as long as that changes nothing but the lines. */

@@ -37,7 +37,7 @@ import type { HealthReports } from "./health/health-reports.ts";
 import { type HealthSurvey, surveyHealth, withoutTransients } from "./health/health-survey.ts";
 import { assessedMember, assessedReports, unsafeByHealth } from "./health/health-verdicts.ts";
 import { MemberTroubles, type ServingMember } from "./health/member-health.ts";
-import { stopVerdict, unsafeToStop } from "./health/safe-to-stop.ts";
+import { leaveCost, stopVerdict, unsafeToStop } from "./health/safe-to-stop.ts";
 import type { MemberReleases } from "./member-releases.ts";
 import { listProblems } from "./problems/problem-list.ts";
 import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
@@ -179,6 +179,15 @@ export class ClusterView {
     if (reason !== null) return { reason };
     const fleet = new FleetSnapshot({ map, usage, reports: assessedReports(survey) });
     return stopVerdict(fleet, nodeId, durable && !options.leaveOnStop);
+  }
+
+  /** @see leaveCost */
+  async leaveCost(member: NodeId): Promise<string | null> {
+    const { control } = this.#node;
+    const { map } = control;
+    if (map === null) return null;
+    const [survey, usage] = await Promise.all([this.#survey(), control.usage.gather(map)]);
+    return leaveCost(new FleetSnapshot({ map, usage, reports: assessedReports(survey) }), member);
   }
 
   #unsafeForGroups(map: ClusterMap, survey: HealthSurvey): string | null {

@@ -56,6 +56,8 @@ export interface Coverage {
   readonly silent: readonly string[];
   /** Whether less active entries were left out. */
   readonly isTruncated: boolean;
+  /** Present if the user may not read every key, so that entries may be hidden. */
+  readonly isRestricted?: true;
 }
 
 export interface ClientList extends Coverage {

@@ -142,6 +142,7 @@ export function replicaInterfaces(
       const reason = "the source is unreachable, and this copy is not stored: it may be the only one";
       return { reason: mayBeLast ? reason : null };
     },
+    leaveCost: async () => null,
     clusterStatus: async () => statusOf(replica, nodeId, problems.list()),
     position: async () => replica.position(),
     members: () => [],

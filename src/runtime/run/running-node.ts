@@ -545,6 +545,7 @@ export class RunningNode {
         const verdict = await this.node.view.safeToStop();
         return { ...verdict, reason: this.#named(verdict.reason) };
       },
+      leaveCost: (member) => this.node.view.leaveCost(member),
       clusterStatus: () => this.node.view.status(),
       replicaProgress: () => this.node.replicaProgress.gather(),
       members: () => this.node.view.members(),

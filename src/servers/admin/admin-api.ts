@@ -107,6 +107,8 @@ export interface AdminApi {
    * data or a majority would be lost with it, unless `force` accepts that.
    */
   leave(node: NodeId | null, force: boolean, by: string): Promise<void>;
+  /** The copies or keys that the cluster would give up if `node` left now; null if none. */
+  leaveCost(node: NodeId): Promise<string | null>;
   /** What {@link recover} would do now. */
   recoveryPlan(): Promise<RecoveryPlan>;
   /** Lets groups that lost their majority for good go on with what is left. @see Recovery.run */

@@ -22,6 +22,7 @@ import { isFailure, type RequestMeter } from "../../requests/traffic/request-met
 import type { StringValue } from "../../storage/store/value-table.ts";
 import type { Logger } from "../redis/logger.ts";
 import { holdValue } from "../redis/unsent-output.ts";
+import { failurePage, wantsPage } from "./failure-page.ts";
 import type { HttpAccess } from "./http-access.ts";
 import { failureAnswer, HttpFailure, INTERNAL_FAILURE, type SentFailure } from "./http-failure.ts";
 import { clientOf, decoded, HttpRequest } from "./http-request.ts";
@@ -129,7 +130,7 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     }
     // Of a stream without an end nobody waits for the rest with his own side closed: he has gone.
     if (route.streams === true) message.socket.once("end", () => response.destroy());
-    const parameter = decoded(found.parameter);
+    const parameter = parameterOf(route, found, query);
     caller.check(route.right, parameter);
     checkType(route, message);
     const body = await incoming.read(route.bodyBytesMax ?? Number.POSITIVE_INFINITY, route.takesLongValue);
@@ -161,6 +162,12 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
   } finally {
     incoming.release();
   }
+}
+
+/** A key may also be given as `?key=`, because browsers and `fetch` remove the segments `.` and `..` from a path. */
+function parameterOf(route: Route, { parameter }: FoundPath, query: string): string {
+  if (parameter !== "" || route.keyOf === undefined) return decoded(parameter);
+  return new URLSearchParams(query).get("key") ?? "";
 }
 
 /** Runs `route`, and records the request in the meter. */
@@ -279,10 +286,12 @@ function fail(
   }
   const { status, body, retryAfterSeconds } = answer;
   const sent: SentFailure = { ...body, requestId };
+  const page = route?.path === "/" && wantsPage(response.req.headers) ? failurePage(answer) : null;
   send(response, {
     status,
-    body: sent,
+    body: page?.body ?? sent,
     headers: {
+      ...page?.headers,
       ...(retryAfterSeconds === null ? {} : { "retry-after": String(retryAfterSeconds) }),
       ...(status === 401 ? { "www-authenticate": CHALLENGE } : {}),
     },

@@ -44,6 +44,7 @@ import { healthRoutes } from "./routes/health-routes.ts";
 import { keyBrowserRoutes } from "./routes/key-browser.ts";
 import { keyEditorRoutes } from "./routes/key-editor.ts";
 import { keyRoutes } from "./routes/key-routes.ts";
+import { keyViewerRoutes } from "./routes/key-viewer.ts";
 import { memoryRoutes } from "./routes/memory-routes.ts";
 import { replicaRoutes } from "./routes/replica-routes.ts";
 import { settingsRoutes } from "./routes/settings-routes.ts";
@@ -214,6 +215,7 @@ export function allRoutes(services: HttpServices): readonly Route[] {
     // The dashboard shows members and shards, which a read replica does not have.
     ...(services.admin.replica === undefined ? dashboardRoutes(services) : []),
     ...keyBrowserRoutes(services),
+    ...keyViewerRoutes(services),
     ...keyEditorRoutes(services),
     ...memoryRoutes(services),
     ...activityRoutes(services),

@@ -32,8 +32,14 @@ export interface KeyValue {
   readonly text: string | null;
   /** Present if the string is a value that the typed API has packed. `text` then shows it as a program would write it. */
   readonly isPacked?: true;
-  /** The first members of a collection: fields and values, members and scores, ids and fields of entries. */
+  /** One page of the members of a collection: fields and values, members and scores, ids and fields of entries. */
   readonly members: readonly (readonly string[])[];
+  /** For `?cursor=`, which returns the next page of a collection; null on the last. */
+  readonly cursor?: string | null;
+  /** The index of the first of `members` in a list or a sorted set. */
+  readonly firstIndex?: number;
+  /** The time to live of each of `members`, or null. Present if a field on this page expires. */
+  readonly memberTtlsMs?: readonly (number | null)[];
   /** Whether there is more than is shown. */
   readonly isShortened: boolean;
   /** For `If-Match`. It is read before the value, so it never is newer than what is shown. */

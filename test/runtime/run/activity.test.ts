@@ -104,7 +104,8 @@ it("adds up hot keys over members, and shows a user only readable keys, whole pr
     { name: "shop:cart:other", database: 3, readsPerSecond: 0 },
   ]);
   expect(namesOf(all.prefixes)).toContain("shop:");
-  const { keys, prefixes } = await get("/hotkeys", "viewer");
+  const { keys, prefixes, isRestricted } = await get("/hotkeys", "viewer");
+  expect([isRestricted, all.isRestricted]).toEqual([true, undefined]);
   expect([namesOf(keys), namesOf(prefixes)]).toEqual([["shop:cart:1"], ["shop:cart:"]]);
   await expectShown("hotkeys", "secret:1");
 });

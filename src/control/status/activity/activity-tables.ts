@@ -88,10 +88,11 @@ export function lockTables(list: LockList, labels: Labels): ActivityTables {
   };
 }
 
-function coverageNotes({ silent, isTruncated }: Coverage, labels: Labels): readonly string[] {
+function coverageNotes({ silent, isTruncated, isRestricted }: Coverage, labels: Labels): readonly string[] {
   return [
     ...(silent.length === 0 ? [] : [`No report from ${silent.map((node) => labels.of(node)).join(", ")}.`]),
     ...(isTruncated ? ["Less active entries are not shown."] : []),
+    ...(isRestricted ? ["Entries whose keys your user may not read are hidden."] : []),
   ];
 }
 

@@ -111,6 +111,21 @@ function memoryVerdict(fleet: FleetSnapshot, node: NodeId, isExpectedBack: boole
     : { reason: `${cost}; add a machine first, or raise their limits`, ...amount };
 }
 
+/** Describes the copies or keys that the cluster gives up if the machine of `node` leaves for good; null if none. */
+export function leaveCost(fleet: FleetSnapshot, node: NodeId): string | null {
+  const { map, plan } = fleet;
+  if (findMember(map, node) === null || isWithoutData(map, node)) return null;
+  const going = workersWith(map, node);
+  const staying = machineCount(
+    holdersIn(map).filter(({ nodeId, state }) => state === "alive" && !going.includes(nodeId)),
+  );
+  if (staying === 0) return "no other machine could take the data";
+  const [fit = plan.fit] = plan.fitsAfter([[machineOfNode(map, node)]], "leave");
+  const fewer = `each shard would have ${staying} of its ${map.replicationFactor} copies, because too few machines remain`;
+  const costs = [staying < map.replicationFactor ? fewer : null, costText(fleet, fit)];
+  return costs.filter((cost) => cost !== null).join("; ") || null;
+}
+
 /** Describes what the cluster gives up in a placement with this `fit`; null if nothing. */
 function costText(fleet: FleetSnapshot, fit: Fit): string | null {
   const excess = excessOf(fit);

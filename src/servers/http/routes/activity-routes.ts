@@ -3,6 +3,7 @@
 import type {
   ActivityApi,
   ClientList,
+  Coverage,
   HotKeyList,
   HotName,
   LockClaim,
@@ -68,6 +69,7 @@ async function listHotKeys(activity: ActivityApi, request: HttpRequest, limit: n
     prefixes: prefixes.slice(0, limit).map(decodeName),
     silent: all.silent,
     isTruncated: Math.max(keys.length, prefixes.length) > limit,
+    ...restriction(request, prefix),
   };
 }
 
@@ -93,7 +95,13 @@ async function listLocks(activity: ActivityApi, request: HttpRequest, limit: num
       waiters: lock.waiters.map(shown),
     })),
     isTruncated: all.isTruncated || locks.length > limit,
+    ...restriction(request, `lock:${prefixIn(request)}`),
   };
+}
+
+/** The flag depends on the user's rules alone, so it does not tell whether hidden entries exist. */
+function restriction({ caller }: HttpRequest, prefix: string): Pick<Coverage, "isRestricted"> {
+  return caller.mayReadPrefix(prefix) ? {} : { isRestricted: true };
 }
 
 function decodeName<Named extends { readonly name: string }>(named: Named): Named {

@@ -25,6 +25,15 @@ export function adminRoutes({ admin }: HttpServices): readonly Route[] {
       await admin.join(seeds, isForced(given), by);
       return { joined: true, seeds: seeds.length };
     }),
+    {
+      method: "GET",
+      path: "/admin/leave",
+      right: "crema|status",
+      async run(request) {
+        const node = nodeIn({ nodeId: request.query("nodeId") }) ?? admin.nodeId;
+        return { body: { cost: await admin.leaveCost(node) } };
+      },
+    },
     order("/admin/leave", async (given, by) => {
       const node = nodeIn(given);
       await admin.leave(node, isForced(given), by);

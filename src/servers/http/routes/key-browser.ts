@@ -1,5 +1,5 @@
 /**
- * Looks through the keys of the cluster, for people: some at a time, and of each value only the beginning.
+ * Looks through the keys of the cluster, for people: some at a time.
  */
 
 import { setImmediate } from "node:timers/promises";
@@ -12,17 +12,15 @@ import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { askEveryShard } from "../../../requests/contracts/every-shard.ts";
 import { IndexedRange, type ShardReads } from "../../../requests/contracts/indexed-range.ts";
 import { UNSURE } from "../../../storage/shard/queries/key-range.ts";
-import type { Reply } from "../../../storage/shard/reply.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
-import { badRequest, HttpFailure } from "../http-failure.ts";
+import { badRequest } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
-import type { DatabaseList, KeyList, KeyValue, ListedKey } from "../key-answers.ts";
-import { databaseIn, storedName } from "../key-location.ts";
+import type { DatabaseList, KeyList, ListedKey } from "../key-answers.ts";
+import { databaseIn } from "../key-location.ts";
 import { KeyRequests } from "../key-requests.ts";
-import { packedText } from "../packed-text.ts";
-import { EDITED_BY } from "./key-editor.ts";
+import { shown } from "../shown-text.ts";
 
 /** Keys after which an answer is long enough. */
 const KEYS_WANTED = 100;
@@ -41,21 +39,6 @@ const FILTER = Object.freeze({
   pagesMax: 16,
   pageKeys: 4_000,
 });
-const TEXT_BYTES_MAX = 64 * 1024;
-const MEMBERS_SHOWN_MAX = 100;
-const MEMBER_BYTES_MAX = 1_024;
-
-const TOO_LARGE = `the value is larger than ${TEXT_BYTES_MAX / 1024} KiB`;
-const NOT_TEXT = "the value is binary or has control characters";
-
-/** By the kind of a value: the commands that tell its size and its first members, and how many texts each member is. */
-const COLLECTIONS = Object.freeze({
-  hash: { size: "hlen", read: "hscan", args: ["0", "COUNT", String(MEMBERS_SHOWN_MAX)], width: 2 },
-  list: { size: "llen", read: "lrange", args: ["0", String(MEMBERS_SHOWN_MAX - 1)], width: 1 },
-  set: { size: "scard", read: "sscan", args: ["0", "COUNT", String(MEMBERS_SHOWN_MAX)], width: 1 },
-  zset: { size: "zcard", read: "zrange", args: ["0", String(MEMBERS_SHOWN_MAX - 1), "WITHSCORES"], width: 2 },
-  stream: { size: "xlen", read: "xrange", args: ["-", "+", "COUNT", String(MEMBERS_SHOWN_MAX)], width: 1 },
-} as const);
 
 export function keyBrowserRoutes(services: HttpServices): readonly Route[] {
   const browser = new KeyBrowser(services);
@@ -71,13 +54,6 @@ export function keyBrowserRoutes(services: HttpServices): readonly Route[] {
       path: "/keys",
       right: "scan",
       run: async (request) => ({ body: await browser.list(request) }),
-    },
-    {
-      method: "GET",
-      path: "/keys/*",
-      keyOf: (request) => storedName(request),
-      right: "type",
-      run: async (request) => ({ body: await browser.show(request) }),
     },
   ];
 }
@@ -194,57 +170,6 @@ class KeyBrowser {
       .filter(({ database }) => database === 0 || caller.may(`select|${database}`, ""));
   }
 
-  async show(request: HttpRequest): Promise<KeyValue> {
-    const { parameter, caller } = request;
-    const key = storedName(request);
-    const version = await this.#keys.version(key);
-    const type = String(await this.#keys.read(key, { type: "type-of", key }));
-    const remainingMs = replyNumber(await this.#keys.read(key, { type: "ttl", key }));
-    if (version === null || type === "none") throw new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
-    const command = EDITED_BY[type];
-    const facts = {
-      key: parameter,
-      type,
-      ttlMs: remainingMs < 0 ? null : remainingMs,
-      version,
-      editRefusal:
-        command === undefined ? `a ${type} cannot be edited here` : caller.refusalOf(command, parameter),
-      deleteRefusal: caller.refusalOf("del", parameter),
-      text: null,
-      members: [],
-      editable: [],
-    };
-    if (type === "string") {
-      caller.check("get", parameter);
-      const size = replyNumber(await this.#keys.inspect(key, { type: "length", key }));
-      const value = String(
-        await this.#keys.inspect(key, { type: "get-range", key, first: 0, last: TEXT_BYTES_MAX - 1 }),
-      );
-      const isShortened = size > TEXT_BYTES_MAX;
-      const editRefusal =
-        facts.editRefusal ?? (isShortened ? TOO_LARGE : isPlainText(value) ? null : NOT_TEXT);
-      const packed = shownPacked(value);
-      if (packed === null) return { ...facts, size, text: shown(value), isShortened, editRefusal };
-      return { ...facts, size, text: packed, isPacked: true, isShortened, editRefusal };
-    }
-    if (!isCollection(type)) return { ...facts, size: 0, isShortened: true };
-    const kind = COLLECTIONS[type];
-    caller.check(kind.read, parameter);
-    const size = replyNumber(await this.#keys.inspect(key, { type: "call", args: [kind.size, key] }));
-    const reply = await this.#keys.inspect(key, { type: "call", args: [kind.read, key, ...kind.args] });
-    const items = replyArray(kind.read.endsWith("scan") ? (replyArray(reply)[1] ?? null) : reply);
-    const members = membersIn(items, kind.width).slice(0, MEMBERS_SHOWN_MAX);
-    return {
-      ...facts,
-      size,
-      members: members.map((member) => member.map(shownMember)),
-      editable: members.map((member) =>
-        member.every((part) => part.length <= MEMBER_BYTES_MAX && isPlainText(part)),
-      ),
-      isShortened: size > members.length,
-    };
-  }
-
   async #listed(listed: string, database: number, { caller }: HttpRequest): Promise<ListedKey> {
     const text = textFromBinary(listed);
     const hasName = binaryFromText(text) === listed;
@@ -264,43 +189,4 @@ function cursorIn(text: string, halvings: number): [shard: number, position: num
   const [, shard, position, since = 0] = /^(\d{1,9})\.(\d{1,15})(?:\.(\d{1,9}))?$/.exec(text) ?? [];
   if (shard === undefined) throw badRequest("cursor must be the value from the previous response");
   return Number(since) === halvings ? [Number(shard), Number(position)] : [0, 0];
-}
-
-function isCollection(type: string): type is keyof typeof COLLECTIONS {
-  return Object.hasOwn(COLLECTIONS, type);
-}
-
-function membersIn(items: readonly Reply[], width: number): readonly (readonly string[])[] {
-  const members: string[][] = [];
-  for (let at = 0; at < items.length; at += width) members.push(items.slice(at, at + width).flatMap(texts));
-  return members;
-}
-
-/** An entry of a stream is its id and its fields. */
-function texts(value: Reply): readonly string[] {
-  return Array.isArray(value) ? value.flatMap(texts) : [String(value)];
-}
-
-function shownMember(text: string): string {
-  const more = text.length - MEMBER_BYTES_MAX;
-  return more > 0 ? `${shown(text.slice(0, MEMBER_BYTES_MAX))}… (${more} more bytes)` : shown(text);
-}
-
-/** Whether a browser's text field returns these bytes unchanged. It would turn a carriage return into a line feed. */
-function isPlainText(binary: string): boolean {
-  const text = shown(binary);
-  return binaryFromText(text) === binary && !/[^\P{Cc}\n\t]/u.test(text);
-}
-
-function shownPacked(binary: string): string | null {
-  return packedText(Buffer.from(binary, "latin1"), { depth: 8, maxArrayLength: MEMBERS_SHOWN_MAX });
-}
-
-/** UTF-8 as text, what programs have packed as they would write it, and anything else with its bytes as `\xff`. */
-function shown(binary: string): string {
-  const packed = shownPacked(binary);
-  if (packed !== null) return packed;
-  const text = textFromBinary(binary);
-  if (binaryFromText(text) === binary) return text;
-  return binary.replace(/[^ -~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }

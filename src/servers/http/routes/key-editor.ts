@@ -1,6 +1,6 @@
 /**
  * Changes and deletes keys of any type and database, for the dashboard. Every request names the version that its user has seen, so it never
- * overwrites another client's write. An edit keeps the time to live.
+ * overwrites another client's write. An edit keeps the time to live of its key and of its field.
  */
 
 import { faultText } from "../../../execution/commands/replies/error-text.ts";
@@ -87,7 +87,10 @@ function editOf(command: string, key: string, member: string, value: string, ver
       expectedVersion: version,
       returnOld: false,
     };
-  const args = command === "zadd" ? [command, key, value, member] : [command, key, member, value];
+  const args =
+    command === "hset"
+      ? ["hsetex", key, "KEEPTTL", "FIELDS", "1", member, value]
+      : [command, key, ...(command === "zadd" ? [value, member] : [member, value])];
   return {
     type: "transaction",
     steps: [{ command: { type: "call", args }, query: null }],

@@ -17,9 +17,10 @@ async function loaded(count, options = {}, durable = false) {
 }
 
 test("a stop is safe while the data fits on the other machines", async () => {
-  const { verdict, capacity } = await loaded(150);
+  const { cluster, node, last, verdict, capacity } = await loaded(150);
   expect(verdict).toEqual({ reason: null });
   expect(capacity.machineLoss).toBe("safe");
+  expect(await cluster.settle(node.view.leaveCost(last.nodeId))).toBeNull();
 });
 
 test.each(["lru", "none"])(
@@ -28,6 +29,9 @@ test.each(["lru", "none"])(
     const { cluster, node, last, verdict, capacity } = await loaded(230, { evictionPolicy });
     expect(verdict.reason).toMatch(/^6 of 8 shards would lack a copy.* \d+ KiB .*add a machine first/);
     expect(capacity).toMatchObject({ machineLoss: "no-room", machineLossExcess: verdict.excess });
+    expect(await cluster.settle(node.view.leaveCost(last.nodeId))).toMatch(
+      /^6 of 8 shards would lack a copy/,
+    );
     const { bytes, entries } = last.capacity.held;
     await cluster.settle(
       last.leave(async () => {}),

@@ -110,6 +110,52 @@ test("of a long value only the beginning is sent", async () => {
   expect([queue.size, queue.members.length, queue.isShortened]).toEqual([300, 100, true]);
 });
 
+test.each(["é", "я", "€", "😀"])("shortened text of %s ends with a whole character", async (character) => {
+  const text = `x${character.repeat(40_000)}`;
+  await set("long", text);
+  await call("rpush", "list", binaryFromText(text), "\xff".repeat(2_000));
+  expect(text.startsWith((await show("long")).text ?? "-")).toBe(true);
+  expect((await show("list")).members).toEqual([
+    [expect.stringMatching(new RegExp(`^x(${character})+… \\(\\d+ more bytes\\)$`, "u"))],
+    [`${"\\xff".repeat(1_024)}… (976 more bytes)`],
+  ]);
+});
+
+test.each([
+  ["hset", (name) => [name, "v"]],
+  ["rpush", (name) => [name]],
+  ["sadd", (name) => [name]],
+  ["zadd", (name) => ["1", name]],
+  ["xadd", (name) => [name, "f", "v"]],
+])("the pages of a collection from %s have each member once", async (command, argumentsOf) => {
+  for (const size of [100, 101, 120, 700]) {
+    const names = Array.from({ length: size }, (_, at) => `1-${at}`);
+    const key = `c${size}`;
+    for (const name of names)
+      await write(key, { type: "call", args: [command, key, ...argumentsOf(name)], atMs: 5 });
+    const found = [];
+    for (let query = ""; query !== null; ) {
+      const {
+        members,
+        cursor,
+        firstIndex = found.length,
+      } = (await fixture.json(`/keys/${key}${query}`)).body;
+      expect([members.length <= 100, firstIndex]).toEqual([true, found.length]);
+      found.push(...members.map(([name]) => name));
+      query = cursor && `?cursor=${cursor}`;
+    }
+    expect(found.sort()).toEqual(names.sort());
+  }
+  for (const cursor of ["x", "-1", "1.2.3", `${"9".repeat(20)}-1`])
+    expect((await fixture.fetch(`/keys/c100?cursor=${cursor}`)).status, cursor).toBe(400);
+});
+
+test.each([".", "..", "a/../b"])("the key %s can be given in the query", async (key) => {
+  const query = `?${new URLSearchParams({ key })}`;
+  expect((await fixture.fetch(`/kv/${query}`, { method: "PUT", body: "value" })).ok).toBe(true);
+  expect((await fixture.json(`/keys/${query}`)).body).toMatchObject({ key, text: "value" });
+});
+
 test("a user sees what the rules allow", async () => {
   await fixture.server.close();
   const users = new Users(rightsOf(COMMAND_SPECS));
@@ -126,6 +172,7 @@ test("a user sees what the rules allow", async () => {
     ["secret", null],
   ]);
   expect((await fixture.fetch("/keys/app:1")).status).toBe(200);
+  expect((await fixture.fetch("/keys/?key=secret")).status).toBe(403);
   expect(await fixture.json("/keys/app:list")).toMatchObject({ status: 403, body: { code: "NOT_ALLOWED" } });
   expect((await fixture.fetch("/status")).status).toBe(403);
 });

@@ -72,6 +72,18 @@ test.each([
   expect(await change("DELETE", "c", await show("c"))).toBe(204);
 });
 
+test("the time to live of a field is shown, and an edit keeps it", async () => {
+  const { call, show, change } = await open();
+  await call("hset", "h", "short", "1", "long", "1");
+  expect((await show("h")).memberTtlsMs).toBeUndefined();
+  await call("hpexpire", "h", "60000", "FIELDS", "1", "short");
+  for (const field of ["short", "long"])
+    expect(await change("PUT", `h?member=${field}`, await show("h"), "2")).toBe(204);
+  const { members, memberTtlsMs } = await show("h");
+  expect(members.flat()).toEqual(["short", "2", "long", "2"]);
+  expect(memberTtlsMs).toEqual([expect.toSatisfy((ttlMs) => ttlMs > 50_000), null]);
+});
+
 test("what is not shown as it is stored is not offered for editing", async () => {
   const { set, call, show } = await open();
   for (const value of ["\xff", "a\r\nb", "a\0", "y".repeat(70_000)]) {

@@ -1,7 +1,13 @@
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import { allocate, isShared, release, retain } from "../../../../src/foundation/base/buffers/buffer-pool.ts";
 
 const MIB = 1024 * 1024;
+
+// Other test files of the process leave spare buffers. This one displaces them all, and is then taken out.
+beforeEach(() => {
+  release(allocate(12 * MIB));
+  allocate(12 * MIB);
+});
 
 test("a buffer is at most an eighth longer than was asked for", () => {
   for (let bytes = 1_024; bytes < MIB; bytes = Math.ceil(bytes * 1.07)) {

@@ -54,7 +54,7 @@ export const COLLECTION_CLAIMS: readonly CollectionClaim[] = Object.freeze([
       const hash = one.hash("hash:counts");
       equal(await settle(hash.increment("visits")), 1);
       equal(await settle(hash.increment("visits", -3)), -2);
-      equal(await settle(hash.get("visits")), "-2");
+      equal(await settle(hash.get("visits")), -2);
       equal(await settle(hash.increment("visits", 2n ** 62n)), 2n ** 62n - 2n);
     },
   },

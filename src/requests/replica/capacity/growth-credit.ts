@@ -6,8 +6,7 @@
 import type { CreditSource } from "../../../consensus/host/catch-up/credit-source.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import type { Write } from "../write.ts";
-import type { Holding } from "./capacity-limits.ts";
-import type { GrowthGate } from "./growth-gate.ts";
+import type { CapacityLimits, Holding } from "./capacity-limits.ts";
 
 /** A quarter of the least distance between a limit and its ceiling. The following levels lie so many steps below the ceiling. */
 const STEP: Holding = Object.freeze({ bytes: 8 * 1024 * 1024, entries: 2_500 });
@@ -22,17 +21,24 @@ const STUCK_MS = 3_000;
 /** The size that a follower allows one shard. It yields while the follower is behind, because a slow member must not fail writes. */
 type FollowerPace = { readonly allowed: Holding; readonly untilMs: number; readonly yields: () => boolean };
 
+/** What the credit needs of the node's `GrowthGate`. */
+interface NodeFill {
+  readonly limits: CapacityLimits;
+  readonly held: Holding;
+  withPending(held: Holding): Holding;
+}
+
 export class GrowthCredit {
   /** Writes wait while all replicas here together hold more. Unlike a follower's pace, it covers the children of a split at once. */
   allowed: Holding | null = null;
-  readonly #gate: GrowthGate;
+  readonly #gate: NodeFill;
   readonly #paces = new Map<ShardId, Map<NodeId, FollowerPace>>();
   /** The number of evicted keys, and the time at which it last changed. It is null while eviction keeps up. */
   #progress: { readonly evictions: number; readonly atMs: number } | null = null;
   #isStuck = false;
   #isFarAbove = false;
 
-  constructor(gate: GrowthGate) {
+  constructor(gate: NodeFill) {
     this.#gate = gate;
   }
 

@@ -4,7 +4,6 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startBare } from "./clusters/bare.ts";
 import type { Cluster, ClusterKind } from "./clusters/cluster.ts";
 import { type CremaOptions, leaseFlags, startCrema } from "./clusters/crema.ts";
 import { startEmbedded, startLocal } from "./clusters/embedded.ts";
@@ -144,12 +143,6 @@ export class Stage {
         return startRedis(pathOf(redis), directory, { durable: false, replicas: 2, maxMemory: CACHE_MEMORY });
       case "redis-durable":
         return startRedis(pathOf(redis), directory, { durable: true, replicas: 2 });
-      case "bare":
-        return startBare(NODES, null);
-      case "bare-durable":
-        return startBare(NODES, directory);
-      case "bare-one":
-        return startBare(1, null);
       case "embedded-one":
         return startEmbedded(this.#checkout, 1, this.#shape.shards, this.#readLeases);
       case "embedded-three":

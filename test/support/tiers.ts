@@ -37,7 +37,7 @@ const FOLDERS: Readonly<Partial<Record<Project, string>>> = {
   `,
   // Servers and clients on loopback, and short-lived child processes.
   "main-timing": `
-    bench/bare/ bench/flat/ cli/ docs/ execution/commands/bitmap/ execution/commands/keys/ execution/commands/server/
+    cli/ docs/ execution/commands/bitmap/ execution/commands/keys/ execution/commands/server/
     execution/commands/string/ library/client/ library/read-replica/ network/net/ runtime/run/ servers/http/ servers/redis/ support/
   `,
   "full-compute": "fuzz/ sim/swim-fleet/",

@@ -18,6 +18,7 @@ import { type ArgumentBytes, BYTE_REQUEST_BYTES_MAX } from "../../../foundation/
 import { nameIn } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import {
   type ByteRequests,
   LOGGED_REPLY_BYTES_MAX,
@@ -69,6 +70,8 @@ export class BytePath implements ByteRequestOwner {
   #waits = 0;
   /** If this is false, the queue has no unanswered read without a place in the log. */
   #mayHaveReads = false;
+  /** The layout by which the request that is being taken is routed. */
+  #map!: ShardMap;
 
   constructor(client: Client, queue: RequestQueue, writer: RespWriter, owner: BytePathOwner) {
     this.#client = client;
@@ -98,6 +101,7 @@ export class BytePath implements ByteRequestOwner {
     if (bytes > BYTE_REQUEST_BYTES_MAX && (entry.bytes === null || !entry.writes)) return "declined";
     if (size === 0) this.#mayHaveReads = false;
     else if (client.services.transit.delaysPipelined(bytes)) return "deferred";
+    this.#map = shardApi.shardMap;
     if (entry.bytes !== null) return this.#takeCommand(requests, entry, entry.bytes, args);
     if (entry.name === "evalsha") return this.#takeScript(requests, entry, args);
     if (entry.name !== "multi") return "declined";
@@ -189,14 +193,13 @@ export class BytePath implements ByteRequestOwner {
   /** Returns the mark for a linearizable read, if reads of other shards may have to follow it. */
   #markFor(entry: CommandEntry, shard: ShardId): number {
     const client = this.#client;
-    const needsMark = client.order === "redis" && client.shardApi.shardMap.count > 1 && isCheckable(entry);
+    const needsMark = client.order === "redis" && this.#map.count > 1 && isCheckable(entry);
     return needsMark ? markFor(client, shard) : NO_MARK;
   }
 
   /** Whether a request to `shard` may start beside the running ones. If not, it waits on the general path, where it can join a run. */
   #fitsWave(shard: ShardId, mark: number): boolean {
-    const { order, shardApi } = this.#client;
-    return order === "shard" || this.queue.wave.admits(shardApi.shardMap, shard, mark !== NO_MARK);
+    return this.#client.order === "shard" || this.queue.wave.admits(this.#map, shard, mark !== NO_MARK);
   }
 
   /** Returns whether the limits of the connection and of the turn allow another request, and if so charges it. */
@@ -329,9 +332,9 @@ export class BytePath implements ByteRequestOwner {
     const bytes = args.end - args.offset;
     // Small requests are limited by their number alone.
     if (bytes > BYTE_REQUEST_BYTES_MAX) request.argumentBytes = bytes;
-    const { order, consistency, shardApi } = this.#client;
+    const { order, consistency } = this.#client;
     if (order !== "shard" && (request.writes || request.kind === "script" || consistency !== "local"))
-      this.queue.wave.add(shardApi.shardMap, request.shard, request.mark !== NO_MARK);
+      this.queue.wave.add(this.#map, request.shard, request.mark !== NO_MARK);
     this.queue.pushEncoded(request);
   }
 

@@ -1,6 +1,7 @@
 /** Objects in an S3 bucket. */
 import { createHash } from "node:crypto";
 import type { Readable } from "node:stream";
+import { setTimeout as delay } from "node:timers/promises";
 import { AwsConnection, statusOf } from "../../network/discovery/aws-connection.ts";
 import { loadPackage } from "../../network/discovery/load-package.ts";
 import { ObjectArchived } from "../backup/archive/object-archived.ts";
@@ -13,6 +14,8 @@ const BULK_BYTES_MIN = 256 * 1024;
 /** The SDK repeats a request only until the headers of its response have arrived. */
 const DOWNLOAD_ATTEMPTS = 4;
 const DELETED_AT_ONCE = 16;
+/** Cloudflare R2 and Google Cloud Storage allow one write a second to a name. The SDK's own retries may all fall within that second. */
+const REWRITE_AFTER_MS = 1_100;
 const ARCHIVE_CLASS = /^(GLACIER|DEEP_ARCHIVE)$/;
 
 interface SendOptions {
@@ -60,6 +63,16 @@ export function s3Store(
       new sdk.PutObjectCommand({ Bucket, ...object, ContentMD5 }),
       options,
     );
+  }
+
+  async function overwrite(clients: S3Clients, Key: string, Body: Uint8Array, options: SendOptions) {
+    try {
+      await upload(clients, { Key, Body }, options);
+    } catch (error) {
+      if (statusOf(error) !== 429) throw error;
+      await delay(REWRITE_AFTER_MS, undefined, { signal: options.abortSignal });
+      await upload(clients, { Key, Body }, options);
+    }
   }
 
   async function download(
@@ -136,8 +149,8 @@ export function s3Store(
   }
 
   return {
-    put: (name, Body) =>
-      request(name, (clients, options) => upload(clients, { Key: prefix + name, Body }, options)),
+    put: (name, bytes) =>
+      request(name, (clients, options) => overwrite(clients, prefix + name, bytes, options)),
     create: (name, bytes) =>
       request(name, (clients, options) => create(clients, prefix + name, bytes, options)),
     async get(name) {
@@ -153,7 +166,10 @@ export function s3Store(
     async delete(folder, names) {
       const remove = (name: string) =>
         request(name, ({ client }, options) =>
-          client.send(new sdk.DeleteObjectCommand({ Bucket, Key: prefix + name }), options),
+          client.send(new sdk.DeleteObjectCommand({ Bucket, Key: prefix + name }), options).catch((error) => {
+            // Unlike S3, Google Cloud Storage reports that the object is already gone.
+            if (!(error instanceof sdk.NoSuchKey)) throw error;
+          }),
         );
       for (let at = 0; at < names.length; at += DELETED_AT_ONCE)
         await Promise.all(names.slice(at, at + DELETED_AT_ONCE).map((name) => remove(`${folder}/${name}`)));

@@ -82,6 +82,27 @@ it("a conflict that leaves no object is a failure, not a rival", async () => {
   await expect(store.create("claim", Buffer.from("a"))).rejects.toThrow("s3://bucket/claim");
 });
 
+it("a rewrite that comes too soon for its name is repeated", async () => {
+  vi.stubEnv("AWS_MAX_ATTEMPTS", "1");
+  const stored = { text: "", atMs: Number.NEGATIVE_INFINITY };
+  const store = await storeOf(async (request, response) => {
+    const body = await text(request);
+    if (performance.now() - stored.atMs < 1_000) return response.writeHead(429).end();
+    Object.assign(stored, { text: body, atMs: performance.now() });
+    response.end();
+  });
+  for (const body of ["held", "released"]) await store.put("claim", Buffer.from(body));
+  expect(stored.text).toBe("released");
+});
+
+it("the deletion of a missing object succeeds, but not that in a missing bucket", async () => {
+  const store = await storeOf(({ url }, response) =>
+    response.writeHead(404).end(`<Error><Code>${/NoSuch\w+/.exec(url)}</Code></Error>`),
+  );
+  await store.delete("heads", ["NoSuchKey"]);
+  await expect(store.delete("heads", ["NoSuchBucket"])).rejects.toThrow("s3://bucket/heads/NoSuchBucket");
+});
+
 it("an inventory marks an archived backup, and omits the empty folder of a deleted one", async () => {
   const [deleted, archived, started] = [1, 2, 3].map((term) =>
     chainOf(1, "a".repeat(16), writerName(term, 1)),

@@ -83,6 +83,8 @@ write_files:
       After=sysinit.target basic.target
       Conflicts=shutdown.target
       Before=shutdown.target
+      # Without this, systemd 260 and later put the private /tmp into memory, and give the service no /var/tmp for its temporary files.
+      After=tmp.mount
 
       [Service]
       Type=notify

@@ -257,7 +257,9 @@ const COLLECTIONS = {
       (c, f, by) => c.increment(f, by),
       (h, f, by) => {
         if (!/^-?\d+$/.test(h.get(f) ?? "0")) throw WRONG_TYPE;
-        return Number(h.set(f, String(Number(h.get(f) ?? 0) + by)).get(f));
+        const sum = Number(h.get(f) ?? 0) + by;
+        h.set(f, typeof h.get(f) === "string" ? String(sum) : sum);
+        return sum;
       },
     ],
     delete: [[members], (c, fs) => c.delete(fs), (h, fs) => fs.filter((f) => h.delete(f)).length],

@@ -63,7 +63,8 @@ it("only the files of the full tier require a tool or release", () => {
 });
 
 it("the tests that start a browser have a pool of their own", () => {
-  const startsBrowser = (file) => /from "[./a-z]*\/(chromium|driven-page)\.ts"/.test(readSource(file));
+  const startsBrowser = (file) =>
+    /from "[./a-z]*\/(chromium|driven-page|shown-page)\.ts"/.test(readSource(file));
   expect(filesOf("full-browser").sort()).toEqual(files.filter(startsBrowser).sort());
 });
 

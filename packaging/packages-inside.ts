@@ -1,7 +1,7 @@
 /**
  * Packages whose code goes into this one, because they ask to run a script when they are installed: package managers refuse that, and warn
  * about it. Nothing is lost without the scripts: they look whether a binary has to be compiled, and those that nearly everybody needs come with
- * the package. LZ4 is inside as well, because it reads a file beside its code.
+ * the package. LZ4 is inside as well, because it reads a file beside its code, and `@exodus/bytes`, because `require` cannot load it everywhere.
  */
 import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -24,7 +24,7 @@ export const DATABASE_LIBRARIES = [
 export const BUNDLED_LIST = "bundled.json";
 
 /** Whether the module `id` becomes part of the files that import it. */
-export const isInside = (id: string): boolean => /^(msgpackr|lz4-wasm-nodejs)(\/|$)/.test(id);
+export const isInside = (id: string): boolean => /^(msgpackr|lz4-wasm-nodejs|@exodus\/bytes)(\/|$)/.test(id);
 
 /** Writes LevelDB into `folder`: its code as one file, and its binaries for every platform. */
 export async function buildDatabase(folder: string): Promise<void> {

@@ -3,6 +3,7 @@
  * comma behind the last field. What is ambiguous or broken is refused with its place and cause.
  */
 import type { Node, ParseError } from "jsonc-parser";
+import { fileText, unknownEncoding } from "../../src/foundation/encoding/file-text.ts";
 import { onDemand } from "../on-demand.ts";
 
 export const CONFIG_FORMATS = ["json", "toml", "yaml"] as const;
@@ -22,26 +23,13 @@ export interface ConfigField {
 export const BACKSLASH_ADVICE =
   "a backslash in double quotes begins an escape: put a Windows path in single quotes";
 
-const UTF16: readonly [encoding: string, first: number, second: number][] = [
-  ["utf-16le", 0xff, 0xfe],
-  ["utf-16be", 0xfe, 0xff],
-];
-
 /** A line such as `name = 1` or `name: 1`. */
 const OTHER_FORMAT = /^[ \t]*[\w.-]+[ \t]*[=:]/m;
 
 /** The text of a file. Throws an `Error` that names the cause when `bytes` are none. */
 export function decodeText(bytes: Uint8Array): string {
-  const wide = UTF16.find(([, first, second]) => bytes[0] === first && bytes[1] === second);
-  const notText = new Error("the file is not UTF-8 text: save it as UTF-8");
-  let text: string;
-  try {
-    text = new TextDecoder(wide?.[0] ?? "utf-8", { fatal: true }).decode(bytes);
-  } catch {
-    throw notText;
-  }
-  // UTF-32, and UTF-16 without a byte order mark, decode without an error.
-  if (text.includes("\0")) throw notText;
+  const text = fileText(bytes);
+  if (text.includes("\ufffd")) throw unknownEncoding();
   return text;
 }
 

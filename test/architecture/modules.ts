@@ -197,7 +197,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "raft-codec": deterministic("raft encoding base"),
   raft: pure("base"),
 
-  discovery: system("net:public config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
+  discovery: system("net:public config encoding base", "node:* @aws-sdk/client-ec2 multicast-dns"),
   net: system("transport:public swim-codec scheduler:public ports encoding base"),
   transport: deterministic("scheduler ports encoding base", "node:buffer"),
   "swim-codec": deterministic("swim encoding base"),
@@ -223,7 +223,10 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ports: pure("base"),
   sharding: pure("base", "xxhash-wasm"),
   // `node:zlib` provides CRC-32.
-  encoding: deterministic("base", "lz4-wasm-nodejs msgpackr node:buffer node:module node:util node:zlib"),
+  encoding: deterministic(
+    "base",
+    "@exodus/bytes lz4-wasm-nodejs msgpackr node:buffer node:module node:util node:zlib",
+  ),
   base: pure(""),
 });
 

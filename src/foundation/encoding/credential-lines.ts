@@ -1,8 +1,9 @@
 /**
- * The one reader of secret, password and ACL files. It accepts what editors and shells write: UTF-8 with or without a byte order mark,
- * UTF-16, any line ending, comment lines, and white space or invisible characters around a line. Error messages never quote the content.
+ * The one reader of secret, password and ACL files. It accepts what editors and shells write: UTF-8, UTF-16 with a byte
+ * order mark, any line ending, comment lines, and white space or invisible characters around a line. Error messages never quote the content.
  */
 import { Buffer, isUtf8 } from "node:buffer";
+import { encodingOf, fileText, unknownEncoding } from "./file-text.ts";
 
 /** A line that is neither blank nor a comment. */
 export interface CredentialLine {
@@ -19,7 +20,7 @@ const END_OF_FILE_MARK = "\x1a";
 
 /** Returns the lines of `content` that are neither blank nor comments. Throws `TypeError` for an encoding that cannot be read. */
 export function credentialLines(content: Uint8Array | string): readonly CredentialLine[] {
-  const binary = withoutUtf16(Buffer.from(content)).toString("latin1");
+  const binary = singleBytes(Buffer.from(content)).toString("latin1");
   return (binary.endsWith(END_OF_FILE_MARK) ? binary.slice(0, -1) : binary)
     .split(/\r\n?|\n/)
     .map((line, at) => ({ number: at + 1, text: trimmed(line) }))
@@ -44,14 +45,11 @@ export function passwordsIn(content: Uint8Array): readonly [string, ...string[]]
   return [first, ...others];
 }
 
-/** Converts UTF-16 to UTF-8. Without a byte order mark, the zero byte of a first character in ASCII identifies it. */
-function withoutUtf16(bytes: Buffer): Buffer {
-  const [first, second] = bytes;
-  const isBigEndian = first === 0 || (first === 0xfe && second === 0xff);
-  if (!isBigEndian && second !== 0 && !(first === 0xff && second === 0xfe)) return bytes;
-  const text = bytes.length % 2 === 0 ? (isBigEndian ? bytes.swap16() : bytes).toString("utf16le") : null;
-  if (text === null || text.includes("\0") || /\p{Surrogate}/u.test(text))
-    throw new TypeError("its encoding is neither UTF-8 nor UTF-16: save the file as UTF-8");
+/** Converts UTF-16 to UTF-8. Other files keep their bytes, because a password or a key need not be text. */
+function singleBytes(bytes: Buffer): Buffer {
+  const text = fileText(bytes);
+  if (!encodingOf(bytes).startsWith("utf-16")) return bytes;
+  if (text.includes("\ufffd")) throw unknownEncoding();
   return Buffer.from(text);
 }
 

@@ -1,15 +1,13 @@
 /** Reads the lists of `file:` and `exec:` seeds: addresses separated by line ends, spaces or commas, with comments from `#`. */
 import { isIPv6 } from "node:net";
 import { type Address, parseAddress } from "../../foundation/base/address.ts";
+import { fileText } from "../../foundation/encoding/file-text.ts";
 
 export const LIST_BYTES_MAX = 1024 * 1024;
 
 /** Parses a list in UTF-8, or in UTF-16 with a byte order mark. Throws an `Error` that names the first bad line. */
 export function readAddressList(bytes: Uint8Array, port: number): readonly Address[] {
-  const mark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
-  const text = new TextDecoder(mark === 0xfffe ? "utf-16le" : mark === 0xfeff ? "utf-16be" : "utf-8").decode(
-    bytes,
-  );
+  const text = fileText(bytes);
   return text.split(/\r\n?|\n/).flatMap((line, at) => {
     const words = (line.split("#")[0] ?? "").split(/[\s,]+/).filter((word) => word !== "");
     return words.map((word) => {

@@ -20,7 +20,6 @@ const FORMS: Record<string, (line: string) => Buffer> = {
   "with Ctrl-Z": (line) => Buffer.from(`${line}\r\n\x1a`),
   "in UTF-16": (line) => utf16(`\uFEFF# one\r\n${line}\r\n`),
   "in big-endian UTF-16": (line) => utf16(`\uFEFF${line}\r\n`).swap16(),
-  "in UTF-16 without a mark": (line) => utf16(`${line}\n`),
 };
 
 describe.each(Object.entries(FORMS))("a file %s", (_, save) => {
@@ -50,12 +49,10 @@ test("a password that is no UTF-8 keeps its bytes", () => {
 test.each([
   ["only comments", Buffer.from("#s3cret\n \n"), /no password/],
   ["a comment behind a password", Buffer.from("\ns3cret # production\n"), /line 2 has a # after a space/],
-  [
-    "UTF-16 appended to UTF-8",
-    Buffer.concat([Buffer.from("s3cret\n"), utf16("next\r\n")]),
-    /line 2 .* UTF-8/,
-  ],
+  ["UTF-16 appended to UTF-8", Buffer.concat([Buffer.from("s3cret\n"), utf16("next\r\n")]), /encoding/],
   ["UTF-8 appended to UTF-16", Buffer.concat([utf16("\uFEFFs3cret\r\n"), Buffer.from("next\n")]), /encoding/],
+  ["UTF-16 without a mark", utf16("s3cret\n"), /byte order mark/],
+  ["a control character", Buffer.from("s3cret\n\x1b[Anext\n"), /line 2 .* UTF-8/],
   ["UTF-32", Buffer.from([0xff, 0xfe, 0, 0, 0x73, 0, 0, 0]), /encoding/],
 ])("a password file with %s is refused without showing its content", (_, content, cause) => {
   expect(() => passwordsIn(content)).toThrow(cause);

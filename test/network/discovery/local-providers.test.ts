@@ -63,7 +63,7 @@ describe("a list of addresses", () => {
         try {
           readAddressList(bytes, 7);
         } catch (error) {
-          expect(error.message).toMatch(/^line \d+: /);
+          expect(error.message).toMatch(/^line \d+: |save it as UTF-8$/);
         }
       }),
     );

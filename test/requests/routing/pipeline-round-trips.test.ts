@@ -77,12 +77,14 @@ for (const role of ["leader", "follower"]) {
   test.each(Object.keys(PIPELINES))(
     `on a ${role}, writes between reads of %s add no round trips`,
     async (name) => {
-      const { replies } = await fleets.default.run(role, [PIPELINES[name]]);
+      const usual = await fleets.default.run(role, [PIPELINES[name]]);
       // Only the leader answers PTTL, and it learns of a commit one round trip after the follower.
       const roundTrips = role === "follower" && name === "the general path" ? 2 : 1;
-      for (const { run } of [fleets.READONLY, fleets.leases]) {
-        expect(await run(role, [PIPELINES[name]])).toEqual({ roundTrips, replies });
-      }
+      expect(await fleets.READONLY.run(role, [PIPELINES[name]])).toEqual({ ...usual, roundTrips });
+      expect(await fleets.leases.run(role, [PIPELINES[name]])).toEqual(usual);
+      // A linearizable read keeps its order with all writes, which may wait once in each pipeline.
+      const waits = name === "the general path" || name === "several keys";
+      expect(usual.roundTrips).toBe(waits ? 2 * roundTrips : roundTrips);
     },
   );
 

@@ -65,14 +65,17 @@ export const hopelessCopy: Scenario = {
     "a copy is far too slow for the writes: the writers go on, memory stays bounded, and the copy succeeds later",
   async run(world) {
     await fill(world, 2);
-    const leader = leaderOf(world);
-    leader.node.bulk.bytesPerSecondMax = 16 * KIB;
+    // Either of them may lead when the copy begins.
+    const senders = world.fleet.lives.map(({ node }) => node);
+    for (const { bulk } of senders) bulk.bytesPerSecondMax = 16 * KIB;
     const writers = new Writers(world, world.fleet.lives);
     world.bootNew(OPTIONS);
-    await world.until("the writers are not held back", 30_000, () => writers.lacking(4 * DATA_BYTES));
-    world.demand(leader.node.groups.counters.catchUpsAbandoned > 0, "the backlog of the copy is bounded");
+    // The writers need 17 s at their own pace, and the copy may slow them for a few seconds.
+    await world.until("the writers are not held back", 25_000, () => writers.lacking(4 * DATA_BYTES));
+    const isAbandoned = senders.some(({ groups }) => groups.counters.catchUpsAbandoned > 0);
+    world.demand(isAbandoned, "the backlog of the copy is bounded");
     await writers.stop();
-    leader.node.bulk.bytesPerSecondMax = DATA_BYTES;
+    for (const { bulk } of senders) bulk.bytesPerSecondMax = DATA_BYTES;
     world.measure("copied after (ms)", await world.whole("the copy is made once it can be", LIMIT_MS));
     world.workload.start();
     await world.pass(1_000);

@@ -72,7 +72,7 @@ function readPacked(file: string): string {
 /** The packages that the bundler has included: it writes each name above its licence. */
 function bundledPackages(): readonly string[] {
   return packedFiles("LICENSES.txt").flatMap(
-    (file) => readPacked(file).match(/^[a-z][a-z\d.-]+$(?=\n\n)/gm) ?? [],
+    (file) => readPacked(file).match(/^(@[a-z]+\/)?[a-z][a-z\d.-]+$(?=\n\n)/gm) ?? [],
   );
 }
 
@@ -324,7 +324,7 @@ test("a bundled package is neither a dependency nor loaded from outside", () => 
 test("the architecture page lists exactly the bundled packages", () => {
   const [, section = ""] = readPacked("docs/architecture.md").split(/^## Bundled dependencies$/m);
   const firstCells = section.split(/^## /m)[0]?.match(/^\| `[^|]+/gm) ?? [];
-  const listed = firstCells.flatMap((cell) => cell.match(/[\w.-]+/g) ?? []);
+  const listed = firstCells.flatMap((cell) => cell.match(/[\w.@/-]+/g) ?? []);
   expect(listed.sort()).toEqual([...bundledPackages()].sort());
 });
 

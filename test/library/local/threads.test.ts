@@ -109,7 +109,7 @@ test("threads lose no update of a counter or collection, and see only whole sess
   const taken = await Promise.all([0, 1, 2].map((number) => once(run(store, body, { number }), "message")));
   expect([store.get("counter"), store.hash("hash").get("field"), store.get("cas")]).toEqual([
     "4500",
-    "4500",
+    4_500,
     "4500",
   ]);
   const all = [...taken.flat(2), ...store.list("queue").slice()];

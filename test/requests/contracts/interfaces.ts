@@ -44,6 +44,8 @@ function typed(source, { publish, eventual }) {
     pop: (key) => cache.list(key).shift({ ...options(), waitMs: 300 }),
     watch: (prefix) => cache.watch(prefix),
     lock: (name) => cache.lock(name, options()),
+    lease: () => cache.lease({ ttlMs: 3_000 }),
+    range: (prefix, after) => cache.range({ prefix, after, limit: 3, ...options() }),
     getOrSet: (key, load) => cache.getOrSet(key, load, options()),
     publish,
     putEventual: (key, value) => eventual("contract").put(key, value, { timeoutMs: TIMEOUT_MS }),
@@ -93,6 +95,8 @@ export function redis(cluster, member) {
       abort: "Redis has no request that cancels another; a client closes its connection instead",
       watch: "keyspace notifications are messages, without positions",
       lock: "Redis clients build locks from writes and scripts",
+      lease: "Redis has only the expiry of single keys",
+      range: "SCAN has no order",
       getOrSet: "a load runs in the caller's program",
       putEventual: "a Redis client reaches a keyspace only through a prefix that is bound to it",
     },
@@ -147,10 +151,9 @@ export async function http({ node }) {
     lacks: {
       abort: "HTTP has no request that cancels another; a client closes its connection instead",
       ...Object.fromEntries(
-        ["increment", "clear", "putAll", "pop", "watch", "lock", "getOrSet", "publish"].map((call) => [
-          call,
-          onlyStrings,
-        ]),
+        ["increment", "clear", "putAll", "pop", "watch", "lock", "lease", "range", "getOrSet", "publish"].map(
+          (call) => [call, onlyStrings],
+        ),
       ),
     },
     disconnect: () => agent.destroy(),

@@ -239,6 +239,50 @@ export const PROMISES = [
     },
   },
   {
+    row: "lease",
+    claim: "a key exists while its lease is held, and goes when that has ended",
+    calls: "lease",
+    onlySmall: "a lease has no value",
+    async begin({ via, other, key, until }) {
+      const lease = await via.lease();
+      const keys = [0, 1, 2].map((at) => `${key}:${at}`);
+      return {
+        async step(n) {
+          if ((await outcomeOf(via.cache.put(keys[n % 3], "online", { lease }))) !== "applied") return;
+          const value = await resultOf(other.consistentGet(keys[n % 3]));
+          if (lease.isHeld) expect(value).not.toBeNull();
+        },
+        async check() {
+          await lease.release();
+          await until(async () =>
+            (await Promise.all(keys.map(other.consistentGet))).every((value) => value === null),
+          );
+        },
+      };
+    },
+  },
+  {
+    row: "range",
+    claim: "pages have every earlier write once, in order",
+    calls: "range",
+    onlySmall: "the order does not depend on values",
+    begin({ via, other, key }) {
+      const written = new Set();
+      const list = async (after) => {
+        const keys = (await via.range(`${key}:`, after)).entries.map((entry) => entry.key);
+        return keys.length === 0 ? [] : [...keys, ...(await list(keys.at(-1)))];
+      };
+      return {
+        async step(n) {
+          const name = `${key}:${(3 * n) % 8}`;
+          if ((await outcomeOf(other.put(name, "v"))) === "applied") written.add(name);
+          const keys = await resultOf(list(undefined));
+          if (keys !== undefined) expect(keys).toEqual([...new Set([...keys, ...written])].sort());
+        },
+      };
+    },
+  },
+  {
     row: "publish",
     claim: "a message arrives at most once, and in the order of its node",
     calls: "publish",

@@ -42,6 +42,7 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "POST /keyspaces/drop",
       "POST /keyspaces/repair",
       "POST /admin/join",
+      "GET /admin/leave",
       "POST /admin/leave",
       "GET /admin/recover",
       "POST /admin/recover",
@@ -101,7 +102,7 @@ test("a method that a path does not have answers 405 and names those that it has
     return [answer.status, answer.headers.get("allow")];
   };
   expect(await asked("POST", "/kv/key")).toEqual([405, "GET, HEAD, PUT, DELETE"]);
-  expect(await asked("GET", "/admin/leave")).toEqual([405, "POST"]);
+  expect(await asked("GET", "/admin/join")).toEqual([405, "POST"]);
   expect(await asked("HEAD", "/events")).toEqual([405, "GET"]);
   expect((await fixture.fetch("/status", { method: "HEAD" })).status).toBe(200);
 });

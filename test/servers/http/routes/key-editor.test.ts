@@ -160,7 +160,7 @@ test("searches for keys run eight at a time, and one that has waited too long is
     ({ path }) => path === "/keys",
   );
   const search = () =>
-    route.run({ query: () => null }).then(
+    route.run({ query: (name) => (name === "cursor" ? "0.1" : null) }).then(
       () => "found",
       ({ code }) => code,
     );

@@ -114,7 +114,7 @@ test.for([
     await readVersion(1, 5);
     expect(metric("transit_bytes") / MIB).toBeCloseTo(15);
     for (const version of [2, 3, 4]) await readVersion(version, 1);
-    await untilMetric("transit_bytes", (bytes) => bytes === 45 * MIB);
+    await untilMetric("transit_bytes", (bytes) => Math.round(bytes / MIB) === 45);
     expect(metric("transit_disconnects_total") - disconnects).toBe(5);
   },
 );

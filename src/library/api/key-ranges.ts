@@ -17,7 +17,7 @@ import {
   type ShardReads,
 } from "../../requests/contracts/indexed-range.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
-import { UNSURE } from "../../storage/shard/queries/key-range.ts";
+import { UNSURE } from "../../storage/shard/queries/range-replies.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";

@@ -5,12 +5,8 @@
  */
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
-import {
-  type CountReply,
-  type KeyRangeQuery,
-  RANGE_DELAY,
-  type RangeReply,
-} from "../../storage/shard/queries/key-range.ts";
+import type { KeyRangeQuery } from "../../storage/shard/queries/key-range.ts";
+import { type CountReply, RANGE_DELAY, type RangeReply } from "../../storage/shard/queries/range-replies.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 

@@ -11,7 +11,7 @@ import { Glob, splitGlob } from "../../../foundation/base/glob.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { askEveryShard } from "../../../requests/contracts/every-shard.ts";
 import { IndexedRange, type ShardReads } from "../../../requests/contracts/indexed-range.ts";
-import { UNSURE } from "../../../storage/shard/queries/key-range.ts";
+import { UNSURE } from "../../../storage/shard/queries/range-replies.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { badRequest } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";

@@ -5,6 +5,7 @@
  * @see docs/decisions/0084-ordered-ranges.md
  */
 // @public
+
 import { DATABASES, keyOf, nameIn } from "../../../foundation/base/databases.ts";
 import { mergedKeys } from "../../store/engine/merged-views.ts";
 import { endedHashes } from "../../store/keyspace.ts";
@@ -14,6 +15,7 @@ import type { QuerySpec } from "../query-spec.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { dueFirst } from "./key-listing.ts";
+import { type CountReply, RANGE_DELAY, type RangeReply, UNSURE } from "./range-replies.ts";
 
 const CONTENTS = ["keys", "entries", "count"] as const;
 const EFFORT_MAX = 8_192;
@@ -23,31 +25,6 @@ const BYTES_PER_EFFORT = 64;
 const VALUE_BYTES_MAX = 16 * 1024;
 /** Sorts after every byte. */
 const BEYOND = "\u0100";
-
-/** The replies of a replica that cannot use its index. */
-export const RANGE_DELAY = Object.freeze({
-  /** The index has advanced by one step. */
-  building: 0,
-  /** The index does not fit into the memory limit. */
-  unaffordable: 1,
-  /** The query has waited for a transaction on the whole shard. It then runs on all replicas, which differ in their indexes. */
-  logged: 2,
-});
-
-/** The version of a key that may not exist, or whose value is left out. */
-export const UNSURE = 0;
-
-/** `end` is the last key that was looked at, or null at the end of the range. Without `entries` there are no values. A collection has null. */
-export type RangeReply = readonly [
-  revision: number,
-  end: string | null,
-  keys: readonly string[],
-  versions: readonly number[],
-  values: readonly (string | null)[],
-];
-
-/** The count leaves out the unsure keys. */
-export type CountReply = readonly [count: number, unsure: readonly string[]];
 
 /** Reply: a {@link RANGE_DELAY}, a {@link CountReply} for the content `count`, or a {@link RangeReply}. */
 export interface KeyRangeQuery {

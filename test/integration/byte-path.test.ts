@@ -1,5 +1,5 @@
 /**
- * The byte path against the general path on real nodes. A connection with strict order never takes the byte path, so the same pipelines,
+ * The byte path against the general path on real nodes. A connection with client tracking never takes the byte path, so the same pipelines,
  * sent over it on other keys, must get the same bytes back.
  */
 import { expect, onTestFinished, test } from "vitest";

@@ -3,6 +3,7 @@
  * process with an address of its own and a hosts file of its own, which shows what DNS shows to that pod. Clients write all the
  * time, and no write may fail or be lost. Needs mount namespaces.
  */
+// @tier long
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -43,7 +43,7 @@ const FOLDERS: Readonly<Partial<Record<Project, string>>> = {
   "full-compute": "fuzz/ sim/swim-fleet/",
   // Real processes, other programs, earlier releases and privileges.
   "full-timing": "ecosystem/ examples/ integration/ packaging/ streams/import/ upgrade/",
-  // Real processes that repeat a scenario of the simulator. `npm run check:long` runs them, and CI only the scenarios.
+  // Real processes that repeat a scenario of the simulator, or run under load for minutes. Only `npm run check:long` runs them.
   long: "integration/chaos/",
 };
 

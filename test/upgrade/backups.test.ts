@@ -20,11 +20,12 @@ import {
   testFolder,
 } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
+import { ends } from "../support/amount.ts";
 import { OLD_RELEASES, oldRelease, releasesSince } from "./old-release.ts";
 
 const KEYS = 600;
 
-it.for(releasesSince("0.3.0"))(
+it.for(ends(releasesSince("0.3.0")))(
   "a backup location passes from %s to this release, and on to the last one",
   async (name, context) => {
     const old = oldRelease(context, name);
@@ -41,7 +42,7 @@ it.for(releasesSince("0.3.0"))(
   },
 );
 
-it.for(releasesSince("0.3.0"))(
+it.for(ends(releasesSince("0.3.0")))(
   "this release and the last one continue the backup of %s, and each moment is restored",
   async (name, context) => {
     const old = oldRelease(context, name);

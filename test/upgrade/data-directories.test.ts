@@ -16,7 +16,7 @@ import { freePorts, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
-import { amount } from "../support/amount.ts";
+import { amount, ends } from "../support/amount.ts";
 import { importFrom, OLD_RELEASES, oldRelease, oldReleaseWithPlainLinks } from "./old-release.ts";
 
 /** Enough for several checkpoints of each shard, with the smallest log that a node may keep. */
@@ -89,7 +89,7 @@ function recordTypesIn(folder: string): string[] {
     .flatMap(({ records }) => records.map(({ type }) => type));
 }
 
-it.for(OLD_RELEASES)(
+it.for(ends(OLD_RELEASES))(
   "a directory of %s opens whole, and also with the last release until its cluster is upgraded",
   async (release, context) => {
     const [old, last] = [oldRelease(context, release), oldRelease(context)];

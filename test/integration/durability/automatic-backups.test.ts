@@ -1,4 +1,5 @@
 /** A fleet of real processes dies during bank transfers, and a new one restores itself. */
+// @tier long
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

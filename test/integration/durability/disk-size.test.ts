@@ -1,4 +1,5 @@
 /** The sizing rules of the manual, on real processes. `npm run bench -- soak` runs the same load for longer. */
+// @tier long
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,7 @@
 /**
  * A machine is started for one cluster with the disk of another: it must not answer for either, nor fill anybody's log.
  */
+// @tier long
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { freePorts, TestCluster } from "../harness.ts";

@@ -1,6 +1,7 @@
 /**
  * Real processes with a fault that is planted from outside: a write throws, exhausts the heap, or never returns.
  */
+// @tier long
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { amount } from "../../support/amount.ts";

@@ -2,6 +2,7 @@
  * How nodes inside programs end: in order, which costs the others nothing; at once, which is a crash; and not at all where an order to leave
  * would lose something.
  */
+// @tier long
 import { describe, expect, it, onTestFinished } from "vitest";
 import { CremaError, CremaNode, formatAddress, type NodeOptions } from "../../../src/index.ts";
 import { slowdown } from "../../support/slowdown.ts";

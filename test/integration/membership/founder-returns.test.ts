@@ -2,6 +2,7 @@
  * The commonest accident of memory mode: the machine that founded the cluster dies and is started again by the very
  * same command, without a seed, while the others live on.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { CremaError, CremaNode, formatAddress } from "../../../src/index.ts";
 import { crema, testFolder } from "../durability/backup-process.ts";

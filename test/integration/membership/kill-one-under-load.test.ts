@@ -2,6 +2,7 @@
  * A machine dies without a word while clients write: what was acknowledged stays, service returns,
  * and the replicas that died with it are replaced.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";

@@ -1,6 +1,7 @@
 /**
  * Real machines while rebalancing is paused: a newcomer waits, what dies is replaced all the same, and resuming evens out.
  */
+// @tier long
 import { expect, it } from "vitest";
 import type { NodeEvent, RebalanceStatus, ShardStatus } from "../../../src/index.ts";
 import { TestCluster } from "../harness.ts";

@@ -1,6 +1,7 @@
 /**
  * A machine is taken out of service in order while clients write: it hands everything over before it goes.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";

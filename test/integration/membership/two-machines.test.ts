@@ -1,6 +1,7 @@
 /**
  * Two machines under load: the second dies and is started again, then the first is stopped in order, by its closing terminal.
  */
+// @tier long
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

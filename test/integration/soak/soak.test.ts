@@ -1,7 +1,8 @@
 /**
- * One run with every feature on. `npm run soak` holds a gigabyte for a quarter of an hour; CI runs a few transitions with
+ * One run with every feature on. `npm run soak` holds a gigabyte for a quarter of an hour; the long check runs a few transitions with
  * little data. CONTRIBUTING.md lists the settings.
  */
+// @tier long
 import { randomInt } from "node:crypto";
 import { expect } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";

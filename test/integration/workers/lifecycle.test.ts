@@ -1,3 +1,4 @@
+// @tier long
 import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { testFolder } from "../../integration/durability/backup-process.ts";
 import { freePorts } from "../../integration/harness.ts";
 import { RespClient } from "../../integration/resp-client.ts";
-import { amount } from "../../support/amount.ts";
+import { amount, ends } from "../../support/amount.ts";
 import { Authority } from "../../support/certificates.ts";
 import { lacksPrograms, skipWithout } from "../../support/requirements.ts";
 import { contents } from "./contents.ts";
@@ -16,7 +16,7 @@ import { sharedNode, startNode } from "./target-node.ts";
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const node = sharedNode({ shards: "8" });
 
-describe.each(SERVERS)("following %s", (program) => {
+describe.each(ends(SERVERS))("following %s", (program) => {
   const it = test.skipIf(lacksPrograms(program));
 
   it("applies each write once, through broken connections, lost replies and a restart, and then cuts over", async () => {

@@ -1,4 +1,5 @@
 /** Up to a million mixed keys move from a Redis under writes to three nodes, one of which is killed. */
+// @tier long
 import { expect, it } from "vitest";
 import { TestCluster } from "../../integration/harness.ts";
 import type { NodeProcess } from "../../integration/node-process.ts";

@@ -55,11 +55,17 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     find: "Math.max(this.marksCompleteSinceMs, setAtMs)",
     replace: "Math.min(this.marksCompleteSinceMs, setAtMs)",
   }),
-  mutant("mark-age-taken-as-exact", "An invalidation in the first millisecond of a load counts as older.", {
-    file: "src/library/api/computed/tags.ts",
-    find: "ageMs - CLOCK_RESOLUTION_MS >",
-    replace: "ageMs >",
-  }),
+  mutant(
+    "mark-age-taken-as-exact",
+    "An invalidation in the first millisecond of a load counts as older.",
+    {
+      file: "src/library/api/computed/tags.ts",
+      find: "ageMs - CLOCK_RESOLUTION_MS >",
+      replace: "ageMs >",
+    },
+    // The rounding decides only if the answers are fast.
+    { nodes: 1, shards: 1, chaosMs: 8_000, faults: ["computed-values"] },
+  ),
   mutant("full-node-refuses-invalidation", "A tag cannot be invalidated while its mark does not fit.", {
     file: "src/library/api/computed/tags.ts",
     find: "if (!isFull) throw error;",

@@ -103,7 +103,9 @@ export class RedisWorkload {
       const connection = this.#connect(life);
       this.#histories.set(keys, []);
       const operations = number % 2 === 0 ? keys.drawBurst() : keys.draw();
-      void this.#exchange(connection, keys, [...operations, ...keys.audit()]).then(() => {
+      // In the default order a burst is one transaction, so only this order sends transactions behind single writes.
+      const prelude = number % 4 === 0 ? [expecting("CLIENT ORDER SHARD")] : [];
+      void this.#exchange(connection, keys, [...prelude, ...operations, ...keys.audit()]).then(() => {
         this.#histories.delete(keys);
         connection.reset();
       });

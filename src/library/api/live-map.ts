@@ -19,8 +19,8 @@ import type { WatchChange } from "../../streams/changes/watch-feed.ts";
 import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { gaveUp, LoadWait, loadTermsOf } from "./computed/load-wait.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
-import { type Listening, listening } from "./listening.ts";
 import { rowsUnder, textOf } from "./key-ranges.ts";
+import { type Listening, listening } from "./listening.ts";
 import { freezeDeeply } from "./near/frozen-values.ts";
 import type { Decode } from "./typed-watch.ts";
 

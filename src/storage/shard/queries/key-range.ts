@@ -4,7 +4,6 @@
  * The query does not wait for transactions. It names their keys as unsure instead, and the caller reads those one by one.
  * @see docs/decisions/0084-ordered-ranges.md
  */
-// @public
 
 import { DATABASES, keyOf, nameIn } from "../../../foundation/base/databases.ts";
 import { mergedKeys } from "../../store/engine/merged-views.ts";

@@ -1,4 +1,5 @@
 /** The replies to a `key-range` query. A client reads them without loading the storage engine. */
+// @public
 
 /** The replies of a replica that cannot use its index. */
 export const RANGE_DELAY = Object.freeze({

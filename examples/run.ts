@@ -11,6 +11,6 @@ const chosen = process.argv[2];
 if (chosen !== undefined && names.includes(chosen)) {
   await import(`./${chosen}.js`);
 } else {
-  console.error(`Which example? npm run example -- ${names.join(" | ")}`);
+  process.stderr.write(`Which example? npm run example -- ${names.join(" | ")}\n`);
   process.exitCode = 2;
 }

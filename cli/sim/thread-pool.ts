@@ -79,7 +79,7 @@ export class ThreadPool<Options, Report> implements RunPool<Options, Report> {
   #start(): Worker {
     const worker = new Worker(this.#script);
     worker.on("message", (message: FromWorker<Report>) => this.#heard(worker, message));
-    worker.on("error", (error) => this.#died(worker, error));
+    worker.on("error", (error: Error) => this.#died(worker, error));
     worker.on("exit", (code) => this.#died(worker, new Error(`the worker thread exited with code ${code}`)));
     return worker;
   }

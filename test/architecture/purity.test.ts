@@ -65,7 +65,7 @@ function worldlyLines(source: string, worldly: RegExp = WORLDLY): readonly strin
 /** Compiles `include` without the types of Node.js and the DOM. Returns the errors; empty when there are none. */
 async function compile(include: readonly string[]): Promise<string> {
   const config = join(directory, "tsconfig.json");
-  const compilerOptions = { types: [], lib: ["es2023"], paths: {} };
+  const compilerOptions = { types: [], lib: ["es2025"], paths: {} };
   writeFileSync(config, JSON.stringify({ extends: join(ROOT, "tsconfig.json"), compilerOptions, include }));
   const tsc = join(ROOT, "node_modules", "typescript", "bin", "tsc");
   try {

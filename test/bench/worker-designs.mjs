@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- worker-designs`: the measurements behind decision 0063, on bare echo servers. `SO_REUSEPORT` needs Node.js 22.12.
+ * `npm run bench -- worker-designs`: the measurements behind decision 0063, on bare echo servers.
  */
 import cluster from "node:cluster";
 import { once } from "node:events";

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import { configText } from "../../cli/daemon/config-output.ts";
 import { resolveDaemonSettings } from "../../cli/daemon/settings.ts";
@@ -56,13 +56,13 @@ describe.each(Object.entries(TEXTS))("%s", (format, text) => {
     expect(fromFile(`crema.${format}`, '// old\n{ "port": 1, }').node.port).toBe(1);
   });
 
-  test("is printed without secrets, and loads again with any text", () => {
+  test("is printed without secrets, and loads again with any text", async () => {
     const unit = fc.constantFrom(..."a0 :#'\"\\\n\t\u0085\u202e\u007fé-[]!&*~");
     const names = fc.oneof(
       fc.constantFrom("no", "null", "1:30", "010", "1.10"),
       fc.string({ unit, minLength: 1 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(names, (name) => {
         fc.pre(name.trim() !== "");
         const given = settings(
@@ -80,10 +80,10 @@ describe.each(Object.entries(TEXTS))("%s", (format, text) => {
     );
   });
 
-  test("with random damage is read or refused, and the message holds no secret", () => {
+  test("with random damage is read or refused, and the message holds no secret", async () => {
     const secret = format === "toml" ? 'password = "Qx7Private"\n' : "password: Qx7Private\n";
     const unit = fc.constantFrom(..."\n\t :=#'\"\\[]{}!&*?|>-,%");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(text.length), fc.string({ unit, maxLength: 3 }), (at, noise) => {
         try {
           fromFile(`crema.${format}`, secret + text.slice(0, at) + noise + text.slice(at));

@@ -43,7 +43,7 @@ describe("an archive", () => {
     expect(listed.toString()).toMatch(/^-rw-r--r-- .* 1 2026-12-24 06:05(:45)? x\n$/);
   });
 
-  it("has whole files of any name and length that fits, in any order", () => {
+  it("has whole files of any name and length that fits, in any order", async () => {
     const part = fc
       .string({ unit: "grapheme", minLength: 1, maxLength: 60 })
       .map((text) => text.replaceAll(/[/\0]/g, "_"))
@@ -54,7 +54,7 @@ describe("an archive", () => {
       contents: fc.uint8Array({ maxLength: 1_100 }),
     });
     const files = fc.uniqueArray(file, { selector: ({ path }) => path.normalize(), maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(files, (given) => {
         const found = unpacked(given);
         expect(found.size).toBe(given.length);

@@ -12,6 +12,7 @@ import type { ClusterStatus, NodeEvent } from "../../src/index.ts";
 import { ROOT } from "../architecture/imports.ts";
 import { SHORT_LIFE } from "../support/short-life.ts";
 import { slowdown } from "../support/slowdown.ts";
+import { runtimeOfRelease } from "../upgrade/releases.ts";
 import { LONG } from "./chaos/figures.ts";
 import { packageProgram } from "./package-program.ts";
 import { waitUntil } from "./wait-until.ts";
@@ -80,8 +81,7 @@ export class NodeProcess {
     const isInsecure = hasPassword && !("secret-file" in flags) && !("replica-of" in flags);
     const [program = "", ...argv] = [
       ...via,
-      process.execPath,
-      ...(LONG ? [] : SHORT_LIFE),
+      ...(runtimeOfRelease(folder) ?? [process.execPath, ...(LONG ? [] : SHORT_LIFE)]),
       packageProgram(folder, "crema-node"),
       ...all.flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",

@@ -9,7 +9,7 @@ export const LONGEST = `
   network/discovery/local-providers integration/durability/backup-restore integration/durability/durable-restart integration/processes
   integration/workers/lifecycle upgrade/rolling streams/import/follow integration/redis-replicas ecosystem/next-sites integration/chaos/unattended-fleet
   upgrade/data-directories examples/kubernetes-rollout integration/soak/soak integration/durability/automatic-backups upgrade/mixed-fleet
-  integration/durability/quarantine upgrade/backups ecosystem/platforms/runtimes integration/workers/combinations ecosystem/libraries
+  integration/durability/quarantine upgrade/backups integration/workers/combinations ecosystem/libraries
 `
   .trim()
   .split(/\s+/);

@@ -17,7 +17,7 @@ import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { amount, ends } from "../support/amount.ts";
-import { importFrom, OLD_RELEASES, oldRelease, oldReleaseWithPlainLinks } from "./old-release.ts";
+import { importFrom, OLD_RELEASES, oldRelease } from "./old-release.ts";
 
 /** Enough for several checkpoints of each shard, with the smallest log that a node may keep. */
 const KEYS = 400;
@@ -149,7 +149,7 @@ async function killUnderLoad(fleet: DurableFleet): Promise<number[]> {
 it.for(OLD_RELEASES)(
   "a fleet of %s that was killed under load opens whole without one of its disks",
   async (release, context) => {
-    const fleet = await DurableFleet.start(3, FLAGS, oldReleaseWithPlainLinks(context, release));
+    const fleet = await DurableFleet.start(3, FLAGS, oldRelease(context, release));
     const rounds = await killUnderLoad(fleet);
     rmSync(fleet.dataDir(0), { recursive: true });
     await fleet.startStopped();
@@ -185,7 +185,7 @@ it("the last disk of an old fleet says why it waits, and serves after a forced r
 });
 
 it("a lock and the tags that a program of 0.2.0 has stored keep their meaning", async (context) => {
-  const old = oldReleaseWithPlainLinks(context, "0.2.0");
+  const old = oldRelease(context, "0.2.0");
   const cluster = new TestCluster();
   const flags = { "data-dir": await testFolder() };
   const first = cluster.launch(flags, [], [], old);

@@ -9,7 +9,7 @@ import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import { freePorts, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
-import { importFrom, NEW_RELEASE, oldRelease, oldReleaseWithPlainLinks } from "./old-release.ts";
+import { importFrom, NEW_RELEASE, oldRelease } from "./old-release.ts";
 
 const STEP = "upgrade all clients and then all nodes to 0.8.0, and run 'crema upgrade'";
 const REFUSED = { code: "CREMA_PROTOCOL", message: expect.stringContaining("'crema upgrade'") };
@@ -45,7 +45,7 @@ async function fleetBeforeUpgrade(context): Promise<DurableFleet> {
 it.for(["0.1.0", "0.2.0", "0.7.0"])(
   "nodes and clients of %s and of this release refuse each other",
   async (release, context) => {
-    const old = oldReleaseWithPlainLinks(context, release);
+    const old = oldRelease(context, release);
     const cluster = new TestCluster();
     const founders = [cluster.launch({}, [], [], old), cluster.launch()];
     const [oldSeed, newSeed] = await Promise.all(

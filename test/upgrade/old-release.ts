@@ -29,13 +29,6 @@ export function oldRelease(context: TestContext, release: Release = LAST_RELEASE
   return folder ?? skipWithout(context, `release ${release} (${missing})`);
 }
 
-/** `oldRelease` for tests whose nodes link without a secret, which 0.2.0 cannot do on Node.js 26. */
-export function oldReleaseWithPlainLinks(context: TestContext, release: Release): string {
-  if (release === "0.2.0" && Number.parseInt(process.versions.node, 10) >= 26)
-    context.skip("release 0.2.0 accepts no links without a secret on Node.js 26");
-  return oldRelease(context, release);
-}
-
 /** Imports a compiled file, such as `src/client-index`, from the package in `folder`. */
 export function importFrom(folder: string, file: string) {
   return import(/* @vite-ignore */ pathToFileURL(join(folder, "dist", `${file}.js`)).href);

@@ -17,6 +17,13 @@ export type ReleasedBuild =
   | { readonly folder: string; readonly missing: null }
   | { readonly folder: null; readonly missing: string };
 
+/** Returns the command of Node.js for a node of the package in `folder`, if that is a release. An upgrade thus changes the runtime too. */
+export function runtimeOfRelease(folder: string): readonly string[] | null {
+  if (!folder.startsWith(join(TOOL_CACHE, "release-"))) return null;
+  // The flags mean the same to that version as `SHORT_LIFE`.
+  return [join(TOOL_CACHE, "bin/node-20"), "--interrupt-budget=600000", "--min-semi-space-size=16"];
+}
+
 /** Builds `release`, unless that was done before. */
 export function releasedBuild(release: Release): ReleasedBuild {
   const folder = join(TOOL_CACHE, `release-${release}`);

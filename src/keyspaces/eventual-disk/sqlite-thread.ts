@@ -63,7 +63,7 @@ export class SqliteThread {
       if (reply.error === undefined) this.#pending?.resolve(reply.rows);
       else this.#fail(Object.assign(new Error(reply.error.message), { code: reply.error.code }));
     });
-    this.#worker.on("error", (error) => this.#fail(error));
+    this.#worker.on("error", (error: Error) => this.#fail(error));
     this.#worker.on("exit", () => this.#fail(new Error("the SQLite thread has ended")));
   }
 

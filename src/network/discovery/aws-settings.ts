@@ -93,16 +93,7 @@ async function contextWithBundle(bundle: string): Promise<tls.SecureContext> {
   const added = await readFile(expandHome(bundle), "utf8").catch((cause: Error) => {
     throw new Error(`cannot read the CA bundle of AWS_CA_BUNDLE or ca_bundle: ${cause.message}`, { cause });
   });
-  return tls.createSecureContext({ ca: [added, ...(await defaultAuthorities())] });
-}
-
-async function defaultAuthorities(): Promise<readonly string[]> {
-  // This function exists since Node.js 22.15.
-  const { getCACertificates } = tls as { getCACertificates?: () => string[] };
-  if (getCACertificates !== undefined) return getCACertificates();
-  const extra = process.env.NODE_EXTRA_CA_CERTS;
-  // Node.js has already warned if this file cannot be read.
-  return [...tls.rootCertificates, ...(extra ? await readFile(extra, "utf8").then(Array.of, () => []) : [])];
+  return tls.createSecureContext({ ca: [added, ...tls.getCACertificates()] });
 }
 
 function expandHome(path: string): string {

@@ -58,7 +58,7 @@ type SocketWithHandle = Socket & { _handle?: Handle | null };
 function moveHandle(socket: SocketWithHandle, onread: OnReadOpts): Socket | null {
   const handle = socket._handle;
   if (typeof handle?.useUserBuffer !== "function") return null;
-  const options = { handle, allowHalfOpen: socket.allowHalfOpen, onread };
+  const options = { handle: handle as never, allowHalfOpen: socket.allowHalfOpen, onread };
   const successor: SocketWithHandle = new Socket(options);
   if (successor._handle !== handle) return null;
   socket._handle = null;

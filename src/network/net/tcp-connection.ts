@@ -248,14 +248,14 @@ export class TcpConnection implements Connection {
   }
 
   #read(): void {
-    this.#socket.on("data", (bytes) => this.receive(bytes));
+    this.#socket.on("data", (bytes: Buffer) => this.receive(bytes));
     this.#socket.resume();
   }
 
   /** Goes on with a socket that reads into `input`, behind what this one has read already. */
   #readInto(input: SharedInput): void {
     const accepted = this.#socket;
-    // From Node.js 26 on, `read()` returns one chunk, not everything that is buffered.
+    // `read()` returns one chunk, not everything that is buffered.
     const arrived: Buffer[] = [];
     while (accepted.readableLength > 0) arrived.push(accepted.read());
     this.#socket = input.read(accepted, (bytes) => this.receive(bytes));

@@ -3,7 +3,7 @@
  * the socket.
  */
 
-import { connect as netConnect, type Socket, type TcpSocketConnectOpts } from "node:net";
+import { connect as netConnect, type Socket, type TcpNetConnectOpts } from "node:net";
 import type { Address } from "../../foundation/base/address.ts";
 import type { Connection, Streams } from "../transport/network.ts";
 import { HostNames } from "./host-names.ts";
@@ -25,14 +25,14 @@ export interface ConnectionsOptions {
   /** Accepts clients that log in as users. Default: they are refused. */
   readonly users?: UserTlsAcceptor | null;
   /** Dials for a client that logs in as a user, in place of `security`. */
-  readonly dialAsUser?: (to: TcpSocketConnectOpts) => SecureDial;
+  readonly dialAsUser?: (to: TcpNetConnectOpts) => SecureDial;
 }
 
 export class TcpConnections {
   readonly #names: HostNames;
   readonly #security: SecureLinks | null;
   readonly #users: UserTlsAcceptor | null;
-  readonly #dial: (to: TcpSocketConnectOpts) => SecureDial | null;
+  readonly #dial: (to: TcpNetConnectOpts) => SecureDial | null;
   readonly #forgetSecret: () => void;
   readonly #connections = new Set<TcpConnection>();
   readonly #input = new SharedInput();

@@ -2,7 +2,7 @@
  * TLS on the cluster port for clients that log in as users. The node shows its server certificate, and the client shows none. Such a client
  * announces itself by ALPN, which only selects this handshake: the connection has no rights until its hello carries a valid password.
  */
-import type { Socket, TcpSocketConnectOpts } from "node:net";
+import type { Socket, TcpNetConnectOpts } from "node:net";
 import { connect, createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import { formatAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
@@ -53,7 +53,7 @@ export class UserTlsAcceptor {
 }
 
 /** Opens a TLS connection to a node, for a client that logs in as a user. */
-export function dialAsUser(to: TcpSocketConnectOpts, trust: ServerTrust): SecureDial {
+export function dialAsUser(to: TcpNetConnectOpts, trust: ServerTrust): SecureDial {
   const { host = "", port } = to;
   const socket = connect({ ...to, ...LINK_TLS, ...tlsOptionsFor(trust, host), ALPNProtocols: [PROTOCOL] });
   socket.setNoDelay(to.noDelay);

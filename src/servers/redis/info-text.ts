@@ -334,12 +334,12 @@ function statsFields({
 
 function cpuFields(): readonly Field[] {
   const { user, system } = process.cpuUsage();
+  const thread = process.threadCpuUsage();
   return [
     ["used_cpu_sys", (system / 1e6).toFixed(6)],
     ["used_cpu_user", (user / 1e6).toFixed(6)],
-    // Node.js 20 has no figures for one thread.
-    ["used_cpu_sys_main_thread", (system / 1e6).toFixed(6)],
-    ["used_cpu_user_main_thread", (user / 1e6).toFixed(6)],
+    ["used_cpu_sys_main_thread", (thread.system / 1e6).toFixed(6)],
+    ["used_cpu_user_main_thread", (thread.user / 1e6).toFixed(6)],
   ];
 }
 

@@ -1,14 +1,14 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EntryBatches } from "../../../src/consensus/host/entry-batches.ts";
 import { ByteSlab } from "../../../src/foundation/encoding/byte-slab.ts";
 
-test("commands form the same entries whether they are appended singly or in batches", () => {
+test("commands form the same entries whether they are appended singly or in batches", async () => {
   const command = fc.record({
     bytes: fc.uint8Array({ minLength: 1, maxLength: 9 }),
     rewritten: fc.constantFrom(0, 1, 1_500_000, 5_000_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(command, { minLength: 1 }), { maxLength: 4 }), (batches) => {
       const [singly, together] = [new EntryBatches(new ByteSlab()), new EntryBatches(new ByteSlab())];
       for (const batch of batches) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   cutOfCrowdedLog,
@@ -70,8 +70,8 @@ test("the entries of a member that catches up stay beyond all limits, and those 
   expect(cutOfLog(logOf(40_000, ALL, 30), { sizeBytes: 0 }, needing(40_000), LIMITS)).toBe(40_100 - 500);
 });
 
-test("whatever is asked: only what is applied is cut, and what is left is within the limits or needed", () => {
-  fc.assert(
+test("whatever is asked: only what is applied is cut, and what is left is within the limits or needed", async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         kept: fc.integer({ min: 0, max: 6_000 }),

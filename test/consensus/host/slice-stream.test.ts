@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { SliceCutter, SliceJoiner } from "../../../src/consensus/host/slice-stream.ts";
 import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
@@ -18,9 +18,9 @@ function framed(slice: Uint8Array): Uint8Array {
 }
 
 describe("slices over a stream of bounded pieces", () => {
-  test("arrive whole and in order, however long they are and wherever the pieces end", () => {
+  test("arrive whole and in order, however long they are and wherever the pieces end", async () => {
     const slice = fc.uint8Array({ minLength: 1, maxLength: 300 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(slice, { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 90 })),
@@ -53,12 +53,12 @@ describe("slices over a stream of bounded pieces", () => {
     expect(got).toEqual([1, 2, 3].flatMap((each) => Array(10).fill(each)));
   });
 
-  test("that are given back are filled again, and others never", () => {
+  test("that are given back are filled again, and others never", async () => {
     const length = fc.oneof(
       fc.integer({ min: 1, max: 5_000 }),
       fc.integer({ min: 14 * 1024, max: 100 * 1024 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(length, fc.boolean()), { minLength: 1, maxLength: 30 }), (slices) => {
         const held: { slice: Uint8Array<ArrayBuffer>; fill: number }[] = [];
         const joiner = new SliceJoiner((slice) => held.push({ slice, fill: slice[0] ?? 0 }));

@@ -1,5 +1,5 @@
 /** Raft messages of every kind, for tests of their codec. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Configuration } from "../../../src/consensus/raft/configuration.ts";
 import type { Entry } from "../../../src/consensus/raft/entry.ts";
 import type { RaftMessage } from "../../../src/consensus/raft/messages.ts";

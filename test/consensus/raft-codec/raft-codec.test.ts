@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Entry } from "../../../src/consensus/raft/entry.ts";
 import { decodeRaftMessage } from "../../../src/consensus/raft-codec/raft-codec.ts";
@@ -7,8 +7,8 @@ import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 import { encode, FROM, messages, TO } from "./raft-arbitraries.ts";
 
 describe("the raft codec", () => {
-  test("decodes every message to what was encoded, at any offset", () => {
-    fc.assert(
+  test("decodes every message to what was encoded, at any offset", async () => {
+    await fc.assert(
       fc.property(messages, fc.nat(9), (message, offset) => {
         const bytes = encode(message);
         const shifted = new Uint8Array(offset + bytes.length);
@@ -19,8 +19,8 @@ describe("the raft codec", () => {
     );
   });
 
-  test("refuses a message cut short at any byte", () => {
-    fc.assert(
+  test("refuses a message cut short at any byte", async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         const bytes = encode(message);
         for (let length = 0; length < bytes.length; length++) {
@@ -36,7 +36,7 @@ describe("the raft codec", () => {
     expect(() => decodeRaftMessage(new Uint8Array([...bytes, 0]), 0, FROM, TO)).toThrow(/trailing bytes/);
   });
 
-  test("answers garbage with a message or a WireError, never with anything else", () => {
+  test("answers garbage with a message or a WireError, never with anything else", async () => {
     const garbage = fc.oneof(
       fc.uint8Array({ maxLength: 64 }),
       fc.tuple(messages, fc.nat(), fc.nat(255)).map(([message, at, value]) => {
@@ -45,7 +45,7 @@ describe("the raft codec", () => {
         return bytes;
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(garbage, (bytes) => {
         try {
           decodeRaftMessage(bytes, 0, FROM, TO);

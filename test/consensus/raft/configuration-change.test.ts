@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   type Configuration,
@@ -84,8 +84,8 @@ describe("every change", () => {
     fc.constant({ type: "leave-joint" as const }),
   );
 
-  test("keeps the lists sorted and disjoint, leaves voters, and lets neighbouring majorities meet", () => {
-    fc.assert(
+  test("keeps the lists sorted and disjoint, leaves voters, and lets neighbouring majorities meet", async () => {
+    await fc.assert(
       fc.property(fc.array(changes, { maxLength: 12 }), (history) => {
         let current = configurationOf([1, 2, 3].map(nodeOf));
         for (const change of history) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { configurationOf, EMPTY_CONFIGURATION } from "../../../src/consensus/raft/configuration.ts";
 import { ConfigurationHistory } from "../../../src/consensus/raft/configuration-history.ts";
@@ -23,8 +23,8 @@ describe("the log", () => {
     expect([4, 5, 6, 7, 8, 9].map((index) => log.termAt(index))).toEqual([null, 2, 3, 3, 4, null]);
   });
 
-  test("finds the last index within a term, as a scan would", () => {
-    fc.assert(
+  test("finds the last index within a term, as a scan would", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(3), { maxLength: 12 }), fc.nat(20), fc.nat(12), (steps, index, value) => {
         let reached = 1;
         const terms = steps.map((step) => {
@@ -115,8 +115,8 @@ describe("the window of requests in flight", () => {
     expect([window.count, window.bytes]).toEqual([0, 0]);
   });
 
-  test("behaves like a plain list, however it wraps and grows", () => {
-    fc.assert(
+  test("behaves like a plain list, however it wraps and grows", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.boolean(), fc.nat(30)), { maxLength: 60 }), (acts) => {
         const window = new Inflights(9, 1_000_000);
         let plain: [number, number][] = [];

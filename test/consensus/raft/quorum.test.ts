@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
 import {
@@ -82,9 +82,9 @@ describe("a joint quorum", () => {
     expect(jointVote(joint, votes)).toBe(outcome);
   });
 
-  test("agrees with counting, for any voters and any values", () => {
+  test("agrees with counting, for any voters and any values", async () => {
     const sets = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         sets,
         fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 }),

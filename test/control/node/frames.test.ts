@@ -1,7 +1,7 @@
 /**
  * Bytes that no honest peer would send, given to everything in a node that reads frames.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { nodeId } from "../../../src/foundation/base/ids.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
@@ -47,7 +47,7 @@ const readers: readonly (readonly [name: string, read: (bytes: Uint8Array) => vo
 
 for (const [name, read] of readers) {
   test(`${name} frames of garbage raise a WireError at most, and the node serves on`, async () => {
-    fc.assert(
+    await fc.assert(
       fc.property(frames, (bytes) => {
         try {
           read(Buffer.from(bytes));

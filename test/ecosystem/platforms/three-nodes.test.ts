@@ -1,4 +1,4 @@
-/** The smoke test of a runtime: the packaged programs form a cluster on the Node.js that runs this file. */
+/** The smoke test of a platform: the packaged programs form a cluster. */
 // @tier main-timing
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";

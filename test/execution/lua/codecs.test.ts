@@ -1,5 +1,5 @@
 /** What `cjson`, `cmsgpack` and `struct` write, they read back. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { LuaEngine } from "../../../src/execution/lua/engine.ts";
 import { LuaTable, type LuaValue } from "../../../src/execution/lua/runtime/value.ts";
@@ -40,34 +40,34 @@ function tree(numbers: fc.Arbitrary<number>): fc.Arbitrary<LuaValue> {
 }
 
 describe("codecs", () => {
-  it("read back every value as JSON", () => {
+  it("read back every value as JSON", async () => {
     const numbers = fc.oneof(
       fc.integer(),
       fc.integer({ min: -9999, max: 9999 }).map((value) => value / 16),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(tree(numbers), (value) => {
         expect(engine.run(same, { VALUE: new LuaTable([value, "json"]) }, LIMITS, 1)).toBe(true);
       }),
     );
   });
 
-  it("read back every value as MessagePack", () => {
+  it("read back every value as MessagePack", async () => {
     const numbers = fc.oneof(fc.integer(), fc.maxSafeInteger(), fc.double({ noNaN: true }));
-    fc.assert(
+    await fc.assert(
       fc.property(tree(numbers), (value) => {
         expect(engine.run(same, { VALUE: new LuaTable([value, "pack"]) }, LIMITS, 1)).toBe(true);
       }),
     );
   });
 
-  it("read back numbers of every size and order of bytes", () => {
+  it("read back numbers of every size and order of bytes", async () => {
     const script = engine.compile(
       "local f = VALUE[1] return struct.unpack(f, struct.pack(f, VALUE[2])) == VALUE[2]",
       "user_script",
     );
     const sizes = fc.constantFrom(1, 2, 3, 4, 5, 6, 8);
-    fc.assert(
+    await fc.assert(
       fc.property(
         sizes,
         fc.constantFrom("<", ">"),

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   DEFAULT_RESP_PARSER_LIMITS,
@@ -51,16 +51,16 @@ const binary = fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array
 const request = fc.array(binary, { minLength: 1, maxLength: 5 });
 
 describe("requests of bulk strings", () => {
-  test("any arguments come out as they went in", () => {
-    fc.assert(
+  test("any arguments come out as they went in", async () => {
+    await fc.assert(
       fc.property(fc.array(request, { maxLength: 8 }), (requests) => {
         expect(parse([bytes(requests.map(encode).join(""))])).toEqual({ requests, error: null });
       }),
     );
   });
 
-  test("what comes out does not depend on where the input is cut", () => {
-    fc.assert(
+  test("what comes out does not depend on where the input is cut", async () => {
+    await fc.assert(
       fc.property(
         fc.array(request, { maxLength: 6 }),
         fc.array(fc.nat(), { maxLength: 20 }),
@@ -107,7 +107,7 @@ describe("requests of bulk strings", () => {
 });
 
 describe("garbage", () => {
-  test("never throws, and its verdict does not depend on where it is cut", () => {
+  test("never throws, and its verdict does not depend on where it is cut", async () => {
     const alphabet = fc.constantFrom(
       "*",
       "$",
@@ -127,7 +127,7 @@ describe("garbage", () => {
       "PING",
     );
     const text = fc.array(alphabet, { maxLength: 60 }).map((parts) => parts.join(""));
-    fc.assert(
+    await fc.assert(
       fc.property(text, fc.array(fc.nat(), { maxLength: 12 }), (garbage, cuts) => {
         const whole = parse([bytes(garbage)]);
         expect(parse(cut(bytes(garbage), cuts))).toEqual(whole);
@@ -136,8 +136,8 @@ describe("garbage", () => {
     );
   });
 
-  test("random bytes never throw", () => {
-    fc.assert(
+  test("random bytes never throw", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2_000 }), (input) => {
         parse([input]);
       }),
@@ -243,11 +243,11 @@ describe("limits", () => {
   });
 });
 
-test("requests with long arguments are offered whole and in order, wherever they are cut and whatever becomes of them", () => {
+test("requests with long arguments are offered whole and in order, wherever they are cut and whatever becomes of them", async () => {
   const length = fc.constantFrom(0, 3, 200, 5_000, 70_000, 262_000, 300_000);
   const request = fc.array(length, { minLength: 1, maxLength: 3 });
   const verdicts = fc.array(fc.constantFrom("taken", "declined", "deferred"), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(request, { maxLength: 5 }),
       fc.array(fc.nat(), { maxLength: 20 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   decodeMap,
@@ -116,8 +116,8 @@ function wireErrorOrNothing(decode: () => unknown): boolean {
 }
 
 describe("cluster maps as bytes", () => {
-  it("come back as they went", () => {
-    fc.assert(
+  it("come back as they went", async () => {
+    await fc.assert(
       fc.property(map, (value) => {
         expect(decodeMap(encodeMap(value))).toEqual(value);
       }),
@@ -132,15 +132,15 @@ describe("cluster maps as bytes", () => {
     expect(wireErrorOrNothing(() => decodeMap(new Uint8Array([...bytes, 0])))).toBe(true);
   });
 
-  it("raise nothing but a WireError when bytes are wrong", () => {
-    fc.assert(
+  it("raise nothing but a WireError when bytes are wrong", async () => {
+    await fc.assert(
       fc.property(map, fc.nat(), fc.integer({ min: 0, max: 255 }), (value, where, byte) => {
         const bytes = Uint8Array.from(encodeMap(value));
         bytes[where % bytes.length] = byte;
         wireErrorOrNothing(() => decodeMap(bytes));
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         wireErrorOrNothing(() => decodeMap(bytes));
         wireErrorOrNothing(() => decodeMap(new Uint8Array([1, ...bytes])));
@@ -166,16 +166,16 @@ describe("cluster maps as bytes", () => {
 });
 
 describe("map commands as bytes", () => {
-  it("come back as they went", () => {
-    fc.assert(
+  it("come back as they went", async () => {
+    await fc.assert(
       fc.property(command, (value) => {
         expect(decodeMapCommand(encodeMapCommand(value))).toEqual(value);
       }),
     );
   });
 
-  it("are refused when cut anywhere", () => {
-    fc.assert(
+  it("are refused when cut anywhere", async () => {
+    await fc.assert(
       fc.property(command, (value) => {
         const bytes = encodeMapCommand(value);
         for (let length = 0; length < bytes.length; length++) {
@@ -186,15 +186,15 @@ describe("map commands as bytes", () => {
     );
   });
 
-  it("raise nothing but a WireError when bytes are wrong", () => {
-    fc.assert(
+  it("raise nothing but a WireError when bytes are wrong", async () => {
+    await fc.assert(
       fc.property(command, fc.nat(), fc.integer({ min: 0, max: 255 }), (value, where, byte) => {
         const bytes = Uint8Array.from(encodeMapCommand(value));
         bytes[where % bytes.length] = byte;
         wireErrorOrNothing(() => decodeMapCommand(bytes));
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 9 }),
         fc.uint8Array({ maxLength: 100 }),

@@ -1,5 +1,5 @@
 // @tier main-compute
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isMember } from "../../../src/consensus/raft/configuration.ts";
 import type { MapMember } from "../../../src/fleet/cluster/cluster-map.ts";
@@ -482,8 +482,8 @@ const events: fc.Arbitrary<readonly Event[]> = fc.array(
 );
 
 describe("any history of joins, deaths, returns and drains", () => {
-  it("ends in peace, with every shard on as many live nodes as there can be, evenly", () => {
-    fc.assert(
+  it("ends in peace, with every shard on as many live nodes as there can be, evenly", async () => {
+    await fc.assert(
       fc.property(
         events,
         fc.integer({ min: 1, max: 5 }),

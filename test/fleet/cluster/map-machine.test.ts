@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type ClusterMap,
@@ -326,7 +326,7 @@ describe("the machine", () => {
     expect(versions).toEqual([2, 3, 1]);
   });
 
-  it("keeps every map valid whatever is proposed, and never changes one it has handed out", () => {
+  it("keeps every map valid whatever is proposed, and never changes one it has handed out", async () => {
     const number = fc.integer({ min: 1, max: 6 });
     const numbers = fc.array(number, { maxLength: 5 });
     const command: fc.Arbitrary<MapCommand> = fc.oneof(
@@ -352,7 +352,7 @@ describe("the machine", () => {
         }),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 40 }), (commands) => {
         let map = mapOf(2);
         const removed = new Set<string>();

@@ -1,5 +1,5 @@
 /** The shared settings as part of the cluster map: their commands, their bytes, and who receives them. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   decodeMap,
@@ -45,12 +45,12 @@ test("each recovery has a ballot of its own, and only on the map that it was pla
   expect(applyMapCommand(next, begin)).toMatchObject({ reason: "map-changed" });
 });
 
-test("settings survive encoding, and damaged bytes are refused", () => {
+test("settings survive encoding, and damaged bytes are refused", async () => {
   const binary = fc.uint8Array({ maxLength: 20 }).map((bytes) => Buffer.from(bytes).toString("latin1"));
   const changes = fc.array(
     fc.record({ kind: fc.constantFrom("user", "config"), name: binary, value: fc.option(binary) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(changes, fc.boolean(), fc.nat(), fc.nat(255), (drawn, bySlots, place, byte) => {
       const command = change(0, ...drawn);
       expect(decodeMapCommand(encodeMapCommand(command))).toEqual(command);

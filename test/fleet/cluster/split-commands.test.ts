@@ -53,7 +53,7 @@ test("maps and commands are read back as they were written", () => {
   for (const command of COMMANDS) expect(decodeMapCommand(encodeMapCommand(command))).toEqual(command);
 });
 
-test("damaged ones cause a WireError and nothing else", () => {
+test("damaged ones cause a WireError and nothing else", async () => {
   const inputs = fc.constantFrom(
     ...MAPS.map((map) => [decodeMap, encodeMap(map)]),
     ...COMMANDS.map((command) => [decodeMapCommand, encodeMapCommand(command)]),
@@ -65,5 +65,5 @@ test("damaged ones cause a WireError and nothing else", () => {
       expect(error).toBeInstanceOf(WireError);
     }
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { planReplicas } from "../../../src/fleet/placement/plan.ts";
 import { planSystemVoters } from "../../../src/fleet/placement/system-voters.ts";
@@ -14,8 +14,8 @@ const plan = (members, current = []) => planReplicas({ shards: 16, replicationFa
 const hostsOf = (nodes, members) => new Set(nodes.map((node) => members.find(({ id }) => id === node).host));
 const FLEETS = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 5 });
 
-test("the replicas of a shard use as many hosts as they can, also from a plan that ignored hosts", () => {
-  fc.assert(
+test("the replicas of a shard use as many hosts as they can, also from a plan that ignored hosts", async () => {
+  await fc.assert(
     fc.property(FLEETS, fc.boolean(), (processes, isUpgraded) => {
       const members = membersOn(processes);
       const planned = plan(members, isUpgraded ? plan(members.map(({ host: _, ...rest }) => rest)) : []);
@@ -28,8 +28,8 @@ test("the replicas of a shard use as many hosts as they can, also from a plan th
   );
 });
 
-test("no host has a majority of the system group if there are three", () => {
-  fc.assert(
+test("no host has a majority of the system group if there are three", async () => {
+  await fc.assert(
     fc.property(FLEETS, (processes) => {
       fc.pre(processes.length >= 3);
       const members = membersOn(processes);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { planReplicas, planWithinLimits } from "../../../src/fleet/placement/plan.ts";
 import { NO_USAGE } from "../../../src/fleet/placement/usage.ts";
@@ -67,13 +67,13 @@ function settle(
 
 const sized = (...limits: number[]) => limits.map((bytes) => ({ bytes }));
 
-test("moves for balance and zones settle, keep all copies and fill no machine beyond its limit", () => {
+test("moves for balance and zones settle, keep all copies and fill no machine beyond its limit", async () => {
   const machine = fc.record({
     bytes: fc.integer({ min: 10, max: 400 }),
     zone: fc.constantFrom("a", "b", "c"),
   });
   const shards = fc.array(fc.oneof(fc.nat(40), fc.nat(5), fc.nat(150)), { minLength: 4, maxLength: 16 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(machine, { minLength: 4, maxLength: 8 }), shards, (machines, shardBytes) => {
       const { before, held, unmet } = settle(machines, 3, shardBytes);
       expect(unmet.copies).toBe(0);
@@ -131,10 +131,10 @@ test.each(["dead", "draining"])(
   },
 );
 
-test("repairs settle, and overfill no machine while a machine with ample room lacks one of its shards", () => {
+test("repairs settle, and overfill no machine while a machine with ample room lacks one of its shards", async () => {
   const limits = fc.array(fc.integer({ min: 60, max: 160 }), { minLength: 3, maxLength: 5 });
   const shards = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 6, maxLength: 16 });
-  fc.assert(
+  await fc.assert(
     fc.property(limits, shards, (small, shardBytes) => {
       const machines = [{ bytes: 100, state: "draining" }, ...sized(10_000, ...small)];
       const { held, rows } = settle(machines, machines.length, shardBytes);

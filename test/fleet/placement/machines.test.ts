@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   decodeMap,
@@ -47,8 +47,8 @@ const fleets = fc.record({
 });
 
 describe("placement over machines", () => {
-  it("gives a group one replica per machine, divides a machine's part evenly, and is stable", () => {
-    fc.assert(
+  it("gives a group one replica per machine, divides a machine's part evenly, and is stable", async () => {
+    await fc.assert(
       fc.property(fleets, ({ counts, zones, shards, factor }) => {
         const map = planned(mapOf(1, shards, factor), membersOf(counts, zones));
         for (const machines of machinesOf(map)) {
@@ -69,8 +69,8 @@ describe("placement over machines", () => {
     );
   });
 
-  it("moves nothing between machines when the number of workers changes", () => {
-    fc.assert(
+  it("moves nothing between machines when the number of workers changes", async () => {
+    await fc.assert(
       fc.property(fleets, ({ counts, zones, shards, factor }) => {
         const before = planned(mapOf(1, shards, factor), membersOf(counts, zones));
         const more = membersOf(

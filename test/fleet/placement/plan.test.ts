@@ -75,8 +75,8 @@ describe("planReplicas", () => {
     expect(plan([], [], 2)).toEqual([[], []]);
   });
 
-  it("is even in replicas and in preferred leaders, whatever the numbers", () => {
-    fc.assert(
+  it("is even in replicas and in preferred leaders, whatever the numbers", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 40 }),
         fc.integer({ min: 1, max: 200 }),
@@ -93,8 +93,8 @@ describe("planReplicas", () => {
     );
   });
 
-  it("keeps replicas of a shard in distinct zones while zones suffice, and even then loads are even", () => {
-    fc.assert(
+  it("keeps replicas of a shard in distinct zones while zones suffice, and even then loads are even", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 3, max: 6 }),
         fc.integer({ min: 1, max: 5 }),
@@ -141,8 +141,8 @@ describe("planReplicas", () => {
     }
   });
 
-  it("loads nodes in proportion to their weights, to less than one replica", () => {
-    fc.assert(
+  it("loads nodes in proportion to their weights, to less than one replica", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 16, maxLength: 30 }),
         fc.integer({ min: 1, max: 150 }),
@@ -165,8 +165,8 @@ describe("planReplicas", () => {
     expect(plan([member(0, { weight: 0 })], [], 2)).toEqual([[id(0)], [id(0)]]);
   });
 
-  it("does not depend on the order of members", () => {
-    fc.assert(
+  it("does not depend on the order of members", async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray([...fleet(9, 2).keys()], { minLength: 9 }), (order) => {
         const members = fleet(9, 2);
         expect(plan(order.map((at) => members[at] as PlacementMember))).toEqual(plan(members));
@@ -272,14 +272,14 @@ describe("planReplicas", () => {
     expect(() => plan([member(1, { weight: Number.NaN })])).toThrow(/weight/);
   });
 
-  it("stays sound and even through any sequence of joins, deaths, drains, removals and changes of zone", () => {
+  it("stays sound and even through any sequence of joins, deaths, drains, removals and changes of zone", async () => {
     const step = fc.record({
       kind: fc.constantFrom("join", "die", "drain", "remove", "revive", "reweigh", "rezone"),
       pick: fc.nat(1_000),
       zone: fc.nat(3),
       weight: fc.integer({ min: 1, max: 3 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(step, { minLength: 1, maxLength: 30 }),
         fc.integer({ min: 1, max: 48 }),

@@ -1,5 +1,5 @@
 // @tier main-compute
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { placementPlan } from "../../../src/fleet/cluster/rebalancing/placement-plan.ts";
 import { amount } from "../../support/amount.ts";
@@ -124,8 +124,8 @@ function checkFleet({ limits, shards, percent, tags, events, movesMax, seed }) {
 
 test(
   "plans end, keep fault tolerance, and overfill no machine while there is room",
-  () => {
-    fc.assert(fc.property(fleets, checkFleet), { numRuns: amount(25, 1_000), endOnFailure: true });
+  async () => {
+    await fc.assert(fc.property(fleets, checkFleet), { numRuns: amount(25, 1_000), endOnFailure: true });
   },
   amount(120_000, 3_600_000),
 );

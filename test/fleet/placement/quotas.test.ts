@@ -35,8 +35,8 @@ describe("quotas", () => {
     expect(quotas.map(({ low, high }) => `${low}-${high}`)).toEqual(expected);
   });
 
-  it("bound the total from both sides and respect every cap", () => {
-    fc.assert(
+  it("bound the total from both sides and respect every cap", async () => {
+    await fc.assert(
       fc.property(
         fc.array(
           fc.record({

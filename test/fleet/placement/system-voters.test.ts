@@ -68,8 +68,8 @@ describe("planSystemVoters", () => {
     expect(planSystemVoters(fleet(["draining", "dead"]), [id(1), id(0)])).toEqual([id(1), id(0)]);
   });
 
-  it("is sound and settled for any members and voters", () => {
-    fc.assert(
+  it("is sound and settled for any members and voters", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom<PlacementMember["state"]>("alive", "dead", "draining"), { maxLength: 12 }),
         fc.integer({ min: 1, max: 4 }),

@@ -1,6 +1,6 @@
 /** Plans for fleets that are nearly full after a loss, with few and unequal shards. A move that makes room must not be undone. */
 // @tier main-compute
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { amount } from "../../support/amount.ts";
 import { ModelFleet } from "./model-fleet.ts";
@@ -24,7 +24,7 @@ test("a copy takes the room that was made for it, although it then fills its mac
   ]);
 });
 
-test("shards stop moving", () => {
+test("shards stop moving", async () => {
   const fleets = fc.record({
     machines: fc.integer({ min: 5, max: 8 }),
     percent: fc.integer({ min: 82, max: 102 }),
@@ -41,5 +41,5 @@ test("shards stop moving", () => {
     const limit = Math.ceil((100 * total) / (fleet.machines - 1) / percent);
     expect(() => loseOne({ ...fleet, limit })).not.toThrow();
   };
-  fc.assert(fc.property(fleets, settles), { numRuns: amount(150, 3_000), endOnFailure: true });
+  await fc.assert(fc.property(fleets, settles), { numRuns: amount(150, 3_000), endOnFailure: true });
 }, 120_000);

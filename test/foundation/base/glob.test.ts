@@ -41,9 +41,9 @@ describe("glob", () => {
     expect(new Glob(pattern).matches(text)).toBe(expected);
   });
 
-  it("agrees with the textbook definition", () => {
+  it("agrees with the textbook definition", async () => {
     const symbol = fc.constantFrom("a", "b", "?", "*", "[ab]", "[^a]", "\\*");
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(symbol, { maxLength: 8 }),
         fc.string({ unit: fc.constantFrom("a", "b", "*"), maxLength: 8 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { configText } from "../../../cli/daemon/config-output.ts";
 import { resolveDaemonSettings } from "../../../cli/daemon/settings.ts";
@@ -59,7 +59,7 @@ it.each([
   expect(() => resolveNodeOptions({ seeds: [seed] })).toThrow(TypeError);
 });
 
-it("any seed is either refused as a usage error or accepted by the node too", () => {
+it("any seed is either refused as a usage error or accepted by the node too", async () => {
   const unit = fc.constantFrom(
     "file:",
     "exec:",
@@ -71,7 +71,7 @@ it("any seed is either refused as a usage error or accepted by the node too", ()
     "port=",
     ..."a1=,;:'\" \0\n",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (seed) => {
       try {
         resolveNodeOptions(settings(seed).node);

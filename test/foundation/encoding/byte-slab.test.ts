@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { allocate, release } from "../../../src/foundation/base/buffers/buffer-pool.ts";
 import { ByteSlab } from "../../../src/foundation/encoding/byte-slab.ts";
 
 describe("a ByteSlab", () => {
-  test("keeps what it is given, whatever is given later and whatever becomes of the original", () => {
-    fc.assert(
+  test("keeps what it is given, whatever is given later and whatever becomes of the original", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 3_000 }), { maxLength: 60 }), (all) => {
         const slab = new ByteSlab();
         const kept = all.map((bytes) => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { allocate, pooledCopyOf, release, retain } from "../../../src/foundation/base/buffers/buffer-pool.ts";
 import { nodeId } from "../../../src/foundation/base/ids.ts";
@@ -27,7 +27,7 @@ describe("what a ByteWriter writes, a ByteReader reads", () => {
     reader.expectEnd();
   });
 
-  test("every type, in any order, across growth", () => {
+  test("every type, in any order, across growth", async () => {
     const item = fc.oneof(
       fc.record({ type: fc.constant("u8" as const), value: fc.nat(255) }),
       fc.record({ type: fc.constant("u16" as const), value: fc.nat(65_535) }),
@@ -46,7 +46,7 @@ describe("what a ByteWriter writes, a ByteReader reads", () => {
         value: fc.bigInt(0n, 2n ** 64n - 1n).map((id) => nodeId(id.toString(16).padStart(16, "0"))),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(item), (items) => {
         const writer = new ByteWriter(1);
         for (const { type, value } of items) (writer[type] as (value: unknown) => void)(value);
@@ -90,7 +90,7 @@ describe("a ByteWriter", () => {
     expect([...writer.copy()]).toEqual([1]);
   });
 
-  test("gives in pieces, with what was lent between, exactly what one that copies gives at once", () => {
+  test("gives in pieces, with what was lent between, exactly what one that copies gives at once", async () => {
     const lent = fc
       .integer({ min: 60_000, max: 70_000 })
       .map((bytes) => pooledCopyOf(Buffer.alloc(bytes, bytes % 251)));
@@ -100,7 +100,7 @@ describe("a ByteWriter", () => {
       fc.record({ type: fc.constant("back" as const), share: fc.double({ min: 0, max: 1, noNaN: true }) }),
       fc.record({ type: fc.constant("patch" as const), value: fc.nat() }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         const writers = [new ByteWriter(8, "borrowing"), new ByteWriter(8)] as const;
         const [borrowing, copying] = writers;

@@ -8,8 +8,8 @@ const BYTES_MAX = 64 * 1024;
 const TEXT = Buffer.from(Array.from({ length: 500 }, (_, at) => `user:${at} Alice`).join(","));
 
 describe("lz4", () => {
-  it("gives back what it packed", () => {
-    fc.assert(
+  it("gives back what it packed", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2_000 }), (bytes) => {
         expect(Buffer.from(lz4Decompress(lz4Compress(bytes), BYTES_MAX))).toEqual(Buffer.from(bytes));
       }),
@@ -54,9 +54,9 @@ describe("lz4", () => {
     }
   });
 
-  it("answers damage with WireError or with bytes of the announced length, and works on afterwards", () => {
+  it("answers damage with WireError or with bytes of the announced length, and works on afterwards", async () => {
     const packed = lz4Compress(TEXT);
-    fc.assert(
+    await fc.assert(
       fc.property(damaged, (damage) => {
         try {
           expect(lz4Decompress(damage(packed), BYTES_MAX).length).toBeLessThanOrEqual(BYTES_MAX);

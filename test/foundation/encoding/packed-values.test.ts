@@ -39,8 +39,8 @@ const { tie: anything } = fc.letrec((tie) => ({
 }));
 
 describe("a packed value", () => {
-  it("comes back as it was, whatever it is made of", () => {
-    fc.assert(
+  it("comes back as it was, whatever it is made of", async () => {
+    await fc.assert(
       fc.property(anything, (value) => {
         expect(unpackValue(stored(value))).toEqual(value);
       }),

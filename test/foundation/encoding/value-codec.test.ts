@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checkMessagePack, NESTING_MAX } from "../../../src/foundation/encoding/messagepack-check.ts";
 import {
@@ -37,12 +37,12 @@ describe("structured values", () => {
     expect(value.bytes).toBeInstanceOf(Uint8Array);
   });
 
-  test("whatever JSON can say, and bytes and bigints with it, survives", () => {
+  test("whatever JSON can say, and bytes and bigints with it, survives", async () => {
     // A negative zero arrives as zero: MessagePack's integers know only one.
     const json = fc.jsonValue({ maxDepth: 3 }).map((value) => JSON.parse(JSON.stringify(value)) as unknown);
     const number = fc.double({ noNaN: true }).map((value) => value + 0);
     const leaf = fc.oneof(json, fc.bigInt(), number);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(fc.stringMatching(/^[a-z]{1,8}$/), leaf), (value) => {
         const clean = JSON.stringify(value, (_key, each) => (typeof each === "bigint" ? `${each}n` : each));
         fc.pre(!clean.includes("__proto__"));
@@ -95,8 +95,8 @@ describe("bytes from strangers", () => {
     expect(() => decodeValue(nested(100_000))).toThrow(WireError);
   });
 
-  test("any bytes decode or are a WireError, nothing else", () => {
-    fc.assert(
+  test("any bytes decode or are a WireError, nothing else", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         try {
           decodeValue(bytes);

@@ -60,8 +60,8 @@ describe("key hash", () => {
     expect(hash.hash(text)).toBe(expected);
   });
 
-  it("hashes the bytes of a binary string, not their UTF-8 form", () => {
-    fc.assert(
+  it("hashes the bytes of a binary string, not their UTF-8 form", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         expect(hash.hash(Buffer.from(bytes).toString("latin1"))).toBe(xxh64(bytes));
       }),
@@ -75,9 +75,9 @@ describe("key hash", () => {
     expect(() => hash.hash(`${key}k`)).toThrow(/limit/);
   });
 
-  it("maps a key to xxhash64(key) modulo shards, short or long", () => {
+  it("maps a key to xxhash64(key) modulo shards, short or long", async () => {
     const key = fc.string({ unit: "binary-ascii", maxLength: 100, size: "max" });
-    fc.assert(
+    await fc.assert(
       fc.property(key, fc.integer({ min: 1, max: 4_096 }), (text, shards) => {
         fc.pre(!text.includes("{"));
         expect(hash.modulo(text, shards)).toBe(Number(xxh64(Buffer.from(text, "latin1")) % BigInt(shards)));

@@ -33,10 +33,10 @@ it.each(["", "*", "bull:*", "a**:", "a b", "{a}", "a?", "ä:", "lock:*:", "crema
 
 it.each([undefined, "crc16"])(
   "places a key as its prefix, in any database or buffer, with its guard (%s)",
-  (keyHash) => {
+  async (keyHash) => {
     const text = (...units) => fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 7 });
     const plain = new ShardMap({ shardCount: 16, keyHash }, modulo);
-    fc.assert(
+    await fc.assert(
       fc.property(text("a", ":", "*:"), text("a", "b", ":", ":", "{", "}"), (pattern, key) => {
         const map = new ShardMap({ shardCount: 16, keyHash, keyRules: pattern }, modulo);
         const matched = new RegExp(`^${pattern.replaceAll("*", "[^:]*")}`).exec(key)?.[0];

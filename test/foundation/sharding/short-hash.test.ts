@@ -34,10 +34,10 @@ describe("the hash of short keys", () => {
     }
   });
 
-  it("is the library's for any bytes of every length", () => {
+  it("is the library's for any bytes of every length", async () => {
     for (let length = 0; length <= SHORT_BYTES_MAX; length++) {
       const bytes = fc.uint8Array({ minLength: length, maxLength: length });
-      fc.assert(fc.property(bytes, expectLibraryHash), { numRuns: 200 });
+      await fc.assert(fc.property(bytes, expectLibraryHash), { numRuns: 200 });
     }
   });
 
@@ -60,8 +60,8 @@ describe("the hash of short keys", () => {
     }
   });
 
-  it("takes the part between start and end only", () => {
-    fc.assert(
+  it("takes the part between start and end only", async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 12 }),
         fc.uint8Array({ maxLength: SHORT_BYTES_MAX }),

@@ -1,5 +1,6 @@
 /** Random choices for generators, and damage for valid input. Strings are binary. */
-import fc from "fast-check";
+import * as fc from "fast-check";
+import { xorshift128plus } from "pure-rand/generator/xorshift128plus";
 import { Random } from "../../../src/foundation/base/random.ts";
 
 /** Lengths, counts and marks at the edges of the formats: varints, words in both byte orders, and decimal numbers. */
@@ -41,7 +42,7 @@ export class Dice extends Random {
   }
 
   sample<T>(arbitrary: fc.Arbitrary<T>): T {
-    return fc.sample(arbitrary, { seed: this.nextU32(), numRuns: 1 })[0] as T;
+    return arbitrary.generate(new fc.Random(xorshift128plus(this.nextU32())), undefined).value;
   }
 
   /** Applies a few changes. `words` are meaningful pieces of the format. */

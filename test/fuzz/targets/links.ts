@@ -1,6 +1,6 @@
 /** What nodes send each other: link frames with their codecs, gossip, and structured values. Only a `WireError` may be thrown. */
 import { deepStrictEqual, equal } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeRaftMessage, encodeRaftMessage } from "../../../src/consensus/raft-codec/raft-codec.ts";
 import { decodeMap, encodeMap } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { bootNonce } from "../../../src/foundation/base/ids.ts";

@@ -1,7 +1,7 @@
 /** Damaged Lua source, library headers, JSON and MessagePack, and round trips of both codecs. */
 
 import { deepStrictEqual, equal } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { pack, unpack } from "msgpackr";
 import { LuaEngine } from "../../../src/execution/lua/engine.ts";
 import { LimitError, LuaError } from "../../../src/execution/lua/runtime/lua-error.ts";

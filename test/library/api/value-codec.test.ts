@@ -25,9 +25,9 @@ const stored = fc.oneof(
     .map((value) => binaryOf(packValue({ ...value }))),
 );
 
-test.for(["json", "packed"])("%s reads a stored value as it reads its bytes", (name) => {
+test.for(["json", "packed"])("%s reads a stored value as it reads its bytes", async (name) => {
   const codec = new ValueCodec(source, name);
-  fc.assert(
+  await fc.assert(
     fc.property(stored, (binary) => {
       const expected = outcome(() => codec.decode("key", bytesFromBinary(binary)));
       expect(outcome(() => codec.decodeStored("key", binary))).toStrictEqual(expected);

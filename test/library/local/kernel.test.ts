@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { Worker } from "node:worker_threads";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { BINARIES_FILE, compileKernel } from "../../../packaging/kernel-build.ts";
 import { LocalStore, PackedValues, SharedStore } from "../../../src/library/local/index.ts";
@@ -21,7 +21,7 @@ test("the committed binaries are those of the source (npm run build:kernel)", as
 test.each([
   ["private", (options) => new LocalStore(options)],
   ["shared", (options) => SharedStore.create(options)],
-])("a %s store gives the same results with and without the kernel, around its limits", (_, create) => {
+])("a %s store gives the same results with and without the kernel, around its limits", async (_, create) => {
   vi.useFakeTimers({ toFake: ["Date"] });
   const stores = [true, false].map((webAssembly) => create({ maxBytes: 32 * MIB, webAssembly }));
   expect(stores.map((store) => store.stats().usesWebAssembly)).toEqual([true, false]);
@@ -65,7 +65,7 @@ test.each([
       expect(own).toEqual(expected);
     },
   );
-  fc.assert(property, { numRuns: 150 });
+  await fc.assert(property, { numRuns: 150 });
   checkInvariants(stores[0]);
 });
 

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, afterEach, beforeEach, test, vi } from "vitest";
 import { LocalStore, SharedStore } from "../../../src/library/local/index.ts";
 import { amount } from "../../support/amount.ts";
@@ -104,7 +104,7 @@ const steps = fc.constantFrom(...CALL_PREFIXES).chain((prefix) => {
 
 test.each(Object.entries(KINDS))("%s behaves as the model", async (name, open) => {
   const isPersistent = name.includes("persistent");
-  const property = fc.asyncProperty(steps, async (run) => {
+  const property = fc.property(steps, async (run) => {
     const directory = isPersistent ? mkdtempSync(join(ROOT, "run-")) : "";
     const model = new Model();
     const reports = new Reports();
@@ -156,7 +156,7 @@ const LARGE_KINDS = {
   "a shared store": shared,
 };
 
-test.each(Object.entries(LARGE_KINDS))("%s with large collections behaves as the model", (_, open) => {
+test.each(Object.entries(LARGE_KINDS))("%s with large collections behaves as the model", async (_, open) => {
   // Each spans several blocks, and exceeds the memory for decoded collections.
   const members = Array.from({ length: amount(600, 10_000) }, (_, at) => `${at}:`.padEnd(300, "m"));
   const fillings = {
@@ -178,13 +178,13 @@ test.each(Object.entries(LARGE_KINDS))("%s with large collections behaves as the
       for (const store of stores) assert.deepEqual(contentsOfStore(store), contentsOfModel(model));
       checkInvariants(stores[0]);
     });
-    fc.assert(property, { numRuns: amount(1, 10) });
+    await fc.assert(property, { numRuns: amount(1, 10) });
   }
 });
 
 test.each(Object.entries(LARGE_KINDS))(
   "%s that is full behaves as the model while value sizes shift",
-  (_, open) => {
+  async (_, open) => {
     const phase = fc.record({
       bytes: fc.constantFrom(100, 5_000, 17_000, 23_000, 34_000, 45_000, 67_350, 102_000),
       calls: fc.array(fc.tuple(fc.nat(60), fc.nat(250)), { minLength: 60, maxLength: 60 }),
@@ -218,7 +218,7 @@ test.each(Object.entries(LARGE_KINDS))(
           assert.deepEqual(contentsOfStore(store), contentsOfModel(model));
         }
       });
-      fc.assert(property, { numRuns: amount(2, 100) });
+      await fc.assert(property, { numRuns: amount(2, 100) });
     }
   },
 );
@@ -230,7 +230,7 @@ test("a persistent store behaves as the model while its disk fills and empties",
   const skipped = ["cas", "typed", "set.popAll"];
   const needNoSpace = ["delete", "clear", "maintain"];
   let failures = 0;
-  const property = fc.asyncProperty(steps, async (run) => {
+  const property = fc.property(steps, async (run) => {
     const options = { directory: mkdtempSync(join(ROOT, "run-")), fsync: "never", snapshotLogBytes: 30_000 };
     let store = await LocalStore.open(options);
     let model = new Model();

@@ -1,5 +1,5 @@
 /** What an embedded store does, in plain JavaScript, and random calls that run on both. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { PackedValues } from "../../../src/library/local/index.ts";
 
 export const KEYS = ["a", "b", "ключ", "😀", "k".repeat(300), "a\0"];

@@ -1,7 +1,7 @@
 /** Limits, bad input and growth, which the few keys of the model do not reach. */
 // @tier main-compute
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import Keyv from "keyv";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { HASH_FORMAT } from "../../../src/library/local/collections/member-log.ts";
@@ -305,14 +305,14 @@ describe.each([
     ]);
   });
 
-  test("takes any well-formed string, and arrays of another realm", () => {
+  test("takes any well-formed string, and arrays of another realm", async () => {
     const store = create();
     const anyText = fc.string({
       unit: fc.constantFrom(..."a\0\x7f\x80ÿĀ€\uffff😀"),
       maxLength: 80,
       size: "max",
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anyText, anyText, (key, value) => {
         store.set(`\ufeff${key}`, `\ufeff${value}`);
         expect(store.get(Buffer.from(`\ufeff${key}`))).toBe(`\ufeff${value}`);
@@ -492,8 +492,8 @@ test("parts divide keys and limits evenly, in a way that never changes", () => {
     expect(call).toThrow(code("KEY_INVALID"));
 });
 
-test("keys are hashed as in the cluster, with a different seed in each store", () => {
-  fc.assert(
+test("keys are hashed as in the cluster, with a different seed in each store", async () => {
+  await fc.assert(
     fc.property(
       fc.integer(),
       fc.integer(),

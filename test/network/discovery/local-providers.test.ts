@@ -3,7 +3,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { environmentName, SECRET_FLAGS } from "../../../cli/daemon/flags.ts";
 import { CremaClient } from "../../../src/client-index.ts";
@@ -54,11 +54,11 @@ describe("a list of addresses", () => {
     ]);
   });
 
-  it("names the line of anything else", () => {
+  it("names the line of anything else", async () => {
     expect(() => readAddressList(Buffer.from('a\n"10.0.0.1"'), 7)).toThrow(
       /^line 2: .* is not host or host:port/,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         try {
           readAddressList(bytes, 7);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { clusterId, nodeId } from "../../../src/foundation/base/ids.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
@@ -18,8 +18,8 @@ const HEADER_BYTES = 20;
 const SENDER = nodeId("00112233aabbccdd");
 
 describe("a datagram", () => {
-  it("comes back as it went out", () => {
-    fc.assert(
+  it("comes back as it went out", async () => {
+    await fc.assert(
       fc.property(anyPacket, (packet) => {
         const bytes = encodePacket(packet);
         fc.pre(bytes.length <= PACKET_BYTES_MAX);
@@ -35,8 +35,8 @@ describe("a datagram", () => {
     );
   });
 
-  it("never takes more bytes than the core counts for its messages", () => {
-    fc.assert(
+  it("never takes more bytes than the core counts for its messages", async () => {
+    await fc.assert(
       fc.property(anyMessage, (message) => {
         const bytes = encodePacket({ sender: SENDER, clusterId: null, messages: [message] });
         const counted = messageBytes(message);
@@ -47,8 +47,8 @@ describe("a datagram", () => {
     );
   });
 
-  it("carries metadata in exactly the bytes the core counts", () => {
-    fc.assert(
+  it("carries metadata in exactly the bytes the core counts", async () => {
+    await fc.assert(
       fc.property(anyMeta, (meta) => {
         const bytes = encodePacket({
           sender: SENDER,
@@ -60,17 +60,17 @@ describe("a datagram", () => {
     );
   });
 
-  it("of random bytes is a wire error and nothing else", () => {
-    fc.assert(
+  it("of random bytes is a wire error and nothing else", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expect(() => decodePacket(bytes)).toThrow(WireError);
       }),
     );
   });
 
-  it("with a valid header and a random body decodes or is a wire error", () => {
+  it("with a valid header and a random body decodes or is a wire error", async () => {
     const header = encodePacket({ sender: SENDER, clusterId: null, messages: [] });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (body) => {
         onlyWireErrors(() => decodePacket(Buffer.concat([header, body])));
       }),
@@ -78,8 +78,8 @@ describe("a datagram", () => {
     );
   });
 
-  it("with any byte changed decodes or is a wire error", () => {
-    fc.assert(
+  it("with any byte changed decodes or is a wire error", async () => {
+    await fc.assert(
       fc.property(anyPacket, fc.nat(), fc.integer({ min: 1, max: 255 }), (packet, at, flip) => {
         const bytes = encodePacket(packet);
         const place = at % bytes.length;
@@ -90,8 +90,8 @@ describe("a datagram", () => {
     );
   });
 
-  it("cut short within its last message is a wire error", () => {
-    fc.assert(
+  it("cut short within its last message is a wire error", async () => {
+    await fc.assert(
       fc.property(anyMessage, fc.nat(), (message, at) => {
         const bytes = encodePacket({ sender: SENDER, clusterId: null, messages: [message] });
         fc.pre(bytes.length <= PACKET_BYTES_MAX);
@@ -136,16 +136,16 @@ describe("a datagram", () => {
 });
 
 describe("a state exchange", () => {
-  it("comes back as it went out", () => {
-    fc.assert(
+  it("comes back as it went out", async () => {
+    await fc.assert(
       fc.property(anyState, (state) => {
         expect(decodeStateExchange(encodeStateExchange(state))).toEqual(state);
       }),
     );
   });
 
-  it("cut short, or with a byte too many, is a wire error", () => {
-    fc.assert(
+  it("cut short, or with a byte too many, is a wire error", async () => {
+    await fc.assert(
       fc.property(anyState, fc.nat(), (state, at) => {
         const bytes = encodeStateExchange(state);
         expect(() => decodeStateExchange(bytes.subarray(0, at % bytes.length))).toThrow(WireError);
@@ -154,8 +154,8 @@ describe("a state exchange", () => {
     );
   });
 
-  it("with any byte changed decodes or is a wire error", () => {
-    fc.assert(
+  it("with any byte changed decodes or is a wire error", async () => {
+    await fc.assert(
       fc.property(anyState, fc.nat(), fc.integer({ min: 1, max: 255 }), (state, at, flip) => {
         const bytes = encodeStateExchange(state);
         const place = at % bytes.length;

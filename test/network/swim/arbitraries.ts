@@ -1,7 +1,7 @@
 /**
  * Generators of everything that gossip carries, within its limits.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Address } from "../../../src/foundation/base/address.ts";
 import { bootNonce, type ClusterId, clusterId, nodeId } from "../../../src/foundation/base/ids.ts";
 import { INCARNATION_MAX, type MemberMeta, memberMetaProblem } from "../../../src/network/swim/member.ts";

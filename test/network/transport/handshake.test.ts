@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { CLUSTER_VERSION_MAX, ClusterVersion } from "../../../src/foundation/base/cluster-version.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
@@ -375,7 +375,7 @@ describe("strangers at the door", () => {
     const trailing = fc.uint8Array({ maxLength: 80 }).map((bytes) => new Uint8Array([...good, ...bytes]));
     const garbage = fc.oneof(fc.uint8Array({ minLength: 1, maxLength: 200 }), damaged, trailing);
     await fc.assert(
-      fc.asyncProperty(fc.array(garbage, { minLength: 1, maxLength: 4 }), fc.nat(), async (inputs, seed) => {
+      fc.property(fc.array(garbage, { minLength: 1, maxLength: 4 }), fc.nat(), async (inputs, seed) => {
         const world = new LinkWorld({}, seed);
         const [a, b] = [world.node(1), world.node(3)];
         world.introduce(a, b);

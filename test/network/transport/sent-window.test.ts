@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { InvariantError } from "../../../src/foundation/base/assert.ts";
 import { SentWindow } from "../../../src/network/transport/sent-window.ts";
@@ -27,14 +27,14 @@ function restFrom(window: SentWindow, offset: number, bytesMax: number): Uint8Ar
 }
 
 describe("the window of what was sent and is not digested", () => {
-  test("holds exactly what was pushed and not let go, wherever it begins and however it grew", () => {
+  test("holds exactly what was pushed and not let go, wherever it begins and however it grew", async () => {
     const step = fc.record({
       pushed: fc.nat({ max: 100 * KIB }),
       released: fc.double({ min: 0, max: 1, noNaN: true }),
       from: fc.double({ min: 0, max: 1, noNaN: true, maxExcluded: true }),
       bytesMax: fc.integer({ min: 1_000, max: 70 * KIB }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 40 }), (steps) => {
         const window = new SentWindow(WINDOW);
         let from = 0;

@@ -2,7 +2,7 @@
  * What one peer has not answered, against a table that keeps every number.
  */
 import { strictEqual } from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { shardId } from "../../../src/foundation/base/ids.ts";
 import { OutstandingRequests } from "../../../src/requests/routing/outstanding-requests.ts";
@@ -16,7 +16,7 @@ function newRequest(): PendingRequest {
   return new PendingRequest(OWNER, "read", shardId(0), null, query, Number.POSITIVE_INFINITY, SINK);
 }
 
-test("an answer finds who asked, once, however many were sent meanwhile", () => {
+test("an answer finds who asked, once, however many were sent meanwhile", async () => {
   const steps = fc.array(
     fc.oneof(
       { weight: 3, arbitrary: fc.record({ send: fc.integer({ min: 1, max: 700 }) }) },
@@ -28,7 +28,7 @@ test("an answer finds who asked, once, however many were sent meanwhile", () => 
     { maxLength: 60 },
   );
   let oldest = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (each) => {
       const outstanding = new OutstandingRequests();
       const model = new Map<number, PendingRequest>();

@@ -2,12 +2,12 @@
  * The origin's book of a session, against one that keeps every number for ever.
  */
 import { strictEqual } from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { OUTSTANDING_PER_SESSION_MAX, SenderSession } from "../../../src/requests/routing/sender-session.ts";
 
 describe("a session", () => {
-  test("answers in any order move the low-water mark to the oldest sequence without an answer", () => {
+  test("answers in any order move the low-water mark to the oldest sequence without an answer", async () => {
     const steps = fc.array(
       fc.oneof(
         { weight: 2, arbitrary: fc.constant("take" as const) },
@@ -18,7 +18,7 @@ describe("a session", () => {
       { maxLength: 4_000, size: "max" },
     );
     let furthest = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (each) => {
         const session = new SenderSession();
         session.open(7);

@@ -1,7 +1,7 @@
 /** The RESP door over real sockets: pipelines, large values, limits, and how connections end. */
 import { once } from "node:events";
 import { connect } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, test } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { clusterError } from "./fake-door.ts";
@@ -265,7 +265,7 @@ describe("protocol errors", () => {
         .map((all) => all.map((args) => encodeRequest(...args)).join("")),
     );
     await fc.assert(
-      fc.asyncProperty(garbage, async (bytes) => {
+      fc.property(garbage, async (bytes) => {
         const client = await fixture.connect();
         client.write(bytes);
         client.socket.end();

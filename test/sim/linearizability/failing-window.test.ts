@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { checkHistory } from "../../../src/sim/linearizability/check-history.ts";
@@ -53,8 +53,8 @@ function explains(operations: readonly Operation[], starts = [ABSENT]): boolean 
 }
 
 describe("relaxing a history", () => {
-  test("never makes a violation of what has an order", () => {
-    fc.assert(
+  test("never makes a violation of what has an order", async () => {
+    await fc.assert(
       fc.property(fc.nat(0xffff_ffff), fc.nat(0xffff_ffff), (high, low) => {
         const random = new Random(high, low);
         const workload = {

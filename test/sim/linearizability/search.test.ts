@@ -1,5 +1,5 @@
 // @tier main-compute
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { checkHistory } from "../../../src/sim/linearizability/check-history.ts";
@@ -113,9 +113,9 @@ const seeds = fc.tuple(fc.nat(0xffff_ffff), fc.nat(0xffff_ffff));
 const HISTORIES = amount(300, 1_500);
 
 describe("searchOrder", () => {
-  test("agrees with the definition, spelled out, on every small history", () => {
+  test("agrees with the definition, spelled out, on every small history", async () => {
     const verdicts = { linearizable: 0, violation: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(
         seeds,
         fc.integer({ min: 1, max: 7 }),
@@ -142,8 +142,8 @@ describe("searchOrder", () => {
     expect(Math.min(verdicts.linearizable, verdicts.violation)).toBeGreaterThan(HISTORIES / 6);
   });
 
-  test("accepts whatever one register can have answered", () => {
-    fc.assert(
+  test("accepts whatever one register can have answered", async () => {
+    await fc.assert(
       fc.property(seeds, fc.nat(3), (seed, tolerance) => {
         const operations = smallHistory(new Random(...seed), 60, tolerance);
         const verdict = checkHistory(operations, { toleranceMs: tolerance });

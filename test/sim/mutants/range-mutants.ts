@@ -22,6 +22,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = Object.freeze([
   ),
   mutant("range-repeats-cursor", "A page begins with the last key of the page before it.", {
     file: "src/storage/shard/queries/key-range.ts",
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: this is source text
     find: "from = `${after}\\0`",
     replace: "from = after",
   }),

@@ -35,8 +35,8 @@ function batchOf(stampMs: number, commands: readonly SessionOp[]): Uint8Array {
 }
 
 describe("command codec", () => {
-  it("reads back every command as it was written", () => {
-    fc.assert(
+  it("reads back every command as it was written", async () => {
+    await fc.assert(
       fc.property(sessionCommand, (one) => {
         const reader = new ByteReader(encoded(one));
         expect(decodeSessionOp(reader)).toEqual(one);
@@ -46,8 +46,8 @@ describe("command codec", () => {
     );
   });
 
-  it("reads back batches, joined from commands that were encoded elsewhere", () => {
-    fc.assert(
+  it("reads back batches, joined from commands that were encoded elsewhere", async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.array(sessionCommand, { maxLength: 10 }), (stampMs, commands) => {
         expect(decodeBatch(batchOf(stampMs, commands))).toEqual({
           stampMs,
@@ -69,8 +69,8 @@ describe("command codec", () => {
     expect(decodeBatch(new Uint8Array(0))).toEqual({ stampMs: 0, commands: [], rules: UNVERSIONED_RULES });
   });
 
-  it("answers damaged bytes with a WireError and nothing else", () => {
-    fc.assert(
+  it("answers damaged bytes with a WireError and nothing else", async () => {
+    await fc.assert(
       fc.property(
         fc.nat(),
         fc.array(sessionCommand, { minLength: 1, maxLength: 4 }),
@@ -88,7 +88,7 @@ describe("command codec", () => {
     );
   });
 
-  it("accepts by checking alone exactly what can be decoded, damaged or not", () => {
+  it("accepts by checking alone exactly what can be decoded, damaged or not", async () => {
     const accepts = (reader: ByteReader): boolean => {
       try {
         decodeSessionOp(reader);
@@ -100,7 +100,7 @@ describe("command codec", () => {
       }
     };
     const seen = { accepted: 0, refused: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(sessionCommand, fc.option(damaged), (one, damage) => {
         const bytes = damage === null ? encoded(one) : damage(encoded(one));
         const accepted = accepts(new ByteReader(bytes));
@@ -112,8 +112,8 @@ describe("command codec", () => {
     expect(Math.min(seen.accepted, seen.refused)).toBeGreaterThan(100);
   });
 
-  it("refuses every truncation", () => {
-    fc.assert(
+  it("refuses every truncation", async () => {
+    await fc.assert(
       fc.property(fc.array(sessionCommand, { minLength: 1, maxLength: 3 }), (commands) => {
         const bytes = batchOf(1, commands);
         for (let length = 1; length < bytes.length; length++) {

@@ -14,8 +14,8 @@ function encoded(one: Query): Uint8Array {
 }
 
 describe("query codec", () => {
-  it("reads back every query as it was written", () => {
-    fc.assert(
+  it("reads back every query as it was written", async () => {
+    await fc.assert(
       fc.property(query, (one) => {
         expect(decodeQuery(encoded(one))).toEqual(one);
       }),
@@ -23,8 +23,8 @@ describe("query codec", () => {
     );
   });
 
-  it("answers damaged bytes with a WireError and nothing else", () => {
-    fc.assert(
+  it("answers damaged bytes with a WireError and nothing else", async () => {
+    await fc.assert(
       fc.property(query, damaged, (one, damage) => {
         try {
           decodeQuery(damage(encoded(one)));
@@ -36,8 +36,8 @@ describe("query codec", () => {
     );
   });
 
-  it("refuses every truncation, and bytes left over", () => {
-    fc.assert(
+  it("refuses every truncation, and bytes left over", async () => {
+    await fc.assert(
       fc.property(query, (one) => {
         const bytes = encoded(one);
         for (let length = 0; length < bytes.length; length++) {

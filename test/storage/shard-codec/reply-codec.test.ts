@@ -34,8 +34,8 @@ function decoded(bytes: Uint8Array): Reply {
 }
 
 describe("reply codec", () => {
-  it("reads back every reply as it was written, the sign of zero included", () => {
-    fc.assert(
+  it("reads back every reply as it was written, the sign of zero included", async () => {
+    await fc.assert(
       fc.property(reply, (value) => {
         expect(decoded(encoded(value))).toEqual(value);
       }),
@@ -45,8 +45,8 @@ describe("reply codec", () => {
     expect(decoded(encoded(Number.NaN))).toBeNaN();
   });
 
-  it("answers damaged bytes with a WireError and nothing else", () => {
-    fc.assert(
+  it("answers damaged bytes with a WireError and nothing else", async () => {
+    await fc.assert(
       fc.property(reply, damaged, (value, damage) => {
         try {
           decoded(damage(encoded(value)));

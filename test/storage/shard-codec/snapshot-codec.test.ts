@@ -63,9 +63,9 @@ describe("snapshot codec", () => {
     expect(sink.digest()).toBe(machine.digest());
   });
 
-  it("notices any damage", () => {
+  it("notices any damage", async () => {
     const bytes = chunksOf(filled(), 2_000).map(encoded);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), damaged, (at, damage) => {
         const original = bytes[at] ?? new Uint8Array();
         const changed = damage(original);
@@ -76,8 +76,8 @@ describe("snapshot codec", () => {
     );
   });
 
-  it("refuses nonsense under a valid checksum with a WireError too", () => {
-    fc.assert(
+  it("refuses nonsense under a valid checksum with a WireError too", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (garbage) => {
         const bytes = Buffer.concat([Buffer.alloc(4), garbage]);
         bytes.writeUInt32BE(crc32(garbage));
@@ -93,9 +93,9 @@ describe("snapshot codec", () => {
 });
 
 describe("crc32", () => {
-  it("is what its polynomial says, from any start", () => {
+  it("is what its polynomial says, from any start", async () => {
     expect(crc32(Buffer.from("123456789"))).toBe(0xcbf4_3926);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(20), (bytes, start) => {
         expect(crc32(bytes, start)).toBe(crcBitByBit(0xedb8_8320, bytes.slice(start)));
       }),

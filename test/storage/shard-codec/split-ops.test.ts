@@ -81,7 +81,7 @@ test("a split whose child cannot exist is refused", () => {
   expect(() => decoded(encoded(op))).toThrow(WireError);
 });
 
-test("damaged ones cause a WireError and nothing else", () => {
+test("damaged ones cause a WireError and nothing else", async () => {
   const property = fc.property(fc.constantFrom(...OPS), damaged, (op, damage) => {
     try {
       decoded(damage(encoded(op)));
@@ -89,5 +89,5 @@ test("damaged ones cause a WireError and nothing else", () => {
       expect(error).toBeInstanceOf(WireError);
     }
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });

@@ -198,8 +198,8 @@ const history = fc.array(fc.record({ command, pauseMs: fc.constantFrom(0, 0, 1, 
 });
 
 describe("the state machine of a shard", () => {
-  it("does what its documentation says, command by command", () => {
-    fc.assert(
+  it("does what its documentation says, command by command", async () => {
+    await fc.assert(
       fc.property(history, (steps) => {
         const shard = new ShardDriver();
         const plain = new PlainShard();
@@ -234,8 +234,8 @@ describe("the state machine of a shard", () => {
     );
   });
 
-  it("comes to the same state on every replica, also on one that joined by a snapshot on the way", () => {
-    fc.assert(
+  it("comes to the same state on every replica, also on one that joined by a snapshot on the way", async () => {
+    await fc.assert(
       fc.property(history, fc.nat(120), (steps, joinAt) => {
         const entries = steps.map(({ command: next, pauseMs }, at): [number, SessionOp[]] => [
           1_000 + at * 3 - pauseMs,

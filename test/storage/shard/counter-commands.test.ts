@@ -65,9 +65,9 @@ describe("increment", () => {
     expect(shard.get("n")).toBe(old);
   });
 
-  it("agrees with arithmetic over all 64-bit integers", () => {
+  it("agrees with arithmetic over all 64-bit integers", async () => {
     const int64 = fc.bigInt({ min: BigInt(MIN), max: BigInt(MAX) });
-    fc.assert(
+    await fc.assert(
       fc.property(int64, int64, (left, right) => {
         const shard = new ShardDriver();
         shard.set("n", left.toString());
@@ -141,9 +141,9 @@ describe("increment-float", () => {
     expect(faultOf(shard.run({ type: "increment-float", key: "n", by: 1.7e308 }))).toBe("increment-nan");
   });
 
-  it("stays close to floating point arithmetic for any two numbers, without exponents", () => {
+  it("stays close to floating point arithmetic for any two numbers, without exponents", async () => {
     const number = fc.double({ noNaN: true, min: -1e12, max: 1e12 });
-    fc.assert(
+    await fc.assert(
       fc.property(number, number, (left, right) => {
         const shard = new ShardDriver();
         shard.set("n", String(left));

@@ -66,12 +66,12 @@ describe("scan", () => {
     expect(first[1][0]).toBe("key-5");
   });
 
-  it("returns every key that is there from start to end, whatever happens to the others", () => {
+  it("returns every key that is there from start to end, whatever happens to the others", async () => {
     const step = fc.record({
       kind: fc.constantFrom("set", "delete", "rename", "clear-others"),
       pick: fc.nat(60),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 40 }),
         fc.integer({ min: 1, max: 9 }),

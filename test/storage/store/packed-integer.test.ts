@@ -11,8 +11,8 @@ const integers = fc.oneof(
   fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n),
 );
 
-test("shards read and write integers as the codec does", () => {
-  fc.assert(
+test("shards read and write integers as the codec does", async () => {
+  await fc.assert(
     fc.property(integers, (integer) => {
       const sum = narrowInt64(BigInt(integer));
       expect(parsePackedInteger(packed(integer))).toBe(sum);

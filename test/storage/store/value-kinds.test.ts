@@ -1,7 +1,7 @@
 /**
  * Every kind of value keeps what a snapshot, a backup and the comparison of replicas need of it.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
@@ -67,12 +67,12 @@ const VALUES: Readonly<Record<keyof typeof all, fc.Arbitrary<StoredValue>>> = {
 describe.each(Object.entries(all) as [string, AnyValueKind][])("%s", (name, kind) => {
   const values = VALUES[name as keyof typeof all];
 
-  it("is found by its values and its tags", () => {
-    fc.assert(fc.property(values, (value) => kindOf(value) === kind));
+  it("is found by its values and its tags", async () => {
+    await fc.assert(fc.property(values, (value) => kindOf(value) === kind));
     expect(kind.tags.map(kindOfTag)).toEqual([kind, kind]);
   });
 
-  it("reads back what it has written, with the same digest and size", () => {
+  it("reads back what it has written, with the same digest and size", async () => {
     const property = fc.property(values, (value) => {
       const writer = new ByteWriter();
       kind.write(writer, kind.freeze(value));
@@ -83,15 +83,15 @@ describe.each(Object.entries(all) as [string, AnyValueKind][])("%s", (name, kind
       expect(digestOf(read)).toEqual(digestOf(value));
       expect(kind.bytesOf(read)).toBe(kind.bytesOf(value));
     });
-    fc.assert(property, { seed: 21 });
+    await fc.assert(property, { seed: 21 });
   });
 
-  it("tells different values apart", () => {
+  it("tells different values apart", async () => {
     const property = fc.property(values, values, (one, other) => {
       fc.pre(!written(one).equals(written(other)));
       expect(digestOf(one)).not.toEqual(digestOf(other));
     });
-    fc.assert(property, { seed: 21 });
+    await fc.assert(property, { seed: 21 });
   });
 });
 

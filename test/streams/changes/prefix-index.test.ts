@@ -1,12 +1,12 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { PrefixIndex } from "../../../src/streams/changes/prefix-index.ts";
 
 const text = fc.string({ unit: fc.constantFrom("a", "b"), maxLength: 5 });
 const step = fc.record({ adds: fc.boolean(), prefix: text, item: fc.nat(3) });
 
-test("finds what a comparison with every prefix finds, whatever was added and deleted", () => {
-  fc.assert(
+test("finds what a comparison with every prefix finds, whatever was added and deleted", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.array(text), (steps, keys) => {
       const index = new PrefixIndex<string>();
       const kept = new Map<string, string>();

@@ -3,7 +3,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 
 const storage = new AsyncLocalStorage<LoadScope>();
-let openScopes = 0;
 
 /** One call of a loader. */
 export class LoadScope {
@@ -16,11 +15,10 @@ export class LoadScope {
     this.#cache = cache;
     this.#keys = new Set(keys);
     this.#parent = parent;
-    openScopes++;
   }
 
   static get current(): LoadScope | undefined {
-    return openScopes === 0 ? undefined : storage.getStore();
+    return storage.getStore();
   }
 
   /** Whether this load, or one that waits for it, is loading `key`. */
@@ -35,10 +33,7 @@ export class LoadScope {
 
   /** Ends the scope. Idempotent. */
   close(): void {
-    if (this.#keys === null) return;
     this.#keys = null;
-    // Before Node.js 24, an enabled storage slows down every promise of the process.
-    if (--openScopes === 0) storage.disable();
   }
 }
 

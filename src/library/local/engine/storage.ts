@@ -18,7 +18,7 @@ export interface Storage {
   readonly kernelMemory: KernelMemory | null;
 }
 
-/** The chunks in a buffer of 1 GiB. Node.js 20 limits the length of a buffer. */
+/** The chunks in a buffer of 1 GiB. */
 const CHUNKS_PER_BUFFER = 512;
 
 export function allocateStorage(

@@ -3,7 +3,7 @@
  */
 
 import { createHash } from "node:crypto";
-import type { Socket, TcpSocketConnectOpts } from "node:net";
+import type { Socket, TcpNetConnectOpts } from "node:net";
 import { createServer, type TLSSocket } from "node:tls";
 import type { ClusterSecret } from "./cluster-secret.ts";
 import { type Accepted, dialSecurely, LINK_TLS, type SecureDial, type SecureLinks } from "./secure-links.ts";
@@ -33,7 +33,7 @@ export class CertifiedLinks implements SecureLinks {
     this.#certificates = certificates;
   }
 
-  dial(to: TcpSocketConnectOpts): SecureDial | null {
+  dial(to: TcpNetConnectOpts): SecureDial | null {
     if (this.secret.ring.current === null) return null;
     const certificate = this.#certificates.current();
     const keyId = authoritiesId(certificate);

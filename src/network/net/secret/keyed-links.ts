@@ -5,7 +5,7 @@
  * A finished handshake alone proves nothing: TLS lets a server ignore the offered key and show a certificate, and lets a client resume with a
  * ticket. Both ends therefore check that this handshake used the key.
  */
-import type { Socket, TcpSocketConnectOpts } from "node:net";
+import type { Socket, TcpNetConnectOpts } from "node:net";
 import { createSecureContext, TLSSocket, type TLSSocketOptions, type TlsOptions } from "node:tls";
 import type { ClusterSecret } from "./cluster-secret.ts";
 import { type Accepted, dialSecurely, LINK_TLS, type SecureDial, type SecureLinks } from "./secure-links.ts";
@@ -31,7 +31,7 @@ export class KeyedLinks implements SecureLinks {
     this.secret = secret;
   }
 
-  dial(to: TcpSocketConnectOpts): SecureDial | null {
+  dial(to: TcpNetConnectOpts): SecureDial | null {
     const key = this.secret.ring.current;
     if (key === null) return null;
     let isOffered = false;

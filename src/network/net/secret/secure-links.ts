@@ -2,7 +2,7 @@
  * How connections between nodes are encrypted: by the secret alone, or by certificates.
  */
 import { constants } from "node:crypto";
-import type { Socket, TcpSocketConnectOpts } from "node:net";
+import type { Socket, TcpNetConnectOpts } from "node:net";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import type { ClusterSecret } from "./cluster-secret.ts";
 
@@ -36,7 +36,7 @@ export interface SecureDial {
 export interface SecureLinks {
   readonly secret: ClusterSecret;
   /** null: not encrypted. */
-  dial(to: TcpSocketConnectOpts): SecureDial | null;
+  dial(to: TcpNetConnectOpts): SecureDial | null;
   /** Goes on with a connection whose other end has begun with TLS. */
   accept(plain: Socket, accepted: Accepted): void;
   /** Whether a connection under the key `keyId` (null: in the clear) may go on. */
@@ -46,7 +46,7 @@ export interface SecureLinks {
 }
 
 /** Dials with TLS, which by itself has no ears for some options of the connection. */
-export function dialSecurely(to: TcpSocketConnectOpts, tls: ConnectionOptions): TLSSocket {
+export function dialSecurely(to: TcpNetConnectOpts, tls: ConnectionOptions): TLSSocket {
   // Nodes go by their ids, which they tell each other; names and addresses change.
   // `rejectUnauthorized` is explicit because NODE_TLS_REJECT_UNAUTHORIZED=0 changes its default.
   const socket = connect({ ...to, ...tls, rejectUnauthorized: true, checkServerIdentity: () => undefined });

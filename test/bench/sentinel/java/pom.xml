@@ -3,6 +3,9 @@
   <groupId>crema</groupId>
   <artifactId>sentinel-client</artifactId>
   <version>1</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>io.lettuce</groupId>

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { stopVerdict, unsafeToStop } from "../../../../src/control/status/health/safe-to-stop.ts";
 import { FleetSnapshot } from "../../../../src/fleet/cluster/fleet-snapshot.ts";
@@ -122,9 +122,9 @@ describe("stopping a node", () => {
     expect(unsafeToStop(map, reports, living(4), node(3))).toBeNull();
   });
 
-  it("when told safe, leaves every group a live majority", () => {
+  it("when told safe, leaves every group a live majority", async () => {
     let safe = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 7 }),
         fc.integer({ min: 1, max: 7 }),

@@ -1,5 +1,5 @@
 /** Lists whose inner pages are compressed: they take less, answer the same, and cannot be made to fill the memory. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { COMMAND_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
 import { packLzf, unpackLzf } from "../../../../src/storage/store/collections/lzf.ts";
@@ -16,9 +16,9 @@ function shardWith(texts: readonly string[], compressDepth: number): CallDriver 
   return shard;
 }
 
-it("what LZF has packed is unpacked as it was", () => {
+it("what LZF has packed is unpacked as it was", async () => {
   const pieces = fc.array(fc.tuple(fc.uint8Array({ maxLength: 40 }), fc.integer({ min: 1, max: 300 })));
-  fc.assert(
+  await fc.assert(
     fc.property(pieces, (drawn) => {
       const once = drawn.map(([bytes, times]) => String.fromCharCode(...bytes).repeat(times)).join("");
       expect(unpackLzf(packLzf(once + once), 2 * once.length)).toBe(once + once);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   clamped,
@@ -11,8 +11,8 @@ const INT64_MAX = 2n ** 63n - 1n;
 const INT64_MIN = -(2n ** 63n);
 
 describe("integers", () => {
-  test("of 64 bits come back as they were written, numbers where exact", () => {
-    fc.assert(
+  test("of 64 bits come back as they were written, numbers where exact", async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: INT64_MIN, max: INT64_MAX }), (value) => {
         const parsed = parseInteger(String(value));
         expect(BigInt(parsed ?? 0)).toBe(value);

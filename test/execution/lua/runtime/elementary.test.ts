@@ -1,5 +1,5 @@
 /** Powers, logarithms and angles agree with those of the engine, but for the last digits. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import * as own from "../../../../src/execution/lua/runtime/elementary.ts";
 
@@ -9,8 +9,8 @@ function expectClose(actual: number, expected: number): void {
 }
 
 describe("elementary functions", () => {
-  it("are right to fifteen digits", () => {
-    fc.assert(
+  it("are right to fifteen digits", async () => {
+    await fc.assert(
       fc.property(fc.double({ min: -700, max: 700, noNaN: true }), (value) => {
         expectClose(own.exponential(value), Math.exp(value));
         expectClose(own.arcTangent(value), Math.atan(value));
@@ -19,14 +19,14 @@ describe("elementary functions", () => {
         expect(Math.abs(own.cosine(value) - Math.cos(value))).toBeLessThan(1e-15);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.double({ min: 1e-300, max: 1e300, noNaN: true }), (value) => {
         expect(Math.abs(own.logarithm(value) - Math.log(value))).toBeLessThan(
           3e-16 * (1 + Math.abs(Math.log(value))),
         );
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.double({ min: 0.01, max: 100, noNaN: true }),
         fc.double({ min: -20, max: 20, noNaN: true }),
@@ -61,8 +61,8 @@ describe("elementary functions", () => {
     expect(own.power(base, exponent)).toBe(result);
   });
 
-  it("take numbers apart and put them together", () => {
-    fc.assert(
+  it("take numbers apart and put them together", async () => {
+    await fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
         const { fraction, exponent } = own.split(value);
         if (value !== 0) expect(Math.abs(fraction)).toBeGreaterThanOrEqual(0.5);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   decodeAcceptorState,
@@ -77,8 +77,8 @@ describe("founding questions and answers", () => {
     );
   });
 
-  it("that are anything else are refused with a WireError", () => {
-    fc.assert(
+  it("that are anything else are refused with a WireError", async () => {
+    await fc.assert(
       fc.property(fc.anything(), (data) => {
         expect(() => FOUNDING_MESSAGE.decode(data)).toThrow(WireError);
         expect(() => FOUNDING_ANSWER.decode(data)).toThrow(WireError);
@@ -86,9 +86,9 @@ describe("founding questions and answers", () => {
     );
   });
 
-  it("with one part replaced decode or are refused, and break nothing else", () => {
+  it("with one part replaced decode or are refused, and break nothing else", async () => {
     const tuples = [...MESSAGES.map(FOUNDING_MESSAGE.encode), ...ANSWERS.map(FOUNDING_ANSWER.encode)];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...tuples), fc.nat(40), fc.anything(), (tuple, at, leaf) => {
         const changed = withLeaf(tuple, at, leaf);
         decodesOrRefuses(() => FOUNDING_MESSAGE.decode(changed));

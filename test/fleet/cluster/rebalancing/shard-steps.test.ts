@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Configuration,
@@ -327,9 +327,9 @@ const states = fc.array(
 );
 
 describe("the way to what is wanted", () => {
-  it("is safe at every step and ends there, whatever dies on the way, once the wanted nodes live", () => {
+  it("is safe at every step and ends there, whatever dies on the way, once the wanted nodes live", async () => {
     let settled = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         somewhere,
         somewhere,
@@ -364,8 +364,8 @@ describe("the way to what is wanted", () => {
     expect(settled).toBe(STORIES);
   });
 
-  it("answers the same when asked twice", () => {
-    fc.assert(
+  it("answers the same when asked twice", async () => {
+    await fc.assert(
       fc.property(somewhere, somewhere, states, (from, wanted, states) => {
         const group = new VirtualGroup(from);
         const memberStates = new Map(ids.map((id, at) => [id, states[at] as ShardMemberState]));
@@ -375,8 +375,8 @@ describe("the way to what is wanted", () => {
     );
   });
 
-  it("needs one change of learners and one of voters, and one more where nobody stays to take over the lead", () => {
-    fc.assert(
+  it("needs one change of learners and one of voters, and one more where nobody stays to take over the lead", async () => {
+    await fc.assert(
       fc.property(somewhere, somewhere, (from, wanted) => {
         const group = new VirtualGroup(from);
         const world = { memberStates: new Map(ids.map((id) => [id, "alive" as const])), live: new Set(ids) };

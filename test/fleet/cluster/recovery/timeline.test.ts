@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   decodeMap,
@@ -38,9 +38,9 @@ function recovered(map, id: number, beganAtMs: number, lost: number[] = []) {
   return { ...map, members, recoveries: withRecovery(map, record) };
 }
 
-test("any timelines are in one total order", () => {
+test("any timelines are in one total order", async () => {
   const timeline = fc.nat(5).map((id) => (id === 0 ? undefined : { id: idOf(id), beganAtMs: id % 2 }));
-  fc.assert(
+  await fc.assert(
     fc.property(timeline, timeline, timeline, (a, b, c) => {
       expect(Math.sign(compareTimelines(a, b)) + Math.sign(compareTimelines(b, a))).toBe(0);
       expect(compareTimelines(a, b) === 0).toBe(a?.id === b?.id);

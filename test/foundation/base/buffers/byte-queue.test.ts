@@ -1,13 +1,13 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ByteQueue, CHUNK_BYTES } from "../../../../src/foundation/base/buffers/byte-queue.ts";
 
 const bytesAt = (queue, position, length) =>
   Buffer.from(Uint8Array.from({ length }, (_, at) => queue + ((position + at) % 251)));
 
-test("queues that exchange chunks each return what was pushed, and their copies never change", () => {
+test("queues that exchange chunks each return what was pushed, and their copies never change", async () => {
   const length = fc.oneof(fc.nat(300), fc.nat(2 * CHUNK_BYTES), fc.constant(CHUNK_BYTES));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(1), length, length), { maxLength: 12 }), (steps) => {
       const queues = [new ByteQueue(), new ByteQueue()];
       const copies = steps.map(([number, pushed, dropped]) => {

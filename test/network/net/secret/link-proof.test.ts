@@ -1,4 +1,4 @@
-/** A link opens only when this very handshake proved a current key or certificate. test/ecosystem/platforms/runtimes.test.ts runs this on every Node.js. */
+/** A link opens only when this very handshake proved a current key or certificate. */
 // @tier full-timing
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { retain } from "../../../../src/foundation/base/buffers/buffer-pool.ts";
 import { FRAME_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
@@ -47,12 +47,12 @@ describe("FrameReader", () => {
     }
   });
 
-  test("a stream cut anyhow gives the same frames, though every chunk is overwritten after the call", () => {
+  test("a stream cut anyhow gives the same frames, though every chunk is overwritten after the call", async () => {
     const frame = fc.record({
       type: fc.integer({ min: 0, max: 255 }),
       body: fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(frame, { maxLength: 20 }),
         fc.array(fc.integer({ min: 1, max: 50 })),

@@ -15,8 +15,8 @@ describe("the water level", () => {
     expect(fairShare(usages, total)).toBe(level);
   });
 
-  it("cuts only the largest, down to exactly the total", () => {
-    fc.assert(
+  it("cuts only the largest, down to exactly the total", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat(1_000), { minLength: 1, maxLength: 50 }),
         fc.nat(20_000),
@@ -31,8 +31,8 @@ describe("the water level", () => {
     );
   });
 
-  it("stays where it is once some have come down to it: nobody is cut twice for others that have not yet", () => {
-    fc.assert(
+  it("stays where it is once some have come down to it: nobody is cut twice for others that have not yet", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat(1_000), { minLength: 2, maxLength: 20 }),
         fc.nat(5_000),

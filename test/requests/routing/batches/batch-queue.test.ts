@@ -1,6 +1,6 @@
 /** The linked list of a lane's batches, against an array. */
 import { deepStrictEqual } from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BatchQueue } from "../../../../src/requests/routing/batches/batch-queue.ts";
 import { BatchBuffer, RequestBatch } from "../../../../src/requests/routing/batches/request-batch.ts";
@@ -9,9 +9,9 @@ import { PendingRequest } from "../../../../src/requests/routing/pending-request
 const OWNER = { shard: 0 };
 const newRequest = (deadlineMs) => new PendingRequest(null, "read", 0, null, null, deadlineMs, null);
 
-test("batches are appended at the end and removed from anywhere", () => {
+test("batches are appended at the end and removed from anywhere", async () => {
   const idsOf = (batches) => batches.map(({ oldest }) => oldest.deadlineMs);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(12), { maxLength: 200, size: "max" }), (steps) => {
       const queue = new BatchQueue();
       const model = [];

@@ -1,5 +1,5 @@
 /** Order and concurrency of one connection's requests, without sockets. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../../src/foundation/base/limits.ts";
 import type { Client } from "../../../../src/servers/redis/client.ts";
@@ -368,8 +368,8 @@ describe("under any schedule", () => {
     "FLUSHALL",
   );
 
-  test("all requests are answered once, in order, and no write overtakes a read of its key", () => {
-    fc.assert(
+  test("all requests are answered once, in order, and no write overtakes a read of its key", async () => {
+    await fc.assert(
       fc.property(
         fc.array(texts, { maxLength: 40 }),
         fc.array(fc.nat(), { maxLength: 80 }),

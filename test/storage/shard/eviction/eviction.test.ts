@@ -112,7 +112,7 @@ const anyAffair: fc.Arbitrary<OwnAffair> = fc.oneof(
 );
 
 describe("replicas that are fed the same entries", () => {
-  it("are equal, whatever was read, hinted, timed or chosen at each of them, and whatever their policies", () => {
+  it("are equal, whatever was read, hinted, timed or chosen at each of them, and whatever their policies", async () => {
     let evictions = 0;
     const steps = fc.array(
       fc.record({
@@ -122,7 +122,7 @@ describe("replicas that are fed the same entries", () => {
       }),
       { minLength: 15, maxLength: 25 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.nat(100_000), (history, originMs) => {
         let nowMs = originMs;
         const replicas = [

@@ -226,7 +226,7 @@ describe("key-based holders", () => {
   });
 });
 
-it("a replica restored from a snapshot continues like the original, for any commands", () => {
+it("a replica restored from a snapshot continues like the original, for any commands", async () => {
   const ticket = { owner: fc.constantFrom(...OWNERS), id: fc.integer({ min: 1, max: 4 }) };
   const named = fc.constantFrom([LOCK, 0], [LOCK, 1], ["lock:y", 1], [SEMAPHORE, 2], [SEMAPHORE, 3]);
   const command = fc.oneof(
@@ -269,5 +269,5 @@ it("a replica restored from a snapshot continues like the original, for any comm
     expect(copy.digest()).toBe(machine.digest());
     expect(copy.locks.due(nowMs).sort()).toEqual(machine.locks.due(nowMs).sort());
   });
-  fc.assert(property, { seed: 43, numRuns: 60 });
+  await fc.assert(property, { seed: 43, numRuns: 60 });
 });

@@ -48,9 +48,9 @@ describe("a window", () => {
   });
 });
 
-it("a refused request may pass after the time that it was told, and not before", () => {
+it("a refused request may pass after the time that it was told, and not before", async () => {
   const requests = fc.array(fc.tuple(fc.nat(400), fc.integer({ min: 1, max: 6 })), { maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(requests, fc.constantFrom("bucket", "window" as const), (all, way) => {
       const shard = new ShardDriver();
       for (const [afterMs, count] of all) {

@@ -127,9 +127,9 @@ describe("sessions", () => {
 });
 
 describe("a session's replies", () => {
-  it("agree with a plain map through any sequences and acknowledgements", () => {
+  it("agree with a plain map through any sequences and acknowledgements", async () => {
     const step = fc.record({ ahead: fc.nat(300), acknowledge: fc.nat(40), apply: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 150 }), (steps) => {
         const session = new Session(1, NODE, BOOT, 1);
         const plain = new Map<number, Reply>();

@@ -104,8 +104,8 @@ describe("a snapshot", () => {
     expect(machine.query({ type: "get", key: "n" }, null)).toBe("1");
   });
 
-  it("is the moment it began, whatever is applied while it runs", () => {
-    fc.assert(
+  it("is the moment it began, whatever is applied while it runs", async () => {
+    await fc.assert(
       fc.property(
         fc.array(change, { maxLength: 40 }),
         fc.array(fc.array(change, { maxLength: 6 }), { minLength: 1, maxLength: 40 }),

@@ -305,8 +305,8 @@ const anything: fc.Arbitrary<LogOp> = fc.oneof(
   key.map((one): LogOp => ({ type: "ask", query: { type: "get", key: one } })),
 );
 
-it("a replica that knows all from a snapshot serves the same ones in the same order", () => {
-  fc.assert(
+it("a replica that knows all from a snapshot serves the same ones in the same order", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(anything, fc.boolean()), { maxLength: 40 }), (entries) => {
       const shard = new Shard();
       let other = restoredFrom(shard.machine);

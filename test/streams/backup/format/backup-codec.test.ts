@@ -32,8 +32,8 @@ function entriesOf(frame: Uint8Array): readonly BackupEntry[] {
 }
 
 describe("a block of a backup", () => {
-  it("carries keys, values and times to live, whatever bytes they are made of", () => {
-    fc.assert(
+  it("carries keys, values and times to live, whatever bytes they are made of", async () => {
+    await fc.assert(
       fc.property(entries, fc.nat(4_095), fc.nat(), (given, shard, sequence) => {
         const frame = blockOf(shard, sequence, given);
         expect(decodeBackupFrame(frame)).toMatchObject({ shard, sequence, entries: given.length });

@@ -37,9 +37,7 @@ const BROWSER = { ...TIMING, sequence: { groupOrder: 2 } };
 const WITH_TOOLS = { env: { PATH: `${TOOL_CACHE}/bin${delimiter}${process.env.PATH}` } };
 
 function project(name: Project, pool: typeof COMPUTE, settings = {}) {
-  // Otherwise `vitest bench` would run each benchmark once per project.
-  const benchmark = name === "full-timing" ? {} : { include: [] };
-  return { extends: true, test: { name, include: filesOf(name), benchmark, ...pool, ...settings } } as const;
+  return { extends: true, test: { name, include: filesOf(name), ...pool, ...settings } } as const;
 }
 
 /** What a file stands for: itself, or what was made of it. */

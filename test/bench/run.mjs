@@ -18,13 +18,10 @@ else if (subcommand === undefined) {
 } else {
   const source = `test/bench/${subcommand.file}`;
   if (subcommand.needsLibraries) runOrExit(".ci/install", ["libraries"]);
-  if (source.endsWith(".bench.ts")) runOrExit("vitest", ["bench", "--run", source, ...args]);
-  else {
-    // The benchmark runs in this process, so that it receives the signals on which it stops its servers.
-    const program = resolve(source.endsWith(".ts") ? compile(source) : source);
-    process.argv = [process.execPath, program, ...args];
-    await import(pathToFileURL(program).href);
-  }
+  // The benchmark runs in this process, so that it receives the signals on which it stops its servers.
+  const program = resolve(source.endsWith(".ts") ? compile(source) : source);
+  process.argv = [process.execPath, program, ...args];
+  await import(pathToFileURL(program).href);
 }
 
 /** Compiles all benchmarks, and returns the path of the output for `source`. */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- sentinel --samples N`: how long five Sentinel clients pause when their node is killed or drained. It needs Go, Java 17 and
+ * `npm run bench -- sentinel --samples N`: how long five Sentinel clients pause when their node is killed or drained. It needs Go, Java 25 and
  * Maven. All clients use one cluster of three nodes at once. Each adds a number to a set or a queue every 50 ms, and prints `sent NUMBER PORT`
  * when that is acknowledged, `done NUMBER` when it has taken effect, and `failed` for an error.
  */

@@ -6,12 +6,7 @@ export const SUBCOMMANDS = new Map(
   Object.entries({
     compare: { file: "main.ts", summary: "throughput and latency against Redis and etcd (the default)" },
     calls: { file: "calls.ts", summary: "function calls per operation" },
-    checkpoint: { file: "checkpoint.bench.ts", summary: "writing and loading checkpoint files" },
     clients: { file: "clients.ts", summary: "memory per connected client" },
-    connection: {
-      file: "connection-commands.ts",
-      summary: "pipelines of the commands that need a connection",
-    },
     copies: { file: "copies.ts", summary: "copies of a written value" },
     failover: { file: "failover.ts", summary: "the pause of writes when a leader dies or is slow" },
     "hit-ratio": { file: "hit-ratio/main.ts", summary: "hit ratios of the eviction policies" },
@@ -37,7 +32,6 @@ export const SUBCOMMANDS = new Map(
     soak: { file: "soak.ts", summary: "disk and memory under overwrites" },
     split: { file: "split.ts", summary: "write latency during a split" },
     steady: { file: "steady.ts", summary: "read latency beside background work" },
-    transit: { file: "transit/main.ts", summary: "memory of a node under many large requests" },
     waiting: { file: "waiting.ts", summary: "the cost of blocked clients" },
     "worker-designs": { file: "worker-designs.mjs", summary: "ways to share a port between processes" },
     workers: { file: "workers.ts", summary: "two workers against one" },

@@ -1,6 +1,6 @@
 /**
  * A fleet with `--shards auto` gets more machines, and then more data than three of them hold, while clients work. The checker of evictions
- * fails the run if any key is evicted. test/bench/fleet-growth.bench.ts takes such a fleet to 250 machines.
+ * fails the run if any key is evicted. test/bench/fleet-growth.ts takes such a fleet to 250 machines.
  */
 import { call } from "./automatic-recovery.ts";
 import type { Scenario } from "./scenario.ts";

@@ -1,9 +1,8 @@
 /**
- * Gossip at scale, in virtual time: `npx vitest bench --run test/bench/swim-scale.bench.ts`, some twenty minutes.
+ * Gossip at scale, in virtual time: `node test/bench/swim-scale.ts`, some twenty minutes.
  * It prints the tables of decision 0003. The figures are of virtual time and seeded: the machine decides only how
- * long it takes. Each table is made once, whatever vitest repeats; what it prints of rates at the end means nothing.
+ * long it takes.
  */
-import { bench, describe } from "vitest";
 import { type ChurnOptions, type ChurnResult, runChurn } from "../sim/swim-fleet/churn.ts";
 import { detectionOf } from "../sim/swim-fleet/detection.ts";
 import { disseminationOf } from "../sim/swim-fleet/dissemination.ts";
@@ -18,7 +17,6 @@ import {
 } from "../sim/swim-fleet/false-positives.ts";
 
 const SEED = 2_026n;
-const ONCE = { iterations: 1, time: 0, warmupIterations: 0, warmupTime: 0, throws: true } as const;
 
 /** Members, and crashes and joins measured among them: one at a time, but for the last. */
 const FLEETS: readonly ChurnOptions[] = [
@@ -45,26 +43,6 @@ const VARIANTS: Readonly<Record<string, LifeguardParts>> = {
 /** Slow for D ms, well for I ms, and again. */
 const ANOMALIES = [8_192, 16_384, 32_768].map((anomalyMs) => ({ anomalyMs, intervalMs: 1_024 }));
 const SMALL_GROUP = { seed: SEED, members: 128, durationMs: 60_000 } as const;
-
-describe("gossip at scale", () => {
-  table("detection", () => detection(FLEETS.map(churnOf)));
-  table("dissemination", () => dissemination(FLEETS.map(churnOf)));
-  table("false positives, 128 members, paused", paused);
-  table("false positives, 128 members, blocked", parts);
-  table("false positives, 1,000 members, blocked", thousand);
-});
-
-function table(name: string, make: () => void): void {
-  let made = false;
-  bench(
-    name,
-    () => {
-      if (!made) make();
-      made = true;
-    },
-    ONCE,
-  );
-}
 
 function churnOf(options: ChurnOptions): ChurnResult {
   const result = churns.get(options) ?? runChurn(options);
@@ -248,3 +226,9 @@ function count(value: number): string {
 function percent(share: number): string {
   return `${Number((100 * share).toFixed(2))} %`;
 }
+
+detection(FLEETS.map(churnOf));
+dissemination(FLEETS.map(churnOf));
+paused();
+parts();
+thousand();

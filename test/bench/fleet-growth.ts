@@ -1,9 +1,8 @@
 /**
- * A fleet grows from 3 to 250 machines, and splits to two shards for each, in virtual time: `npx vitest bench --run test/bench/fleet-growth.bench.ts`.
+ * A fleet grows from 3 to 250 machines, and splits to two shards for each, in virtual time: `node test/bench/fleet-growth.ts`.
  * CREMA_FLEET_MEMBERS ends it at a smaller size. It prints the table of decision 0062. The figures are seeded.
  */
 import { setImmediate as turn } from "node:timers/promises";
-import { bench } from "vitest";
 import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 import { findImbalance } from "../../src/sim/balance.ts";
@@ -22,7 +21,6 @@ const QUIET_MS = 4_000;
 /** How often stderr says what is still missing, in virtual time. */
 const TELL_MS = 2_000;
 const LIMIT_MS = 600_000;
-const ONCE = { iterations: 1, time: 0, warmupIterations: 0, warmupTime: 0, throws: true } as const;
 const keyHash = await loadKeyHash();
 
 class GrowingFleet {
@@ -142,12 +140,6 @@ function seconds(ms: number): string {
   return `${(ms / 1_000).toFixed(1)} s`;
 }
 
-bench(
-  "a fleet with --shards auto grows",
-  async () => {
-    const fleet = new GrowingFleet();
-    await fleet.found();
-    for (const size of SIZES) console.log(await fleet.growTo(size));
-  },
-  ONCE,
-);
+const fleet = new GrowingFleet();
+await fleet.found();
+for (const size of SIZES) console.log(await fleet.growTo(size));

@@ -1,13 +1,12 @@
 /**
  * What one member of a collection costs in memory, in few large collections and in many small ones.
  *
- *     npx vitest bench --run test/bench/memory-per-member.bench.ts
+ *     node test/bench/memory-per-member.ts
  *
  * prints the table of docs/reference/benchmarks.md. When a `redis-server` is found (on the PATH, or where `REDIS_SERVER` says), it
  * holds the same data for comparison.
  */
 
-import { bench, describe } from "vitest";
 import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
 import { bootNonce, logIndex, nodeId } from "../../src/foundation/base/ids.ts";
 import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
@@ -110,22 +109,14 @@ async function measureRedis(what: Case): Promise<number | null> {
   return held === null ? null : held.bytes / MEMBERS;
 }
 
-describe("memory per member", () => {
-  bench(
-    "a million members",
-    async () => {
-      const lines = [
-        "| members | bytes | accounted | redis-server | ratio |",
-        "| --- | ---: | ---: | ---: | ---: |",
-      ];
-      for (const each of CASES) {
-        const { bytes, accounted } = measure(each);
-        const redis = await measureRedis(each);
-        const compared = redis === null ? " | |" : ` ${redis.toFixed(0)} | ${(bytes / redis).toFixed(2)} |`;
-        lines.push(`| ${each.what} | ${bytes.toFixed(0)} | ${accounted.toFixed(0)} |${compared}`);
-      }
-      console.log(lines.join("\n"));
-    },
-    { iterations: 1, warmupIterations: 0, time: 0, warmupTime: 0 },
-  );
-});
+const lines = [
+  "| members | bytes | accounted | redis-server | ratio |",
+  "| --- | ---: | ---: | ---: | ---: |",
+];
+for (const each of CASES) {
+  const { bytes, accounted } = measure(each);
+  const redis = await measureRedis(each);
+  const compared = redis === null ? " | |" : ` ${redis.toFixed(0)} | ${(bytes / redis).toFixed(2)} |`;
+  lines.push(`| ${each.what} | ${bytes.toFixed(0)} | ${accounted.toFixed(0)} |${compared}`);
+}
+console.log(lines.join("\n"));

@@ -1,11 +1,10 @@
 /**
  * What two replicas of an eventual keyspace say to each other until they are equal again.
  *
- *     npx vitest bench --run test/bench/eventual-repair.bench.ts
+ *     node test/bench/eventual-repair.ts
  *
  * prints the table of decision 0037. In virtual time, so equal in every run.
  */
-import { bench, describe } from "vitest";
 import { Replica } from "../../src/keyspaces/eventual/replica.ts";
 import { EventualFleet } from "../../src/sim/eventual-fleet/eventual-fleet.ts";
 import { writer } from "../keyspaces/crdt/stamps.ts";
@@ -45,21 +44,13 @@ async function repaired(keys: number, differences: readonly number[]): Promise<r
   return bytes;
 }
 
-describe("repair", () => {
-  bench(
-    "traffic by keys and differences",
-    async () => {
-      const lines = ["| keys | differences | bytes | bytes for each |", "| ---: | ---: | ---: | ---: |"];
-      for (const keys of KEYS) {
-        const bytes = await repaired(keys, DIFFERENCES);
-        for (const [at, count] of DIFFERENCES.entries()) {
-          const all = bytes[at] ?? 0;
-          const cells = [keys, count, all, Math.round(all / count)].map((cell) => cell.toLocaleString("en"));
-          lines.push(`| ${cells.join(" | ")} |`);
-        }
-      }
-      console.log(lines.join("\n"));
-    },
-    { iterations: 1, warmupIterations: 0, time: 0, warmupTime: 0 },
-  );
-});
+const lines = ["| keys | differences | bytes | bytes for each |", "| ---: | ---: | ---: | ---: |"];
+for (const keys of KEYS) {
+  const bytes = await repaired(keys, DIFFERENCES);
+  for (const [at, count] of DIFFERENCES.entries()) {
+    const all = bytes[at] ?? 0;
+    const cells = [keys, count, all, Math.round(all / count)].map((cell) => cell.toLocaleString("en"));
+    lines.push(`| ${cells.join(" | ")} |`);
+  }
+}
+console.log(lines.join("\n"));

@@ -1,12 +1,11 @@
 /**
  * What one entry costs in memory, keys of 16 bytes and values of 64, put into shards the way the log puts them there.
  *
- *     npx vitest bench --run test/bench/memory-per-entry.bench.ts
+ *     node test/bench/memory-per-entry.ts
  *
  * prints the table of docs/reference/benchmarks.md. When a
  * `redis-server` is found (on the PATH, or where `REDIS_SERVER` says), it holds the same data for comparison.
  */
-import { bench, describe } from "vitest";
 import { BatchBuilder } from "../../src/consensus/host/batch-builder.ts";
 import { bootNonce, logIndex, nodeId } from "../../src/foundation/base/ids.ts";
 import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
@@ -148,21 +147,13 @@ function print(rows: readonly Row[]): void {
   );
 }
 
-describe("memory per entry", () => {
-  bench(
-    "keys of 16 bytes, values of 64",
-    async () => {
-      const rows: Row[] = [];
-      for (const ttlMs of [0, TTL_MS]) {
-        for (const entries of [600_000, 800_000, 1_000_000, 1_100_000]) {
-          const ours = measureCrema(entries, ttlMs);
-          const redis = await measureRedis(entries, ttlMs);
-          if (redis === null) rows.push(ours);
-          else rows.push({ ...ours, ratio: ours.bytesPerEntry / redis.bytesPerEntry }, redis);
-        }
-      }
-      print(rows);
-    },
-    { iterations: 1, warmupIterations: 0, time: 0, warmupTime: 0 },
-  );
-});
+const rows: Row[] = [];
+for (const ttlMs of [0, TTL_MS]) {
+  for (const entries of [600_000, 800_000, 1_000_000, 1_100_000]) {
+    const ours = measureCrema(entries, ttlMs);
+    const redis = await measureRedis(entries, ttlMs);
+    if (redis === null) rows.push(ours);
+    else rows.push({ ...ours, ratio: ours.bytesPerEntry / redis.bytesPerEntry }, redis);
+  }
+}
+print(rows);

@@ -1,11 +1,10 @@
 /**
- * Whole fleets in virtual time, from one node to a thousand: `npx vitest bench --run test/bench/fleet-scale.bench.ts`, some
+ * Whole fleets in virtual time, from one node to a thousand: `node test/bench/fleet-scale.ts`, some
  * minutes up to 250 members, an hour and 8 GB of memory for the last row (CREMA_FLEET_MEMBERS=1000, and a heap that is allowed to
  * grow: NODE_OPTIONS=--max-old-space-size=12000). It prints the table of decision 0016. Figures are of virtual time and seeded; only the controller's time is the machine's.
  */
 import { performance } from "node:perf_hooks";
 import { setImmediate as turn } from "node:timers/promises";
-import { bench, describe } from "vitest";
 import { encodeMap } from "../../src/fleet/cluster/cluster-codec.ts";
 import type { ClusterMap } from "../../src/fleet/cluster/cluster-map.ts";
 import { DEFAULT_CONTROL_OPTIONS, type GossipView } from "../../src/fleet/cluster/control-situation.ts";
@@ -37,7 +36,6 @@ const TELL_EVERY_MS = 5_000;
 const GROWN_WITHIN_MS = 600_000;
 const QUIET_MS = 20_000;
 const HEALED_WITHIN_MS = 120_000;
-const ONCE = { iterations: 1, time: 0, warmupIterations: 0, warmupTime: 0, throws: true } as const;
 const keyHash = await loadKeyHash();
 
 /** One fleet and what its network has carried. */
@@ -160,11 +158,7 @@ class Growth {
   }
 }
 
-describe("fleets in virtual time", () => {
-  for (const [members, shards] of FLEETS.filter(([size]) => size <= MEMBERS_MAX)) {
-    bench(`${members} members, ${shards} shards`, async () => console.log(await row(members, shards)), ONCE);
-  }
-});
+for (const [members, shards] of FLEETS) if (members <= MEMBERS_MAX) console.log(await row(members, shards));
 
 async function row(members: number, shards: number): Promise<string> {
   const growth = new Growth(members, shards);

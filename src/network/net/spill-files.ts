@@ -17,7 +17,8 @@ const DEFAULT_LIMITS = {
   /** The queues overflow while more than this is in memory. */
   memoryBytes: 64 * MEBIBYTE,
   fileBytes: 64 * MEBIBYTE,
-  free: FREE_SPACE_MIN,
+  /** The room to leave on the disk. With null, the files may fill it. */
+  free: FREE_SPACE_MIN as typeof FREE_SPACE_MIN | null,
 };
 
 interface SpillFile {
@@ -46,6 +47,7 @@ export class SpillFiles {
   #memoryBytes = 0;
   #current: SpillFile | null = null;
   #isWriting = false;
+  #writing = Promise.resolve();
   #failure: Error | null = null;
 
   constructor(limits: Partial<typeof DEFAULT_LIMITS> = {}) {
@@ -79,6 +81,12 @@ export class SpillFiles {
     return queue;
   };
 
+  /** Resolves when all pieces are in files, and rejects if one could not be written. */
+  async flush(): Promise<void> {
+    await this.#writing;
+    if (this.#failure !== null) throw this.#failure;
+  }
+
   #overflow(): Error | null {
     if (this.#memoryBytes <= this.#limits.memoryBytes) return null;
     const reason = this.#failure?.message ?? "the disk is too slow";
@@ -91,7 +99,7 @@ export class SpillFiles {
     const piece = { length: plain.length, plain, stored: null };
     this.#memoryBytes += piece.length;
     this.#unwritten.add(piece);
-    if (!this.#isWriting) void this.#writeAll();
+    if (!this.#isWriting) this.#writing = this.#writeAll();
     return piece;
   }
 
@@ -153,7 +161,8 @@ export class SpillFiles {
   }
 
   async #openFile(): Promise<SpillFile> {
-    await expectTemporarySpace(this.#limits.fileBytes, this.#limits.free);
+    const { fileBytes, free } = this.#limits;
+    if (free !== null) await expectTemporarySpace(fileBytes, free);
     return { handle: await openUnlinkedFile(), bytes: 0, users: 0 };
   }
 

@@ -1,56 +1,44 @@
-/** Keeps the frames of a history for its two passes: the first ones in memory, the rest in a temporary file under a key that is never stored. */
-import { randomBytes } from "node:crypto";
-import type { FileHandle } from "node:fs/promises";
+/** Keeps the frames of a history for its two passes: the first ones in memory, and the rest in encrypted temporary files. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import {
-  expectTemporarySpace,
-  FREE_SPACE_MIN,
-  openUnlinkedFile,
-  temporaryDirectory,
-} from "../../network/net/temporary-files.ts";
+import type { SpillQueue } from "../../foundation/ports/spill-queue.ts";
+import { SpillFiles } from "../../network/net/spill-files.ts";
+import { FREE_SPACE_MIN, temporaryDirectory } from "../../network/net/temporary-files.ts";
 import { decodeItem, type HistoryItem } from "../backup/history/history-item.ts";
 import type { Spool } from "../backup/object-store.ts";
-import { decryptObject, encryptObject } from "./encrypted-store.ts";
 
 const MEMORY_BYTES_MAX = 32 * 1024 * 1024;
-/** The free space is checked for this much at a time. */
-const CHECKED_BYTES = 16 * 1024 * 1024;
 
 export class HistorySpool implements Spool {
   readonly #memoryBytesMax: number;
-  readonly #free: typeof FREE_SPACE_MIN | null;
-  readonly #key = randomBytes(32);
-  /** A frame, or its length in the file. */
-  readonly #frames: (Uint8Array | number)[] = [];
+  readonly #first: Uint8Array[] = [];
+  readonly #files: SpillFiles;
+  readonly #rest: SpillQueue;
+  #restCount = 0;
   #bytes = 0;
-  #checkedBytes = 0;
-  #file: FileHandle | null = null;
+  #isClosed = false;
 
-  /** `free` is the room to leave on the disk. With null, the file may fill it. */
+  /** `free` is the room to leave on the disk. With null, the spool may fill it, and so needs only one file. */
   constructor(free: typeof FREE_SPACE_MIN | null = FREE_SPACE_MIN, memoryBytesMax = MEMORY_BYTES_MAX) {
-    this.#free = free;
+    this.#files = new SpillFiles(free === null ? { free, fileBytes: Infinity } : { free });
+    this.#rest = this.#files.open();
     this.#memoryBytesMax = memoryBytesMax;
   }
 
   async add(frame: Uint8Array): Promise<void> {
+    if (this.#isClosed) throw new Error("the spool is closed");
     this.#bytes += frame.length;
     if (this.#bytes <= this.#memoryBytesMax) {
-      this.#frames.push(new Uint8Array(frame));
+      this.#first.push(new Uint8Array(frame));
       return;
     }
-    const bytes = await encryptObject(frame, this.#key);
+    this.#rest.push(frame);
     try {
-      if (this.#free !== null && this.#bytes > this.#checkedBytes) {
-        await expectTemporarySpace(bytes.length + CHECKED_BYTES, this.#free);
-        this.#checkedBytes = this.#bytes + CHECKED_BYTES;
-      }
-      this.#file ??= await openUnlinkedFile();
-      await this.#file.writeFile(bytes);
+      await this.#files.flush();
+      this.#restCount++;
     } catch (cause) {
       const message = `cannot buffer the backup in ${await temporaryDirectory()} (set TMPDIR to use another directory)`;
       throw new Error(`${message}: ${(cause as Error).message}`, { cause });
     }
-    this.#frames.push(bytes.length);
   }
 
   /** Yields the decoded items, one per turn of the event loop. */
@@ -59,17 +47,12 @@ export class HistorySpool implements Spool {
   }
 
   async *pieces(): AsyncGenerator<Uint8Array> {
-    let offset = 0;
-    for (const frame of this.#frames) {
-      if (typeof frame === "number") {
-        const { buffer } = await (this.#file as FileHandle).read(Buffer.alloc(frame), 0, frame, offset);
-        offset += frame;
-        yield await decryptObject("the temporary file", buffer, [this.#key]);
-      } else yield await nextTurn(frame);
-    }
+    for (const frame of this.#first) yield await nextTurn(frame);
+    for (let index = 0; index < this.#restCount; index++) yield await this.#rest.read(index);
   }
 
   async close(): Promise<void> {
-    await this.#file?.close();
+    this.#isClosed = true;
+    this.#rest.clear();
   }
 }

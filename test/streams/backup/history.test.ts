@@ -28,6 +28,7 @@ it("an item with any changed bit is refused", () => {
 
 it("a spool leaves its share of the disk free", async () => {
   const spool = new HistorySpool({ bytes: 0, share: 1 }, 50);
+  onTestFinished(() => spool.close());
   await spool.add(new Uint8Array(50));
   await expect(spool.add(new Uint8Array(1))).rejects.toThrow(/TMPDIR.*must leave \d+ MiB free/);
 });

@@ -214,7 +214,8 @@ export class RespConnection
   }
 
   get #socketFull(): boolean {
-    return this.outputBytes > this.outputHighWaterBytes;
+    const bytes = this.outputBytes;
+    return bytes > 0 && bytes > this.outputHighWaterBytes;
   }
 
   setVersion(version: RespVersion): void {

@@ -1,6 +1,5 @@
 /** Keeps the frames of a history for its two passes: the first ones in memory, and the rest in encrypted temporary files. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { SpillQueue } from "../../foundation/ports/spill-queue.ts";
 import { SpillFiles } from "../../network/net/spill-files.ts";
 import { FREE_SPACE_MIN, temporaryDirectory } from "../../network/net/temporary-files.ts";
 import { decodeItem, type HistoryItem } from "../backup/history/history-item.ts";
@@ -12,7 +11,7 @@ export class HistorySpool implements Spool {
   readonly #memoryBytesMax: number;
   readonly #first: Uint8Array[] = [];
   readonly #files: SpillFiles;
-  readonly #rest: SpillQueue;
+  readonly #rest: ReturnType<SpillFiles["open"]>;
   #restCount = 0;
   #bytes = 0;
   #isClosed = false;

@@ -29,7 +29,7 @@ const OTHER_FORMAT = /^[ \t]*[\w.-]+[ \t]*[=:]/m;
 /** The text of a file. Throws an `Error` that names the cause when `bytes` are none. */
 export function decodeText(bytes: Uint8Array): string {
   const text = fileText(bytes);
-  if (text.includes("\ufffd")) throw unknownEncoding();
+  if (text.includes("\ufffd") || text.includes("\0")) throw unknownEncoding();
   return text;
 }
 

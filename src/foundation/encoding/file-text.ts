@@ -8,7 +8,8 @@ export function encodingOf(bytes: Uint8Array): string {
 /** Returns the text without its mark. Invalid bytes become U+FFFD. Throws `TypeError` for UTF-32, or UTF-16 without a mark. */
 export function fileText(bytes: Uint8Array): string {
   const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
-  if (text.includes("\0")) throw unknownEncoding();
+  // A later zero byte may belong to a binary key in an ACL rule.
+  if (text.slice(0, 2).includes("\0")) throw unknownEncoding();
   return text;
 }
 

@@ -58,3 +58,7 @@ test.each([
   expect(() => passwordsIn(content)).toThrow(cause);
   expect(() => passwordsIn(content)).not.toThrow(/s3cret/);
 });
+
+it("keeps a zero byte within a line, which ACL SAVE writes for a binary key", () => {
+  expect(credentialLines("user app ~a\0*\n")).toEqual([{ number: 1, text: "user app ~a\0*" }]);
+});

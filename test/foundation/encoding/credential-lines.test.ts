@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { parseAclFile } from "../../../src/execution/access/acl-file.ts";
 import { Rights } from "../../../src/execution/access/rights.ts";
-import { passwordsIn } from "../../../src/foundation/encoding/credential-lines.ts";
+import { credentialLines, passwordsIn } from "../../../src/foundation/encoding/credential-lines.ts";
 import { KeyRing } from "../../../src/network/net/secret/key-ring.ts";
 import { binaryFromText } from "../../../src/storage/shard-codec/binary-text.ts";
 
@@ -49,7 +49,7 @@ test("a password that is no UTF-8 keeps its bytes", () => {
 test.each([
   ["only comments", Buffer.from("#s3cret\n \n"), /no password/],
   ["a comment behind a password", Buffer.from("\ns3cret # production\n"), /line 2 has a # after a space/],
-  ["UTF-16 appended to UTF-8", Buffer.concat([Buffer.from("s3cret\n"), utf16("next\r\n")]), /encoding/],
+  ["UTF-16 appended to UTF-8", Buffer.concat([Buffer.from("s3cret\n"), utf16("next\r\n")]), /UTF-8/],
   ["UTF-8 appended to UTF-16", Buffer.concat([utf16("\uFEFFs3cret\r\n"), Buffer.from("next\n")]), /encoding/],
   ["UTF-16 without a mark", utf16("s3cret\n"), /byte order mark/],
   ["a control character", Buffer.from("s3cret\n\x1b[Anext\n"), /line 2 .* UTF-8/],
@@ -59,6 +59,6 @@ test.each([
   expect(() => passwordsIn(content)).not.toThrow(/s3cret/);
 });
 
-it("keeps a zero byte within a line, which ACL SAVE writes for a binary key", () => {
+test("keeps a zero byte within a line, which ACL SAVE writes for a binary key", () => {
   expect(credentialLines("user app ~a\0*\n")).toEqual([{ number: 1, text: "user app ~a\0*" }]);
 });

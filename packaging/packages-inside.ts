@@ -4,7 +4,7 @@
  * the package. LZ4 is inside as well, because it reads a file beside its code, and `@exodus/bytes`, because `require` cannot load it everywhere.
  */
 import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { build, type Plugin } from "rolldown";
 
 /** LevelDB. It stands in a folder of its own, for it looks for its binaries beside its code, and only nodes with a disk load it. */
@@ -73,5 +73,6 @@ function releaseOf(path: string): string {
 function licenceOf(path: string): string {
   const files = readdirSync(path).filter((name) => /^licen[cs]e/i.test(name));
   if (files.length === 0) throw new Error(`${path} has no licence`);
-  return [basename(path), ...files.map((file) => readFileSync(join(path, file), "utf8"))].join("\n\n");
+  const { name } = JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
+  return [name, ...files.map((file) => readFileSync(join(path, file), "utf8"))].join("\n\n");
 }

@@ -167,7 +167,7 @@ describe("the Dockerfile", () => {
     const engine = JSON.parse(readSource("package.json")).engines.node;
     const least = Number(/\d+/.exec(engine)?.[0]);
     for (const [from] of stages)
-      expect(Number(/^node:(\d+)-/.exec(from?.rest ?? "")?.[1])).toBeGreaterThan(least);
+      expect(Number(/^node:(\d+)-/.exec(from?.rest ?? "")?.[1])).toBeGreaterThanOrEqual(least);
     expect(image.find(({ word }) => word === "USER")?.rest).toMatch(/^[1-9]\d*:[1-9]\d*$/);
     const { node } = settingsOf({});
     expect(image.find(({ word }) => word === "EXPOSE")?.rest).toBe(

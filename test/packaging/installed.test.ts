@@ -222,7 +222,8 @@ test("it works as Jest loads it: without import(), and with another Error than N
      };
      ${CLIENT_JOB} job();`,
   );
-  expect(run([program])).toEqual({ code: 0, output: "Ada\n" });
+  // Jest does not resolve the export condition `module-sync`.
+  expect(run(["--no-require-module", program])).toEqual({ code: 0, output: "Ada\n" });
 });
 
 test("it works while all timers are fake, in the globals and in node:timers", () => {

@@ -7,6 +7,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { HeapGrowth } from "./heap-growth.ts";
+import { PooledPages } from "./pooled-pages.ts";
 import { TransitGarbage } from "./transit-garbage.ts";
 
 const MEBIBYTE = 1_024 ** 2;
@@ -57,7 +58,12 @@ export class MemoryWatch {
   /** Samples `gauges` periodically, without keeping the process alive. */
   watch(gauges: () => Gauges): void {
     this.sample(gauges());
-    setInterval(() => this.sample(gauges()), SAMPLE_INTERVAL_MS).unref();
+    const pages = new PooledPages(() => collectGarbage("last-resort"));
+    setInterval(() => {
+      const now = gauges();
+      this.sample(now);
+      if ((now.cache_heap_bytes ?? 0) <= HEAP_DATA_BYTES_MAX) pages.sample(now.cache_accounted_bytes ?? 0);
+    }, SAMPLE_INTERVAL_MS).unref();
   }
 
   sample(gauges: Gauges): void {
@@ -110,13 +116,16 @@ function lentBytes(dataBytes: number, usedRatio: number, transitBytes: number): 
   return Math.max(0, Math.min(LENT_BYTES_MAX, limitBytes - dataBytes - transitBytes));
 }
 
-let collector: (() => void) | null = null;
+type Collector = (options?: { type: "major"; flavor: "last-resort" }) => void;
 
-function collectGarbage(): void {
+let collector: Collector | null = null;
+
+function collectGarbage(flavor?: "last-resort"): void {
   if (collector === null) {
     // The flag affects only contexts that are created later.
     setFlagsFromString("--expose-gc");
-    collector = runInNewContext("gc") as () => void;
+    collector = runInNewContext("gc") as Collector;
   }
-  collector();
+  if (flavor === undefined) collector();
+  else collector({ type: "major", flavor });
 }

@@ -15,6 +15,8 @@ import type { IncrementalQuery } from "../../storage/shard/execution/incremental
 
 /** A piece takes about a millisecond. */
 const PIECES_PER_TURN = 4;
+/** The reads get as much time as other work has taken since their last turn, up to this many pieces. Long writes would otherwise starve them. */
+const PIECES_PER_TURN_MAX = 32;
 const RUNNING_MAX = 4;
 export const WAITING_READS_MAX = 4_096;
 /** A read may start out of turn if its effort is at most this share of that of each running one. */
@@ -92,12 +94,15 @@ export class IncrementalQueries {
     if (this.#isAwaited || this.#running.size + line.waiters.size === 0) return;
     this.#isAwaited = true;
     this.#blockedCheck?.cancel();
+    const yieldedMs = this.#clock.nowMs();
     this.#clock.defer(() => {
+      const waitedMs = this.#clock.nowMs() - yieldedMs;
       for (const read of this.#running) line.cancels(read, this.#clock.nowMs());
       this.#hasReplyRoom = line.waiters.size > 0 && this.hasReplyRoom();
       line.advance();
       this.#isAwaited = false;
-      if (this.#running.size > 0) this.#runPieces();
+      if (this.#running.size > 0)
+        this.#runPieces(Math.min(PIECES_PER_TURN_MAX, Math.max(PIECES_PER_TURN, waitedMs)));
       else if (line.waiters.size > 0)
         this.#blockedCheck = this.#clock.setTimer(BLOCKED_CHECK_MS, () => this.#awaitTurn());
     });
@@ -114,8 +119,8 @@ export class IncrementalQueries {
     return (isShort || !read.isOvertaking) && read.sink.isCongested !== true;
   }
 
-  #runPieces(): void {
-    for (let left = PIECES_PER_TURN; left > 0; left--) {
+  #runPieces(count: number): void {
+    for (let left = count; left >= 1; left--) {
       const [next] = this.#running;
       if (next === undefined) break;
       this.#running.delete(next);

@@ -9,6 +9,7 @@ import { type Coordinator, cremaCoordinator, etcdCoordinator, PAGE_KEYS } from "
 
 const LEASED_KEYS = 20_000;
 const CALLERS = 64;
+const WARM_UP_SECONDS = 10;
 /** Their requests fit into the initial window of an HTTP/2 connection. */
 const FILLERS = 8;
 
@@ -38,9 +39,13 @@ export async function againstEtcd(program: string, { seconds, rounds, keys }: Pl
   ];
   const pages = Math.ceil(keys / PAGE_KEYS);
   const timed =
-    (callers: number, call: (side: Coordinator, number: number) => Promise<boolean>): Work =>
+    (
+      callers: number,
+      call: (side: Coordinator, number: number) => Promise<boolean>,
+      forSeconds = seconds,
+    ): Work =>
     (side) => {
-      const endMs = performance.now() + 1_000 * seconds;
+      const endMs = performance.now() + 1_000 * forSeconds;
       return repeat(
         callers,
         () => performance.now() < endMs,
@@ -61,6 +66,9 @@ export async function againstEtcd(program: string, { seconds, rounds, keys }: Pl
     rows.push([name, `${callers}`, ...cells]);
   };
 
+  for (const { calls } of sides)
+    for (const callers of [CALLERS, 1])
+      await timed(callers, (side, number) => side.guardedWrite(number), WARM_UP_SECONDS / 2)(calls);
   for (const callers of [1, CALLERS])
     await compare(
       "guarded write",

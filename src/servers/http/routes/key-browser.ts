@@ -110,9 +110,13 @@ class KeyBrowser {
       cursor: last === null ? null : KEY_CURSOR + Buffer.from(last, "latin1").toString("base64url"),
       searched: last === null ? 1 : null,
     });
+    let looked = 0;
     for (let pages = 0; pages < FILTER.pagesMax && !range.isDone; pages++) {
-      const rows = await range.next(pages === 0 ? KEYS_WANTED + 1 : FILTER.pageKeys);
+      // A page has as many keys as the missing matches need at the rate so far.
+      const needed = Math.ceil(((KEYS_WANTED - found.length) * (looked + 1)) / (found.length || 1));
+      const rows = await range.next(Math.min(FILTER.pageKeys, Math.max(KEYS_WANTED + 1, needed)));
       if (rows === null) return null;
+      looked += rows.length;
       for (const [at, { key, version }] of rows.entries()) {
         const matches = rest === "*" || glob.matches(key.slice(prefix.length));
         if (matches && (version !== UNSURE || (await this.#keys.version(nameIn(database, key))) !== null))

@@ -11,8 +11,6 @@ import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
 
 const WINDOW_MIN = 4;
-/** After this many late reads with few others between them, the keys change too often for checks to pass. */
-const LATE_READS_MAX = 2;
 
 /** Returns the mark for a read that is sent to `shard` now. A read of several shards needs none, because it reports a late reply itself. */
 export function markFor({ shardApi }: Client, shard: ShardId): number {
@@ -35,18 +33,11 @@ export function checkRead(read: Request, onChecked: () => void): void {
   isLater = true;
 }
 
-/** Returns the outdated reads from `oldest` on that can run again now, as long as their replies have at most `bytesMax`. */
-export function repeatable(oldest: Request, countMax: number, bytesMax: number): readonly Request[] {
+/** Returns the outdated reads from `oldest` on that can run again now. */
+export function repeatable(oldest: Request, countMax: number): readonly Request[] {
   const reads: Request[] = [];
   for (let at: Request | null = oldest; at !== null && reads.length < countMax; at = at.next) {
-    if (
-      !at.isOutdated ||
-      !at.settled ||
-      at.isBeingChecked ||
-      at.outcome !== "ok" ||
-      at.answerBytes > bytesMax
-    )
-      break;
+    if (!at.isOutdated || !at.settled || at.isBeingChecked || at.outcome !== "ok") break;
     reads.push(at);
   }
   return reads;
@@ -56,12 +47,6 @@ export function repeatable(oldest: Request, countMax: number, bytesMax: number):
 export class RepeatWindow {
   #passed = 0;
   #passedBefore = 0;
-  #closeLateReads = 0;
-
-  /** Whether outdated reads are faster as a transaction. */
-  get isContended(): boolean {
-    return this.#closeLateReads >= LATE_READS_MAX;
-  }
 
   get size(): number {
     return Math.max(WINDOW_MIN, 4 * Math.max(this.#passed, this.#passedBefore));
@@ -69,7 +54,6 @@ export class RepeatWindow {
 
   /** Counts a read whose reply is final. */
   count({ hasReadLate }: Request): void {
-    if (hasReadLate) this.#closeLateReads = this.#passed < WINDOW_MIN ? this.#closeLateReads + 1 : 0;
     if (hasReadLate) this.#passedBefore = (this.#passedBefore + this.#passed) >> 1;
     this.#passed = hasReadLate ? 0 : Math.min(this.#passed + 1, 1_024);
   }

@@ -383,24 +383,11 @@ export class RequestQueue implements RequestOwner {
     }
   }
 
-  /** Runs the outdated read `oldest` again. Those behind it follow at once if their order can be checked, or form a run. */
+  /** Runs the outdated read `oldest` again. Those behind it follow at once if their order can be checked. */
   #repeatFrom(oldest: Request): void {
     const { isSpread } = this.wave;
-    const map = isSpread && this.#repeats.isContended ? knownShardMap(oldest.client.shardApi) : null;
-    const small = map === null ? [] : repeatable(oldest, Number.POSITIVE_INFINITY, LOGGED_REPLY_BYTES_MAX);
-    if (map !== null && small.length > this.#repeats.size && oldest.client.tracking === null) {
-      const steps = new RecordedSteps(oldest.client.shardApi);
-      for (const read of small) {
-        this.#forgetReply(read);
-        read.mark = NO_MARK;
-        read.steps = steps;
-        read.repeat();
-      }
-      this.#commit(small, { steps, map, spanningRequests: [] });
-      return;
-    }
     const countMax = ordersAllReads(oldest.client) ? this.#repeats.size : 1;
-    for (const read of repeatable(oldest, countMax, Number.POSITIVE_INFINITY)) {
+    for (const read of repeatable(oldest, countMax)) {
       this.#forgetReply(read);
       if (read.mark !== NO_MARK) read.mark = markFor(read.client, read.shard);
       // A read that has lost its mark cannot be checked, so it counts as late.

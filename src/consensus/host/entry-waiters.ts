@@ -1,6 +1,6 @@
 /** The sinks of commands that this replica has proposed, until their entry is applied or its outcome cannot be known here. */
 import type { LogIndex } from "../../foundation/base/ids.ts";
-import { LateResult } from "../../foundation/base/late-result.ts";
+import type { LateResult } from "../../foundation/base/late-result.ts";
 import type { Entry } from "../raft/entry.ts";
 import { LateSinks } from "./late-sinks.ts";
 import type { OutcomeSink } from "./state-machine.ts";
@@ -15,8 +15,6 @@ interface Waiter<Result> {
 export class EntryWaiters<Result> {
   /** Oldest first; indexes ascend. */
   #waiters: Waiter<Result>[] = [];
-  /** The waiters that `takeAll` removed, and that have a sink which still wants its result. */
-  #abandoned: Waiter<Result>[] = [];
   readonly #late = new LateSinks<Result>();
 
   /** The number of commands without an outcome. */
@@ -32,7 +30,6 @@ export class EntryWaiters<Result> {
 
   /** Answers the commands of `entry` if it is the very entry that was proposed: same index and same term. */
   applied(entry: Entry, results: readonly (Result | LateResult<Result>)[] | null): void {
-    if (this.#abandoned.length > 0) this.#notifyAbandoned(entry, results ?? []);
     const waiter = this.#waiters[0];
     if (waiter !== undefined && waiter.index <= entry.index) {
       this.#waiters.shift();
@@ -47,16 +44,6 @@ export class EntryWaiters<Result> {
   takeAll(keptTerm: number | null): readonly OutcomeSink<Result>[] {
     const lost = this.#waiters.filter((waiter) => waiter.term !== keptTerm);
     this.#waiters = this.#waiters.filter((waiter) => waiter.term === keptTerm);
-    for (const waiter of lost)
-      if (waiter.sinks.some((sink) => sink.appliedLater !== undefined)) this.#abandoned.push(waiter);
     return [...(keptTerm === null ? this.#late.takeAll() : []), ...lost.flatMap(({ sinks }) => sinks)];
-  }
-
-  #notifyAbandoned({ index, term }: Entry, results: readonly (Result | LateResult<Result>)[]): void {
-    const waiter = this.#abandoned.find((each) => each.index === index && each.term === term);
-    this.#abandoned = this.#abandoned.filter((each) => each.index > index);
-    if (waiter === undefined) return;
-    for (const [at, result] of results.entries())
-      if (!(result instanceof LateResult)) waiter.sinks[at]?.appliedLater?.(result, index);
   }
 }

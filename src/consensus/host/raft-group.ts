@@ -265,12 +265,15 @@ export class RaftGroup<Result> {
     return this.#batches.heldBytes + bytes <= this.#options.heldBytesMax;
   }
 
-  /** As {@link submit} for short commands whose outcomes go to `sink` in order. {@link takesMany} must hold for them. */
+  /**
+   * As {@link submit} for short commands whose outcomes go to `sink` in order. {@link takesMany} must hold for them. The sink needs
+   * `split`, because otherwise a command whose result comes later would get the result of the next one.
+   */
   submitMany(
     commands: Uint8Array,
     ends: readonly number[],
     rewrittenBytes: readonly number[],
-    sink: OutcomeSink<Result>,
+    sink: Required<OutcomeSink<Result>>,
   ): void {
     this.#batches.appendMany(commands, ends, rewrittenBytes);
     for (let left = ends.length; left > 0; left--) this.#batchSinks.push(sink);

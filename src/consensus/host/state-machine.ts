@@ -98,8 +98,6 @@ export interface OutcomeSink<Result, Failure = ProposalFailure> {
   answered(result: Result, index: number): void;
   /** Each failure says whether the command was appended: see its type. */
   dropped(why: Failure): void;
-  /** Called after the failure `unknown`, if this replica applies the entry of the command after all and has its result at once. */
-  appliedLater?(result: Result, index: number): void;
   /** For a sink that takes the outcomes of several commands in order: a sink for the next command alone, whose result comes later. */
   split?(): OutcomeSink<Result, Failure>;
 }

@@ -8,7 +8,7 @@ import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../storage/shard/execution/incremental.ts";
 import { decodeSessionHeader, mayTakeLong, typeOfEncoded } from "../../storage/shard-codec/log-op-codec.ts";
-import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
+import type { AttemptFailure, AttemptSink, BatchSink } from "../contracts/attempt.ts";
 import { counted, type GrowthGate } from "./capacity/growth-gate.ts";
 import type { Write } from "./write.ts";
 
@@ -74,7 +74,7 @@ export class Admission {
   }
 
   /** Returns the sink for all `count` commands of `batch`, or null if they must be admitted singly. */
-  admitBatch(batch: Write, count: number, gate: GrowthGate | null, sink: AttemptSink): AttemptSink | null {
+  admitBatch(batch: Write, count: number, gate: GrowthGate | null, sink: BatchSink): BatchSink | null {
     if (this.#hasSessions()) return null;
     for (const source of this.#group.creditSources) if (!source.covers(batch)) return null;
     return gate === null ? sink : gate.admitBatch(batch, count, sink);

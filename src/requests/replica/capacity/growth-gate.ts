@@ -9,7 +9,7 @@
 
 import type { CreditSource } from "../../../consensus/host/catch-up/credit-source.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
-import type { AttemptSink } from "../../../requests/contracts/attempt.ts";
+import type { AttemptSink, BatchSink } from "../../../requests/contracts/attempt.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { EntryLimits } from "../../../storage/shard/current-entry.ts";
 import { type Growth, NO_GROWTH } from "../../../storage/shard/growth.ts";
@@ -111,15 +111,16 @@ export class GrowthGate {
   }
 
   /** Returns the sink for the `count` commands of a batch, or null if each needs an estimate of its growth. */
-  admitBatch({ shard, encoded: { length } }: Write, count: number, sink: AttemptSink): AttemptSink | null {
+  admitBatch({ shard, encoded: { length } }: Write, count: number, sink: BatchSink): BatchSink | null {
     if (!this.#refusesAtLimit) return this.#isOpen(shard) ? sink : null;
     // Half of the room stays for the writes that are admitted singly.
     if (!this.#isOpen(shard) || !this.#hasRoom(NO_GROWTH, 2 * (this.#batchBytes + length))) return null;
     this.#batchBytes += length;
     let left = count;
-    return whenDecided(sink, () => {
+    const decided = (): void => {
       if (--left === 0) this.#batchBytes -= length;
-    });
+    };
+    return { ...whenDecided(sink, decided), split: () => whenDecided(sink.split(), decided) };
   }
 
   /** Returns the sink to propose `write` with, or the reason for its refusal. */
@@ -310,6 +311,5 @@ function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
       decided();
       sink.dropped(why);
     },
-    appliedLater: (reply, index) => sink.appliedLater?.(reply, index),
   };
 }

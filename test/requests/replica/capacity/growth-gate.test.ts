@@ -1,5 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
+import { LateSinks } from "../../../../src/consensus/host/late-sinks.ts";
 import { logIndex, nodeId, shardId } from "../../../../src/foundation/base/ids.ts";
+import { LateResult } from "../../../../src/foundation/base/late-result.ts";
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../../src/foundation/config/options.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
 import type { AttemptSink } from "../../../../src/requests/contracts/attempt.ts";
@@ -40,6 +42,33 @@ class World {
 }
 
 describe("the gate", () => {
+  it("keeps the outcomes of a batch apart if one comes later, and counts the batch until then", () => {
+    const { gate, machine } = new World({ evictionPolicy: "none", maxEntries: 100 });
+    const outcomes = [];
+    let next = 0;
+    const split = () => {
+      const position = next++;
+      return { ...SINK, answered: (reply) => outcomes.push([position, reply]) };
+    };
+    const batch = new Write(SHARD, machine.cache, new Uint8Array(60), 0);
+    const admitted = gate.admitBatch(batch, 2, {
+      ...SINK,
+      split,
+      answered: (reply) => split().answered(reply),
+    });
+    const late = new LateResult();
+    const sinks = new LateSinks();
+    sinks.answer([admitted, admitted], [late, "second"], 1);
+    expect(gate.admitBatch(batch, 2, SINK)).toBeNull();
+    late.settle("first");
+    sinks.answerSettled(2);
+    expect(outcomes).toEqual([
+      [1, "second"],
+      [0, "first"],
+    ]);
+    expect(gate.admitBatch(batch, 2, SINK)).not.toBeNull();
+  });
+
   it("lets everything through, with the sink it came with, while there is room", () => {
     const world = new World({ maxEntries: 10 });
     expect(world.admit(setCommand("new", "1"))).toBe(SINK);

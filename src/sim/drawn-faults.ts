@@ -54,6 +54,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "empty-return",
   "low-bandwidth",
   "key-leases",
+  "memory-limit",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** The coin flips that must all succeed to enable a kind; default 1. Kinds that slow a run or weaken other checks need more. */

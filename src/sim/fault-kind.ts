@@ -123,6 +123,8 @@ export const FAULT_KINDS = [
   "low-bandwidth",
   // Programs write keys with leases, and write while they hold locks.
   "key-leases",
+  // Nodes have a memory limit at which they would refuse writes, and stay far below it.
+  "memory-limit",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

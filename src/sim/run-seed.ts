@@ -60,7 +60,7 @@ import { FEATURES } from "./mix/features.ts";
 import { memberProgram } from "./program.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { RunReport } from "./run-report.ts";
-import { drawLimits, type LimitOptions, mayStayFull, smallMemory } from "./small-limits.ts";
+import { DISTANT_LIMIT, drawLimits, type LimitOptions, mayStayFull, smallMemory } from "./small-limits.ts";
 import { StrayClusters } from "./stray-clusters.ts";
 import type { TraceListener } from "./trace.ts";
 import { Workload } from "./workload/workload.ts";
@@ -163,7 +163,7 @@ class Run {
         drainTimeoutMs: 3_600_000,
         // So small that consumers of the change stream often fall out of it.
         changeBacklogBytes: 64 * 1024,
-        ...this.#limits,
+        ...(this.#limits ?? (this.#enabled.includes("memory-limit") ? DISTANT_LIMIT : {})),
         ...nodeOptionsOf(this.#enabled),
       },
       ...(this.#enabled.includes("workers") ? { workerAt } : {}),

@@ -25,6 +25,12 @@ const IDLE_TTL_MAX_MS = 8_000;
 /** What a process can take where no limit was drawn: a dozen keys, of which nothing may be removed. */
 const MEMORY: DataBounds = Object.freeze({ heapBytes: 1024 * 1024, allBytes: 1_200 });
 
+/** The limit of a `store` that has room. Its leaders count what they admit, which those without a limit do not. */
+export const DISTANT_LIMIT: Partial<LimitOptions> = Object.freeze({
+  maxMemoryBytes: 1024 ** 3,
+  evictionPolicy: "none",
+});
+
 /** Of the nodes that were given `limits`; null: they obey those. */
 export function smallMemory({ maxEntries, maxMemoryBytes }: LimitOptions): DataBounds | null {
   return maxEntries === 0 && maxMemoryBytes === 0 ? MEMORY : null;

@@ -1,4 +1,5 @@
 /** Redis connections to the members of a virtual cluster. Unlike in `virtual-redis.ts`, their server runs on virtual time too. */
+import { expect } from "vitest";
 import { RedisConnection, RedisPort } from "../../src/sim/redis/redis-port.ts";
 import type { VirtualCluster, VirtualMember } from "./virtual-cluster.ts";
 
@@ -20,7 +21,8 @@ class RecordingConnection extends RedisConnection {
 }
 
 export function connectTo(cluster: VirtualCluster, member: VirtualMember): RecordingConnection {
-  const port = ports.get(member) ?? new RedisPort({ node: member.node, process: member.clock }, {});
+  const port =
+    ports.get(member) ?? new RedisPort({ node: member.node, process: member.clock }, {}, expect.fail);
   ports.set(member, port);
   return new RecordingConnection(port, cluster.clock, cluster.random);
 }

@@ -1,7 +1,8 @@
 /**
  * The order of one connection's requests, as other connections see it. A writer sets a row of keys to the number of its round, from the
  * first key to the last, in one pipeline. These checks hold for every round whose writes have all succeeded:
- * - a reader that goes from the last key to the first never finds a lower number than before;
+ * - a reader that goes from the last key to the first never finds a lower number than before, also if it writes other keys in between;
+ * - each request of the writer gets its own reply, also where it has waited for such a reader's key lock;
  * - MGET finds the numbers of one moment, which descend, and differ by one at most;
  * - of two connections that each write a key and then read the other's, at least one sees the other's write;
  * - of two connections that each read the other's key and then write their own, at most one does.
@@ -10,6 +11,7 @@ import type { Random } from "../../foundation/base/random.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import { type Reply, ReplyError } from "../../streams/import/resp/reply-parser.ts";
 import { pick } from "../pick.ts";
+import { textOf } from "./operation.ts";
 import type { Command } from "./redis-model.ts";
 import type { RedisConnection } from "./redis-port.ts";
 
@@ -58,7 +60,11 @@ export class OrderedKeys {
         if (hasTransactions && random.nextBelow(4) === 0) return [["MULTI"], set, ["EXEC"]];
         return pick(random, [[set], [set], [["INCR", key]], [set, ["GET", key]]]);
       });
-      if (!hasSucceeded(await writer.send(commands), commands)) break;
+      const replies = await writer.send(commands);
+      if (!hasSucceeded(replies, commands)) break;
+      const expected = repliesInRound(commands, round);
+      if (textOf(replies) !== textOf(expected))
+        this.#suspicions.push({ round, details: `${textOf(commands)} returned ${textOf(replies)}` });
       this.#completed = round;
       await sleep(this.#clock, random.nextFloat() * pick(random, [0, 5, 30]));
     }
@@ -68,11 +74,21 @@ export class OrderedKeys {
   async #read(reader: RedisConnection): Promise<void> {
     const backwards = this.#keys.toReversed();
     const way = pick(this.#random, ["GET", "GET", "MGET", "EXISTS"]);
-    const commands = way === "MGET" ? [["MGET", ...backwards]] : backwards.map((key) => [way, key]);
+    const writes = this.#random.nextBelow(2) === 0;
+    const commands =
+      way === "MGET"
+        ? [["MGET", ...backwards]]
+        : backwards.flatMap((key, at) => [
+            [way, key],
+            ...(writes && at % 2 === 1 ? [["SET", `${key}:seen`, "1"]] : []),
+          ]);
     for (let reads = 0; reads < READS_MAX && this.#isWriting; reads++) {
       const replies = await reader.send(commands);
       if (!hasSucceeded(replies, commands)) return;
-      const rounds = replies.flat().map(Number);
+      const rounds = replies
+        .filter((_, at) => commands[at]?.[0] !== "SET")
+        .flat()
+        .map(Number);
       const highest = Math.max(...rounds);
       const descends = rounds.some((round, at) => round < (rounds[at - 1] ?? 0));
       if (descends || (way === "MGET" && highest - Math.min(...rounds) > 1)) {
@@ -117,6 +133,15 @@ export class OrderedKeys {
       ? `both writers of ${keys.join(" and ")} had read the other's write before`
       : null;
   }
+}
+
+/** Returns the replies that the writer's `commands` must get. */
+function repliesInRound(commands: readonly Command[], round: number): Reply[] {
+  return commands.map(([name], at) => {
+    if (name === "SET") return commands[at - 1]?.[0] === "MULTI" ? "QUEUED" : "OK";
+    if (name === "EXEC") return ["OK"];
+    return name === "MULTI" ? "OK" : name === "INCR" ? round : `${round}`;
+  });
 }
 
 function hasSucceeded(replies: readonly Reply[], commands: readonly Command[]): boolean {

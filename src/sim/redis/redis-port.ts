@@ -30,8 +30,8 @@ export class RedisPort {
   /** The open connections. */
   readonly connections = new Set<RedisConnection>();
 
-  /** The node of `life` must have joined its cluster. */
-  constructor(life: Life, limits: Partial<RespLimits>) {
+  /** The node of `life` must have joined its cluster. `onBug` gets the errors that the server logs, which a client sees only as a closed connection. */
+  constructor(life: Life, limits: Partial<RespLimits>, onBug: (details: string) => void) {
     const { node, process } = life;
     const { log, nodeId, clusterId, notReadyReason } = node;
     const changes = new ChangeTap(() => (node.control.isListed ? node : null), process);
@@ -72,7 +72,7 @@ export class RedisPort {
         messages: node.messages,
         changes,
         users: this.users,
-        logger: lineLogger(log),
+        logger: lineLogger((level, line) => (level === "error" ? onBug(line) : log(level, line))),
         cremaVersion: "simulated",
         limits,
       },

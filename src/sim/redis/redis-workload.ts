@@ -252,9 +252,11 @@ export class RedisWorkload {
   }
 
   #portOf(life: Life): RedisPort {
-    const { random, enabled } = this.#deps;
+    const { random, enabled, onViolation } = this.#deps;
     const limits = [{}, WIDE_LIMITS, WIDE_LIMITS, ...(enabled.includes("tight-limits") ? TIGHT_LIMITS : [])];
-    const port = this.#ports.get(life) ?? new RedisPort(life, pick(random, limits));
+    const port =
+      this.#ports.get(life) ??
+      new RedisPort(life, pick(random, limits), (details) => onViolation(details, life));
     this.#ports.set(life, port);
     return port;
   }

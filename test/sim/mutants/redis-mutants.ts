@@ -173,6 +173,16 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant(
+    "locked-write-takes-the-next-reply",
+    "Below a memory limit, a write of a batch that waits for a key lock gets the reply of the write behind it.",
+    "redis-store",
+    {
+      file: "src/requests/replica/capacity/growth-gate.ts",
+      find: "split: () => whenDecided(sink.split(), decided)",
+      replace: "split: () => whenDecided(sink, decided)",
+    },
+  ),
+  mutant(
     "overwrite-is-no-change",
     "A key that is still present counts as unchanged, so MGET shows a later write without an earlier one.",
     "redis-contention",

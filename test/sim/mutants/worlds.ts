@@ -205,6 +205,11 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
     patience: 2,
     options: { ...SMALL, shards: 3, clients: 0, chaosMs: 6_000, faults: ["redis"] },
   },
+  /** The same on nodes with a memory limit. */
+  "redis-store": {
+    patience: 2,
+    options: { ...SMALL, shards: 3, clients: 0, chaosMs: 6_000, faults: ["redis", "memory-limit"] },
+  },
   /** The same while shards split. */
   "redis-split": {
     patience: 4,

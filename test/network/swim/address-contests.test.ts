@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
 import type { AliveClaim } from "../../../src/network/swim/messages.ts";
 import { AddressContests } from "../../../src/network/swim/responder.ts";
-import { idOf, metaOf } from "./virtual-network.ts";
+import { idOf, metaOf } from "./member-meta.ts";
 
 describe("a contest for an address", () => {
   it("is won by the member itself only, once, and in time", () => {

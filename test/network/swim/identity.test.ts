@@ -1,14 +1,15 @@
 import { describe, expect, it } from "vitest";
 import { clusterId } from "../../../src/foundation/base/ids.ts";
 import type { MemberMeta } from "../../../src/network/swim/member.ts";
-import { VirtualNetwork, type VirtualNode } from "./virtual-network.ts";
+import type { FleetMember } from "../../sim/swim-fleet/fleet-member.ts";
+import { RecordedFleet } from "./recorded-fleet.ts";
 
 const RED = clusterId("00000000000000aa");
 const BLUE = clusterId("00000000000000bb");
 
 describe("a restarted process at the same address under a new id", () => {
   it("proves the old one dead at once, everywhere", () => {
-    const network = VirtualNetwork.group(10);
+    const network = RecordedFleet.group(10);
     const old = network.node(4);
     network.crash(old);
     const fresh = network.start({ address: old.address });
@@ -16,8 +17,8 @@ describe("a restarted process at the same address under a new id", () => {
     network.join(fresh, [network.node(0).address]);
     expect(network.runUntil(() => network.converged(), 5_000)).toBe(true);
     expect(network.nowMs - startMs).toBeLessThan(3_000);
-    network.run(60_000);
-    for (const node of network.nodes.filter((other) => other.up && other !== fresh)) {
+    network.runFor(60_000);
+    for (const node of network.members.filter((other) => !other.crashed && other !== fresh)) {
       expect(network.eventsOf(node, "member-died")).toMatchObject([
         { member: { id: old.id }, reason: "replaced" },
       ]);
@@ -26,7 +27,7 @@ describe("a restarted process at the same address under a new id", () => {
   });
 
   it("is found without joining anybody: whoever pings the old one meets it", () => {
-    const network = VirtualNetwork.group(5);
+    const network = RecordedFleet.group(5);
     const old = network.node(0);
     network.crash(old);
     network.start({ address: old.address });
@@ -38,20 +39,20 @@ describe("a restarted process at the same address under a new id", () => {
   });
 
   it("is not killed by stale hearsay of the old one", () => {
-    const network = VirtualNetwork.group(3);
+    const network = RecordedFleet.group(3);
     const [watcher, current] = [network.node(0), network.node(1)];
     const ghost = { ...metaLike(network, current), address: current.address };
     const claim = { type: "alive" as const, incarnation: 3, meta: ghost };
     const packet = { sender: network.node(2).id, clusterId: null, messages: [claim] };
     network.act(watcher, (swim) => swim.receive(network.nowMs, network.node(2).address, packet));
-    network.run(60_000);
+    network.runFor(60_000);
     expect(watcher.swim.member(ghost.id)).toBeUndefined();
     expect(watcher.swim.counters.addressConflicts).toBe(1);
-    for (const node of network.nodes) expect(network.eventsOf(node, "member-died")).toEqual([]);
+    for (const node of network.members) expect(network.eventsOf(node, "member-died")).toEqual([]);
   });
 
   it("is believed by hearsay when the address itself confirms it", () => {
-    const network = VirtualNetwork.group(4);
+    const network = RecordedFleet.group(4);
     const [watcher, old] = [network.node(0), network.node(1)];
     network.crash(old);
     const fresh = network.start({ address: old.address });
@@ -66,11 +67,11 @@ describe("a restarted process at the same address under a new id", () => {
 
 describe("one id held by two processes", () => {
   it("is reported by the newcomer and by others, and the incumbent is kept", () => {
-    const network = VirtualNetwork.group(5);
+    const network = RecordedFleet.group(5);
     const incumbent = network.node(2);
     const clone = network.start({ id: incumbent.id });
     network.join(clone, [network.node(0).address]);
-    network.run(60_000);
+    network.runFor(60_000);
     for (const node of [clone, network.node(0)]) {
       const [event] = network.eventsOf(node, "id-conflict");
       expect(event).toMatchObject({ id: incumbent.id });
@@ -86,7 +87,7 @@ describe("one id held by two processes", () => {
   });
 
   it("is taken over once the incumbent is dead", () => {
-    const network = VirtualNetwork.group(5);
+    const network = RecordedFleet.group(5);
     const incumbent = network.node(2);
     network.crash(incumbent);
     const moved = network.start({ id: incumbent.id });
@@ -101,16 +102,16 @@ describe("one id held by two processes", () => {
 
 describe("the same id at the same address with a new nonce", () => {
   it("is a restart: known at once with its new metadata, and nobody is declared dead", () => {
-    const network = VirtualNetwork.group(5);
+    const network = RecordedFleet.group(5);
     const before = network.node(3);
     network.act(before, (swim) => swim.updateMeta(network.nowMs, { ...before.swim.self.meta, weight: 4 }));
-    network.run(5_000);
+    network.runFor(5_000);
     network.crash(before);
-    for (const node of network.nodes) node.events.length = 0;
+    for (const node of network.members) network.events(node).length = 0;
     const after = network.start({ id: before.id, address: before.address, name: "again" });
     network.join(after, [network.node(0).address]);
     expect(network.runUntil(() => network.converged(), 5_000)).toBe(true);
-    for (const node of network.nodes.filter((other) => other.up && other !== after)) {
+    for (const node of network.members.filter((other) => !other.crashed && other !== after)) {
       expect(network.eventsOf(node, "member-updated")).toMatchObject([
         { member: { meta: { name: "again" } }, previous: { nonce: before.swim.self.meta.nonce } },
       ]);
@@ -121,14 +122,14 @@ describe("the same id at the same address with a new nonce", () => {
 
 describe("a change of metadata", () => {
   it("reaches everybody under a new incarnation, as an update", () => {
-    const network = VirtualNetwork.group(20);
+    const network = RecordedFleet.group(20);
     const changed = network.node(8);
     const before = changed.swim.self;
     const meta: MemberMeta = { ...before.meta, weight: 9, zone: "b" };
     network.act(changed, (swim) => swim.updateMeta(network.nowMs, meta));
-    const informed = (node: VirtualNode) => node.swim.member(changed.id)?.meta.weight === 9;
-    expect(network.runUntil(() => network.nodes.every(informed), 5_000)).toBe(true);
-    for (const node of network.nodes.filter((other) => other !== changed)) {
+    const informed = (node: FleetMember) => node.swim.member(changed.id)?.meta.weight === 9;
+    expect(network.runUntil(() => network.members.every(informed), 5_000)).toBe(true);
+    for (const node of network.members.filter((other) => other !== changed)) {
       expect(network.eventsOf(node, "member-updated")).toMatchObject([
         { member: { incarnation: before.incarnation + 1, meta: { zone: "b" } }, previous: { zone: "" } },
       ]);
@@ -136,14 +137,14 @@ describe("a change of metadata", () => {
   });
 
   it("may be a new address: the same member, elsewhere", () => {
-    const network = VirtualNetwork.group(6);
+    const network = RecordedFleet.group(6);
     const moving = network.node(1);
     const address = { host: "10.0.0.2", port: 5 };
     network.move(moving, address);
     network.act(moving, (swim) => swim.updateMeta(network.nowMs, { ...moving.swim.self.meta, address }));
     expect(network.runUntil(() => network.converged(), 5_000)).toBe(true);
-    network.run(60_000);
-    for (const node of network.nodes.filter((other) => other !== moving)) {
+    network.runFor(60_000);
+    for (const node of network.members.filter((other) => other !== moving)) {
       expect(node.swim.member(moving.id)?.address).toEqual(address);
       expect(network.eventsOf(node, "member-died")).toEqual([]);
       expect(network.eventsOf(node, "member-joined")).toEqual([]);
@@ -153,12 +154,12 @@ describe("a change of metadata", () => {
 
 describe("two clusters", () => {
   it("never merge, and each side is told of the other", () => {
-    const network = new VirtualNetwork();
+    const network = new RecordedFleet();
     const red = [network.start({ clusterId: RED }), network.start({ clusterId: RED })];
     const blue = [network.start({ clusterId: BLUE }), network.start({ clusterId: BLUE })];
     network.join(first(red), [second(red).address, first(blue).address]);
     network.join(first(blue), [second(blue).address]);
-    network.run(120_000);
+    network.runFor(120_000);
     expect(network.converged(red)).toBe(true);
     expect(network.converged(blue)).toBe(true);
     expect(network.eventsOf(first(red), "foreign-cluster")[0]).toEqual({
@@ -172,7 +173,7 @@ describe("two clusters", () => {
   });
 
   it("tell a node apart that they look for: the other side hears whom they miss at its address", () => {
-    const network = new VirtualNetwork();
+    const network = new RecordedFleet({ jitterMs: 0 });
     const red = network.start({ clusterId: RED });
     const blue = network.start({ clusterId: BLUE });
     const stranger = network.start();
@@ -181,7 +182,7 @@ describe("two clusters", () => {
     for (const target of [red.id, blue.id, missed])
       network.act(red, (swim) => swim.look(network.nowMs, blue.address, target));
     network.act(red, (swim) => swim.look(network.nowMs, stranger.address, missed));
-    network.run(1_000);
+    network.runFor(1_000);
     expect(network.eventsOf(blue, "foreign-cluster")).toMatchObject([{ seeks: null }, { seeks: missed }]);
     expect(network.eventsOf(stranger, "cluster-heard")[0]).toMatchObject({
       from: red.address,
@@ -190,12 +191,12 @@ describe("two clusters", () => {
   });
 
   it("are not joined by a member of neither that talks to both", () => {
-    const network = new VirtualNetwork();
+    const network = new RecordedFleet();
     const red = network.start({ clusterId: RED });
     const blue = network.start({ clusterId: BLUE });
     const neither = network.start();
     network.join(neither, [red.address, blue.address]);
-    network.run(120_000);
+    network.runFor(120_000);
     expect(red.swim.member(blue.id)).toBeUndefined();
     expect(blue.swim.member(red.id)).toBeUndefined();
     expect(neither.swim.livingCount).toBe(3);
@@ -209,13 +210,13 @@ describe("two clusters", () => {
     ]);
     expect(network.runUntil(() => blue.swim.livingCount === 1, 30_000)).toBe(true);
     expect(network.eventsOf(blue, "member-died")).toEqual([]);
-    network.run(60_000);
+    network.runFor(60_000);
     expect(neither.swim.members().map((member) => member.id)).toEqual([neither.id, red.id]);
     expect(blue.swim.members().map((member) => member.id)).toEqual([blue.id]);
   });
 });
 
-function metaLike(network: VirtualNetwork, node: VirtualNode): MemberMeta {
+function metaLike(network: RecordedFleet, node: FleetMember): MemberMeta {
   const meta = network.start().swim.self.meta;
   return { ...node.swim.self.meta, id: meta.id, nonce: meta.nonce };
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { LocalHealth } from "../../../src/network/swim/local-health.ts";
-import { VirtualNetwork } from "./virtual-network.ts";
+import { RecordedFleet } from "./recorded-fleet.ts";
 
 describe("the local health multiplier", () => {
   it("stays within 1 and its maximum", () => {
@@ -22,7 +22,7 @@ describe("the local health multiplier", () => {
   });
 
   it("rises on a member that hears nobody, slows its probes, and falls again when it hears", () => {
-    const network = VirtualNetwork.group(10);
+    const network = RecordedFleet.group(10);
     const deaf = network.node(3);
     expect(deaf.swim.localHealth).toBe(0);
     network.passes = (_from, to) => to !== deaf.index;
@@ -33,7 +33,7 @@ describe("the local health multiplier", () => {
     };
     expect(network.runUntil(() => deaf.swim.localHealth === 7, 60_000)).toBe(true);
     pings = 0;
-    network.run(16_000);
+    network.runFor(16_000);
     // One probe in eight periods, where a healthy member sends one each period.
     expect(pings).toBeLessThanOrEqual(3);
     network.heal();
@@ -41,17 +41,17 @@ describe("the local health multiplier", () => {
   });
 
   it("does not rise for a dead target when the relays answer that they heard nothing", () => {
-    const network = VirtualNetwork.group(10);
+    const network = RecordedFleet.group(10);
     network.crash(network.node(9));
-    network.run(30_000);
-    for (const node of network.nodes.slice(0, 9)) {
+    network.runFor(30_000);
+    for (const node of network.members.slice(0, 9)) {
       expect(node.swim.localHealth).toBe(0);
       expect(node.swim.member(network.node(9).id)?.state).toBe("dead");
     }
   });
 
   it("rises when the member has to refute a suspicion", () => {
-    const network = VirtualNetwork.group(5);
+    const network = RecordedFleet.group(5);
     const accused = network.node(1);
     const { id, incarnation } = accused.swim.self;
     const claim = { type: "suspect" as const, member: id, incarnation, accuser: network.node(2).id };

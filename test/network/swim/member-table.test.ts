@@ -3,7 +3,7 @@ import { InvariantError } from "../../../src/foundation/base/assert.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import type { Member, MemberState } from "../../../src/network/swim/member.ts";
 import { MemberTable } from "../../../src/network/swim/member-table.ts";
-import { idOf, metaOf } from "./virtual-network.ts";
+import { idOf, metaOf } from "./member-meta.ts";
 
 describe("the member table", () => {
   it("finds a living member by its address, and forgets the address with its life", () => {

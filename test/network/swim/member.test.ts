@@ -8,7 +8,7 @@ import {
 } from "../../../src/network/swim/member.ts";
 import { resolveSwimOptions } from "../../../src/network/swim/options.ts";
 import { Swim } from "../../../src/network/swim/swim.ts";
-import { metaOf } from "./virtual-network.ts";
+import { metaOf } from "./member-meta.ts";
 
 const META = metaOf(new Random(1, 1), { name: "nœud-1", zone: "eu-1" });
 

@@ -6,7 +6,7 @@ import type { SwimMessage } from "../../../src/network/swim/messages.ts";
 import { NewsSpreader } from "../../../src/network/swim/news-spreader.ts";
 import { resolveSwimOptions } from "../../../src/network/swim/options.ts";
 import { rumourOf } from "../../../src/network/swim/rumours.ts";
-import { idOf } from "./virtual-network.ts";
+import { idOf } from "./member-meta.ts";
 
 const BYTES_FREE = 1_200;
 const CLAIMS = 500;

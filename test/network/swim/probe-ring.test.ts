@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { NodeId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { ProbeRing } from "../../../src/network/swim/probe-ring.ts";
-import { idOf } from "./virtual-network.ts";
+import { idOf } from "./member-meta.ts";
 
 const always = () => true;
 

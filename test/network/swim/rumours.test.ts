@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { RUMOUR_PAYLOAD_BYTES_MAX } from "../../../src/network/swim/message-size.ts";
 import { Rumours, rumourOf } from "../../../src/network/swim/rumours.ts";
-import { idOf, VirtualNetwork } from "./virtual-network.ts";
+import { idOf } from "./member-meta.ts";
+import { RecordedFleet } from "./recorded-fleet.ts";
 
 const BYTES = Uint8Array.of(1, 2, 3);
 
@@ -52,16 +53,16 @@ describe("rumours", () => {
 
 describe("a broadcast", () => {
   it("reaches all of 100 members once, within O(log n) gossip rounds", () => {
-    const network = VirtualNetwork.group(100);
+    const network = RecordedFleet.group(100);
     const teller = network.node(17);
     const startMs = network.nowMs;
     expect(network.act(teller, (swim) => swim.broadcast(network.nowMs, "hint", BYTES))).toBe(true);
-    const others = network.nodes.filter((node) => node !== teller);
+    const others = network.members.filter((node) => node !== teller);
     const told = () => others.every((node) => network.eventsOf(node, "broadcast-received").length > 0);
     expect(network.runUntil(told, 30_000)).toBe(true);
     // log base (1 + fanout) of 100 is 3.3 rounds of 200 ms; three times that for chance.
     expect(network.nowMs - startMs).toBeLessThan(3 * Math.ceil(Math.log(100) / Math.log(4)) * 200);
-    network.run(10_000);
+    network.runFor(10_000);
     for (const node of others) {
       expect(network.eventsOf(node, "broadcast-received")).toEqual([
         { type: "broadcast-received", key: "hint", version: 0, payload: BYTES, from: teller.id },
@@ -70,9 +71,9 @@ describe("a broadcast", () => {
   });
 
   it("reaches a member that joins long afterwards", () => {
-    const network = VirtualNetwork.group(3);
+    const network = RecordedFleet.group(3);
     network.act(network.node(0), (swim) => swim.broadcast(network.nowMs, "hint", BYTES, 7));
-    network.run(30_000);
+    network.runFor(30_000);
     const late = network.start();
     network.join(late, [network.node(1).address]);
     expect(network.runUntil(() => network.eventsOf(late, "broadcast-received").length === 1, 5_000)).toBe(
@@ -81,18 +82,18 @@ describe("a broadcast", () => {
   });
 
   it("of a lower version never replaces a higher one", () => {
-    const network = VirtualNetwork.group(5);
+    const network = RecordedFleet.group(5);
     network.act(network.node(0), (swim) => swim.broadcast(network.nowMs, "g1", Uint8Array.of(9), 9));
-    network.run(5_000);
+    network.runFor(5_000);
     expect(network.act(network.node(1), (swim) => swim.broadcast(network.nowMs, "g1", BYTES, 8))).toBe(false);
-    network.run(5_000);
-    for (const node of network.nodes.slice(1)) {
+    network.runFor(5_000);
+    for (const node of network.members.slice(1)) {
       expect(network.eventsOf(node, "broadcast-received")).toHaveLength(1);
     }
   });
 
   it("is sent by each member exactly as often as the limit says", () => {
-    const network = VirtualNetwork.group(12);
+    const network = RecordedFleet.group(12);
     const sent = new Map<string, number>();
     network.onPacket = ({ from, packet }) => {
       const count = packet.messages.filter((message) => message.type === "rumour").length;
@@ -100,7 +101,7 @@ describe("a broadcast", () => {
       sent.set(key, (sent.get(key) ?? 0) + count);
     };
     network.act(network.node(0), (swim) => swim.broadcast(network.nowMs, "k", BYTES));
-    network.run(20_000);
+    network.runFor(20_000);
     // 4 * ceil(log10(12 + 1)) = 8
     expect([...sent.values()]).toEqual(Array.from({ length: 12 }, () => 8));
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { Suspicions } from "../../../src/network/swim/suspicions.ts";
-import { idOf } from "./virtual-network.ts";
+import { idOf } from "./member-meta.ts";
 
 const victim = idOf(1);
 const other = idOf(2);

@@ -12,7 +12,8 @@ import { messageBytes, PACKET_BODY_BYTES_MAX } from "../../../src/network/swim/m
 import type { SwimMessage } from "../../../src/network/swim/messages.ts";
 import { resolveSwimOptions, type SwimOptions } from "../../../src/network/swim/options.ts";
 import { Swim } from "../../../src/network/swim/swim.ts";
-import { idOf, metaOf, VirtualNetwork } from "./virtual-network.ts";
+import { idOf, metaOf } from "./member-meta.ts";
+import { RecordedFleet } from "./recorded-fleet.ts";
 
 const OTHER = metaOf(new Random(3, 3), { id: idOf(7), address: { host: "10.0.0.7", port: 7 } });
 const SPEAKER = metaOf(new Random(4, 4), { id: idOf(8), address: { host: "10.0.0.8", port: 8 } });
@@ -306,7 +307,7 @@ describe("the core", () => {
   });
 
   it("never makes a packet larger than a datagram may be", () => {
-    const network = new VirtualNetwork({ swim: { retransmitMult: 8 } });
+    const network = new RecordedFleet({ swim: { retransmitMult: 8 } });
     let largest = 0;
     network.onPacket = ({ packet }) => {
       const bytes = packet.messages.reduce((sum, message) => sum + messageBytes(message), 0);
@@ -363,7 +364,7 @@ describe("the core", () => {
   });
 
   it("answers whoami, members, member and checksum", () => {
-    const network = VirtualNetwork.group(3);
+    const network = RecordedFleet.group(3);
     const [left, right] = [network.node(0).swim, network.node(1).swim];
     expect(left.whoami()).toBe(formatAddress(network.node(0).address));
     expect(left.members().map((member: Member) => member.state)).toEqual(["alive", "alive", "alive"]);
@@ -383,17 +384,17 @@ describe("determinism", () => {
 
 /** Everything ten members say in a minute with losses, a crash and a broadcast, as text. */
 function trace(seed: number): string {
-  const network = new VirtualNetwork({ seed, loss: 0.1 });
+  const network = new RecordedFleet({ seed: BigInt(seed), lossRate: 0.1 });
   const lines: string[] = [];
   network.onPacket = (sent) => {
     lines.push(JSON.stringify([sent.atMs, sent.from, sent.to, sent.packet]));
   };
   const first = network.start();
   for (let at = 1; at < 10; at++) network.join(network.start(), [first.address]);
-  network.run(20_000);
+  network.runFor(20_000);
   network.crash(network.node(3));
   network.act(first, (swim) => swim.broadcast(network.nowMs, "k", Uint8Array.of(1)));
-  network.run(40_000);
+  network.runFor(40_000);
   return lines.join("\n");
 }
 

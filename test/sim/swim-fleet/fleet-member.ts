@@ -21,7 +21,7 @@ export type FleetMail =
   | { readonly type: "packet"; readonly packet: SwimPacket }
   | { readonly type: "exchange"; readonly state: StateExchange }
   | { readonly type: "exchange-answer"; readonly state: StateExchange }
-  | { readonly type: "exchange-refused" }
+  | { readonly type: "exchange-refused"; readonly address: Address }
   | { readonly type: "stream-ping"; readonly target: NodeId; readonly sequence: number }
   | { readonly type: "stream-pong"; readonly sequence: number; readonly acknowledged: boolean };
 
@@ -33,10 +33,10 @@ export interface Envelope {
 
 /** A process that runs, is slow, or has crashed. */
 export class FleetMember {
-  /** 0, 1, 2, ... in the order of starting; the address has port `index + 1`. */
+  /** 0, 1, 2, ... in the order of starting. */
   readonly index: number;
   readonly id: NodeId;
-  readonly address: Address;
+  address: Address;
   readonly swim: Swim;
   crashed = false;
   slowness: Slowness | null = null;

@@ -4,15 +4,17 @@
  * seeds give equal histories, which `traceHash` proves. No processor time passes: whatever is due happens at once.
  */
 
-import type { Address } from "../../../src/foundation/base/address.ts";
+import { type Address, formatAddress } from "../../../src/foundation/base/address.ts";
 import { assert, unreachable } from "../../../src/foundation/base/assert.ts";
-import { type NodeId, randomBootNonce, randomNodeId } from "../../../src/foundation/base/ids.ts";
+import type { NodeId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
+import type { MemberMeta } from "../../../src/network/swim/member.ts";
 import { resolveSwimOptions, type SwimOptions } from "../../../src/network/swim/options.ts";
 import type { SwimEvent } from "../../../src/network/swim/output.ts";
 import { Swim } from "../../../src/network/swim/swim.ts";
 import { EventQueue } from "../../../src/sim/event-queue.ts";
 import { HistoryHash } from "../../../src/sim/trace.ts";
+import { metaOf } from "../../network/swim/member-meta.ts";
 import { type FleetMail, FleetMember, type Slowness } from "./fleet-member.ts";
 import { DEFAULT_FLEET_OPTIONS, type SwimFleetOptions } from "./fleet-options.ts";
 import { unwarned } from "./unwarned.ts";
@@ -23,6 +25,8 @@ export interface FleetObserver {
   readonly event?: (nowMs: number, observer: FleetMember, event: SwimEvent) => void;
   /** `from` sent a ping to `to`: a probe of its own, or one for somebody who asked. */
   readonly ping?: (nowMs: number, from: FleetMember, to: FleetMember) => void;
+  /** `from` sent `mail`, which may be lost. */
+  readonly sent?: (nowMs: number, from: FleetMember, to: Address, mail: FleetMail) => void;
 }
 
 const HOST = "10.0.0.1";
@@ -46,12 +50,15 @@ export class SwimFleet {
   /** All that ever started, by index. */
   readonly members: FleetMember[] = [];
   observer: FleetObserver = {};
+  /** Returns whether the network carries a datagram, or the request of a stream. A stream that it does not carry is refused. */
+  carries: (from: FleetMember, to: FleetMember, mail: FleetMail) => boolean = () => true;
   #nowMs = 0;
   #livingCount = 0;
   readonly #network: Random;
   readonly #cores: Random;
   readonly #queue = new EventQueue();
   readonly #byId = new Map<NodeId, FleetMember>();
+  readonly #byAddress = new Map<string, FleetMember>();
   readonly #trace = new HistoryHash();
 
   /** Throws `RangeError` when a SWIM option is out of its bounds. */
@@ -87,40 +94,35 @@ export class SwimFleet {
     return this.#trace.toString();
   }
 
-  /** Starts a process that knows nobody yet, at an address of its own. */
-  start(): FleetMember {
+  /** Starts a process that knows nobody yet. It has a new id and an address of its own, unless they are `given`. */
+  start(given: Partial<MemberMeta> = {}): FleetMember {
     const index = this.members.length;
     assert(index < 65_535, "a fleet starts at most 65,535 processes");
     const random = this.#cores.fork();
-    const address: Address = { host: HOST, port: index + 1 };
-    const meta = {
-      id: randomNodeId(random),
-      nonce: randomBootNonce(random),
-      address,
-      respPort: 6_380,
-      httpPort: 7_980,
-      name: "",
-      zone: "",
-      weight: 1,
-      protocolMin: 1,
-      protocolMax: 1,
-      clusterId: null,
-      reluctant: false,
-    };
+    const meta = metaOf(random, { address: { host: HOST, port: index + 1 }, ...given });
     const swim = new Swim({ meta, options: this.swimOptions, random, nowMs: this.#nowMs });
-    const member = new FleetMember(index, address, swim);
+    const member = new FleetMember(index, meta.address, swim);
     this.members.push(member);
     this.#byId.set(member.id, member);
+    this.#byAddress.set(formatAddress(member.address), member);
     this.#livingCount++;
     this.#settle(member);
     return member;
   }
 
   /** Calls into the core of a running member and carries out what it asks. */
-  act(member: FleetMember, call: (swim: Swim) => void): void {
+  act<Result>(member: FleetMember, call: (swim: Swim) => Result): Result {
     assert(member.running, "only a running member acts", { index: member.index });
-    call(member.swim);
+    const result = call(member.swim);
     this.#settle(member);
+    return result;
+  }
+
+  /** Makes `member` listen at another address. */
+  move(member: FleetMember, address: Address): void {
+    this.#byAddress.delete(formatAddress(member.address));
+    this.#byAddress.set(formatAddress(address), member);
+    member.address = address;
   }
 
   crash(member: FleetMember): void {
@@ -191,8 +193,12 @@ export class SwimFleet {
   }
 
   #send(from: FleetMember, to: Address, mail: FleetMail): void {
-    const peer = this.members[to.port - 1];
-    if (peer === undefined) return;
+    this.observer.sent?.(this.#nowMs, from, to, mail);
+    const peer = this.#byAddress.get(formatAddress(to));
+    if (peer === undefined || !this.carries(from, peer, mail)) {
+      this.#refuse(from, to, mail);
+      return;
+    }
     if (mail.type === "packet" && this.observer.ping !== undefined) {
       for (const message of mail.packet.messages) {
         if (message.type === "ping") this.observer.ping(this.#nowMs, from, peer);
@@ -209,13 +215,16 @@ export class SwimFleet {
     this.#queue.add(atMs, () => this.#arrive(to, from, mail));
   }
 
+  /** Tells `dialler` that nobody listens at `address`, as the kernel does. A lost datagram is not reported. */
+  #refuse(dialler: FleetMember, address: Address, mail: FleetMail): void {
+    if (mail.type === "exchange") this.#post(dialler, dialler, { type: "exchange-refused", address });
+    if (mail.type === "stream-ping")
+      this.#post(dialler, dialler, { type: "stream-pong", sequence: mail.sequence, acknowledged: false });
+  }
+
   #arrive(member: FleetMember, from: FleetMember, mail: FleetMail): void {
     if (member.crashed) {
-      // Nobody listens there: a dialler is told so by the kernel, a datagram is not missed.
-      if (mail.type === "exchange") this.#post(member, from, { type: "exchange-refused" });
-      if (mail.type === "stream-ping") {
-        this.#post(member, from, { type: "stream-pong", sequence: mail.sequence, acknowledged: false });
-      }
+      this.#refuse(from, member.address, mail);
     } else if (member.slowness !== null) {
       if (member.inbox.length < this.options.inboxMax) member.inbox.push({ peer: from, mail });
     } else {
@@ -234,18 +243,18 @@ export class SwimFleet {
         break;
       case "exchange": {
         const state = swim.receiveState(nowMs, from.address, mail.state);
-        this.#send(member, from.address, { type: "exchange-answer", state });
+        this.#post(member, from, { type: "exchange-answer", state });
         break;
       }
       case "exchange-answer":
         swim.mergeState(nowMs, from.address, mail.state);
         break;
       case "exchange-refused":
-        swim.exchangeFailed(nowMs, from.address);
+        swim.exchangeFailed(nowMs, mail.address);
         break;
       case "stream-ping": {
         const acknowledged = mail.target === member.id;
-        this.#send(member, from.address, { type: "stream-pong", sequence: mail.sequence, acknowledged });
+        this.#post(member, from, { type: "stream-pong", sequence: mail.sequence, acknowledged });
         break;
       }
       case "stream-pong":

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { SwimMessage } from "../../../src/network/swim/messages.ts";
-import { idOf } from "../../network/swim/virtual-network.ts";
+import { idOf } from "../../network/swim/member-meta.ts";
 import { unwarned } from "./unwarned.ts";
 
 const suspect: SwimMessage = { type: "suspect", member: idOf(2), incarnation: 0, accuser: idOf(1) };

@@ -3,7 +3,7 @@
  * nodes. With more than three nodes, the node that receives a request lacks some of its shards.
  */
 import { parseArgs } from "node:util";
-import { RespClient } from "../integration/resp-client.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { startCrema } from "./clusters/crema.ts";
 import { exitInOrder, expectBuilt, understood, wholeNumber } from "./command-line.ts";
 import { sampleCpu } from "./machine.ts";

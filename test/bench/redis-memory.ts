@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { RespClient } from "../integration/resp-client.ts";
+import { RespClient } from "../support/resp-client.ts";
 
 /** What `fill` makes a new redis-server use more, and its version; null where there is none (on the PATH, or where `REDIS_SERVER` says). */
 export async function redisMemory(

@@ -10,9 +10,9 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { packageProgram } from "../integration/package-program.ts";
-import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { snippetsIn, TUTORIAL } from "./markdown.ts";
 
 const DEFAULT_PORTS = { CREMA_PORT: 7946, CREMA_RESP_PORT: 6380, CREMA_HTTP_PORT: 7980 };

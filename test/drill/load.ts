@@ -195,7 +195,7 @@ export class Load {
   #connection(): Connection {
     const target = this.#targets[this.#random.nextBelow(this.#targets.length)];
     if (target === undefined) throw new Error("no node is in service");
-    if (target.connection.isClosed) target.connection = new Connection(target.port);
+    if (target.connection.closed) target.connection = new Connection(target.port);
     return target.connection;
   }
 }

@@ -10,9 +10,9 @@ import { problemMetricsText } from "../../src/servers/http/problem-metrics.ts";
 import { ROOT } from "../architecture/imports.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { freePorts, TestCluster } from "../integration/harness.ts";
-import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { lacksPrograms } from "../support/requirements.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { SCRAPER_RULES } from "./alert-rules.ts";
 
 const RULES = `${ROOT}examples/monitoring/alerts.yaml`;

@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
-import { RespTestClient } from "../servers/redis/resp-client.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { RespTestClient } from "../support/resp-client.ts";
 
 export function hasRedis72(): boolean {
   return spawnSync("redis-server", ["--version"], { encoding: "utf8" }).stdout?.includes(" v=7.2.") === true;

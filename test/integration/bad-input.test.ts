@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { createConnection, createServer } from "node:net";
 import { expect, it } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { freePorts, TestCluster } from "./harness.ts";
-import { RespClient } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 it.each([

@@ -3,9 +3,9 @@
  * simulator tells (`bulk-readers`, `bulk-writers`), for here processes also wait for their turn on a machine that others use.
  */
 import { expect, it } from "vitest";
+import { RespClient, RespError, type RespValue } from "../support/resp-client.ts";
 import { TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
-import { RespClient, RespError, type RespValue } from "./resp-client.ts";
 
 const CLIENTS = 16;
 const KEYS = Array.from({ length: 6 }, (_, at) => `image:${at}`);

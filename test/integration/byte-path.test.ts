@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
 import { sha1 } from "../../src/foundation/base/sha1.ts";
 import { pick } from "../fuzz/commands/generator.ts";
-import { encodeRequest, RespTestClient } from "../servers/redis/resp-client.ts";
+import { encodeRequest, RespTestClient } from "../support/resp-client.ts";
 import { sharedCluster, TestCluster } from "./harness.ts";
 
 const loneNode = sharedCluster(1, { "slow-request": "0" });

@@ -2,9 +2,9 @@
 // @tier full-browser
 import { expect, it, onTestFinished } from "vitest";
 import { lacksPrograms } from "../support/requirements.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { opened, untilShown, WAIT_MS } from "../support/shown-page.ts";
 import { TestCluster } from "./harness.ts";
-import { RespClient } from "./resp-client.ts";
 
 const PHONE = { width: 390, height: 700, isDark: false };
 const SOON = { timeout: WAIT_MS };

@@ -5,9 +5,9 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { RespClient } from "../support/resp-client.ts";
 import { crema, testFolder } from "./durability/backup-process.ts";
 import { TestCluster } from "./harness.ts";
-import { RespClient } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 /** Part of every key, value, name and password here. */

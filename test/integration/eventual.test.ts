@@ -1,10 +1,10 @@
 /** Eventual keyspaces of real nodes, by all the ways in: Redis clients, HTTP and the `crema` program, and over a restart. */
 // @tier main-timing
 import { expect, test } from "vitest";
+import { RespClient, RespError } from "../support/resp-client.ts";
 import { crema } from "./durability/backup-process.ts";
 import { DurableFleet } from "./durability/durable-fleet.ts";
 import type { NodeProcess } from "./node-process.ts";
-import { RespClient, RespError } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const FLAGS = { "eventual-keys": "flag:=flags", shards: "2" };

@@ -2,9 +2,9 @@
  * Exactly once: an increment that was acknowledged counts one, whichever node took it and whoever died meanwhile.
  */
 import { expect, it } from "vitest";
+import { RespClient } from "../support/resp-client.ts";
 import { TestCluster } from "./harness.ts";
 import { IncrementLoad } from "./load.ts";
-import { RespClient } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const COUNTERS = 8;

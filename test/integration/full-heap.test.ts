@@ -2,8 +2,8 @@
  * A node with a small heap: strings lie outside it, and collections are refused before V8 would end the process.
  */
 import { expect, it } from "vitest";
+import { RespClient, RespError, type RespValue } from "../support/resp-client.ts";
 import { TestCluster } from "./harness.ts";
-import { RespClient, RespError, type RespValue } from "./resp-client.ts";
 
 const VALUE = "v".repeat(20_000);
 const AT_ONCE = 100;

@@ -3,8 +3,8 @@
  */
 import { afterAll, onTestFailed, onTestFinished } from "vitest";
 import type { ClusterStatus } from "../../src/index.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { NodeProcess } from "./node-process.ts";
-import { RespClient } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 export { freePorts } from "../support/free-ports.ts";

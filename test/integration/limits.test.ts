@@ -2,9 +2,9 @@
  * Limits set by the real flags, seen through the Redis protocol and the metrics page of real processes.
  */
 import { expect, it } from "vitest";
+import { RespClient, RespError, type RespValue } from "../support/resp-client.ts";
 import { TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
-import { RespClient, RespError, type RespValue } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 async function info(client: RespClient, name: string): Promise<number> {

@@ -2,9 +2,9 @@
  * The instruments of the tests beside this one: a load that overlooked a lost write would prove nothing.
  */
 import { expect, it } from "vitest";
+import { RespClient } from "../support/resp-client.ts";
 import { TestCluster } from "./harness.ts";
 import { WriteLoad } from "./load.ts";
-import { RespClient } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 it("the load notices a write that was lost and one that was rolled back", async () => {

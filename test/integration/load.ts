@@ -2,7 +2,7 @@
  * Load on a cluster, with a faithful record of what was acknowledged, what was refused and what is unknown.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { ConnectionLost, type RedisServer, RespClient, RespError } from "./resp-client.ts";
+import { ConnectionLost, type RedisServer, RespClient, RespError } from "../support/resp-client.ts";
 
 /** What became of one request. */
 export type Outcome =

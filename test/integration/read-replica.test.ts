@@ -5,10 +5,10 @@ import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
 import { newFolder } from "../library/read-replica/sources.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { TestCluster } from "./harness.ts";
 import { NodeProcess } from "./node-process.ts";
 import { packageProgram } from "./package-program.ts";
-import { RespClient } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const ACCOUNTS = Array.from({ length: 8 }, (_, at) => `account${at}`);

@@ -8,10 +8,10 @@ import { crc64 } from "../../src/storage/rdb/crc64.ts";
 import { FEEDS_MAX } from "../../src/streams/changes/redis-feed/feed.ts";
 import { amount } from "../support/amount.ts";
 import { lacksPrograms } from "../support/requirements.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { DATABASES, drawCommands } from "./drawn-commands.ts";
 import { testFolder } from "./durability/backup-process.ts";
 import { freePorts, TestCluster } from "./harness.ts";
-import { RespClient } from "./resp-client.ts";
 import { TestReplica } from "./test-replica.ts";
 import { waitUntil } from "./wait-until.ts";
 

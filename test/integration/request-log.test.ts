@@ -1,7 +1,7 @@
 /** What a node's log says about requests of its clients, and what clients can do to find it. */
 import { expect, onTestFinished, test } from "vitest";
 import { CremaNode, formatAddress } from "../../src/index.ts";
-import { RespTestClient } from "../servers/redis/resp-client.ts";
+import { RespTestClient } from "../support/resp-client.ts";
 
 async function openNode(options: Parameters<typeof CremaNode.open>[0]) {
   const log: string[] = [];

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { CremaClient } from "../../src/client-index.ts";
 import { CremaNode, formatAddress } from "../../src/index.ts";
 import { traceCalls } from "../../src/opentelemetry.ts";
-import { RespTestClient } from "../servers/redis/resp-client.ts";
+import { RespTestClient } from "../support/resp-client.ts";
 
 const KEYS = 12;
 /** More than the memory limit, so that every write of it fails. */

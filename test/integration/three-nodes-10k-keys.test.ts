@@ -4,8 +4,8 @@
 import { expect, it } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
 import { amount } from "../support/amount.ts";
+import { RespClient, type RespValue } from "../support/resp-client.ts";
 import { leaderCounts, TestCluster } from "./harness.ts";
-import { RespClient, type RespValue } from "./resp-client.ts";
 
 const KEYS = amount(3_000, 10_000);
 const DEPTH_MAX = 128;

@@ -2,9 +2,9 @@
 // @tier tour
 import { expect, onTestFinished, test } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { crema } from "./durability/backup-process.ts";
 import { DEFAULT_TIMING, TestCluster } from "./harness.ts";
-import { RespClient } from "./resp-client.ts";
 
 test("three nodes join, take writes through each interface, and keep them when one is killed and one leaves", async () => {
   const cluster = new TestCluster(DEFAULT_TIMING);

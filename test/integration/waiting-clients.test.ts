@@ -1,8 +1,8 @@
 /** Clients that wait for elements while the node that leads the shard dies. */
 import { expect, it, onTestFinished } from "vitest";
+import { RespClient, type RespValue } from "../support/resp-client.ts";
 import { sharedCluster, TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
-import { RespClient, type RespValue } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const threeNodes = sharedCluster(3);

@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { openRespServer } from "../../src/servers/redis/resp-server.ts";
 import { FakeAdmin, FakeDoor, FakeTuning } from "../servers/redis/fake-door.ts";
 import { loneMessages } from "../servers/redis/lone-messages.ts";
-import { encodeRequest, RespTestClient } from "../servers/redis/resp-client.ts";
+import { encodeRequest, RespTestClient } from "./resp-client.ts";
 
 /** Returns a function that opens a connection. A connection is a function that sends commands in one write, and resolves to their replies. */
 export async function redisOf(node, limits = {}) {
@@ -27,7 +27,7 @@ export async function redisOf(node, limits = {}) {
         new Duplex({
           read: ignore,
           write(chunk, _encoding, done) {
-            ends[other].push(chunk);
+            ends[other].push(Buffer.from(chunk));
             done();
           },
         }),

@@ -14,9 +14,9 @@ import { crema, redisAt, testFolder } from "../integration/durability/backup-pro
 import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import { freePorts, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
-import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { amount, ends } from "../support/amount.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { importFrom, OLD_RELEASES, oldRelease } from "./old-release.ts";
 
 /** Enough for several checkpoints of each shard, with the smallest log that a node may keep. */

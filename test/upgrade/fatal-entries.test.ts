@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
-import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { oldRelease } from "./old-release.ts";
 
 const SMALL_HEAP = ["env", "NODE_OPTIONS=--max-old-space-size=256"];

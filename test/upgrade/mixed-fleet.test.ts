@@ -6,7 +6,7 @@ import * as current from "../../src/client-index.ts";
 import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
 import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
-import { RespClient, RespError } from "../integration/resp-client.ts";
+import { RespClient, RespError } from "../support/resp-client.ts";
 import { importFrom, LAST_RELEASE, NEW_RELEASE, oldRelease, versionOf } from "./old-release.ts";
 
 const KEYS = 100;

@@ -9,10 +9,10 @@ import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import type { TestCluster } from "../integration/harness.ts";
 import { WriteLoad } from "../integration/load.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
-import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { connect } from "../integration/workers/machines.ts";
 import { amount } from "../support/amount.ts";
+import { RespClient } from "../support/resp-client.ts";
 import { LAST_RELEASE, NEW_RELEASE, oldRelease } from "./old-release.ts";
 import { ReadBackLoad } from "./read-back-load.ts";
 

@@ -17,7 +17,11 @@ const CODE = {
   error: 45,
   integer: 58,
   bulk: 36,
+  verbatim: 61,
   array: 42,
+  set: 126,
+  push: 62,
+  map: 37,
   lineFeed: 10,
   zero: 48,
   nine: 57,
@@ -75,15 +79,17 @@ export class ReplyCounter {
   }
 
   #endLine(): number {
-    if (this.#type === CODE.array && !this.#negative && this.#number > 0) {
+    const type = this.#type;
+    const isAggregate = type === CODE.array || type === CODE.map || type === CODE.set || type === CODE.push;
+    if (isAggregate && !this.#negative && this.#number > 0) {
       if (this.#elementsLeft === 0) this.#check(this.#expected[this.#position] as ExpectedReply);
       // The end of its last element is its own.
       else this.#elementsLeft--;
-      this.#elementsLeft += this.#number;
+      this.#elementsLeft += type === CODE.map ? 2 * this.#number : this.#number;
       this.#forget();
       return 0;
     }
-    if (this.#type !== CODE.bulk || this.#negative) return this.#end();
+    if ((type !== CODE.bulk && type !== CODE.verbatim) || this.#negative) return this.#end();
     this.#bodyLeft = this.#number + 2;
     return 0;
   }

@@ -1,7 +1,7 @@
 /** The other client of `bench overload`. It writes and reads a small value through each node in turn, whatever the load does. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { CountingClient } from "../load/counting-client.ts";
 import { request } from "../load/resp-batches.ts";
-import { RedisConnection } from "./redis-connection.ts";
 
 const INTERVAL_MS = 20;
 /** Latency is normal again from the first of this many consecutive requests that all take less than {@link NORMAL_MS}. */
@@ -17,14 +17,14 @@ interface Sample {
 
 export class Bystander {
   readonly #samples: Sample[] = [];
-  readonly #connections: RedisConnection[] = [];
+  readonly #connections: CountingClient[] = [];
   readonly #timer: NodeJS.Timeout;
 
   constructor(ports: readonly number[]) {
     this.#timer = setInterval(() => {
       const number = this.#samples.length;
       const at = number % ports.length;
-      if (this.#connections[at]?.isClosed !== false) this.#connections[at] = new RedisConnection(ports[at]);
+      if (this.#connections[at]?.isClosed !== false) this.#connections[at] = new CountingClient(ports[at]);
       const key = `bystander:${number % 64}`;
       const sample: Sample = { sentMs: performance.now(), tookMs: Number.NaN, error: null };
       this.#samples.push(sample);

@@ -12,12 +12,12 @@ import { unitEnvironment } from "../../drill/machine.ts";
 import { MemoryGroups } from "../../drill/memory-groups.ts";
 import { startCrema } from "../clusters/crema.ts";
 import { exitInOrder, expectBuilt, secondsOf, understood, wholeNumber } from "../command-line.ts";
+import { CountingClient } from "../load/counting-client.ts";
 import { request } from "../load/resp-batches.ts";
 import { plotSvg } from "../plots/plot.ts";
 import { TemporaryDirectory } from "../temporary-directory.ts";
 import { Bystander } from "./bystander.ts";
 import type { Order } from "./generator.ts";
-import { RedisConnection } from "./redis-connection.ts";
 import { faultsOf, plotOf, type Row, tableOf } from "./report.ts";
 import { type Interface, WORKLOADS } from "./workloads.ts";
 
@@ -150,7 +150,7 @@ class LimitedCluster {
   async #fill(workload: string): Promise<void> {
     if (this.#filledFor === workload) return;
     this.#filledFor = workload;
-    const connection = new RedisConnection(this.#cluster.ports[0], SETUP_TIMEOUT_MS);
+    const connection = new CountingClient(this.#cluster.ports[0], SETUP_TIMEOUT_MS);
     try {
       await connection.send({ parts: [request("FLUSHALL")], replies: 1 });
       const sent: Promise<void>[] = [];

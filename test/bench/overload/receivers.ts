@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
+import { CountingClient } from "../load/counting-client.ts";
 import { request } from "../load/resp-batches.ts";
-import { RedisConnection } from "./redis-connection.ts";
 import { connectClient } from "./senders.ts";
 
 const CLIENTS = 20;
@@ -20,7 +20,7 @@ const again = (begin: () => Promise<unknown>) => {
 };
 
 function subscribe(at: number): Promise<void> {
-  const connection = Object.assign(new RedisConnection(nodes.ports[at % nodes.ports.length]), {
+  const connection = Object.assign(new CountingClient(nodes.ports[at % nodes.ports.length]), {
     onPush: delivered,
   });
   void connection.closed.then(() => again(() => subscribe(at)));

@@ -4,7 +4,7 @@ import { Agent, request as httpRequest } from "node:http";
 import { resolve } from "node:path";
 import { finished } from "node:stream/promises";
 import { pathToFileURL } from "node:url";
-import { RedisConnection, TIMEOUT_MS } from "./redis-connection.ts";
+import { CountingClient, TIMEOUT_MS } from "../load/counting-client.ts";
 import type { Interface, Workload } from "./workloads.ts";
 
 /** Further Redis callers share these connections as pipelines. */
@@ -36,8 +36,8 @@ export async function connectClient({ clusterPorts }: Ports, at: number) {
 /** Each opens the clients of a workload. */
 export const SENDERS: Record<Interface, (workload: Workload, nodes: Ports) => Promise<Sender>> = {
   async redis({ redis, reconnects, callersMax }, { ports }) {
-    const open = (at: number) => new RedisConnection(ports[at % ports.length]);
-    const connections: RedisConnection[] = [];
+    const open = (at: number) => new CountingClient(ports[at % ports.length]);
+    const connections: CountingClient[] = [];
     const send = (caller: number, number: number) => {
       if (reconnects) {
         const connection = open(number);

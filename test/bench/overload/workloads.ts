@@ -1,4 +1,5 @@
 /** The workloads of `bench overload`, and how each interface sends one request of them. A request gets a running number. */
+import type { RedisRequest } from "../load/counting-client.ts";
 import { request } from "../load/resp-batches.ts";
 
 const MIB = 2 ** 20;
@@ -12,11 +13,6 @@ const SCRIPT =
   "local sum = 0 for i = 1, 2000 do sum = sum + i % 7 end return redis.call('INCRBY', KEYS[1], sum)";
 
 export type Interface = "redis" | "http" | "client";
-/** Encoded Redis commands, and the number of their replies. */
-export interface RedisRequest {
-  readonly parts: readonly (string | Buffer)[];
-  readonly replies: number;
-}
 
 export interface Workload {
   /** The number of callers that keep the cluster busy without queueing for long. Their rate is the sustainable one. */

@@ -1,7 +1,6 @@
 /** Overwrites keys with values that cannot be compressed, as fast as one pipelined Redis connection allows. */
 import { randomBytes } from "node:crypto";
-import { connect, type Socket } from "node:net";
-import { ReplyCounter } from "../load/reply-counter.ts";
+import { CountingClient } from "../load/counting-client.ts";
 
 const BATCH_BYTES = 1024 * 1024;
 const BATCH_KEYS_MAX = 256;
@@ -10,23 +9,15 @@ const POOL_BYTES = 8 * 1024 * 1024;
 const LINE_END = Buffer.from("\r\n");
 
 export class Overwriter {
-  readonly #socket: Socket;
+  readonly #client: CountingClient;
   readonly #valueBytes: number;
   readonly #pool: Buffer;
   #poolOffset = 0;
-  #batch = { missing: 0, resolve: (): void => {}, reject: (_error: Error): void => {} };
 
   constructor(port: number, valueBytes: number) {
     this.#valueBytes = valueBytes;
     this.#pool = randomBytes(POOL_BYTES + valueBytes);
-    const replies = new ReplyCounter(["status"], (text) => this.#batch.reject(new Error(text)));
-    this.#socket = connect({ host: "127.0.0.1", port, noDelay: true })
-      .on("data", (chunk: Buffer) => {
-        this.#batch.missing -= replies.push(chunk, chunk.length);
-        if (this.#batch.missing === 0) this.#batch.resolve();
-      })
-      .on("error", (error) => this.#batch.reject(error))
-      .on("close", () => this.#batch.reject(new Error("the node closed the connection")));
+    this.#client = new CountingClient(port, Number.POSITIVE_INFINITY);
   }
 
   /** Writes the keys `key:0` to `key:<keys - 1>` once. Rejects if a write is refused. `onBatch` gets the number written so far. */
@@ -35,16 +26,13 @@ export class Overwriter {
     for (let first = 0; first < keys; first += batchKeys) {
       const count = Math.min(batchKeys, keys - first);
       const requests = Array.from({ length: count }, (_, at) => this.#request(`key:${first + at}`));
-      await new Promise<void>((resolve, reject) => {
-        this.#batch = { missing: count, resolve, reject };
-        this.#socket.write(Buffer.concat(requests.flat()));
-      });
+      await this.#client.send({ parts: [Buffer.concat(requests.flat())], replies: count });
       onBatch(first + count);
     }
   }
 
   close(): void {
-    this.#socket.destroy();
+    this.#client.close();
   }
 
   #request(key: string): readonly Buffer[] {

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../../src/client-index.ts";
 import { testFolder } from "../../integration/durability/backup-process.ts";
 import { TestCluster } from "../../integration/harness.ts";
-import { RespClient } from "../../integration/resp-client.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { newKey, SecretFile } from "../../support/secret-file.ts";
 
 it.each(["without", "with"])(

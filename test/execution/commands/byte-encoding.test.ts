@@ -12,7 +12,7 @@ import { arityAllows } from "../../../src/storage/shard/execution/command-metada
 import { logOpSpec } from "../../../src/storage/shard/log-op-table.ts";
 import { encodeQuery } from "../../../src/storage/shard-codec/query-codec.ts";
 import { generate, mutate, pick, TEMPLATES } from "../../fuzz/commands/generator.ts";
-import { encodeRequest } from "../../servers/redis/resp-client.ts";
+import { encodeRequest } from "../../support/resp-client.ts";
 
 const NUMBERS = [
   "1",

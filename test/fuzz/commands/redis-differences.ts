@@ -1,6 +1,6 @@
 /** What cannot be compared with a redis-server: chance, time, unspecified order, and the differences in docs/reference/redis-commands.md. */
 import { REDIS_COMMANDS } from "../../../src/execution/access/redis-commands.ts";
-import { ErrorReply, type Value } from "../../servers/redis/resp-client.ts";
+import { ErrorReply, type Value } from "../../support/resp-client.ts";
 
 /** They wait, or change data by chance or by the clock. */
 const NOT_SENT = /^(?:b[lrz].*|spop|swapdb|restore)$/;

@@ -6,7 +6,7 @@ import { deepStrictEqual } from "node:assert";
 import { DATA_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { CremaNode } from "../../../src/index.ts";
-import { RespClient, RespError, type RespValue } from "../../integration/resp-client.ts";
+import { RespClient, RespError, type RespValue } from "../../support/resp-client.ts";
 import { describe, generate, mutate, pick, TEMPLATES } from "../commands/generator.ts";
 import { fillCommands, OrdinaryValues } from "../commands/values.ts";
 import type { Target } from "../target.ts";

@@ -1,5 +1,5 @@
 /** Transfers between accounts on any shards, and audits that read all accounts at once. The balances must always add up to zero. */
-import { type RespClient, RespError, type RespValue } from "../resp-client.ts";
+import { type RespClient, RespError, type RespValue } from "../../support/resp-client.ts";
 import type { LoopingClients } from "./looping-clients.ts";
 
 const ACCOUNTS = Array.from({ length: 20 }, (_, number) => `account:${number}`);

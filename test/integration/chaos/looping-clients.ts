@@ -1,7 +1,7 @@
 /** Redis connections that each repeat one piece of work, and move to the next node when they lose theirs. */
 import { setTimeout as delay } from "node:timers/promises";
 import { onTestFinished } from "vitest";
-import { ConnectionLost, RespClient } from "../resp-client.ts";
+import { ConnectionLost, RespClient } from "../../support/resp-client.ts";
 
 const RECONNECT_PAUSE_MS = 50;
 

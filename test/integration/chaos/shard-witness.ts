@@ -3,7 +3,7 @@
  * status, which may be right while requests still fail.
  */
 import { loadKeyHash } from "../../../src/foundation/sharding/key-hash.ts";
-import { type RedisServer, RespClient, RespError, type RespValue } from "../resp-client.ts";
+import { type RedisServer, RespClient, RespError, type RespValue } from "../../support/resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 const keyHash = await loadKeyHash();

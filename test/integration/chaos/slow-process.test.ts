@@ -3,9 +3,9 @@
  * happened. Others lead meanwhile, nobody else is taken for dead, and what it says afterwards is not older than what they said.
  */
 import { expect, it } from "vitest";
+import { RespClient, RespError } from "../../support/resp-client.ts";
 import { DEFAULT_TIMING, TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
-import { RespClient, RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { expectWithin, LONG, Stopwatch, tell } from "./figures.ts";
 import { keyPerShard, untilRead, untilWritten } from "./shard-witness.ts";

@@ -3,8 +3,8 @@
  * Nothing but the clock of the wall can be moved in a process, which is the one that people and time servers move.
  */
 import { expect, it } from "vitest";
+import { RespClient } from "../../support/resp-client.ts";
 import { DEFAULT_TIMING, TestCluster } from "../harness.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { watchElections } from "./elections.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";

@@ -6,8 +6,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
+import { RespClient } from "../../support/resp-client.ts";
 import { IncrementLoad, WriteLoad } from "../load.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { DurableFleet } from "./durable-fleet.ts";
 

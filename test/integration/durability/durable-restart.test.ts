@@ -6,9 +6,9 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { RespClient } from "../../support/resp-client.ts";
 import { TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { DurableFleet } from "./durable-fleet.ts";
 

@@ -4,9 +4,9 @@
 // @tier long
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { RespClient, RespError } from "../../support/resp-client.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
-import { RespClient, RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { crema, entriesOf, testFolder } from "./backup-process.ts";
 

@@ -5,7 +5,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { RespClient } from "../resp-client.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { DurableFleet } from "./durable-fleet.ts";
 
 const KEYS = 60;

@@ -5,8 +5,8 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { amount } from "../../support/amount.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { freePorts, TestCluster } from "../harness.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { crema, testFolder } from "./backup-process.ts";
 

@@ -4,9 +4,9 @@
 import { expect, it } from "vitest";
 import { groupOfShard } from "../../../src/foundation/base/ids.ts";
 import { loadKeyHash } from "../../../src/foundation/sharding/key-hash.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { crema } from "./backup-process.ts";
 

@@ -5,9 +5,9 @@
 // @tier long
 import { expect, it } from "vitest";
 import { CremaError, CremaNode, formatAddress } from "../../../src/index.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { crema, testFolder } from "../durability/backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { connect, untilLogged } from "../workers/machines.ts";
 

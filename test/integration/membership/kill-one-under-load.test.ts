@@ -4,9 +4,9 @@
  */
 // @tier long
 import { expect, it } from "vitest";
+import { RespClient } from "../../support/resp-client.ts";
 import { TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 /** How soon it is is a matter of virtual time (test/control/node/faults.test.ts): here it only has to come. */

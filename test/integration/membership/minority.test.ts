@@ -2,8 +2,8 @@
  * A node that is cut off from the majority says that it cannot serve; it never answers from memory what it cannot know.
  */
 import { expect, it } from "vitest";
+import { RespClient, RespError } from "../../support/resp-client.ts";
 import { TestCluster } from "../harness.ts";
-import { RespClient, RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 it("the last of three nodes refuses writes and linearizable reads, and still reads its own copy when asked to", async () => {

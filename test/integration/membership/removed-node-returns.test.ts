@@ -2,8 +2,8 @@
  * A process that was stopped for so long that the cluster replaced it, and then goes on as if nothing had happened.
  */
 import { expect, it } from "vitest";
+import { RespClient } from "../../support/resp-client.ts";
 import { TestCluster } from "../harness.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 it("a node that was given up for dead comes back under a new id and answers with what the cluster holds now", async () => {

@@ -3,10 +3,10 @@
  */
 import { expect, it } from "vitest";
 import { Authority, type CertificateFiles } from "../../support/certificates.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { newKey, SecretFile } from "../../support/secret-file.ts";
 import { testFolder } from "../durability/backup-process.ts";
 import { TestCluster } from "../harness.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 it("form a cluster, which refuses certificates of others although they know the secret", async () => {

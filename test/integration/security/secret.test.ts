@@ -7,11 +7,11 @@ import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { RecordingRelay } from "../../support/recording-relay.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { newKey, SecretFile } from "../../support/secret-file.ts";
 import { crema, cremaWith } from "../durability/backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 const FLAGS = { shards: "4" };

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { expect, onTestFinished, test } from "vitest";
+import { RespClient, RespError } from "../../support/resp-client.ts";
 import { testFolder } from "../durability/backup-process.ts";
 import { NodeProcess } from "../node-process.ts";
-import { RespClient, RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 const PASSWORD = "correct horse";

@@ -1,6 +1,6 @@
 /** The bulk of the soak test's data: keys of all types, written once. A key's number determines its contents. */
 import { isDeepStrictEqual } from "node:util";
-import { RespError } from "../resp-client.ts";
+import { RespError } from "../../support/resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 const MIB = 1024 * 1024;

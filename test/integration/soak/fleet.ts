@@ -6,12 +6,12 @@ import { mkdirSync, mkdtempSync, renameSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFailed, onTestFinished } from "vitest";
+import { RespClient } from "../../support/resp-client.ts";
 import { newKey, SecretFile } from "../../support/secret-file.ts";
 import { LONG, tell } from "../chaos/figures.ts";
 import { Hosts } from "../chaos/hosts.ts";
 import { cremaWith } from "../durability/backup-process.ts";
 import { DEFAULT_TIMING, TestCluster } from "../harness.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 export const APP_LOGIN = ["app", "app-password"];

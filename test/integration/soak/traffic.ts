@@ -1,8 +1,8 @@
 /** The plain Redis traffic of the soak test: bank transfers, a cache with TTLs, and a ledger of acknowledged writes. */
 import { expect } from "vitest";
+import { RespError } from "../../support/resp-client.ts";
 import { Bank } from "../chaos/bank.ts";
 import { LoopingClients } from "../chaos/looping-clients.ts";
-import { RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { sendBatch } from "./dataset.ts";
 import { APP_LOGIN } from "./fleet.ts";

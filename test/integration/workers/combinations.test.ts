@@ -6,10 +6,10 @@ import { Cluster, Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../../src/client-index.ts";
 import { Authority } from "../../support/certificates.ts";
+import { RespError } from "../../support/resp-client.ts";
 import { newKey, SecretFile } from "../../support/secret-file.ts";
 import { crema, testFolder } from "../durability/backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
-import { RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { connect, connectTo, fill, kept, QUIET, untilLogged, untilSpread } from "./machines.ts";
 

@@ -4,11 +4,11 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../../src/index.ts";
+import { RespClient, RespError } from "../../support/resp-client.ts";
 import { slowdown } from "../../support/slowdown.ts";
 import { crema, testFolder } from "../durability/backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
-import { RespClient, RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import {
   connect,

@@ -1,8 +1,8 @@
 /** Real `crema-node --workers` processes for tests. */
 import { expect, onTestFinished } from "vitest";
 import type { ClusterStatus } from "../../../src/index.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import type { NodeProcess } from "../node-process.ts";
-import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
 export const QUIET = { "log-level": "info" };

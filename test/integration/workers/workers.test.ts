@@ -1,10 +1,10 @@
 // @tier main-timing
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
+import { RespError } from "../../support/resp-client.ts";
 import { crema, testFolder } from "../durability/backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
-import { RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import { connectTo, fill, kept, QUIET, signalWorker, untilSpread } from "./machines.ts";
 

@@ -8,9 +8,9 @@ import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { CremaClient } from "../../../src/crema-client.ts";
 import { CremaReplica } from "../../../src/index.ts";
-import { RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
 import { Receiver } from "../../servers/export/receiver.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { LoginCluster, SECRET } from "./login-cluster.ts";
 
 const cluster = new LoginCluster();

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { CremaNode, CremaReplica } from "../../../src/index.ts";
-import { RespClient, RespError } from "../../integration/resp-client.ts";
+import { RespClient, RespError } from "../../support/resp-client.ts";
 
 export async function openNode(options = {}, untilReady = true): Promise<CremaNode> {
   const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, shards: 4, ...options });

@@ -10,7 +10,7 @@ import { KeyRing } from "../../../src/network/net/secret/key-ring.ts";
 import { Access } from "../../../src/runtime/run/access.ts";
 import { openWorld } from "../../../src/runtime/run/world.ts";
 import { testFolder } from "../../integration/durability/backup-process.ts";
-import { RespClient } from "../../integration/resp-client.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { newKey } from "../../support/secret-file.ts";
 
 const KEY = newKey();

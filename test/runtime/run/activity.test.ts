@@ -6,7 +6,7 @@ import { PLAIN } from "../../../cli/terminal/colours.ts";
 import { CremaClient } from "../../../src/client-index.ts";
 import { CremaNode } from "../../../src/index.ts";
 import { activityView } from "../../../web/views/activity.ts";
-import { RespClient } from "../../integration/resp-client.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 const SOON = { timeout: 15_000 };
 let asked: CremaNode;

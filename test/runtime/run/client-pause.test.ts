@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../../src/index.ts";
 import { crema } from "../../integration/durability/backup-process.ts";
-import { RespClient } from "../../integration/resp-client.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 /** Longer than one timer of Node.js can wait. */
 const LONG = 2 ** 32;

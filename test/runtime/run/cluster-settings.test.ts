@@ -6,9 +6,9 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { User } from "../../../src/execution/access/user.ts";
 import { CremaNode } from "../../../src/index.ts";
 import { testFolder } from "../../integration/durability/backup-process.ts";
-import { RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
 import { freePorts } from "../../support/free-ports.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 const APP = ["on", ">pw", "~app:*", "&news", "+@all", "-@dangerous"];
 const ADMIN = ["on", ">root", "~*", "&*", "+@all"];

@@ -5,7 +5,7 @@ import { unconfiguredUsers } from "../../../src/runtime/run/access.ts";
 import { RunningNode } from "../../../src/runtime/run/running-node.ts";
 import { rightsInScripts } from "../../../src/servers/redis/scripts/script-rights.ts";
 import { binaryFromText } from "../../../src/storage/shard-codec/binary-text.ts";
-import { RespClient } from "../../integration/resp-client.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 const WORDS = ["città", "Россия", "张", "así", "müller"];
 

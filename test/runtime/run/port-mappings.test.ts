@@ -5,8 +5,8 @@ import { expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../../src/crema-client.ts";
 import { resolveNodeOptions } from "../../../src/foundation/config/options.ts";
 import { CremaNode } from "../../../src/index.ts";
-import { RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 async function open(options) {
   const node = await CremaNode.open({ port: 0, shards: 1, ...options });

@@ -4,9 +4,9 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../../src/index.ts";
 import { derivedMemoryLimit } from "../../../src/network/net/data-memory.ts";
 import { testFolder } from "../../integration/durability/backup-process.ts";
-import { RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
 import { freePorts } from "../../support/free-ports.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 const MIB = 1024 * 1024;
 

@@ -5,8 +5,8 @@ import { request } from "node:http";
 import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../../src/index.ts";
-import { RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 let node: CremaNode;
 beforeAll(async () => {

@@ -14,7 +14,7 @@ import {
 import { rightsOf } from "../../../src/servers/redis/command-rights.ts";
 import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
 import { readRightsOf } from "../../../src/streams/changes/stream/read-rights.ts";
-import { RespClient, RespError } from "../../integration/resp-client.ts";
+import { RespClient, RespError } from "../../support/resp-client.ts";
 
 const RULES =
   "on >pw ~root* +eval +multi +exec +ping (+get +mget +del +sync ~r*e) (+set +mget +del ~w*) (+subscribe &news) (+publish &out) (+strlen ~*) (+crema|status)";

@@ -7,8 +7,8 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from
 import { CremaClient } from "../../../src/client-index.ts";
 import { CremaNode } from "../../../src/index.ts";
 import { PagedString } from "../../../src/storage/store/collections/paged-string.ts";
-import { RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 const MIB = 2 ** 20;
 const VALUE = "x".repeat(8 * MIB);

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { STALE_MS_MAX } from "../../../src/foundation/base/staleness.ts";
-import { RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
 import { LoginCluster } from "../../library/client/login-cluster.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 const SUSPENDED = expect.stringContaining("cannot confirm that the user still has access");
 

@@ -1,6 +1,6 @@
 /** The recorded answers of Redis about users and passwords against those of this door. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { RespTestClient } from "./resp-client.ts";
+import type { RespTestClient } from "../../support/resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 import { printable, readTranscript } from "./transcript.ts";
 

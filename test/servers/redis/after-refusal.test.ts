@@ -1,7 +1,7 @@
 /** What a client sends after it was refused a database is not carried out anywhere else. */
 import { describe, expect, test } from "vitest";
+import { ErrorReply, OK, Status, type Value } from "../../support/resp-client.ts";
 import { useDoor } from "./commands/use-door.ts";
-import { ErrorReply, OK, Status, type Value } from "./resp-client.ts";
 
 const use = useDoor();
 const IN_DATABASE = /^ERR not executed: SELECT failed on this connection/;

@@ -1,8 +1,8 @@
 // @tier full-timing
 /** Requests that a server either carries out as Redis does, or refuses without effect. Redis is the control. */
 import { describe, expect, test } from "vitest";
+import { ErrorReply, encodeRequest, OK } from "../../support/resp-client.ts";
 import { controlledServers } from "./controlled-servers.ts";
-import { ErrorReply, encodeRequest, OK } from "./resp-client.ts";
 
 const servers = controlledServers();
 

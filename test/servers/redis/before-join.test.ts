@@ -1,8 +1,8 @@
 /** The Redis port of a node that has not found its cluster yet. */
 import { expect, test } from "vitest";
+import { ErrorReply, OK, Status } from "../../support/resp-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";
-import { ErrorReply, OK, Status } from "./resp-client.ts";
 
 async function askUnjoined(...commands: string[]) {
   const cluster = new VirtualCluster(1);

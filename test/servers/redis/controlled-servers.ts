@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, vi } from "vitest";
 import { CremaNode } from "../../../src/index.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lacksPrograms } from "../../support/requirements.ts";
-import { RespTestClient, type Value } from "./resp-client.ts";
+import { RespTestClient, type Value } from "../../support/resp-client.ts";
 
 export class ControlledServer {
   readonly name: string;

@@ -1,8 +1,8 @@
 // @tier full-timing
 /** What becomes of the requests of a client that leaves without reading its replies. Redis is the control. */
 import { describe, expect, test } from "vitest";
+import { encodeRequest } from "../../support/resp-client.ts";
 import { controlledServers } from "./controlled-servers.ts";
-import { encodeRequest } from "./resp-client.ts";
 
 const servers = controlledServers();
 

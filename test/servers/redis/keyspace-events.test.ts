@@ -1,6 +1,6 @@
 /** What clients are told of keys, by the names that Redis gives to it. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { RespTestClient } from "./resp-client.ts";
+import type { RespTestClient } from "../../support/resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 /** Commands, one after the other, and the events of each. */

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { sha1 } from "../../../src/foundation/base/sha1.ts";
 import { CremaNode } from "../../../src/index.ts";
-import { RespClient } from "../../integration/resp-client.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 describe.each([1, 4])("two nodes with %i shards", (shards) => {
   const nodes: CremaNode[] = [];

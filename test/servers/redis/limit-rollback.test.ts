@@ -2,8 +2,8 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { sha1 } from "../../../src/foundation/base/sha1.ts";
 import { fleet } from "../../control/reshard/split-fleet.ts";
+import { ErrorReply } from "../../support/resp-client.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";
-import { ErrorReply } from "./resp-client.ts";
 
 const MIB = 1024 * 1024;
 const pairs = Array.from({ length: 10_001 }, (_, at) => [`{big}:${at}`, "v"]).flat();

@@ -2,8 +2,8 @@
  * Many clients that send many requests at the same time. What is counted is how many are begun between two turns of the event loop.
  */
 import { expect, test } from "vitest";
+import { encodeRequest, OK } from "../../support/resp-client.ts";
 import { useDoor } from "./commands/use-door.ts";
-import { encodeRequest, OK } from "./resp-client.ts";
 import { useTurnCounter } from "./turn-counter.ts";
 
 const CLIENTS = 20;

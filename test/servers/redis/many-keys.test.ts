@@ -6,9 +6,9 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 import { KEYS_AT_ONCE_MAX } from "../../../src/execution/commands/command-facts.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import type { Query } from "../../../src/storage/shard/query.ts";
+import { ErrorReply, encodeRequest, OK, type RespTestClient, type Value } from "../../support/resp-client.ts";
 import { useDoor } from "./commands/use-door.ts";
 import { clusterError, fakeShardMap } from "./fake-door.ts";
-import { ErrorReply, encodeRequest, OK, type RespTestClient, type Value } from "./resp-client.ts";
 import { useTurnCounter } from "./turn-counter.ts";
 
 const KEYS = Array.from({ length: 2.5 * KEYS_AT_ONCE_MAX }, (_, at) => `k${at}`);

@@ -1,7 +1,7 @@
 /** Publish and subscribe as Redis clients see it. */
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Liveness } from "../../../src/requests/pubsub/liveness.ts";
-import type { RespTestClient } from "./resp-client.ts";
+import type { RespTestClient } from "../../support/resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 let fixture: RespDoorFixture;

@@ -1,8 +1,8 @@
 /** What other clients see of one client's requests, on Redis and on any number of shards. */
 // @tier full-timing
 import { describe, expect, test, vi } from "vitest";
+import { encodeRequest, OK } from "../../support/resp-client.ts";
 import { controlledServers } from "./controlled-servers.ts";
-import { encodeRequest, OK } from "./resp-client.ts";
 
 const { isMissing, all } = controlledServers();
 

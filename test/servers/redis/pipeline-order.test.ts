@@ -1,8 +1,8 @@
 /** Write commands that send no write at once keep their place in a pipeline too. */
 import { describe, expect, test } from "vitest";
 import { fleet } from "../../control/reshard/split-fleet.ts";
+import { ErrorReply, OK } from "../../support/resp-client.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";
-import { ErrorReply, OK } from "./resp-client.ts";
 
 const { cluster, node } = await fleet(1, { machines: 1 });
 const connection = (await redisOf(node))();

@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import * as fc from "fast-check";
 import { afterEach, describe, expect, test } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { ErrorReply, encodeRequest, OK, Status, type Value } from "../../support/resp-client.ts";
 import { clusterError } from "./fake-door.ts";
-import { ErrorReply, encodeRequest, OK, Status, type Value } from "./resp-client.ts";
 import { openRespDoor, type RespDoorFixture, type RespFixtureOptions } from "./resp-fixture.ts";
 
 let fixture: RespDoorFixture;

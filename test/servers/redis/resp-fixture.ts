@@ -10,9 +10,9 @@ import {
   type RespServerOptions,
 } from "../../../src/servers/redis/resp-server.ts";
 import type { NodeFacts } from "../../../src/servers/redis/server-settings.ts";
+import { RespTestClient, type Value } from "../../support/resp-client.ts";
 import { FakeAdmin, FakeDoor, type FakeDoorOptions, FakeTuning } from "./fake-door.ts";
 import { loneMessages } from "./lone-messages.ts";
-import { RespTestClient, type Value } from "./resp-client.ts";
 
 export interface LogLine {
   readonly level: "debug" | "info" | "warn" | "error";

@@ -6,7 +6,7 @@ import { SCRIPT_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { sha1 } from "../../../src/foundation/base/sha1.ts";
 import { BoundKeys } from "../../../src/library/eventual-api/bound-keys.ts";
 import { LocalKeyspaces } from "../../../src/library/eventual-api/local-keyspaces.ts";
-import { encodeRequest } from "./resp-client.ts";
+import { encodeRequest } from "../../support/resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 import { printable, readTranscript } from "./transcript.ts";
 

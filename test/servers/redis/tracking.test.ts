@@ -1,7 +1,7 @@
 /** CLIENT TRACKING: what clients are told that keep what they read. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { Change } from "../../../src/streams/changes/change-tap.ts";
-import { OK, type RespTestClient, Status } from "./resp-client.ts";
+import { OK, type RespTestClient, Status } from "../../support/resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 let fixture: RespDoorFixture;

@@ -1,8 +1,15 @@
 /** What MULTI, EXEC and WATCH promise beyond Redis' own words, which stand in redis-transcript.txt. */
 import { describe, expect, test } from "vitest";
+import {
+  ErrorReply,
+  encodeRequest,
+  OK,
+  type RespTestClient,
+  Status,
+  type Value,
+} from "../../support/resp-client.ts";
 import { refusal, useDoor } from "./commands/use-door.ts";
 import { clusterError } from "./fake-door.ts";
-import { ErrorReply, encodeRequest, OK, type RespTestClient, Status, type Value } from "./resp-client.ts";
 
 const use = useDoor();
 const QUEUED = new Status("QUEUED");

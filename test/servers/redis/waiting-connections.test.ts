@@ -5,9 +5,9 @@ import { describe, expect, test, vi } from "vitest";
 import { TransitBudget } from "../../../src/foundation/scheduler/transit-budget.ts";
 import { createUnboundRespServer } from "../../../src/servers/redis/resp-server.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
+import { encodeRequest } from "../../support/resp-client.ts";
 import { FakeAdmin, FakeDoor, FakeTuning } from "./fake-door.ts";
 import { loneMessages } from "./lone-messages.ts";
-import { encodeRequest } from "./resp-client.ts";
 
 const MIB = 2 ** 20;
 const range = (length) => Array.from({ length }, (_, at) => at);

@@ -2,10 +2,10 @@
 import { describe, expect, test } from "vitest";
 import { testFolder } from "../../integration/durability/backup-process.ts";
 import { freePorts } from "../../integration/harness.ts";
-import { RespClient } from "../../integration/resp-client.ts";
 import { amount, ends } from "../../support/amount.ts";
 import { Authority } from "../../support/certificates.ts";
 import { lacksPrograms, skipWithout } from "../../support/requirements.ts";
+import { RespClient } from "../../support/resp-client.ts";
 import { contents } from "./contents.ts";
 import { CuttingRelay } from "./cutting-relay.ts";
 import { failure, Importer, runImport, VERIFIED } from "./importer.ts";

@@ -1,7 +1,7 @@
 /** Fills a source with every kind of value, by every kind of command. */
 import { Random } from "../../../src/foundation/base/random.ts";
 import { drawCommands } from "../../integration/drawn-commands.ts";
-import { RespClient } from "../../integration/resp-client.ts";
+import { RespClient } from "../../support/resp-client.ts";
 
 /** Random commands of all kinds that do not block, and after each a push that must arrive exactly once. */
 export async function writeAtRandom(

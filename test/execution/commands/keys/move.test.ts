@@ -1,7 +1,7 @@
 /** MOVE, SWAPDB, and COPY with DB: from one database to another. */
 import { expect, test } from "vitest";
 import { refusal, useDoor } from "../../../servers/redis/commands/use-door.ts";
-import { OK } from "../../../servers/redis/resp-client.ts";
+import { OK } from "../../../support/resp-client.ts";
 
 const use = useDoor();
 const SAME = refusal("ERR source and destination objects are the same");

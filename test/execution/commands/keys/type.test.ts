@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { useDoor } from "../../../servers/redis/commands/use-door.ts";
-import { Status } from "../../../servers/redis/resp-client.ts";
+import { Status } from "../../../support/resp-client.ts";
 
 const use = useDoor();
 

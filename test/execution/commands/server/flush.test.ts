@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { refusal, useDoor } from "../../../servers/redis/commands/use-door.ts";
 import { clusterError } from "../../../servers/redis/fake-door.ts";
-import { OK } from "../../../servers/redis/resp-client.ts";
+import { OK } from "../../../support/resp-client.ts";
 
 const use = useDoor();
 

@@ -1,7 +1,7 @@
 /** SELECT, and how each command keeps to the database that it chose. */
 import { describe, expect, test } from "vitest";
 import { refusal, useDoor } from "../../../servers/redis/commands/use-door.ts";
-import { encodeRequest, OK, type Value } from "../../../servers/redis/resp-client.ts";
+import { encodeRequest, OK, type Value } from "../../../support/resp-client.ts";
 
 const use = useDoor();
 

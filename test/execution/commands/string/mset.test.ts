@@ -2,7 +2,7 @@ import { describe, expect, test, vi } from "vitest";
 import { FAULTS } from "../../../../src/storage/shard/reply.ts";
 import { refusal, useDoor } from "../../../servers/redis/commands/use-door.ts";
 import { clusterError } from "../../../servers/redis/fake-door.ts";
-import { OK } from "../../../servers/redis/resp-client.ts";
+import { OK } from "../../../support/resp-client.ts";
 
 const use = useDoor();
 

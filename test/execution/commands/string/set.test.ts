@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { refusal, useDoor } from "../../../servers/redis/commands/use-door.ts";
-import { OK } from "../../../servers/redis/resp-client.ts";
+import { OK } from "../../../support/resp-client.ts";
 
 const use = useDoor();
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { COMMAND_SPECS } from "../../../../src/servers/redis/command-specs.ts";
-import { ErrorReply, encodeRequest, OK, Status } from "../resp-client.ts";
+import { ErrorReply, encodeRequest, OK, Status } from "../../../support/resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
 
 const use = useDoor();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { OK, type Status } from "../resp-client.ts";
+import { OK, type Status } from "../../../support/resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
 
 const use = useDoor();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { keyFlagsOf } from "../../../../src/execution/commands/command-facts.ts";
 import { COMMAND_SPECS } from "../../../../src/servers/redis/command-specs.ts";
-import { Status, type Value } from "../resp-client.ts";
+import { Status, type Value } from "../../../support/resp-client.ts";
 import { useDoor as doorOfTests } from "./use-door.ts";
 
 const use = doorOfTests();

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { ServerSettings } from "../../../../src/servers/redis/server-settings.ts";
-import { OK } from "../resp-client.ts";
+import { OK } from "../../../support/resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
 
 const use = useDoor({ facts: { durable: true } });

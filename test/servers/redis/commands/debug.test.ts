@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { OK, Status } from "../resp-client.ts";
+import { OK, Status } from "../../../support/resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
 
 const use = useDoor({ shards: 1 });

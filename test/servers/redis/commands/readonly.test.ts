@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { OK } from "../resp-client.ts";
+import { OK } from "../../../support/resp-client.ts";
 import { useDoor } from "./use-door.ts";
 
 const use = useDoor();

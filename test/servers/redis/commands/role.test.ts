@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CremaNode } from "../../../../src/index.ts";
-import { RespTestClient } from "../resp-client.ts";
+import { RespTestClient } from "../../../support/resp-client.ts";
 
 test("ROLE agrees with INFO replication and lists attached replicas", async () => {
   const node = await CremaNode.open({ port: 0, respPort: 0, shards: 1, drainTimeoutMs: 0 });

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vit
 import type { RequestNotes } from "../../../../src/foundation/logging/request-log.ts";
 import { SystemClock } from "../../../../src/network/net/system-clock.ts";
 import { RequestMeter } from "../../../../src/requests/traffic/request-meter.ts";
-import { encodeRequest, OK, type RespTestClient, type Value } from "../resp-client.ts";
+import { encodeRequest, OK, type RespTestClient, type Value } from "../../../support/resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "../resp-fixture.ts";
 
 const logged: string[] = [];

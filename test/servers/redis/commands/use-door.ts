@@ -2,8 +2,8 @@
  * One RESP door for the tests of one command: opened before them, emptied before each.
  */
 import { afterAll, beforeAll, beforeEach } from "vitest";
+import { ErrorReply, type RespTestClient, type Value } from "../../../support/resp-client.ts";
 import type { FakeAdmin, FakeDoor } from "../fake-door.ts";
-import { ErrorReply, type RespTestClient, type Value } from "../resp-client.ts";
 import { openRespDoor, type RespDoorFixture, type RespFixtureOptions } from "../resp-fixture.ts";
 
 export interface UsedDoor {

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
+import { OK } from "../../../support/resp-client.ts";
 import { clusterError } from "../fake-door.ts";
-import { OK } from "../resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
 
 describe.each([

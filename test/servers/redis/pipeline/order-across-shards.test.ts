@@ -3,9 +3,9 @@ import { describe, expect, test } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../../../src/foundation/base/cluster-version.ts";
 import { fleet } from "../../../control/reshard/split-fleet.ts";
+import { OK } from "../../../support/resp-client.ts";
 import { VirtualCluster } from "../../../support/virtual-cluster.ts";
 import { redisOf, serve } from "../../../support/virtual-redis.ts";
-import { OK } from "../resp-client.ts";
 
 const KEYS = Array.from({ length: 10 }, (_, at) => `row-${at}`);
 

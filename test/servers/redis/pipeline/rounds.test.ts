@@ -1,7 +1,7 @@
 /** Which requests of a pipeline wait for the ones before them: told by what has reached the node while nothing is answered. */
 import { expect, test } from "vitest";
+import { encodeRequest, OK, type RespTestClient, type Value } from "../../../support/resp-client.ts";
 import { useDoor } from "../commands/use-door.ts";
-import { encodeRequest, OK, type RespTestClient, type Value } from "../resp-client.ts";
 
 const use = useDoor({ answers: "at-once" });
 

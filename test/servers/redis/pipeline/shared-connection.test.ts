@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { COMMAND_SPECS } from "../../../../src/servers/redis/command-specs.ts";
 import { fleet } from "../../../control/reshard/split-fleet.ts";
+import { ErrorReply } from "../../../support/resp-client.ts";
 import { redisOf, serve } from "../../../support/virtual-redis.ts";
-import { ErrorReply } from "../resp-client.ts";
 
 const { cluster, node } = await fleet(1, { machines: 3, options: { shards: 4 } });
 cluster.network.setConditions({ delayMs: 5, jitterMs: 0 });

@@ -7,9 +7,9 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { CremaNode } from "../../../../src/index.ts";
 import { ClientMover } from "../../../../src/servers/redis/sentinel/client-mover.ts";
 import { testFolder } from "../../../integration/durability/backup-process.ts";
-import { RespClient } from "../../../integration/resp-client.ts";
 import { waitUntil } from "../../../integration/wait-until.ts";
 import { freePorts } from "../../../support/free-ports.ts";
+import { RespClient } from "../../../support/resp-client.ts";
 
 const name = "mymaster";
 const nodes: CremaNode[] = [];

@@ -4,8 +4,8 @@ import { createSentinel } from "redis";
 import { expect, it, onTestFinished } from "vitest";
 import { resolveNodeOptions } from "../../../../src/foundation/config/options.ts";
 import { CremaNode } from "../../../../src/index.ts";
-import { ConnectionLost, RespClient } from "../../../integration/resp-client.ts";
 import { waitUntil } from "../../../integration/wait-until.ts";
+import { ConnectionLost, RespClient } from "../../../support/resp-client.ts";
 
 const name = "mymaster";
 const ignore = () => {};

@@ -1,7 +1,12 @@
 /** A pipelined Redis connection that only counts its replies, so that the load leaves the processors to the nodes. */
 import { createConnection, type Socket } from "node:net";
-import { ReplyCounter } from "../load/reply-counter.ts";
-import type { RedisRequest } from "./workloads.ts";
+import { ReplyCounter } from "./reply-counter.ts";
+
+/** Encoded Redis commands, and the number of their replies. */
+export interface RedisRequest {
+  readonly parts: readonly (string | Buffer)[];
+  readonly replies: number;
+}
 
 /** The time after which a client gives up a request, and closes its connection. */
 export const TIMEOUT_MS = 5_000;
@@ -14,21 +19,27 @@ interface Pending {
   reject(error: Error): void;
 }
 
-export class RedisConnection {
+export class CountingClient {
   /** Called for each reply that no request waits for, such as a message of a subscription. */
   onPush: () => void = () => {};
   readonly closed: Promise<void>;
   readonly #socket: Socket;
   readonly #pending: Pending[] = [];
+  #replyBytes = 0;
 
-  constructor(port: number, timeoutMs = TIMEOUT_MS) {
+  /** The connection is closed when the replies to one request exceed `replyBytesMax`. */
+  constructor(port: number, timeoutMs = TIMEOUT_MS, replyBytesMax = Number.POSITIVE_INFINITY) {
     const counter = new ReplyCounter(["any"], (text) => {
       if (this.#pending[0] !== undefined) this.#pending[0].error ??= new Error(text);
     });
     counter.onReply = () => this.#onReply();
     let failure = new Error("closed by the node");
     this.#socket = createConnection({ host: "127.0.0.1", port, noDelay: true })
-      .on("data", (chunk) => counter.push(chunk, chunk.length))
+      .on("data", (chunk) => {
+        this.#replyBytes += chunk.length;
+        if (this.#replyBytes > replyBytesMax) this.#socket.destroy(new Error("the reply is too long"));
+        else counter.push(chunk, chunk.length);
+      })
       .on("error", (error) => {
         failure = error;
       });
@@ -72,6 +83,7 @@ export class RedisConnection {
     if (oldest === undefined) this.onPush();
     else if (--oldest.repliesLeft === 0) {
       this.#pending.shift();
+      this.#replyBytes = 0;
       if (oldest.error === null) oldest.resolve();
       else oldest.reject(oldest.error);
     }

@@ -20,7 +20,7 @@ import {
   setVersion,
   versionAt,
 } from "./record.ts";
-import type { RecordValues } from "./record-values.ts";
+import type { HeldValue, RecordValues } from "./record-values.ts";
 import type { Segment } from "./segment.ts";
 
 /** The parts of a keyspace that handles use. */
@@ -35,6 +35,8 @@ export class RecordEntry implements Entry {
   readonly #records: Records;
   readonly #key: string;
   #segment: Segment;
+  /** The value that was read last, if it lay on the heap. */
+  #held: HeldValue | null = null;
   /** Offset of the record. Valid after {@link RecordEntry.locate}, until the next write to the keyspace. */
   at: number;
 
@@ -56,7 +58,7 @@ export class RecordEntry implements Entry {
   }
 
   get value(): StoredValue {
-    return this.#records.values.read(this.locate(), this.at);
+    return this.#held?.value ?? this.#read();
   }
 
   get isString(): boolean {
@@ -90,6 +92,13 @@ export class RecordEntry implements Entry {
 
   set heat(heat: number) {
     setHeat(this.locate().view, this.at, heat);
+  }
+
+  #read(): StoredValue {
+    const { values } = this.#records;
+    const segment = this.locate();
+    this.#held = values.heldAt(segment, this.at);
+    return this.#held?.value ?? values.decode(segment, this.at);
   }
 
   #findAgain(): Segment {

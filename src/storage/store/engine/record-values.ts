@@ -14,7 +14,8 @@ import { COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { PagedString } from "../collections/paged-string.ts";
 import type { StringSink } from "../keyspace.ts";
 import { isText, type Text, writeText } from "../value-bytes.ts";
-import { bytesOf, type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
+import type { CollectionKind } from "../value-kind.ts";
+import { type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
 import type { KeyLog } from "./key-log.ts";
 import { LargeBytes, type LargeString, LargeStrings, LargeText } from "./large-strings.ts";
 import { accountedBytesOfPacked, isPackable, packCollection, unpackCollection } from "./packed-collection.ts";
@@ -34,7 +35,7 @@ import {
   setPlace,
   valueAt,
 } from "./record.ts";
-import { NO_ADDRESS, offsetOf, type Segment, type SegmentPool } from "./segment.ts";
+import { offsetOf, type Segment, type SegmentPool } from "./segment.ts";
 import { ValueLog } from "./value-log.ts";
 
 /** A record keeps this much unused space, or a quarter of its value area, in case its value grows again. */
@@ -46,9 +47,16 @@ const DECODED_MAX = 256;
  */
 export const ROUND_LENGTH = 64;
 
-class HeapCollection {
-  readonly value: Collection;
-  /** The address of the collection's record, or {@link NO_ADDRESS} once the record has another value. */
+/** A value that lies on the heap. A handle may keep it, to read the value again without finding its record. */
+export interface HeldValue {
+  /** It is null once the record has another value, or the same one in packed form. */
+  readonly value: Collection | null;
+}
+
+class HeapCollection implements HeldValue {
+  value: Collection | null;
+  readonly kind: CollectionKind<Collection>;
+  /** The address of the collection's record. */
   owner: number;
   /** The round of maintenance before which the collection was last changed. */
   changedInRound = -1;
@@ -58,6 +66,7 @@ class HeapCollection {
 
   constructor(value: Collection, owner: number) {
     this.value = value;
+    this.kind = collectionKindOf(value);
     this.owner = owner;
   }
 }
@@ -96,8 +105,17 @@ export class RecordValues {
   }
 
   read(segment: Segment, at: number): StoredValue {
+    return this.heldAt(segment, at)?.value ?? this.decode(segment, at);
+  }
+
+  /** Returns null unless the value is a collection or a paged string on the heap. */
+  heldAt({ view }: Segment, at: number): HeldValue | null {
+    return placeAt(view, at) === OBJECT ? (this.#objectAt(view, at) as HeapCollection) : null;
+  }
+
+  /** Reads a value for which {@link heldAt} returns null. */
+  decode(segment: Segment, at: number): StoredValue {
     const { view } = segment;
-    if (placeAt(view, at) === OBJECT) return (this.#objectAt(view, at) as HeapCollection).value;
     if (!isCollectionAt(view, at))
       return placeAt(view, at) === LARGE_STRING
         ? this.#large.read(this.#objectAt(view, at) as LargeString)
@@ -129,7 +147,10 @@ export class RecordValues {
   bytesOf(segment: Segment, at: number): number {
     const { view } = segment;
     const place = placeAt(view, at);
-    if (place === OBJECT) return bytesOf((this.#objectAt(view, at) as HeapCollection).value);
+    if (place === OBJECT) {
+      const { kind, value } = this.#objectAt(view, at) as HeapCollection;
+      return kind.bytesOf(value as Collection);
+    }
     if (isCollectionAt(view, at)) return accountedBytesOfPacked(this.#text(segment, at));
     if (place === INLINE) return inlineBytesAt(view, at);
     if (place === OVERFLOW) return this.#overflow.lengthOf(locatorAt(view, at));
@@ -163,16 +184,19 @@ export class RecordValues {
   /** Makes the value an object that can be changed in place. For a packed collection it is the one that {@link RecordValues.read} returned last. */
   unpack(segment: Segment, at: number): void {
     if (placeAt(segment.view, at) === OBJECT) return;
-    const value = this.read(segment, at);
+    const value = this.decode(segment, at);
     this.release(segment, at);
     this.#storeOnHeap(segment, at, typeof value === "string" ? PagedString.from(value) : value);
   }
 
-  /** Updates the totals after an unpacked value was changed in place. */
-  changed(segment: Segment, at: number): void {
+  /** Updates the totals after an unpacked value was changed in place, and returns its accounted bytes. */
+  changed(segment: Segment, at: number): number {
     const held = this.#objectAt(segment.view, at) as HeapCollection;
-    if (isShortPaged(held.value)) this.write(segment, at, held.value);
-    else this.#noteChange(held);
+    const value = held.value as Collection;
+    const bytes = held.kind.bytesOf(value);
+    if (isShortPaged(value)) this.write(segment, at, value);
+    else this.#noteChange(held, value, bytes);
+    return bytes;
   }
 
   /** Frees whatever the value takes outside its record, and leaves the record with an empty string. */
@@ -206,7 +230,7 @@ export class RecordValues {
     this.#callsInRound = 0;
     const idle = this.#changedBefore;
     for (const { value, owner, changedInRound } of idle) {
-      if (owner === NO_ADDRESS || changedInRound === this.#round || !isPackable(value)) continue;
+      if (value === null || changedInRound === this.#round || !isPackable(value)) continue;
       this.#writeText(this.#pool.segmentOf(owner), offsetOf(owner), packCollection(value), true);
       this.compact();
     }
@@ -273,7 +297,7 @@ export class RecordValues {
     const held = new HeapCollection(value, segment.addressOf(at));
     segment.view.setInt32(valueAt(segment.view, at), this.#addObject(held), true);
     setPlace(segment.view, at, OBJECT, !(value instanceof PagedString));
-    this.#noteChange(held);
+    this.#noteChange(held, value, held.kind.bytesOf(value));
   }
 
   #count(held: HeapCollection, bytes: number, sealedBytes: number): void {
@@ -284,14 +308,13 @@ export class RecordValues {
   }
 
   /** Updates the totals, and schedules a small collection for packing. */
-  #noteChange(held: HeapCollection): void {
-    const kind = collectionKindOf(held.value);
-    this.#count(held, kind.bytesOf(held.value), kind.sealedBytesOf?.(held.value) ?? 0);
-    if (held.changedInRound === this.#round || !isPackable(held.value)) return;
+  #noteChange(held: HeapCollection, value: Collection, bytes: number): void {
+    this.#count(held, bytes, held.kind.sealedBytesOf?.(value) ?? 0);
+    if (held.changedInRound === this.#round || !isPackable(value)) return;
     held.changedInRound = this.#round;
     // A script may create and delete any number of collections in one round.
     if (this.#changed.length > 2 * this.#objects.length + 64)
-      this.#changed = this.#changed.filter(({ owner }) => owner !== NO_ADDRESS);
+      this.#changed = this.#changed.filter((each) => each.value !== null);
     this.#changed.push(held);
   }
 
@@ -310,7 +333,7 @@ export class RecordValues {
     this.#objects[index] = null;
     this.#freeIndexes.push(index);
     if (object instanceof HeapCollection) {
-      object.owner = NO_ADDRESS;
+      object.value = null;
       this.#count(object, 0, 0);
     } else this.#large.remove(object);
   }

@@ -81,7 +81,7 @@ export class SegmentKeyspace implements Keyspace, Records {
   readonly #detached = new Set<number>();
   /** The last lookup, until the index changes. A command looks its key up several times: for its cost, its expiry and its value. */
   #lastKey: string | null = null;
-  #lastAddress = NO_ADDRESS;
+  #lastEntry: RecordEntry | undefined;
 
   constructor(seed: HashSeed) {
     this.#seed = seed;
@@ -132,13 +132,21 @@ export class SegmentKeyspace implements Keyspace, Records {
   }
 
   get(key: string): RecordEntry | undefined {
-    const address = this.#find(key);
-    if (address === NO_ADDRESS) return undefined;
-    return new RecordEntry(this, key, this.#pool.segmentOf(address), offsetOf(address));
+    if (key === this.#lastKey) return this.#lastEntry;
+    const { length } = key;
+    if (length > NAME_BYTES_MAX) return undefined;
+    writeKey(wantedBytes, wanted, 0, key);
+    const address = this.#index.find(this.#hasher.hash(wanted, 0, length), wanted, 0, length);
+    this.#lastKey = key;
+    this.#lastEntry =
+      address === NO_ADDRESS
+        ? undefined
+        : new RecordEntry(this, key, this.#pool.segmentOf(address), offsetOf(address));
+    return this.#lastEntry;
   }
 
   has(key: string): boolean {
-    return this.#find(key) !== NO_ADDRESS;
+    return this.get(key) !== undefined;
   }
 
   owns(entry: RecordEntry): boolean {
@@ -167,10 +175,10 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.values.write(segment, at, value);
     this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
     if (this.order.exists) this.order.added(segment, at);
-    this.#lastKey = key;
-    this.#lastAddress = segment.addressOf(at);
-    this.#count(key, database, valueBytes, 1);
     const entry = new RecordEntry(this, key, segment, at);
+    this.#lastKey = key;
+    this.#lastEntry = entry;
+    this.#count(key, database, valueBytes, 1);
     this.computed.added(key, entry);
     if (!isText(value)) this.fieldExpiries.added(key, value);
     return entry;
@@ -196,9 +204,9 @@ export class SegmentKeyspace implements Keyspace, Records {
   }
 
   changed(key: string, entry: RecordEntry, bytesBefore: number, version: number): void {
-    this.valueBytes += entry.valueBytes - bytesBefore;
-    this.values.changed(entry.locate(), entry.at);
-    entry.version = version;
+    const segment = entry.locate();
+    this.valueBytes += this.values.changed(segment, entry.at) - bytesBefore;
+    setVersion(segment.view, entry.at, version);
     this.fieldExpiries.changed(key, entry.value);
     this.computed.changed(key);
   }
@@ -218,7 +226,7 @@ export class SegmentKeyspace implements Keyspace, Records {
         this.#detached.delete(address);
         this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
         if (this.order.exists) this.order.added(segment, at);
-        this.#lastKey = null;
+        this.#forgetLookup();
         this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), 1);
         this.computed.added(key, new RecordEntry(this, key, segment, at));
       },
@@ -307,7 +315,7 @@ export class SegmentKeyspace implements Keyspace, Records {
 
   loadBlock(block: KeyBlock, revisionMax: number, heat: number): number {
     const loader = new BlockLoader(this.#parts(), this.#lastCreated, heat);
-    this.#lastKey = null;
+    this.#forgetLookup();
     this.order.drop();
     loader.load(block, revisionMax);
     this.#lastCreated = loader.lastCreated;
@@ -351,15 +359,9 @@ export class SegmentKeyspace implements Keyspace, Records {
     };
   }
 
-  #find(key: string): number {
-    const { length } = key;
-    if (length > NAME_BYTES_MAX) return NO_ADDRESS;
-    if (key !== this.#lastKey) {
-      writeKey(wantedBytes, wanted, 0, key);
-      this.#lastKey = key;
-      this.#lastAddress = this.#index.find(this.#hasher.hash(wanted, 0, length), wanted, 0, length);
-    }
-    return this.#lastAddress;
+  #forgetLookup(): void {
+    this.#lastKey = null;
+    this.#lastEntry = undefined;
   }
 
   #hashAt({ view }: Segment, at: number): number {
@@ -390,7 +392,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), -1);
     this.#index.remove(this.#hashAt(segment, at), segment.addressOf(at));
     if (this.order.exists) this.order.removed(segment, at);
-    this.#lastKey = null;
+    this.#forgetLookup();
     this.computed.removed(key);
     return segment;
   }
@@ -409,7 +411,7 @@ export class SegmentKeyspace implements Keyspace, Records {
 
   #moved(from: number, segment: Segment, at: number): void {
     const address = segment.addressOf(at);
-    this.#lastKey = null;
+    this.#forgetLookup();
     this.#index.move(this.#hashAt(segment, at), from, address);
     if (this.order.exists) this.order.moved(from, segment, at);
     const position = expiryPositionAt(segment.view, at);

@@ -8,6 +8,7 @@
 import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
 import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
+import { costsAt, ENGINE_COSTS, type MemoryCosts } from "../store/memory-cost.ts";
 
 /** The leader's limits on the size of the shard after an entry. Each limit may be infinite. */
 export interface EntryLimits {
@@ -48,6 +49,8 @@ const BETWEEN_ENTRIES: EntryRules = unlimitedRules(2);
 export class CurrentEntry implements VersionGate {
   /** Whether the running step repeats an operation of a cross-shard trial, and must have the same effect. */
   isReplaying = false;
+  /** @see ShardState.costs */
+  costs: MemoryCosts = ENGINE_COSTS;
   #rules = BETWEEN_ENTRIES;
   #isApplying = false;
 
@@ -81,10 +84,12 @@ export class CurrentEntry implements VersionGate {
   begin(rules: EntryRules): void {
     this.#rules = rules;
     this.#isApplying = true;
+    this.costs = costsAt(rules.version);
   }
 
   end(): void {
     this.#rules = BETWEEN_ENTRIES;
     this.#isApplying = false;
+    this.costs = ENGINE_COSTS;
   }
 }

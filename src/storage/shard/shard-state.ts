@@ -10,7 +10,7 @@ import { DeterministicRandom } from "../store/deterministic-random.ts";
 import { SegmentKeyspace } from "../store/engine/segment-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { Entry, Keyspace } from "../store/keyspace.ts";
-import { costsAt, ENGINE_COSTS, HEAP_COSTS, type MemoryCosts } from "../store/memory-cost.ts";
+import { HEAP_COSTS, type MemoryCosts } from "../store/memory-cost.ts";
 import { isString, type StoredValue, type StringValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { blankChange, type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
@@ -238,7 +238,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   /** The costs of the entry that is being applied, which are equal on all replicas. Between entries, those by which the node keeps its limits. */
   get costs(): MemoryCosts {
-    return this.entry.isApplying ? costsAt(this.entry.rules.version) : ENGINE_COSTS;
+    return this.entry.costs;
   }
 
   /** The size of the shard by {@link ShardState.costs}. */

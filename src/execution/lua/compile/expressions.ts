@@ -3,10 +3,11 @@
  * files beside this one.
  */
 
+import { listFor } from "../../../foundation/base/short-list.ts";
 import { isTrue } from "../runtime/arithmetic.ts";
 import { type Cell, Closure, type Frame, type FunctionCode } from "../runtime/closure.ts";
 import { indexValue } from "../runtime/indexing.ts";
-import type { Interpreter } from "../runtime/interpreter.ts";
+import { type Interpreter, SHORT_TEXT } from "../runtime/interpreter.ts";
 import { SMALL_VALUE_BYTES } from "../runtime/prices.ts";
 import { firstOf, isMany, LuaTable, type LuaValue } from "../runtime/value.ts";
 import type { Capture, Expression, FunctionTree, TableField } from "../syntax/tree.ts";
@@ -136,10 +137,11 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
       const object = compileOperand(compilation, expression.object);
       const key = compileOperand(compilation, expression.key);
       const site = { line: expression.line, subject: subjectOf(expression.object) };
+      const field = freeKeyOf(key);
       return (frame) => {
         const table = typeof object === "function" ? object(frame) : readLeaf(object, frame);
-        const name = typeof key === "function" ? key(frame) : readLeaf(key, frame);
-        if (typeof name === "string") interpreter.read(name);
+        const name = field ?? (typeof key === "function" ? key(frame) : readLeaf(key, frame));
+        if (field === undefined && typeof name === "string") interpreter.read(name);
         if (table instanceof LuaTable) {
           const value = table.get(name);
           if (value !== undefined || table.metatable === null) return value;
@@ -190,24 +192,31 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
   }
 }
 
+/** Returns the value of `key` if it is a constant whose lookup is free of charge, as in `KEYS[1]` and `options.delay`. */
+function freeKeyOf(key: Operand): LuaValue {
+  if (typeof key === "function" || key.kind !== "constant") return undefined;
+  return typeof key.value === "string" && key.value.length > SHORT_TEXT ? undefined : key.value;
+}
+
 /** Creates a closure whenever it is evaluated. */
 export function compileClosure(compilation: Compilation, tree: FunctionTree): Evaluate {
   const { interpreter } = compilation;
   const code = compilation.innerFunction(tree);
   const { captures } = tree;
   return (frame) => {
-    const cells = captures.map(({ variable, index }: Capture) =>
-      variable === null ? (frame.closure.captures[index] as Cell) : (frame.slots[variable.slot] as Cell),
-    );
+    const cells = listFor<Cell>(captures.length);
+    for (let at = 0; at < captures.length; at++) {
+      const { variable, index } = captures[at] as Capture;
+      cells[at] = (variable === null ? frame.closure.captures[index] : frame.slots[variable.slot]) as Cell;
+    }
     return createClosure(interpreter, code, cells);
   };
 }
 
 /** Pays for a closure, and creates it. */
 export function createClosure(interpreter: Interpreter, code: FunctionCode, cells: readonly Cell[]): Closure {
-  interpreter.allocate(64 + 8 * cells.length);
   // Each captured variable is a cell, and its value may be a small object.
-  if (interpreter.isMetered) interpreter.allocate(32 + (32 + SMALL_VALUE_BYTES) * cells.length);
+  interpreter.allocate(64 + 8 * cells.length, 32 + (32 + SMALL_VALUE_BYTES) * cells.length);
   return new Closure(code, cells, interpreter);
 }
 

@@ -187,13 +187,33 @@ export class Interpreter implements TailCall {
     this.charge(length >>> 4);
   }
 
-  /** Something of `bytes` is about to be made. Copying them takes time as well. */
-  allocate(bytes: number): void {
+  /** Something of `bytes` is about to be made. Copying them takes time as well. A metered script then pays `meteredBytes` likewise. */
+  allocate(bytes: number, meteredBytes = 0): void {
     // NaN, as from zero times infinity, would switch the limit off.
     if (!(bytes > 0)) return;
-    this.bytes -= bytes;
-    if (this.bytes < 0) throw this.#limit(OUT_OF_MEMORY);
-    this.spend(bytes >>> 6);
+    const further = this.isMetered ? meteredBytes : 0;
+    if (bytes + further > this.bytes) this.#runOutOfMemory(bytes > this.bytes ? 0 : bytes >>> 6);
+    this.bytes -= bytes + further;
+    const steps = (bytes >>> 6) + (further >>> 6);
+    if (steps !== 0) this.spend(steps);
+  }
+
+  /** Pays as much as {@link allocate} would for each of `texts`. */
+  allocateTexts(texts: readonly string[]): void {
+    let steps = 0;
+    for (let at = 0; at < texts.length; at++) {
+      const { length } = texts[at] as string;
+      if (length > this.bytes) this.#runOutOfMemory(steps);
+      this.bytes -= length;
+      steps += length >>> 6;
+    }
+    if (steps !== 0) this.spend(steps);
+  }
+
+  /** The parts of an allocation that did fit cost `steps`. They are paid first, because the script may reach that limit first. */
+  #runOutOfMemory(steps: number): never {
+    this.spend(steps);
+    throw this.#limit(OUT_OF_MEMORY);
   }
 
   /** Raises the memory limit of this run. */

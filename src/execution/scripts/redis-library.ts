@@ -151,7 +151,8 @@ function commandOf(args: LuaValue[], check: Arguments): string[] | ScriptFailure
     else if (typeof arg !== "string")
       return new ScriptFailure("ERR Lua redis lib command arguments must be strings or integers");
   }
-  check.interpreter.charge((args[0] as string).length >>> 3);
+  const nameSteps = (args[0] as string).length >>> 3;
+  if (nameSteps !== 0) check.interpreter.charge(nameSteps);
   return args as string[];
 }
 

@@ -99,6 +99,7 @@ export class ScriptRun {
   /** The extra memory for replies, and for commands. */
   #grantedBytes = 0;
   #earnedBytes = 0;
+  readonly #earnsMemory: boolean;
   /** When the script began. */
   readonly #shardBytes: number;
   /** The one that its next command concerns. */
@@ -107,6 +108,8 @@ export class ScriptRun {
   protected readonly limits: RunLimits;
   protected readonly shardApi: ScriptShardApi;
   readonly #rights: ScriptRights;
+  /** Whether {@link refusalOfUse} can refuse a command of this run. */
+  readonly #checksUse: boolean;
   /** The growth limit of a script on one full shard, and otherwise null. The trial of a cross-shard script has its own limit. */
   readonly #growthLimit: ScriptGrowthLimit | null;
 
@@ -125,6 +128,8 @@ export class ScriptRun {
     this.shardApi = shardApi;
     this.#shardBytes = shardApi.shard.copiedBytes;
     this.#rights = rights;
+    this.#checksUse = !rights.mayAll || !this.reachesAllKeys;
+    this.#earnsMemory = shardApi.entry.allows(STORED_SINCE.longScripts);
     this.#growthLimit =
       this.isGrowthLimited && command.execute === undefined ? new ScriptGrowthLimit(shardApi.shard) : null;
   }
@@ -142,6 +147,11 @@ export class ScriptRun {
   /** Whether memory is short, so that commands are refused by what they add. */
   protected get isGrowthLimited(): boolean {
     return !this.limits.mayGrow;
+  }
+
+  /** Whether the script can use every key where it runs. */
+  protected get reachesAllKeys(): boolean {
+    return this.shardApi.ownsAllKeys;
   }
 
   /** Runs `named`, the data command that `args` name, if any. Returns a value or an error. `ignoresReply`: the script cannot see the value. */
@@ -213,11 +223,10 @@ export class ScriptRun {
     if (refusal !== null) return new ScriptFailure(refusal);
     this.#growthLimit?.limit(command);
     interpreter.spend(COMMAND_STEPS);
-    if (this.shardApi.shard.entry.allows(STORED_SINCE.longScripts)) this.#earnMemory(interpreter);
-    for (let at = 0; at < args.length; at++) interpreter.allocate((args[at] as string).length);
+    if (this.#earnsMemory) this.#earnMemory(interpreter);
+    interpreter.allocateTexts(args);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
-    interpreter.spend(searched);
-    this.shardApi.shard.entryMeter.prepay(searched);
+    if (searched !== 0) this.shardApi.prepay(searched);
     const given = command.writes ? this.#storable(named) : named;
     if (command.direct !== null && this.order.execute === undefined)
       return this.#runDirectly(command, command.direct, given, interpreter);
@@ -262,7 +271,7 @@ export class ScriptRun {
   }
 
   #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
-    if (this.isGrowthLimited && !this.hasWritten && call.errorText === SHORT_OF_MEMORY)
+    if (call.errorText === SHORT_OF_MEMORY && this.isGrowthLimited && !this.hasWritten)
       return new ScriptFailure(SHORT_OF_MEMORY);
     if (call.errorText !== null)
       return new ScriptFailure(call.exceedsLimit ? this.limit(call.errorText) : call.errorText, "failed");
@@ -302,7 +311,7 @@ export class ScriptRun {
     const { execute, inspect } = this.order;
     if (execute === undefined) throw new OtherShardsNeeded();
     if (inspect === undefined) return new ScriptFailure(NOT_ALLOWED);
-    for (const arg of args) interpreter.allocate(arg.length);
+    interpreter.allocateTexts(args);
     const { reply, steps } = inspect(args);
     interpreter.spend(COMMAND_STEPS + steps);
     if (reply instanceof ErrorReply) return new ScriptFailure(reply.text, "failed");
@@ -322,8 +331,7 @@ export class ScriptRun {
     const writer = new LuaReplyWriter(this.isResp3);
     form(writer, value);
     this.grantFor(writer.bytes + writer.meteredBytes, interpreter);
-    interpreter.allocate(writer.bytes);
-    if (interpreter.isMetered) interpreter.allocate(writer.meteredBytes);
+    interpreter.allocate(writer.bytes, writer.meteredBytes);
     return writer.value;
   }
 
@@ -432,7 +440,7 @@ export class ScriptRun {
     if (command.mayBlock && spec.mayWait?.(args) === true)
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.limits.isReadOnly && command.writes) return this.order.onCopy?.writeRefusal ?? READ_ONLY;
-    return this.refusalOfUse(command, args, named);
+    return this.#checksUse ? this.refusalOfUse(command, args, named) : null;
   }
 
   /** Why a command that is allowed in this script cannot use its keys; null when it can. */

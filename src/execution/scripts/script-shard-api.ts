@@ -6,7 +6,7 @@ import { Random } from "../../foundation/base/random.ts";
 import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import type { ShardLayout, ShardMap, ShardMapCache } from "../../foundation/sharding/shard-map.ts";
 import type { CurrentEntry } from "../../storage/shard/current-entry.ts";
-import { refusalInScript } from "../../storage/shard/execution/effort.ts";
+import { limitsMembers, refusalInScript } from "../../storage/shard/execution/effort.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../storage/shard/log-op-table.ts";
 import { amplifies } from "../../storage/shard/metering/amplifiers.ts";
@@ -37,6 +37,11 @@ export class ScriptShardApi implements ShardApi {
   readonly transact = null;
   readonly readAcrossShards = null;
   readonly wait = null;
+  /** The script runs without pauses on the only shard, so no key needs to be located. */
+  readonly ownsAllKeys: boolean;
+  /** Whether the entry limits the members of one command, and whether it limits growth. */
+  readonly #limitsMembers: boolean;
+  readonly #limitsGrowth: boolean;
   readonly #layout: ShardLayout;
   readonly #shardMaps: ShardMapCache;
   readonly #index: number;
@@ -48,8 +53,6 @@ export class ScriptShardApi implements ShardApi {
   /** The key that was looked for last: a script names the same one again and again. */
   #lastKey: string | undefined;
   #lastShard: ShardId;
-  /** The script runs without pauses on the only shard, so no key needs to be located. */
-  readonly #ownsAllKeys: boolean;
   readonly #atMs: number;
   readonly #onCopy: CopyRules | undefined;
   readonly #execute: ScriptOrder["execute"];
@@ -76,7 +79,9 @@ export class ScriptShardApi implements ShardApi {
     // Whoever was asked has found the shard by the keys that are declared.
     this.#lastKey = command.execute === undefined ? command.keys[0] : undefined;
     this.#lastShard = shardId(command.shard);
-    this.#ownsAllKeys =
+    this.#limitsMembers = limitsMembers(shard);
+    this.#limitsGrowth = shard.entry.allows(STORED_SINCE.meteredEntries);
+    this.ownsAllKeys =
       command.shardCount === 1 &&
       command.shard === 0 &&
       (command.execute ?? command.onCopy ?? shard.fence) === null;
@@ -97,13 +102,19 @@ export class ScriptShardApi implements ShardApi {
     this.#interpreter.spend(steps);
   }
 
+  /** Takes steps for work that the current command will do in the shard. The meter then charges only what exceeds them. */
+  prepay(steps: number): void {
+    this.#interpreter.spend(steps);
+    this.shard.entryMeter.prepay(steps);
+  }
+
   /** Pays for work of a command outside of the shard. */
   chargeExpansion(steps: number): void {
     this.#interpreter.charge(steps);
   }
 
   shardOf(key: string): ShardId {
-    if (!this.#ownsAllKeys && key !== this.#lastKey) {
+    if (!this.ownsAllKeys && key !== this.#lastKey) {
       this.#lastShard = (this.#fence ?? this.shardMap).shardOf(key);
       this.#lastKey = key;
     }
@@ -125,8 +136,7 @@ export class ScriptShardApi implements ShardApi {
       this.#onCopy === undefined ? this.#refusalOf(command) : refusal(this.#onCopy.writeRefusal);
     if (refused !== null) return refused;
     const rewritten = logOpSpec(command).rewrites?.(this.shard, command) ?? 0;
-    if (rewritten > 0) this.spend(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
-    this.shard.entryMeter.prepay(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
+    if (rewritten > 0) this.prepay(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
     const step = { command: command as SingleOp, query: null };
     return this.#refusalOfGrowth(step.command) ?? runStep(this, step, this.#index);
   }
@@ -134,7 +144,7 @@ export class ScriptShardApi implements ShardApi {
   /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
   #refusalOfGrowth(command: SingleOp): ErrorReply | null {
     const { entryMeter } = this.shard;
-    if (!this.entry.allows(STORED_SINCE.meteredEntries)) return null;
+    if (!this.#limitsGrowth) return null;
     const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
     if (isFarFromLimit || amplifies(command, this.shard.commands)) return null;
     const { bytes, entries } = logOpSpec(command).growth(this.shard, command);
@@ -172,7 +182,7 @@ export class ScriptShardApi implements ShardApi {
   }
 
   #refusalOf(op: LogOp | Query): ErrorReply | null {
-    return op.type === "call" ? refusalInScript(this.shard, op) : null;
+    return this.#limitsMembers && op.type === "call" ? refusalInScript(this.shard, op) : null;
   }
 
   get cursors(): ScanCursors {

@@ -25,6 +25,11 @@ export class OlderScriptRun extends ScriptRun {
     return false;
   }
 
+  /** A lock or a shortage of memory can refuse a command on any shard. */
+  protected override get reachesAllKeys(): boolean {
+    return false;
+  }
+
   /** Without a rollback, the limit is an ordinary error of the command. */
   protected override limit(text: string): string {
     return this.isAtomic ? super.limit(text) : text;

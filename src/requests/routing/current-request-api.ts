@@ -14,6 +14,7 @@ import type {
   Consistency,
   KeysQuestion,
   ReplySink,
+  ShardApi,
   TransactionCondition,
   TransactionStep,
   WaitingCall,
@@ -37,6 +38,10 @@ export class CurrentRequestApi implements RequestApi {
 
   get readChecks(): ReadChecker | undefined {
     return this.current.readChecks;
+  }
+
+  get locator(): Pick<ShardApi, "shardOf"> {
+    return this.current.locator ?? this.current;
   }
 
   shardOf(key: string): ShardId {

@@ -194,6 +194,10 @@ export class Router implements EmbeddedApi, ByteRequests {
     return this.#lanes.outstanding;
   }
 
+  get locator(): ShardMap {
+    return this.shardMap;
+  }
+
   shardOf(key: string): ShardId {
     return this.shardMap.shardOf(key);
   }

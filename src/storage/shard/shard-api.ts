@@ -142,6 +142,8 @@ export interface ShardApi {
   readonly shardMap: ShardMap;
   /** The shard of `key` (a binary string), honouring {hash tags}. Unlike `shardMap.shardOf` it may reject a key that is not served here. */
   shardOf(key: string): ShardId;
+  /** Gives the results of {@link shardOf} without finding the current map for each key. It is valid only in the present turn. */
+  readonly locator?: Pick<ShardApi, "shardOf">;
   /** Applies `command` exactly once on `shard`, wherever its leader is. `timeoutMs` covers every hop and retry. */
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void;
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void;

@@ -61,8 +61,9 @@ function splitByShard(shardApi: ShardApi, keys: NamedKeys, first: number, end: n
 /** The shard that all of `keys` share, or null when they do not. */
 export function commonShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
   if (keys.length === 0) return null;
-  const shard = shardApi.shardOf(keys[0] as string);
-  for (let at = 1; at < keys.length; at++) if (shardApi.shardOf(keys[at] as string) !== shard) return null;
+  const locator = shardApi.locator ?? shardApi;
+  const shard = locator.shardOf(keys[0] as string);
+  for (let at = 1; at < keys.length; at++) if (locator.shardOf(keys[at] as string) !== shard) return null;
   return shard;
 }
 

@@ -8,6 +8,7 @@ import { commonShard, targetShard } from "../../../execution/commands/shared/sca
 import { withDebug } from "../../../execution/scripts/script-rights.ts";
 import { ANY_SHARD, NO_SHARD, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { someRules } from "../../../foundation/base/selectors.ts";
+import { listFor } from "../../../foundation/base/short-list.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import {
   ErrorReply,
@@ -40,7 +41,9 @@ function scriptKeyPositions(args: readonly string[]): readonly number[] {
   const count = parseInteger(args[2] ?? "");
   if (count === null || count < 1 || count > args.length - FIRST_KEY) return [];
   if (count === 1) return ONE_KEY;
-  return Array.from({ length: Number(count) }, (_, at) => FIRST_KEY + at);
+  const positions = listFor<number>(Number(count));
+  for (let at = 0; at < count; at++) positions[at] = FIRST_KEY + at;
+  return positions;
 }
 
 /** What is wrong with the number of keys, in Redis' words; null: nothing. */

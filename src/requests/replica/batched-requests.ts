@@ -9,7 +9,7 @@ import type { AttemptSink, BatchSink, EncodedCommands } from "../../requests/con
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
-import { decodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
+import { decodeSessionOp, mayTakeLong, scriptNameOfEncoded } from "../../storage/shard-codec/log-op-codec.ts";
 import { answerConfirmed } from "./confirmed-reads.ts";
 import type { ShardMachine } from "./shard-machine.ts";
 
@@ -36,9 +36,14 @@ export function entrySharesOf(
   let shares: number[] | null = null;
   for (let at = 0, start = 0; at < ends.length; start = ends[at++] as number) {
     if (!mayTakeLong(bytes, start)) continue;
+    shares ??= ends.map(() => 0);
+    const script = scriptNameOfEncoded(bytes, start);
+    if (script !== null) {
+      shares[at] = cache.entryShareOfScript(script);
+      continue;
+    }
     const { command } = decodeSessionOp(new ByteReader(bytes, start), bytes);
     if ((command.type === "acquire-lock" && !hasTokenEra) || cache.amplifiedBytesOf(command) > 0) return null;
-    shares ??= ends.map(() => 0);
     shares[at] = cache.entryShareOf(command);
   }
   return shares ?? NO_SHARES;

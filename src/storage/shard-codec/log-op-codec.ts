@@ -24,6 +24,7 @@ import { TRANSACTION } from "../../storage/shard/transactions/transaction.ts";
 import type { ClockMarks } from "../../storage/store/clock-marks.ts";
 import { EncodedCall } from "../shard/execution/encoded-call.ts";
 import { CALL } from "../shard/ops/call.ts";
+import { RUN_SCRIPT } from "../shard/ops/scripts.ts";
 import type { StageOp } from "../shard/transactions/stage-op.ts";
 import { readStep, type SingleOp } from "../shard/transactions/step.ts";
 import { readPart, type TransactionOp } from "../shard/transactions/transaction.ts";
@@ -166,11 +167,21 @@ export function typeOfEncoded(encoded: Uint8Array): string | undefined {
   return specOfEncoded(encoded, 0)?.type;
 }
 
+/** Returns the name of the script that the encoded session command runs, or null for another operation. Keys and arguments stay encoded. */
+export function scriptNameOfEncoded(encoded: Uint8Array, start: number): string | null {
+  const at = tagOffsetOf(encoded, start);
+  return encoded[at] === RUN_SCRIPT ? new ByteReader(encoded, at + 1).name() : null;
+}
+
 function specOfEncoded(encoded: Uint8Array, start: number): ReturnType<typeof logOpSpecOfTag> {
+  return logOpSpecOfTag(encoded[tagOffsetOf(encoded, start)] ?? 0);
+}
+
+function tagOffsetOf(encoded: Uint8Array, start: number): number {
   let at = start;
   // The tag follows three varints, whose last bytes are below 128.
   for (let left = 3; left > 0; at++) if ((encoded[at] ?? 0) < 0x80) left--;
-  return logOpSpecOfTag(encoded[at] ?? 0);
+  return at;
 }
 
 /** `source`: the bytes of `reader`, if the operation may stay encoded and refer to them. */

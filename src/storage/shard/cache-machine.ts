@@ -40,7 +40,7 @@ import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
 import { logOpSpec } from "./log-op-table.ts";
 import { ShardMerger } from "./merge/shard-merger.ts";
-import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
+import { amplifiedBytesOf, entryShareOf, entryShareOfScript } from "./metering/entry-share.ts";
 import type { ObserverList } from "./observers/observer-list.ts";
 import type { ShardObserver } from "./observers/shard-observer.ts";
 import { EncodedWrite } from "./ops/encoded-write.ts";
@@ -358,6 +358,11 @@ export class CacheMachine {
   /** The share of a log entry that `command` is expected to take. @see entryShareOf */
   entryShareOf(command: LogOp): number {
     return entryShareOf(this.#shard, this.#transactions.appliedBy(command));
+  }
+
+  /** @see entryShareOfScript */
+  entryShareOfScript(name: string): number {
+    return entryShareOfScript(this.#shard, name);
   }
 
   /** @see amplifiedBytesOf */

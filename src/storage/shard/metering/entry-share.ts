@@ -30,7 +30,12 @@ export function hasEntryShare({ type, price, rewrites }: AnyLogOpSpec): boolean 
 
 /** The share of an entry that `command` takes, as the bytes that could be copied in the same time. */
 export function entryShareOf(shard: ShardState, command: LogOp): number {
-  return Math.max(ENTRY_BYTES / COMMANDS_PER_ENTRY, workOf(shard, command));
+  return shareOfWork(workOf(shard, command));
+}
+
+/** {@link entryShareOf} for a run of the script or function `name`, which is all that the share depends on. */
+export function entryShareOfScript(shard: ShardState, name: string): number {
+  return shareOfWork(workOfScript(shard, name));
 }
 
 /** The growth that the meter should allow `command`, if it is much more than the command carries; else 0. May be an overestimate. */
@@ -41,11 +46,18 @@ export function amplifiedBytesOf(shard: ShardState, command: LogOp): number {
   return Math.max(0, logOpSpec(command).growth(shard, command).bytes);
 }
 
+function shareOfWork(bytes: number): number {
+  return Math.max(ENTRY_BYTES / COMMANDS_PER_ENTRY, bytes);
+}
+
+function workOfScript(shard: ShardState, name: string): number {
+  const steps = shard.scriptCosts.stepsOf(name) ?? Number.POSITIVE_INFINITY;
+  return Math.min(ENTRY_BYTES / SCRIPTS_PER_ENTRY, steps * BYTES_PER_STEP);
+}
+
 function workOf(shard: ShardState, command: LogOp): number {
-  if (command.type === "run-script" || command.type === "call-function") {
-    const steps = shard.scriptCosts.stepsOf(command.order.name) ?? Number.POSITIVE_INFINITY;
-    return Math.min(ENTRY_BYTES / SCRIPTS_PER_ENTRY, steps * BYTES_PER_STEP);
-  }
+  if (command.type === "run-script" || command.type === "call-function")
+    return workOfScript(shard, command.order.name);
   if (command.type === "stage") return ENTRY_BYTES;
   if ("steps" in command) {
     let bytes = 0;

@@ -78,7 +78,7 @@ export interface RunScriptOp {
   readonly order: ScriptOrder;
 }
 
-const RUN_SCRIPT = 44;
+export const RUN_SCRIPT = 44;
 
 export const NO_SCRIPT = refusal("NOSCRIPT No matching script. Please use EVAL.");
 

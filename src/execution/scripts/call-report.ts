@@ -14,7 +14,7 @@ export type CallOutcome = "ok" | "rejected" | "failed";
 
 const OUTCOMES: readonly CallOutcome[] = ["ok", "rejected", "failed"];
 
-/** How often each command was used, as text. One serves all scripts, because most runs come to the same as the one before. */
+/** How often each command was used, as text. One serves all runs of a script, because most come to the same as the one before. */
 export class CallCounts {
   /** In the order of their first use. The lists are used again: only `#used` names are of this run. */
   readonly #names: string[] = [];

@@ -53,6 +53,7 @@ const MAY_WRITE = refusal("ERR Can not execute a script with write flag using *_
 interface Compiled {
   readonly script: Script;
   readonly header: ScriptHeader;
+  readonly counts: CallCounts;
 }
 
 interface Tools {
@@ -82,7 +83,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   #run: ScriptRun | null = null;
   #rights = new ScriptRights("");
   readonly #knownRights = new CompiledCache<ScriptRights>(RIGHTS_MAX);
-  readonly #counts = new CallCounts();
+  readonly #functionCounts = new CallCounts();
   readonly #onProgress: () => void;
 
   /** `onProgress` is called every few milliseconds while a long script runs. */
@@ -102,7 +103,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   run(shard: ShardState, order: ScriptOrder, source: string, index: number): Reply {
     const compiled = this.#compile(order.name, source);
     if (compiled instanceof ErrorReply) return compiled;
-    const started = this.#start(shard, order, compiled.header, index, order.name);
+    const started = this.#start(shard, order, compiled, index, order.name);
     if (started instanceof ErrorReply) return started;
     return started.finish(() =>
       this.#readyTools().engine.run(compiled.script, variablesOf(order), started.limits, order.seed),
@@ -173,7 +174,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       );
     const compiled = this.#compileNew(program);
     if (compiled instanceof ErrorReply) return compiled;
-    return yield* finishResumably(this.#start(shard, order, compiled.header, 0, order.name), ({ limits }) =>
+    return yield* finishResumably(this.#start(shard, order, compiled, 0, order.name), ({ limits }) =>
       engine.runResumably(compiled.script, variables, limits, order.seed),
     );
   }
@@ -189,13 +190,19 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       functions.find(({ name }) => name.toLowerCase() === order.name.toLowerCase());
     const header = headerOf(new Set(called?.flags));
     if (order.isReadOnly && !header.isReadOnly) return MAY_WRITE;
-    return this.#start(shard, order, header, index, called?.name ?? order.name);
+    return this.#start(
+      shard,
+      order,
+      { header, counts: this.#functionCounts },
+      index,
+      called?.name ?? order.name,
+    );
   }
 
   #start(
     shard: ShardState,
     order: ScriptOrder,
-    header: ScriptHeader,
+    { header, counts }: Omit<Compiled, "script">,
     index: number,
     name: string,
   ): Started | ErrorReply {
@@ -213,7 +220,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     tools.libraries.useVersion(shard.entry.allows(STORED_SINCE.scriptInspection));
     const shardApi = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
     const Run = shard.entry.allows(STORED_SINCE.removalsAtLimit) ? ScriptRun : OlderScriptRun;
-    const run = new Run(order, limits, shardApi, this.#rights, this.#counts);
+    const run = new Run(order, limits, shardApi, this.#rights, counts);
     this.#run = run;
     const result = new ScriptResult(run);
     const { interpreter } = tools.engine;
@@ -307,7 +314,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const header = readHeader(source);
     if (typeof header === "string") return refusal(header);
     try {
-      return { script: this.#readyTools().engine.compile(source, CHUNK), header };
+      return { script: this.#readyTools().engine.compile(source, CHUNK), header, counts: new CallCounts() };
     } catch (error) {
       if (error instanceof LuaSyntaxError) {
         return refusal(`ERR Error compiling script (new function): ${error.message}`);

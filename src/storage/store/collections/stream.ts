@@ -26,8 +26,8 @@ export interface Trimming {
 }
 
 export class Stream {
-  #entries = new OrderedTable(ENTRY_PAGES);
-  #groups = new StreamGroups();
+  #entries: OrderedTable;
+  #groups: StreamGroups;
   /** Of a part: it belongs to the one before. */
   #continues = false;
   /** The greatest id that it ever had, or was told to go on from. */
@@ -36,6 +36,11 @@ export class Stream {
   entriesAdded = 0;
   /** The greatest id that was removed from between others. */
   maxDeletedId: StreamId = FIRST_ID;
+
+  constructor(entries = new OrderedTable(ENTRY_PAGES), groups = new StreamGroups()) {
+    this.#entries = entries;
+    this.#groups = groups;
+  }
 
   get length(): number {
     return this.#entries.size;
@@ -127,20 +132,17 @@ export class Stream {
 
   /** The stream as it is now. Costs a reference for each page. */
   copy(): Stream {
-    const copy = this.#empty();
-    copy.#entries = this.#entries.copy();
-    copy.#groups = new StreamGroups(this.#groups.table.copy());
-    return copy;
+    return this.#withHeader(new Stream(this.#entries.copy(), new StreamGroups(this.#groups.table.copy())));
   }
 
   /** Parts of `bytesMax` at most, or of one member, which {@link Stream.join} puts together again. */
   *split(bytesMax: number): Generator<Stream, void> {
-    let part = this.#empty();
+    let part = this.#withHeader(new Stream());
     for (const table of [this.#entries, this.#groups.table]) {
       for (const page of table.pages) {
         if (part.bytes + pageBytes(page) > bytesMax && part.#entries.size + part.#groups.table.size > 0) {
           yield part;
-          part = this.#empty();
+          part = this.#withHeader(new Stream());
           part.#continues = true;
         }
         (table === this.#entries ? part.#entries : part.#groups.table).addPage(page);
@@ -190,8 +192,8 @@ export class Stream {
     return stream;
   }
 
-  #empty(): Stream {
-    const stream = new Stream();
+  /** Returns `stream` with the ids and counters of this one. */
+  #withHeader(stream: Stream): Stream {
     stream.#continues = this.#continues;
     stream.lastId = this.lastId;
     stream.maxDeletedId = this.maxDeletedId;

@@ -7,7 +7,7 @@ import type { ValueReader, ValueWriter } from "../../../foundation/base/field-co
 import { type Collection, collectionKindOf, kindOfTag, plainBytesOf } from "../value-table.ts";
 
 /** Each access decodes a whole packed collection, so larger ones stay objects. */
-const PLAIN_BYTES_MAX = 1_536;
+export const PLAIN_BYTES_MAX = 1_536;
 
 export function isPackable(value: Collection): boolean {
   return plainBytesOf(value) <= PLAIN_BYTES_MAX;

@@ -18,7 +18,13 @@ import type { CollectionKind } from "../value-kind.ts";
 import { type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
 import type { KeyLog } from "./key-log.ts";
 import { LargeBytes, type LargeString, LargeStrings, LargeText } from "./large-strings.ts";
-import { accountedBytesOfPacked, isPackable, packCollection, unpackCollection } from "./packed-collection.ts";
+import {
+  accountedBytesOfPacked,
+  isPackable,
+  PLAIN_BYTES_MAX,
+  packCollection,
+  unpackCollection,
+} from "./packed-collection.ts";
 import {
   INLINE,
   INLINE_BYTES_MAX,
@@ -310,7 +316,7 @@ export class RecordValues {
   /** Updates the totals, and schedules a small collection for packing. */
   #noteChange(held: HeapCollection, value: Collection, bytes: number): void {
     this.#count(held, bytes, held.kind.sealedBytesOf?.(value) ?? 0);
-    if (held.changedInRound === this.#round || !isPackable(value)) return;
+    if (held.changedInRound === this.#round || bytes > PLAIN_BYTES_MAX || !isPackable(value)) return;
     held.changedInRound = this.#round;
     // A script may create and delete any number of collections in one round.
     if (this.#changed.length > 2 * this.#objects.length + 64)

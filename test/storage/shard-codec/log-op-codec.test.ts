@@ -13,6 +13,7 @@ import {
   decodeBatch,
   decodeSessionOp,
   encodeSessionOp,
+  scriptNameOfEncoded,
 } from "../../../src/storage/shard-codec/log-op-codec.ts";
 import { damaged } from "../../foundation/encoding/arbitrary-bytes.ts";
 import { sessionCommand } from "./command-arbitraries.ts";
@@ -35,6 +36,16 @@ function batchOf(stampMs: number, commands: readonly SessionOp[]): Uint8Array {
 }
 
 describe("command codec", () => {
+  it("finds the name of a script, and none in any other command", () => {
+    fc.assert(
+      fc.property(sessionCommand, (one) => {
+        const name = one.command.type === "run-script" ? one.command.order.name : null;
+        expect(scriptNameOfEncoded(Uint8Array.from([0, ...encoded(one)]), 1)).toBe(name);
+      }),
+      { numRuns: 1_000 },
+    );
+  });
+
   it("reads back every command as it was written", async () => {
     await fc.assert(
       fc.property(sessionCommand, (one) => {

@@ -184,3 +184,18 @@ test("the entry of a removed key cannot be used", () => {
   driver.delete(1);
   expect(() => entry.value).toThrow(/only while its key exists/);
 });
+
+test("a handle that has read a collection follows its key through packing and overwriting", () => {
+  const driver = new Driver();
+  const { keyspace } = driver;
+  const hash = hashOf(2);
+  const entry = driver.set("key", hash);
+  expect(entry.value).toBe(hash);
+  for (let call = 0; call < 3 * ROUND_LENGTH; call++) keyspace.maintain();
+  expect(entry.value).not.toBe(hash);
+  keyspace.willChange("key", entry);
+  entry.value.set("added", "1");
+  expect(keyspace.get("key").value.size).toBe(3);
+  driver.set("key", "text");
+  expect(entry.value).toBe("text");
+});

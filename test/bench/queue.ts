@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- queue --jobs N --rounds N --shards N|auto`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
- * hash tag, and on one redis-server. A producer and a worker use different nodes. The cases take turns, and each reports its median.
+ * hash tag, on one redis-server, and on one with two replicas. A producer and a worker use different nodes. The cases take turns, and each reports its median.
  */
 import { parseArgs } from "node:util";
 import { Queue, Worker } from "bullmq";
@@ -56,7 +56,7 @@ async function jobsPerSecond({ ports }: Cluster, prefix: string): Promise<number
   }
 }
 
-const directory = new TemporaryDirectory();
+const directories = [new TemporaryDirectory(), new TemporaryDirectory()];
 const crema = await startCrema({
   nodes,
   shards: shardsOf(values.shards),
@@ -67,14 +67,17 @@ const crema = await startCrema({
 });
 const opened: Cluster[] = [crema];
 try {
-  const redis = await startRedis("redis-server", directory.path, { durable: false, replicas: 0 });
+  const redis = await startRedis("redis-server", directories[0].path, { durable: false, replicas: 0 });
   opened.push(redis);
+  const replicated = await startRedis("redis-server", directories[1].path, { durable: false, replicas: 2 });
+  opened.push(replicated);
   await crema.nodes[0].order("/placement/add", { pattern: "ruled:*:" });
   const cases: readonly (readonly [string, Cluster, string, number[]])[] = [
     ["default prefix", crema, "bull", []],
     ["placement rule", crema, "ruled", []],
     ["hash tag", crema, "{bull}", []],
     ["redis-server", redis, "bull", []],
+    ["redis-server with two replicas", replicated, "bull", []],
   ];
   // The first round warms up.
   for (let round = 0; round <= rounds; round++)
@@ -85,5 +88,5 @@ try {
   }
 } finally {
   for (const cluster of opened) await cluster.close();
-  directory.remove();
+  for (const directory of directories) directory.remove();
 }

@@ -1,7 +1,8 @@
 /** Linearizable reads that the local replica answers, on whole nodes. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import { groupOfShard, shardId } from "../../../src/foundation/base/ids.ts";
+import { encodeQuery } from "../../../src/storage/shard-codec/query-codec.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 async function openCluster(seed: number, { size = 3, options = {} } = {}) {
@@ -141,4 +142,27 @@ test("a read that a write confirms does not see a key that had expired when it a
   );
   expect(value).toBeUndefined();
   expect(replicaReads(follower)).toBe(1);
+});
+
+test("a read that copies its value needs no turn of the group, unlike a query", async () => {
+  const { cluster, follower } = await openCluster(9);
+  await cluster.run(1_000);
+  const { router, shards } = follower.node;
+  const readAfter = vi.spyOn(shards.group(shardId(0)), "readAfter");
+  const encode = (query, to) => {
+    encodeQuery(to, query);
+    return true;
+  };
+  const send = (isCopied) =>
+    cluster.settle(
+      new Promise((reply, fail) => {
+        const sink = { reply, fail, copyFrom: () => isCopied };
+        router.send(shardId(0), false, encode, { type: "get", key: "warm" }, 30_000, sink);
+      }),
+    );
+  expect(await send(true)).toBeNull();
+  expect(readAfter).not.toHaveBeenCalled();
+  expect(await send(false)).not.toBeNull();
+  expect(readAfter).toHaveBeenCalledOnce();
+  expect(replicaReads(follower)).toBe(2);
 });

@@ -164,8 +164,8 @@ export class ReplicaReads implements ReadSink {
     const { ticket } = response;
     if (!this.#waiting.some((each) => each.ticket <= ticket && each.index === UNCONFIRMED)) return;
     const group = this.#node.shards.group(this.#shard);
-    const { index, term, nowMs } =
-      group?.isLeader === true ? confirmRead(group, from, response.term) : response;
+    const isLeader = group?.isLeader === true;
+    const { index, term, nowMs } = isLeader ? confirmRead(group, from, response.term) : response;
     if (index === UNCONFIRMED) {
       this.forward();
       return;
@@ -173,12 +173,17 @@ export class ReplicaReads implements ReadSink {
     for (const each of this.#waiting) {
       if (each.ticket > ticket || each.index !== UNCONFIRMED) continue;
       each.index = index;
-      if (group?.isLeader === true && index > each.lastIndex)
-        each.index = Math.max(group.raft.commit, each.lastIndex);
+      if (isLeader && index > each.lastIndex) each.index = Math.max(group.raft.commit, each.lastIndex);
       each.term = term;
       each.nowMs = nowMs;
     }
-    this.advance();
+    const due = this.#takeDue();
+    if (due === null) return;
+    // The replica has usually applied the index already, and a turn of its group would cost more than copying a value.
+    const mayAnswer = due.writes === null && group?.machineClock.isHeld === false;
+    const cache = mayAnswer ? cacheAt(group, due.index, due.term) : undefined;
+    if (cache === undefined) this.#awaitReplica(due);
+    else this.#answer(due, cache, false);
   }
 
   /** Records that a request of the lane has been answered at `index`. */
@@ -188,16 +193,22 @@ export class ReplicaReads implements ReadSink {
 
   /** Moves on to the oldest waiting batch. Must be called when a batch has left the lane, and never replies synchronously. */
   advance(): void {
+    const due = this.#takeDue();
+    if (due !== null) this.#awaitReplica(due);
+  }
+
+  /** Returns the oldest waiting batch if it has just become due, and otherwise null. */
+  #takeDue(): WaitingBatch | null {
     while (this.#waiting[0]?.batch.unanswered === 0) this.#waiting.shift();
-    if (this.#waiting.length === 0) return;
+    if (this.#waiting.length === 0) return null;
     const oldest = this.#waiting[0] as WaitingBatch;
-    if (oldest.isDue || this.#pending.first !== oldest.batch) return;
+    if (oldest.isDue || this.#pending.first !== oldest.batch) return null;
     if (oldest.writes !== null) oldest.index = oldest.writes.appliedIndex;
-    else if (oldest.index === UNCONFIRMED) return;
+    else if (oldest.index === UNCONFIRMED) return null;
     oldest.isDue = true;
     oldest.index = Math.max(oldest.index, this.#repliedIndex);
     oldest.sweepsLeft = SWEEPS_BEHIND_MAX;
-    this.#awaitReplica(oldest);
+    return oldest;
   }
 
   /** Called when the replica has applied an index that some batch has waited for. */
@@ -210,7 +221,7 @@ export class ReplicaReads implements ReadSink {
     const isConfirmed = writes === null || (writes.appliedIndex !== UNCONFIRMED && group?.raft.term === term);
     const cache = isConfirmed ? cacheAt(group, index, term) : undefined;
     if (cache === undefined) this.forward();
-    else this.#answer(oldest, cache);
+    else this.#answer(oldest, cache, true);
   }
 
   /** Forwards the waiting batches, because the leadership has changed. */
@@ -248,8 +259,11 @@ export class ReplicaReads implements ReadSink {
     group?.readAfter(logIndex(index), this);
   }
 
-  /** Answers the reads of `oldest` from `cache`. A reply may make its caller add requests to the lane, and so forward the batch. */
-  #answer(oldest: WaitingBatch, cache: CacheMachine): void {
+  /**
+   * Answers the reads of `oldest` from `cache`. A reply may make its caller add requests to the lane, and so forward the batch. Queries run
+   * only in a turn of the group, which limits their time. Outside one, the batch waits at the first read that cannot be copied.
+   */
+  #answer(oldest: WaitingBatch, cache: CacheMachine, isInTurn: boolean): void {
     const { shards, batching, counters } = this.#node;
     const { batch, nowMs, ticket } = oldest;
     const source: StringSource = { readStrings: (_, args, to) => copyConfirmed(cache, args, nowMs, to) };
@@ -260,7 +274,10 @@ export class ReplicaReads implements ReadSink {
       let reply: Reply | undefined = null;
       const sink = batch.sinkAt(position);
       if (sink.copyFrom?.(source, this.#shard) === true) shards.sample?.noteQuery(batch.queryAt(position));
-      else {
+      else if (!isInTurn) {
+        this.#awaitReplica(oldest);
+        return;
+      } else {
         const query = batch.queryAt(position);
         if (query.type === "call") {
           const clockMs = batching.nowMs();

@@ -8,11 +8,11 @@ const RISE_MAX = 1.05;
 
 export const RECORDED_CALLS = Object.freeze({
   SET: 2_460,
-  GET: 666,
-  "MGET of 16": 1_363,
-  "MULTI of HSET and EXPIRE": 3_905,
-  "EVALSHA of a rate limiter": 4_476,
-  "BullMQ job": 58_945,
+  GET: 638,
+  "MGET of 16": 1_329,
+  "MULTI of HSET and EXPIRE": 3_865,
+  "EVALSHA of a rate limiter": 4_376,
+  "BullMQ job": 51_110,
   "SET under a watch": 2_549,
   "GET with leases": 290,
   "MGET of 16 with leases": 870,

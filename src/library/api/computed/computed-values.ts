@@ -12,6 +12,7 @@ import { ComputedCall, isOutage } from "./computed-call.ts";
 import { acceptedFor, type LookupResult, look, lookUpNear, type Place, valueFor } from "./computed-lookup.ts";
 import { type GetOrSetOptions, type Load, type LoadMany, termsOf } from "./computed-options.ts";
 import { LoadBatch } from "./load-batch.ts";
+import { KeyContext } from "./load-context.ts";
 import { LoadFlight, type Outcome } from "./load-flight.ts";
 import { LoadRequests } from "./load-requests.ts";
 import { LoadScope, selfWait } from "./load-scope.ts";
@@ -38,20 +39,7 @@ export class ComputedValues {
 
   /** The value at `place`, computed by `load` if there is none. */
   getOrSet<Value>(place: Place<Value>, load: Load<Value>, options: GetOrSetOptions = {}): Promise<Value> {
-    const { name } = place;
-    const loadOne: LoadMany<Value> = async (_, context) => [
-      await load({
-        get signal() {
-          return context.signal;
-        },
-        // The value is decoded on demand, so one in an old format can still be refreshed.
-        get stale() {
-          return context.staleOf(name);
-        },
-        setTtl: (ttlMs) => context.setTtl(name, ttlMs),
-        addTags: (tags) => context.addTags(name, tags),
-      }),
-    ];
+    const loadOne: LoadMany<Value> = async (_, context) => [await load(new KeyContext(context, place.name))];
     const what = `'${place.key}'`;
     try {
       const call = this.#begin([place], loadOne, options, what);

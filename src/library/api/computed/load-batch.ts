@@ -6,9 +6,9 @@
 import { nameOrNull } from "../../../foundation/base/arguments.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { Abandonment } from "./abandonment.ts";
-import { checkTags, type LoadMany, type LoadManyContext } from "./computed-options.ts";
+import type { LoadMany } from "./computed-options.ts";
+import { BatchContext, type KeyState } from "./load-context.ts";
 import { LoadScope } from "./load-scope.ts";
-import { checkChosenTtl } from "./load-wait.ts";
 
 /** How long a further batch waits for more keys. */
 const GATHER_MS = 20;
@@ -96,15 +96,15 @@ export class LoadBatch<Value> {
     const abandonment = Abandonment.ofAll(orders.map((order) => order.abandonment));
     abandonment.onAbandon(() => scope.close());
     const begunMs = this.#clock.nowMs();
-    const results = new Map<string, Loaded<Value>>(
-      orders.map(({ name }) => [name, { value: null as Value, ttlMs: undefined, tags: [], begunMs }]),
-    );
+    const results = new Map<string, KeyState>();
+    for (const { name, stale } of orders) results.set(name, { stale, ttlMs: undefined, tags: [] });
     try {
       const names = [...results.keys()];
-      const values = await scope.run(() => this.#load([...names], contextOf(orders, results, abandonment)));
+      const values = await scope.run(() => this.#load([...names], new BatchContext(results, abandonment)));
       for (const [at, value] of inOrder<Value>(names, values).entries()) {
         const order = orders[at] as Queued<Value>;
-        order.resolve({ ...(results.get(order.name) as Loaded<Value>), value });
+        const { ttlMs, tags } = results.get(order.name) as KeyState;
+        order.resolve({ value, ttlMs, tags, begunMs });
       }
     } catch (error) {
       for (const { reject } of orders) reject(error);
@@ -112,33 +112,6 @@ export class LoadBatch<Value> {
       scope.close();
     }
   }
-}
-
-function contextOf<Value>(
-  orders: readonly KeyToLoad[],
-  results: ReadonlyMap<string | null, Loaded<Value>>,
-  abandonment: Abandonment,
-): LoadManyContext {
-  const resultOf = (name: unknown): Loaded<Value> => {
-    const result = results.get(nameOrNull(name));
-    if (result === undefined) throw new RangeError(`'${name}' is not among the keys of this load`);
-    return result;
-  };
-  const staleValues = new Map<string | null, () => unknown>(orders.map(({ name, stale }) => [name, stale]));
-  return {
-    get signal() {
-      return abandonment.signal;
-    },
-    staleOf: (name) => staleValues.get(nameOrNull(name))?.(),
-    setTtl(name, ttlMs) {
-      checkChosenTtl(ttlMs);
-      resultOf(name).ttlMs = ttlMs;
-    },
-    addTags(name, tags) {
-      checkTags(tags);
-      for (const tag of tags) resultOf(name).tags.push(tag);
-    },
-  };
 }
 
 /** The loader's values in the order of `names`. */

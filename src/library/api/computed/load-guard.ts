@@ -6,11 +6,17 @@
 import { guardKeyOf, LOADING, MISSING } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
-import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { StringValue } from "../../../storage/store/value-table.ts";
 import { putCommand } from "../cache-values.ts";
-import { type LoadRequests, type Located, stepAt, versionAt } from "./load-requests.ts";
+import {
+  type LoadRequests,
+  type Located,
+  type LocatedCondition,
+  type LocatedStep,
+  stepAt,
+  versionAt,
+} from "./load-requests.ts";
 import { LoadTags } from "./tags.ts";
 
 /** If the loading program dies, another one takes over after this long. */
@@ -38,7 +44,7 @@ export class LoadGuard {
   readonly #requests: LoadRequests;
   readonly #keys: ValueKeys;
   /** The condition that the guard is still this load's. */
-  readonly #condition: TransactionCondition;
+  readonly #condition: LocatedCondition;
   #isHeld = true;
   /** Whether a renewal is unanswered. A second one would only queue behind it, and add to the overload. */
   #isRenewing = false;
@@ -97,11 +103,11 @@ export class LoadGuard {
     await this.#requests.write(guard, removal).catch(ignoreOutage);
   }
 
-  #deletion(at: Located): TransactionStep {
+  #deletion(at: Located): LocatedStep {
     return stepAt(at, { type: "delete", keys: [at.key] });
   }
 
-  async #commit(steps: readonly TransactionStep[]): Promise<boolean> {
+  async #commit(steps: readonly LocatedStep[]): Promise<boolean> {
     if ((await this.#requests.transact(steps, [this.#condition])) === null) return false;
     this.#isHeld = false;
     for (const listener of this.#requests.source.cache.writeListeners) listener(this.#keys.value.key);
@@ -117,7 +123,12 @@ export class LoadGuard {
 
   async #renew(): Promise<void> {
     const held = this.#condition;
-    const renewal = stepAt(held, { type: "expire", key: held.key, ttlMs: GUARD_MS, condition: "always" });
+    const renewal = stepAt(held.at, {
+      type: "expire",
+      key: held.at.key,
+      ttlMs: GUARD_MS,
+      condition: "always",
+    });
     this.#isRenewing = true;
     try {
       if ((await this.#requests.transact([renewal], [held])) === null) this.#isHeld = false;

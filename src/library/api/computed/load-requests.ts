@@ -24,6 +24,18 @@ export interface Located {
   readonly key: string;
 }
 
+/** A step of a transaction whose shard has not been looked up yet. */
+export interface LocatedStep {
+  readonly at: Located;
+  readonly command: StepCommand;
+}
+
+/** A condition of a transaction whose shard has not been looked up yet. */
+export interface LocatedCondition {
+  readonly at: Located;
+  readonly version: number;
+}
+
 class KeyLocation implements Located {
   readonly key: string;
   readonly #routingKey: string;
@@ -96,14 +108,14 @@ export class LoadRequests {
 
   /** The replies to `steps`; null if a condition does not hold. Rejects if a step is refused. */
   async transact(
-    steps: readonly TransactionStep[],
-    conditions: readonly TransactionCondition[] = [],
+    steps: readonly LocatedStep[],
+    conditions: readonly LocatedCondition[] = [],
   ): Promise<readonly Reply[] | null> {
     const { requests } = this.source.cache;
-    const isRenewal = steps.every(({ command }) => command?.type === "expire");
+    const isRenewal = steps.every(({ command }) => command.type === "expire");
     const reply = await this.#send(
       (sink) =>
-        requests.transact(steps.map(withFixedShard), conditions.map(withFixedShard), this.#timeoutMs, sink),
+        requests.transact(steps.map(routedStep), conditions.map(routedCondition), this.#timeoutMs, sink),
       isRenewal,
     );
     return reply === null ? null : throwFaults(reply as readonly Reply[]);
@@ -153,28 +165,20 @@ export class LoadRequests {
   }
 }
 
-export function stepAt(at: Located, command: StepCommand): TransactionStep {
-  return {
-    get shard() {
-      return at.shard;
-    },
-    command,
-    query: null,
-  };
+export function stepAt(at: Located, command: StepCommand): LocatedStep {
+  return { at, command };
 }
 
 /** Returns the condition that the key at `at` has `version`. */
-export function versionAt(at: Located, version: number): TransactionCondition {
-  return {
-    get shard() {
-      return at.shard;
-    },
-    key: at.key,
-    version,
-  };
+export function versionAt(at: Located, version: number): LocatedCondition {
+  return { at, version };
 }
 
-/** Evaluates the `shard` getter once. The router relies on the shards of a request staying the same after it has accepted it. */
-function withFixedShard<Part extends Pick<Located, "shard">>(part: Part): Part {
-  return { ...part };
+/** Looks the shard up once. The router relies on the shards of a request staying the same after it has accepted it. */
+export function routedStep({ at, command }: LocatedStep): TransactionStep {
+  return { shard: at.shard, command, query: null };
+}
+
+function routedCondition({ at, version }: LocatedCondition): TransactionCondition {
+  return { shard: at.shard, key: at.key, version };
 }

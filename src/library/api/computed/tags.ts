@@ -27,13 +27,12 @@ import {
   NO_OPTIONS,
 } from "../../../requests/contracts/call-options.ts";
 import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
-import type { TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { foundOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { foreignKeyError, namingCollision } from "../foreign-keys.ts";
 import { checkTags } from "./computed-options.ts";
-import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
+import { type LoadRequests, type Located, type LocatedStep, routedStep, stepAt } from "./load-requests.ts";
 
 /** Keys that are removed in one transaction. */
 const AT_ONCE = 100;
@@ -156,7 +155,9 @@ export async function invalidateTag(
       const command = { type: "call", args: ["ZREM", record, ...members] } as const;
       const unlisted = { shard: router.shardOf(record), command, query: null };
       const deletes = members.map((key) => ({ type: "delete", key: textFromBinary(key) }) as const);
-      const unindexed = members.map((key) => indexStep(router, "ZREM", key, [indexMemberOf(record, key)]));
+      const unindexed = members.map((key) =>
+        routedStep(indexStep(router, "ZREM", key, [indexMemberOf(record, key)])),
+      );
       const existed = await cache.transactionWith(deletes, [unlisted, ...unindexed], options);
       removed += members.filter((key, at) => existed?.[at] && guardedKeyOf(key) === null).length;
     } while (cursor !== "0");
@@ -210,7 +211,7 @@ function indexStep(
   name: "ZADD" | "ZREM",
   key: string,
   args: readonly string[],
-): TransactionStep {
+): LocatedStep {
   const index = tagIndexOf(router.shardMap, router.shardOf(key));
   return stepAt({ shard: router.shardOf(index), key: index }, { type: "call", args: [name, index, ...args] });
 }

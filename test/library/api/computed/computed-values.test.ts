@@ -330,6 +330,23 @@ describe("callers", () => {
     expect([...new Set(values)]).toEqual([/pattern/, /pattern/]);
   });
 
+  test("may spread the context of a loader", async () => {
+    const { client, settle } = world;
+    const contexts = [];
+    const load = (context) => contexts.push({ ...context });
+    await settle(client.getOrSet("spread", load));
+    await settle(client.getOrSetMany(["spread-many"], (_, context) => [load(context)]));
+    const common = {
+      signal: expect.any(AbortSignal),
+      setTtl: expect.any(Function),
+      addTags: expect.any(Function),
+    };
+    expect(contexts).toStrictEqual([
+      { ...common, stale: undefined },
+      { ...common, staleOf: expect.any(Function) },
+    ]);
+  });
+
   test("of a near cache cannot change an object inside a Map", async () => {
     await loadLruCache();
     const near = world.client.namespace("maps", { near: {} });

@@ -19,6 +19,7 @@ export const SUBCOMMANDS = new Map(
       file: "overload/main.ts",
       summary: "successful requests at up to ten times the sustainable load",
     },
+    pause: { file: "pause.ts", summary: "a burst of requests after idle minutes" },
     profile: { file: "profile-summary.ts", summary: "a summary of a .cpuprofile" },
     programs: { file: "programs/main.ts", summary: "the typed API against ioredis and etcd" },
     queue: { file: "queue.ts", summary: "BullMQ jobs per second" },

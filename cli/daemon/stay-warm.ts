@@ -8,10 +8,10 @@ import { setFlagsFromString } from "node:v8";
 const DELAY_MS = 2 ** 31 - 1;
 
 /**
- * Postpones the memory reducer, unless the operator has given Node.js a flag for it. V8 reads `--no-memory-reducer` only at startup. It reads
+ * Postpones the memory reducer, unless the operator has given Node.js a flag that configures it. V8 reads `--no-memory-reducer` only at startup. It reads
  * the delay when the heap first grows, so this function must run before the node's modules are loaded.
  */
 export function stayWarm(): void {
-  if (process.execArgv.some((flag) => /memory[-_]reducer/.test(flag))) return;
+  if (process.execArgv.some((flag) => /^--(?!trace).*memory[-_]reducer/.test(flag))) return;
   setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${DELAY_MS}`);
 }

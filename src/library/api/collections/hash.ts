@@ -5,7 +5,7 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions } from "../../../requests/contracts/call-options.ts";
-import { asSum, checkedStep } from "../cache-values.ts";
+import { asSum, type CacheValue, checkedStep } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { KeyUpdates } from "../key-updates.ts";
 import { Collection, type CollectionOptions, listOf, pairsOf, textOf } from "./collection.ts";
@@ -51,7 +51,8 @@ export class Hash<Value> {
   async setMany(fields: Iterable<readonly [string, Value]>, options: FieldOptions = {}): Promise<number> {
     const { ttlMs = 0, ...rest } = checkOptions(options, FIELD_OPTIONS);
     const entries = [...fields].map((entry) => objectArgument("an entry", entry));
-    const args = entries.flatMap(([field, value]) => [field, this.#at.encode(value)]);
+    const args: CacheValue[] = [];
+    for (const [field, value] of entries) args.push(field, this.#at.encode(value));
     if (ttlMs === 0) return this.#at.askNumber("hset", args, rest);
     // HSETEX does not return the number of new fields.
     const expiry = [ttlText(ttlMs), "FIELDS", String(entries.length), ...entries.map(([field]) => field)];

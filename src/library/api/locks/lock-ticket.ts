@@ -130,11 +130,19 @@ export class LockTicket implements Grant, TicketListener {
 
   async #request(waits: boolean): Promise<Status | null> {
     const { permits, value } = this.#terms;
-    const ticket = { owner: this.#channel.owner, id: this.#id, name: this.#name, place: this.#place };
     this.#notice = null;
     try {
-      const command = { type: "acquire-lock", ...ticket, permits, ttlMs: this.#ttlMs, waits, value } as const;
-      const status = (await this.#send(command)) as Status | null;
+      const status = (await this.#send({
+        type: "acquire-lock",
+        owner: this.#channel.owner,
+        id: this.#id,
+        name: this.#name,
+        place: this.#place,
+        permits,
+        ttlMs: this.#ttlMs,
+        waits,
+        value,
+      })) as Status | null;
       if (status !== null) this.#place = status[0];
       return status;
     } catch (error) {

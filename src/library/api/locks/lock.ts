@@ -104,7 +104,7 @@ export class Lock {
     value?: string,
   ): Promise<Lock> {
     const lock = await withCallerStack(
-      Lock.#acquire(source, { ...termsOf(name, kind), value }, checkOptions(options, LOCK_OPTIONS)),
+      Lock.#acquire(source, termsOf(name, kind, value), checkOptions(options, LOCK_OPTIONS)),
     );
     if (lock === null) throw takenError(name);
     return lock;
@@ -221,7 +221,7 @@ class HeldGuard extends TicketHolder implements LockGuard {
 }
 
 /** Throws `RangeError` and CREMA_KEY_INVALID. */
-export function termsOf(name: string, kind: LockKind): LockTerms {
+export function termsOf(name: string, kind: LockKind, value?: string): LockTerms {
   nameArgument("the name of a lock", name);
   const isSemaphore = typeof kind === "object";
   const tableName = isSemaphore ? semaphoreName(name) : lockName(name);
@@ -230,9 +230,9 @@ export function termsOf(name: string, kind: LockKind): LockTerms {
       "CREMA_KEY_INVALID",
       `the name of a lock must fit into a key of ${KEY_BYTES_MAX} bytes`,
     );
-  if (!isSemaphore) return { name, tableName, permits: kind === "read" ? SHARED : 1 };
+  if (!isSemaphore) return { name, tableName, permits: kind === "read" ? SHARED : 1, value };
   const { permits } = kind;
   if (!Number.isSafeInteger(permits) || permits < 1 || permits > LOCK_PERMITS_MAX)
     throw new RangeError(`permits must be a whole number from 1 to ${LOCK_PERMITS_MAX}, got ${permits}`);
-  return { name, tableName, permits };
+  return { name, tableName, permits, value };
 }

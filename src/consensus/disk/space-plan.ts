@@ -3,7 +3,8 @@
  * what replaces a group's newest checkpoint if that is damaged: older checkpoints with the log since, or a copy of the file.
  *
  * With two checkpoints kept, the budget is three times the data plus a constant. The checkpoints take at most two thirds of it, and
- * the log gets the rest. The log is shared and shrinks only at its front, so ages are measured in bytes of the whole log.
+ * the log gets the rest. A disk with room adds up to the size of the data, which halves the number of checkpoints. The log is shared
+ * and shrinks only at its front, so ages are measured in bytes of the whole log.
  * @see docs/decisions/0011-log-in-leveldb.md
  */
 import type { GroupId } from "../../foundation/base/ids.ts";
@@ -62,6 +63,10 @@ const LOG_SHARE_MIN = 1 / 8;
 const GROWTH_SHARE = 1 / 4;
 /** A checkpoint is taken, or a fallback deleted, only if that frees more than this. */
 const GAIN_BYTES_MIN = 64 * 1024;
+/** A disk of the documented size has this much beyond the budget. Only further space counts as room for a longer log. */
+const MARGIN_BYTES = 128 * 1024 * 1024;
+/** A longer log takes at most this share of the room, because other stores and programs may use the same disk. */
+const ROOM_SHARE = 1 / 4;
 
 export function planSpace(space: StoreSpace): SpacePlan {
   const { groups, lastFreeBytes } = space;
@@ -133,7 +138,10 @@ function keptCount({ checkpointsKept }: StoreSpace): number {
 
 function budgetOf(space: StoreSpace): number {
   const dataBytes = sum(space.groups, (each) => each.dataBytes);
-  return Math.min((keptCount(space) + 1) * dataBytes + space.baseBytes, usedBytes(space) + space.spareBytes);
+  const neededBytes = (keptCount(space) + 1) * dataBytes + space.baseBytes;
+  const availableBytes = usedBytes(space) + space.spareBytes;
+  const roomBytes = Math.max(0, availableBytes - neededBytes - MARGIN_BYTES);
+  return Math.min(neededBytes + Math.min(dataBytes, ROOM_SHARE * roomBytes), availableBytes);
 }
 
 function usedBytes({ groups, logBytes }: StoreSpace): number {

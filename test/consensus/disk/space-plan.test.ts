@@ -44,9 +44,30 @@ it.each([
       logBytes,
       checkpointsKept: 2,
       baseBytes: 32 * MIB,
-      spareBytes: 1_000 * MIB,
+      spareBytes: 200 * MIB,
       lastFreeBytes: null,
     });
     expect(plan.checkpoints).toEqual(takes ? [1] : []);
   },
 );
+
+it.each([
+  { diskMib: 2_832, logMib: 832 },
+  { diskMib: 3_160, logMib: 1_032 },
+  { diskMib: 4_160, logMib: 1_282 },
+  { diskMib: 7_160, logMib: 2_032 },
+  { diskMib: 1_000_000, logMib: 2_032 },
+])("with $diskMib MiB for 1,000 MiB of data, the log may reach $logMib MiB", ({ diskMib, logMib }) => {
+  const dataBytes = 1_000 * MIB;
+  const sizes = { dataBytes, newestFileBytes: dataBytes, fallbackFileBytes: dataBytes };
+  const ages = { logBytes: 0, newLogBytes: 0, ageBytes: 0, newAgeBytes: 0 };
+  const plan = planSpace({
+    groups: [{ group: 1, isCopyOwed: false, ...sizes, ...ages }],
+    logBytes: 0,
+    checkpointsKept: 2,
+    baseBytes: 32 * MIB,
+    spareBytes: diskMib * MIB - 2 * dataBytes,
+    lastFreeBytes: null,
+  });
+  expect(plan.ageBytesMax).toBe(logMib * MIB);
+});

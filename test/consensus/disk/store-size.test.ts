@@ -3,7 +3,8 @@
 import { randomBytes } from "node:crypto";
 import { appendFileSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { FreeSpace } from "../../../src/consensus/disk/free-space.ts";
 import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
 import { parseFsync } from "../../../src/foundation/base/fsync-policy.ts";
 import { folderBytes } from "../../support/folder-bytes.ts";
@@ -16,6 +17,9 @@ const DATA_BYTES = 4_096 * KIB;
 const LIMITS = { baseBytesMin: 512 * KIB, dropBytesMin: 256 * KIB, compactBytesMin: 256 * KIB };
 /** The constant part of the budget, garbage below the limit, and partly used tables. */
 const CONSTANT_BYTES = 1_536 * KIB;
+/** The size that the manual asks for, without the minimum of free space. */
+const DOCUMENTED_DISK_BYTES = 3 * DATA_BYTES + 160 * KIB * KIB;
+const LARGE_DISK_BYTES = KIB ** 3;
 
 let subject: LevelSubject;
 afterEach(() => subject.dispose());
@@ -25,7 +29,9 @@ class Replicas {
   checkpointLogBytes = 0;
   sizes: number[];
   lastIndexes: number[];
+  usedBytes = 0;
   peakBytes = 0;
+  diskBytes = DOCUMENTED_DISK_BYTES;
   #requested = new Set<number>();
 
   static async start(groups: number, options = {}): Promise<Replicas> {
@@ -35,6 +41,9 @@ class Replicas {
       sizes: Array(groups).fill(DATA_BYTES / groups),
       lastIndexes: Array(groups).fill(1),
     });
+    const spare = vi.spyOn(FreeSpace.prototype, "spareBytes", "get");
+    spare.mockImplementation(() => replicas.diskBytes - replicas.usedBytes);
+    onTestFinished(() => spare.mockRestore());
     await replicas.store.load();
     const model = new StoreModel();
     model.saveNode(replicas.store);
@@ -64,7 +73,8 @@ class Replicas {
   async settle(): Promise<void> {
     await this.store.idle();
     for (const group of this.#requested) await this.checkpoint(group);
-    this.peakBytes = Math.max(this.peakBytes, folderBytes(subject.root));
+    this.usedBytes = folderBytes(subject.root);
+    this.peakBytes = Math.max(this.peakBytes, this.usedBytes);
   }
 
   async checkpoint(group: number): Promise<void> {
@@ -131,6 +141,26 @@ describe.each(["always", "never"])("with --fsync %s", { timeout: 60_000 }, (poli
     await replicas.overwrite(5);
     expect(replicas.peakBytes).toBeLessThan(3 * DATA_BYTES + CONSTANT_BYTES);
     for (let group = 0; group < groups; group++) damageNewest(group);
+    await replicas.expectWholeAfterCrash();
+  });
+
+  it("a store checkpoints less often on a disk with room, and shrinks when another program takes it", async () => {
+    const replicas = await Replicas.start(4, { fsync });
+    const checkpointsOf = async (times: number): Promise<number> => {
+      const before = replicas.store.counters().checkpointsBegun;
+      await replicas.overwrite(times);
+      return replicas.store.counters().checkpointsBegun - before;
+    };
+    replicas.diskBytes = LARGE_DISK_BYTES;
+    await replicas.overwrite(2);
+    expect(await checkpointsOf(2)).toBeLessThanOrEqual(2 * 4);
+    expect(replicas.peakBytes).toBeLessThan(4 * DATA_BYTES + CONSTANT_BYTES);
+    replicas.diskBytes = DOCUMENTED_DISK_BYTES;
+    await replicas.overwrite(1);
+    replicas.peakBytes = 0;
+    expect(await checkpointsOf(2)).toBeGreaterThanOrEqual(3 * 4);
+    expect(replicas.peakBytes).toBeLessThan(3 * DATA_BYTES + CONSTANT_BYTES);
+    for (let group = 0; group < 4; group++) damageNewest(group);
     await replicas.expectWholeAfterCrash();
   });
 

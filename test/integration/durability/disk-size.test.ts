@@ -67,16 +67,49 @@ it("the directories of a node and its read replica shrink with the data", async 
 const canMount =
   process.getuid?.() === 0 && succeeds("unshare", "-m", "mount", "-t", "tmpfs", "none", tmpdir());
 
+function mountDisk(bytes: number): string {
+  const disk = newFolder();
+  execFileSync("mount", ["-t", "tmpfs", "-o", `size=${bytes}`, "none", disk]);
+  onTestFinished(() => void execFileSync("umount", ["--lazy", disk]));
+  return disk;
+}
+
+const freeBytesOf = (disk: string): number => statfsSync(disk).bavail * statfsSync(disk).bsize;
+
+it.skipIf(lacks("root, to mount a small disk", canMount)).each([
+  { shards: [1], dataMib: 128 },
+  { shards: [1, 4, 16], dataMib: 64 },
+])(
+  "a disk of the documented size suffices for nodes with $shards shards",
+  async ({ shards, dataMib }) => {
+    const freeBytesMin = 64 * MIB;
+    const disk = mountDisk(shards.length * allowedBy(dataMib * MIB).diskBytesMin + freeBytesMin);
+    const flags = shards.map((count) => ({ "data-dir": join(disk, `${count}`), shards: `${count}` }));
+    const nodes = await Promise.all(flags.map(start));
+    let leastBytes = Infinity;
+    const timer = setInterval(() => {
+      leastBytes = Math.min(leastBytes, freeBytesOf(disk));
+    }, 20);
+    onTestFinished(() => clearInterval(timer));
+    // The first node takes the room that the others need later.
+    await write(nodes[0], dataMib, 3);
+    await Promise.all(nodes.map((node) => write(node, dataMib, 4)));
+    expect(leastBytes).toBeGreaterThan(freeBytesMin);
+    await nodes[0].server.kill();
+    const restarted = await start(flags[0]);
+    await expect.poll(() => ask(restarted, "DBSIZE"), SOON).toContain(`:${keysOf(dataMib)}\r\n`);
+  },
+  240_000,
+);
+
 it.skipIf(lacks("root, to mount a small disk", canMount))(
   "a node whose disk is filled by another program frees space and resumes by itself",
   async () => {
-    const disk = newFolder();
-    execFileSync("mount", ["-t", "tmpfs", "-o", "size=256m", "none", disk]);
-    onTestFinished(() => void execFileSync("umount", ["--lazy", disk]));
+    const disk = mountDisk(512 * MIB);
     const flags = { "data-dir": join(disk, "data"), shards: "1", "min-free-disk": "32mib" };
     const node = await start(flags);
     await write(node, 16, 4);
-    const freeBytes = (): number => statfsSync(disk).bavail * statfsSync(disk).bsize;
+    const freeBytes = (): number => freeBytesOf(disk);
     writeFileSync(join(disk, "ballast"), Buffer.alloc(freeBytes() - 24 * MIB));
     await expect.poll(freeBytes, SOON).toBeGreaterThan(40 * MIB);
     await expect.poll(() => ask(node, "SET", "after", "value"), SOON).toMatch(/^\+OK/);

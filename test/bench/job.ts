@@ -55,9 +55,10 @@ export interface RespWork {
   readonly pipeline: number;
   /**
    * `WAIT 1 0` after each batch, for a replica to have all of it, too: sent with the batch, or by itself once the batch is answered, as
-   * programs do that await one call after the other.
+   * programs do that await one call after the other. `until-synced` sends `WAITAOF 1 1 0` with the batch, which waits until the primary
+   * and a replica have synced it.
    */
-  readonly waitForReplica: "no" | "with-batch" | "when-answered";
+  readonly waitForReplica: "no" | "with-batch" | "when-answered" | "until-synced";
   /** `READONLY` first: any replica may answer. */
   readonly readOnly: boolean;
   /** A key that is found to hold nothing is counted, not a failure: a local copy may be behind. */

@@ -46,7 +46,7 @@ const against = {
     ours: Side,
     cluster: "redis" | "redis-cache" | "redis-durable",
     work: RespWork,
-    waits: Exclude<RespWork["waitForReplica"], "no">,
+    waits: "with-batch" | "when-answered",
   ): Row => ({
     name: `${name}, against ${waits === "with-batch" ? "Redis + WAIT 1" : "Redis, then WAIT 1"}`,
     figure: "rate",
@@ -101,6 +101,7 @@ export const ROWS: readonly Row[] = [
     [64, 1, "with-batch"],
     [64, 16, "with-batch"],
   ]),
+  ...storeWithDisks(),
   ...embedded(),
 ];
 
@@ -182,6 +183,26 @@ function writesAgainstRedis(
     const work = resp("SET", connections, pipeline);
     const title = `${name}, ${shapeText(connections, pipeline)}`;
     return against.redisWait(title, side(ours, work), peer, work, waits);
+  });
+}
+
+/** Both sides reply when two of three copies are synced. The large values overwrite 156 MiB, so that their row includes checkpoints. */
+function storeWithDisks(): readonly Row[] {
+  const large = { ...DEFAULT_DATA, keys: 40_000, valueBytes: 4_096, isRandom: true };
+  const shapes = [
+    ["SET", 64, 1, DEFAULT_DATA],
+    ["SET", 64, 16, DEFAULT_DATA],
+    ["SET of 4 KiB", 48, 4, large],
+  ] as const;
+  return shapes.map(([name, connections, pipeline, data]): Row => {
+    const work = { ...resp("SET", connections, pipeline), data };
+    const filled = data === large ? ({ stored: "SET" } as const) : {};
+    return {
+      name: `store with disks: ${name}, ${shapeText(connections, pipeline)}, against Redis + WAITAOF 1 1`,
+      figure: "rate",
+      ours: { ...side("crema-store", work), ...filled },
+      peer: { ...side("redis-durable", { ...work, waitForReplica: "until-synced" }), ...filled },
+    };
   });
 }
 

@@ -21,6 +21,8 @@ const PREFILL_PIPELINED_BYTES_MAX = 1024;
 const NODES = 3;
 /** Only the last of the application workloads exceeds it. */
 const CACHE_MEMORY = "96mb";
+/** The row with large values fills about two thirds of it. */
+const STORE_MEMORY = "256mib";
 
 /** A cluster on the stage, with the process that makes its load and the keys stored. */
 export interface Performer {
@@ -117,6 +119,13 @@ export class Stage {
         return startCrema({ ...this.#shape, dataDirectory: null, profileDirectory });
       case "crema-durable":
         return startCrema({ ...this.#shape, dataDirectory: directory, profileDirectory });
+      case "crema-store":
+        return startCrema({
+          ...this.#shape,
+          dataDirectory: directory,
+          profileDirectory,
+          flags: { ...this.#shape.flags, preset: "store", "max-memory": STORE_MEMORY },
+        });
       case "crema-secret":
         return startCrema({
           ...this.#shape,

@@ -6,6 +6,7 @@ import type { WorkerProcess } from "../worker-process.ts";
 export type ClusterKind =
   | "crema"
   | "crema-durable"
+  | "crema-store"
   | "crema-secret"
   | "crema-followed"
   | "crema-cache"

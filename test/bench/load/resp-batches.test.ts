@@ -46,6 +46,13 @@ describe("batches of requests", () => {
     expect(afterwards).toBeNull();
   });
 
+  it("end in a WAITAOF where two copies must be synced", () => {
+    const { buffers, expected } = respBatches({ ...WORK, waitForReplica: "until-synced" });
+    const wait = "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n0\r\n";
+    expect(buffers.every((buffer) => buffer.toString("latin1").endsWith(wait))).toBe(true);
+    expect(expected).toHaveLength(WORK.pipeline + 1);
+  });
+
   it("leave the WAIT for afterwards where it is to wait for their replies", () => {
     const { buffers, afterwards, expected, operations } = respBatches({
       ...WORK,

@@ -35,13 +35,15 @@ export function respBatches(work: RespWork): RespBatches {
       for (const parts of deed.requests(number)) text += request(...parts);
     }
     if (waitForReplica === "with-batch") text += WAIT;
+    if (waitForReplica === "until-synced") text += WAIT_AOF;
     buffers.push(Buffer.from(text, "latin1"));
   }
   const expected = Array.from({ length: pipeline }, () => deed.replies).flat();
+  const confirmation = waitForReplica === "until-synced" ? "any" : "replicas";
   return {
     buffers,
     afterwards: waitForReplica === "when-answered" ? Buffer.from(WAIT, "latin1") : null,
-    expected: waitForReplica === "no" ? expected : [...expected, "replicas"],
+    expected: waitForReplica === "no" ? expected : [...expected, confirmation],
     operations: pipeline,
   };
 }
@@ -66,6 +68,8 @@ function applicationBatches(name: ApplicationName, { pipeline, waitForReplica }:
 }
 
 const WAIT = request("WAIT", "1", "0");
+/** Without a timeout, any reply but an error confirms both copies. */
+const WAIT_AOF = request("WAITAOF", "1", "1", "0");
 
 /** One command; every part is one byte per character. */
 export function request(...parts: readonly string[]): string {

@@ -10,7 +10,7 @@ import { importedModules, readSource, sourceFiles } from "./imports.ts";
 
 /** The code that applies log entries or reads stored formats. */
 const READS_STORED_DATA =
-  /^src\/(storage\/(shard|shard-codec|store)\/|execution\/|fleet\/cluster\/(cluster-codec|split-commands)\.ts|requests\/replica\/shard-machine\.ts)|\/migration\//;
+  /^src\/(storage\/(shard|shard-codec|store)\/|execution\/|consensus\/disk\/open-store\.ts|fleet\/cluster\/(cluster-codec|split-commands)\.ts|requests\/replica\/shard-machine\.ts)|\/migration\//;
 
 test("a release speaks its own cluster version and the previous one", () => {
   expect(firstRelease(CLUSTER_VERSION_MAX).split(".", 2)).toEqual(

@@ -112,9 +112,11 @@ it(`three durable machines go from ${LAST_RELEASE} to the new release, back, and
   await roll(fleet, clients, undefined, back);
   expect(ids()).toEqual(before);
   expect(await releasesAt(fleet.node(0))).toEqual([NEW_RELEASE, NEW_RELEASE, NEW_RELEASE]);
+  expect(members.flatMap((member) => fleet.payloadFiles(member))).toEqual([]);
   expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
   expect(await crema(fleet.node(1), "check-replicas")).toMatchObject({ code: 0, errors: "" });
   await clients.goOn();
+  await expect.poll(() => fleet.payloadFiles(2), { timeout: 20_000 }).not.toEqual([]);
 
   expect(await fleet.stop(2)).toMatchObject({ code: 0 });
   fleet.folder = old;

@@ -4,19 +4,18 @@
  *
  * LevelDB begins a new log file when its buffer is full. It syncs neither the rest of the one that it leaves nor the folder that names
  * the new one; both is done here.
+ *
+ * The value of a large record may be a reference to a payload file. @see payload-files.ts
  */
 
 import { open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { Level } from "level";
 import { errorCode } from "../../foundation/base/system-error.ts";
+import type { StoredRecord } from "../log-store/store-record.ts";
 import { syncFolder } from "./checkpoint-files.ts";
+import { PayloadFiles, type PayloadSizes } from "./payload-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
-
-export interface StoredRecord {
-  readonly sequence: number;
-  readonly bytes: Uint8Array;
-}
 
 /** What the store needs of its database. Tests put faults in its way. */
 export interface RecordDatabase {
@@ -26,11 +25,13 @@ export interface RecordDatabase {
   write(records: readonly StoredRecord[], sync: boolean): Promise<void>;
   /** Everything that was written becomes durable. Also while the database is closed. */
   sync(): Promise<void>;
-  /** In order of sequence, from `from` on. */
+  /** In order of sequence, from `from` on. The first call begins at the first record that is needed, or earlier. */
   values(from: number): AsyncIterable<Uint8Array>;
   read(sequence: number): Promise<Uint8Array | undefined>;
   /** Removes the records `from` .. `to - 1`. Not synced: after a loss of power any of them may be there again. */
   remove(from: number, to: number): Promise<void>;
+  /** Deletes the payload files of the records before `sequence`, which no start may read again. Writes may go on meanwhile. */
+  removePayloads(sequence: number): Promise<void>;
   /** Returns the approximate size of the records before `sequence` that lie in tables, including removed ones. */
   bytesBefore(sequence: number): Promise<number>;
   /** Returns the size of the records that are not in a table yet. A flush needs that much free space. */
@@ -66,6 +67,8 @@ export type Opened = Level<Uint8Array, Uint8Array> & {
 
 export class LevelDatabase implements RecordDatabase {
   readonly #directory: string;
+  readonly #allowsPayloads: () => boolean;
+  readonly #payloads: PayloadFiles;
   /** Made only when it is to be opened: it opens by itself, and must not before its log was looked at. */
   #level: Opened | null = null;
   /** The newest log file whose name is durable. */
@@ -77,13 +80,19 @@ export class LevelDatabase implements RecordDatabase {
   /** A compaction begins a new log file, however little is in the buffer. */
   #hasCompacted = false;
 
-  /** `directory` is created when it is not there. */
-  constructor(directory: string) {
+  /**
+   * `directory` is created when it is not there. `allowsPayloads` returns whether its format admits payload files by now. Tests
+   * pass `sizes`, so that small records go to those files.
+   */
+  constructor(directory: string, allowsPayloads: () => boolean, sizes?: PayloadSizes) {
     this.#directory = directory;
+    this.#allowsPayloads = allowsPayloads;
+    this.#payloads = new PayloadFiles(directory, sizes);
   }
 
   async open(): Promise<void> {
     await makePrivateFolder(this.#directory);
+    await this.#payloads.open();
     const level = new Level<Uint8Array, Uint8Array>(this.#directory, {
       keyEncoding: "view",
       valueEncoding: "view",
@@ -96,15 +105,18 @@ export class LevelDatabase implements RecordDatabase {
     await this.#nameNewLog();
   }
 
-  async write(records: readonly StoredRecord[], sync: boolean): Promise<void> {
+  async write(given: readonly StoredRecord[], sync: boolean): Promise<void> {
+    const level = this.#opened;
+    // A payload must be synced before its reference is written, so a write that must not wait for a sync stays in LevelDB.
+    const records = sync && this.#allowsPayloads() ? await this.#payloads.store(given) : given;
     const [first] = records;
     if (first !== undefined && records.length === 1) {
-      await this.#opened.put(keyOf(first.sequence), first.bytes, { sync });
+      await level.put(keyOf(first.sequence), first.bytes, { sync });
     } else {
       const puts = records.map(({ sequence, bytes }) => {
         return { type: "put", key: keyOf(sequence), value: bytes } as const;
       });
-      await this.#opened.batch(puts, { sync });
+      await level.batch(puts, { sync });
     }
     if (sync) await this.#buffered(records.reduce((sum, record) => sum + bufferedBytesMax(record), 0));
   }
@@ -116,12 +128,13 @@ export class LevelDatabase implements RecordDatabase {
   }
 
   values(from: number): AsyncIterable<Uint8Array> {
-    return this.#opened.values({ gte: keyOf(from), lt: BEHIND_ALL });
+    return this.#payloads.readAll(recordsOf(this.#opened.iterator({ gte: keyOf(from), lt: BEHIND_ALL })));
   }
 
   async read(sequence: number): Promise<Uint8Array | undefined> {
     await this.#reopened;
-    return this.#opened.get(keyOf(sequence));
+    const value = await this.#opened.get(keyOf(sequence));
+    return value === undefined ? undefined : this.#payloads.read(value);
   }
 
   async remove(from: number, to: number): Promise<void> {
@@ -135,6 +148,10 @@ export class LevelDatabase implements RecordDatabase {
       await batch.write();
     }
     if (!isRest) await this.#buffered((to - from) * ENTRY_BYTES);
+  }
+
+  removePayloads(sequence: number): Promise<void> {
+    return this.#payloads.removeBefore(sequence);
   }
 
   async bytesBefore(sequence: number): Promise<number> {
@@ -175,6 +192,7 @@ export class LevelDatabase implements RecordDatabase {
     const level = this.#level;
     this.#level = null;
     await level?.close();
+    await this.#payloads.close();
   }
 
   /** Where LevelDB may have begun a new log file with what was just written, at most `bytes` of its buffer, its name becomes durable. */
@@ -249,6 +267,13 @@ async function syncFile(path: string): Promise<void> {
 /** @see LevelDB util/arena.cc */
 function bufferedBytesMax({ bytes: { length } }: StoredRecord): number {
   return length > SHARES_BLOCK_BYTES_MAX ? length + ENTRY_BYTES : length * SHARED_BLOCK_WASTE + ENTRY_BYTES;
+}
+
+async function* recordsOf(
+  entries: AsyncIterable<readonly [key: Uint8Array, value: Uint8Array]>,
+): AsyncGenerator<StoredRecord, void> {
+  for await (const [key, bytes] of entries)
+    yield { sequence: Number(new DataView(key.buffer, key.byteOffset).getBigUint64(0)), bytes };
 }
 
 /** Big-endian, so that the order of the keys is that of the numbers. */

@@ -1,6 +1,7 @@
 /**
  * The store of one node on its data directory: opened and read, or put aside when it cannot be believed.
  */
+import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import type { StoredPast } from "../log-store/log-store.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import type { DiskOptions } from "./disk-options.ts";
@@ -19,7 +20,7 @@ export async function openStore(
   log: (level: "info" | "warn" | "error", message: string) => void,
 ): Promise<OpenedStore> {
   const { logPath, checkpointsPath } = directory;
-  const database = new LevelDatabase(logPath);
+  const database = new LevelDatabase(logPath, () => directory.version >= STORED_SINCE.payloadFiles);
   const store = new LevelLogStore({ database, logPath, checkpointsPath, options, log });
   try {
     return { store, past: await store.load() };

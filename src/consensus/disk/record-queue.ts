@@ -10,8 +10,9 @@
 
 import { backoffMs } from "../../foundation/base/backoff.ts";
 import type { Votes } from "../log-store/lasting-changes.ts";
+import type { StoredRecord } from "../log-store/store-record.ts";
 import { type LateSync, mayPass } from "./late-sync.ts";
-import type { RecordDatabase, StoredRecord } from "./level-database.ts";
+import type { RecordDatabase } from "./level-database.ts";
 import { isNoSpace } from "./store-error.ts";
 
 /** What has to be durable before a record is confirmed, where it is synced late. */

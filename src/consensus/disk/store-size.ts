@@ -348,6 +348,7 @@ export class StoreSize {
       index.dropped(from);
       this.counters.recordsDropped += from - first;
     }
+    await database.removePayloads(end);
     if (compacts && !this.#isClosed) await database.compact(end);
     this.#mayHaveGarbage = false;
     if (compacts && (await database.hasLongHistory())) await reopen();

@@ -38,6 +38,12 @@ import {
   ordinal,
 } from "../raft-codec/entry-codec.ts";
 
+/** A record as a database holds it. */
+export interface StoredRecord {
+  readonly sequence: number;
+  readonly bytes: Uint8Array;
+}
+
 /** A checkpoint in its own file. */
 export interface CheckpointFile {
   readonly file: string;

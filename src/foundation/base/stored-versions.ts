@@ -86,6 +86,8 @@ export const STORED_SINCE = Object.freeze({
   countedLongReads: 8,
   /** A transaction does not run the queries whose replies it drops for their total size. */
   skippedQueries: 8,
+  /** The log store keeps large records in payload files. The format of the data directory decides. */
+  payloadFiles: 9,
   /** XREAD and XREADGROUP of Redis clients return all entries that were asked for, or fail. */
   wholeStreamReads: 9,
   /** A script's step limit does not scale those of commands and entries, and its commands earn it memory. */

@@ -64,7 +64,7 @@ async function loaded(
 ): Promise<{ readonly state: string; readonly damaged: readonly number[] } | CremaError> {
   const logPath = join(folder, "log");
   const store = new LevelLogStore({
-    database: new LevelDatabase(logPath),
+    database: new LevelDatabase(logPath, () => true),
     logPath,
     checkpointsPath: join(folder, "checkpoints"),
     options: { ...DEFAULT_DISK_OPTIONS, minFreeDiskBytes: 0 },

@@ -9,6 +9,6 @@ it.each([
   ["read", (database: LevelDatabase) => database.read(1)],
   ["remove", (database: LevelDatabase) => database.remove(1, 2)],
 ] as const)("%s of a closed database rejects", async (_name, ask) => {
-  const asked = ask(new LevelDatabase("nowhere"));
+  const asked = ask(new LevelDatabase("nowhere", () => true));
   await expect(asked).rejects.toThrow("the database is not open");
 });

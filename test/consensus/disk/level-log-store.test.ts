@@ -4,7 +4,7 @@
 // @tier main-compute
 import { afterEach, describe, expect, it } from "vitest";
 import { LOG_STORE_CLAIMS } from "../../conformance/log-store.ts";
-import { LevelSubject } from "./level-subject.ts";
+import { LevelSubject, SMALL_PAYLOADS } from "./level-subject.ts";
 
 const subjects: LevelSubject[] = [];
 
@@ -26,6 +26,12 @@ describe.each([
 ] as const)("the log store in LevelDB, %s", (_name, options) => {
   it.each(LOG_STORE_CLAIMS)("$title", async ({ check }) => {
     await check(subject(options));
+  });
+});
+
+describe("the log store with every record in a payload file", () => {
+  it.each(LOG_STORE_CLAIMS)("$title", async ({ check }) => {
+    await check(subject({}, undefined, { ...SMALL_PAYLOADS, recordBytesMin: 1, writeBytesMin: 1 }));
   });
 });
 

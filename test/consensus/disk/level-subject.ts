@@ -4,6 +4,7 @@
  */
 import {
   closeSync,
+  fstatSync,
   mkdtempSync,
   openSync,
   readdirSync,
@@ -12,18 +13,17 @@ import {
   truncateSync,
   writeSync,
 } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { onTestFinished } from "vitest";
 import { DEFAULT_DISK_OPTIONS, type DiskOptions } from "../../../src/consensus/disk/disk-options.ts";
-import {
-  LevelDatabase,
-  logFiles,
-  type RecordDatabase,
-  type StoredRecord,
-} from "../../../src/consensus/disk/level-database.ts";
+import { LevelDatabase, logFiles, type RecordDatabase } from "../../../src/consensus/disk/level-database.ts";
 import { LevelLogStore } from "../../../src/consensus/disk/level-log-store.ts";
+import type { PayloadSizes } from "../../../src/consensus/disk/payload-files.ts";
 import type { LogCleanupThresholds } from "../../../src/consensus/disk/store-size.ts";
 import type { LogStore } from "../../../src/consensus/log-store/log-store.ts";
+import type { StoredRecord } from "../../../src/consensus/log-store/store-record.ts";
 import type { Random } from "../../../src/foundation/base/random.ts";
 import type { LogStoreSubject } from "../../conformance/log-store.ts";
 
@@ -31,6 +31,9 @@ export type DiskState = "well" | "full" | "broken";
 
 /** Replicas that leave a store only the constant part of its budget, so that it gives up fallbacks all the time. */
 export const WITHOUT_DATA = { checkpointLogBytes: 0, dataBytes: () => 0, requestCheckpoint: () => {} };
+
+/** Sizes at which about half of the records of a `StoreModel` go to payload files, a few to each file. */
+export const SMALL_PAYLOADS: PayloadSizes = { recordBytesMin: 150, writeBytesMin: 150, fileBytes: 1_500 };
 
 const PAGE_BYTES = 4_096;
 
@@ -40,6 +43,8 @@ export class LevelSubject implements LogStoreSubject {
   readonly options: DiskOptions;
   readonly messages: string[] = [];
   state: DiskState = "well";
+  /** Whether the format of the folder admits payload files. */
+  allowsPayloads = true;
   readonly logPath = join(this.root, "log");
   readonly checkpointsPath = join(this.root, "checkpoints");
   /** Called when a sync of everything begins; what it answers is called when that has ended. */
@@ -49,16 +54,26 @@ export class LevelSubject implements LogStoreSubject {
   /** Bytes of each log file that are known to be on the disk. */
   readonly #syncedBytes = new Map<string, number>();
 
-  readonly #cleanup: Partial<LogCleanupThresholds> | undefined;
+  /** The payload files whose names are known to be on the disk. */
+  readonly #namedPayloads = new Set<string>();
 
-  constructor(options: Partial<DiskOptions> = {}, cleanup?: Partial<LogCleanupThresholds>) {
+  readonly #cleanup: Partial<LogCleanupThresholds> | undefined;
+  readonly #payloadSizes: PayloadSizes | undefined;
+
+  constructor(
+    options: Partial<DiskOptions> = {},
+    cleanup?: Partial<LogCleanupThresholds>,
+    payloadSizes?: PayloadSizes,
+  ) {
     this.#cleanup = cleanup;
+    this.#payloadSizes = payloadSizes;
     this.options = { ...DEFAULT_DISK_OPTIONS, minFreeDiskBytes: 0, ...options };
   }
 
   open(): LevelLogStore {
     const { logPath, checkpointsPath, options } = this;
-    const database = new FaultyDatabase(new LevelDatabase(logPath), this);
+    const inner = new LevelDatabase(logPath, () => this.allowsPayloads, this.#payloadSizes);
+    const database = new FaultyDatabase(inner, this);
     this.#database = database;
     this.#store = new LevelLogStore({
       database,
@@ -87,7 +102,7 @@ export class LevelSubject implements LogStoreSubject {
 
   /**
    * The machine loses its power: of what was not synced each page is on the disk or not, whatever became of those before it, and a file may
-   * be shorter than it was.
+   * be shorter than it was. A payload file keeps only what {@link watchPayloadSyncs} has seen synced.
    */
   async cutPower(random: Random): Promise<void> {
     await this.#database?.die();
@@ -103,7 +118,35 @@ export class LevelSubject implements LogStoreSubject {
       closeSync(file);
       if (random.nextBelow(3) === 0) truncateSync(path, synced + random.nextBelow(size - synced + 1));
     }
-    this.#syncedBytes.clear();
+    for (const file of this.payloadFiles()) {
+      const path = join(this.logPath, file);
+      if (this.#namedPayloads.has(file)) truncateSync(path, this.#syncedBytes.get(file) ?? 0);
+      else rmSync(path, { force: true });
+    }
+    for (const file of this.#syncedBytes.keys()) if (file.endsWith(".log")) this.#syncedBytes.delete(file);
+  }
+
+  /** The names of the payload files, the oldest first. */
+  payloadFiles(): string[] {
+    return readdirSync(this.logPath)
+      .filter((file) => file.endsWith(".payloads"))
+      .sort((one, other) => Number.parseInt(one, 10) - Number.parseInt(other, 10));
+  }
+
+  /** Notes the syncs of payload files and of their folder, until the test ends. */
+  async watchPayloadSyncs(): Promise<void> {
+    const statOf = (file: string) => statSync(join(this.logPath, file), { throwIfNoEntry: false });
+    for (const method of ["sync", "datasync"])
+      await interceptFiles(method, async (handle, call) => {
+        const folder = statOf(".");
+        if (folder === undefined) return call();
+        const { ino, size } = fstatSync(handle.fd);
+        const files = this.payloadFiles();
+        const synced = files.find((file) => statOf(file)?.ino === ino);
+        await call();
+        if (synced !== undefined) this.#syncedBytes.set(synced, size);
+        if (ino === folder.ino) for (const file of files) this.#namedPayloads.add(file);
+      });
   }
 
   logSizes(): readonly (readonly [log: string, bytes: number])[] {
@@ -131,6 +174,20 @@ export class LevelSubject implements LogStoreSubject {
     await this.#store?.close();
     rmSync(this.root, { recursive: true, force: true });
   }
+}
+
+/** Runs `around` in place of a method of all file handles, until the test ends. `call` runs the method, with other arguments if given. */
+export async function interceptFiles(method: string, around): Promise<void> {
+  const probe = await open(import.meta.filename);
+  await probe.close();
+  const prototype = Object.getPrototypeOf(probe);
+  const original = prototype[method];
+  prototype[method] = function (...given) {
+    return around(this, (...other) => original.apply(this, other.length > 0 ? other : given), ...given);
+  };
+  onTestFinished(() => {
+    prototype[method] = original;
+  });
 }
 
 /** Passes everything on, unless the disk is not well, or its process is dead. */
@@ -178,6 +235,10 @@ class FaultyDatabase implements RecordDatabase {
 
   remove(from: number, to: number): Promise<void> {
     return this.#fault() ?? this.#pass(() => this.#inner.remove(from, to));
+  }
+
+  removePayloads(sequence: number): Promise<void> {
+    return this.#pass(() => this.#inner.removePayloads(sequence));
   }
 
   bytesBefore(sequence: number): Promise<number> {

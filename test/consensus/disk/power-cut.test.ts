@@ -9,7 +9,7 @@ import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
 import { type FsyncPolicy, parseFsync } from "../../../src/foundation/base/fsync-policy.ts";
 import { groupId, logIndex, term } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { LevelSubject, WITHOUT_DATA } from "./level-subject.ts";
+import { LevelSubject, SMALL_PAYLOADS, WITHOUT_DATA } from "./level-subject.ts";
 import { SELF, StoreModel, stateText } from "./store-calls.ts";
 
 const SEED = Number(process.env.FC_SEED ?? 1);
@@ -27,9 +27,11 @@ afterEach(async () => {
   for (const subject of subjects.splice(0)) await subject.dispose();
 });
 
-function subjectOf(fsync: FsyncPolicy): LevelSubject {
-  const subject = new LevelSubject({ fsync }, EAGER);
+async function subjectOf(fsync: FsyncPolicy, hasPayloads: boolean): Promise<LevelSubject> {
+  const subject = new LevelSubject({ fsync }, EAGER, SMALL_PAYLOADS);
+  subject.allowsPayloads = hasPayloads;
   subjects.push(subject);
+  if (hasPayloads) await subject.watchPayloadSyncs();
   return subject;
 }
 
@@ -46,14 +48,19 @@ function withoutVotes(state: string): string {
   );
 }
 
-describe.each(["always", "interval:5", "never"])("with --fsync %s", (policy) => {
+describe.each([
+  ["always", false],
+  ["always", true],
+  ["interval:5", false],
+  ["never", false],
+])("with --fsync %s, and payload files allowed: %s", (policy, hasPayloads) => {
   const fsync = parseFsync(policy) as FsyncPolicy;
 
   it("a power cut costs nothing that was synced, and leaves no hole", async () => {
     const random = new Random(SEED, 11);
     let lost = 0;
     for (let round = 0; round < 10; round++) {
-      const subject = subjectOf(fsync);
+      const subject = await subjectOf(fsync, hasPayloads);
       const model = new StoreModel();
       const store = subject.open();
       await store.load();
@@ -94,7 +101,7 @@ describe.each(["always", "interval:5", "never"])("with --fsync %s", (policy) => 
   it("a vote that was confirmed is there after a power cut, whatever became of the log", async () => {
     const random = new Random(SEED, 12);
     for (let round = 2; round <= 6; round++) {
-      const subject = subjectOf(fsync);
+      const subject = await subjectOf(fsync, hasPayloads);
       const store = subject.open();
       await store.load();
       const base = { index: logIndex(1), term: term(1), configuration: configurationOf([SELF]) };

@@ -3,8 +3,9 @@
  */
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { LateSync } from "../../../src/consensus/disk/late-sync.ts";
-import type { RecordDatabase, StoredRecord } from "../../../src/consensus/disk/level-database.ts";
+import type { RecordDatabase } from "../../../src/consensus/disk/level-database.ts";
 import { RecordQueue } from "../../../src/consensus/disk/record-queue.ts";
+import type { StoredRecord } from "../../../src/consensus/log-store/store-record.ts";
 
 /** Writes end when the test says so. */
 class HeldDatabase implements RecordDatabase {

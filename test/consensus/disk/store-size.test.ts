@@ -15,6 +15,7 @@ const KIB = 1024;
 const ENTRY_BYTES = 64 * KIB;
 const DATA_BYTES = 4_096 * KIB;
 const LIMITS = { baseBytesMin: 512 * KIB, dropBytesMin: 256 * KIB, compactBytesMin: 256 * KIB };
+const PAYLOAD_SIZES = { recordBytesMin: 4 * KIB, writeBytesMin: ENTRY_BYTES, fileBytes: 256 * KIB };
 /** The constant part of the budget, garbage below the limit, and partly used tables. */
 const CONSTANT_BYTES = 1_536 * KIB;
 /** The size that the manual asks for, without the minimum of free space. */
@@ -35,7 +36,7 @@ class Replicas {
   #requested = new Set<number>();
 
   static async start(groups: number, options = {}): Promise<Replicas> {
-    subject = new LevelSubject(options, LIMITS);
+    subject = new LevelSubject(options, LIMITS, PAYLOAD_SIZES);
     const replicas = Object.assign(new Replicas(), {
       store: subject.open(),
       sizes: Array(groups).fill(DATA_BYTES / groups),

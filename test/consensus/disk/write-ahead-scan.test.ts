@@ -17,7 +17,7 @@ let path: string;
 const SIZES = [20, 5_000, 40_000, 10, 32_700, 100, 70_000, 300];
 
 beforeAll(async () => {
-  const database = new LevelDatabase(folder);
+  const database = new LevelDatabase(folder, () => false);
   await database.open();
   for (const [at, size] of SIZES.entries())
     await database.write([{ sequence: at + 1, bytes: Buffer.alloc(size, at) }], true);

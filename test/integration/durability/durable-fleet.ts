@@ -104,6 +104,11 @@ export class DurableFleet {
     writeFileSync(join(folder, file), content);
   }
 
+  /** The names of a member's payload files. */
+  payloadFiles(member: number): readonly string[] {
+    return readdirSync(join(this.dataDir(member), "log")).filter((name) => name.endsWith(".payloads"));
+  }
+
   /** The member that leads most shards. */
   async busiestLeader(): Promise<number> {
     const status = await this.cluster.status();

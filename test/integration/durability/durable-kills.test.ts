@@ -10,6 +10,7 @@ import { RespClient } from "../../support/resp-client.ts";
 import { IncrementLoad, WriteLoad } from "../load.ts";
 import { waitUntil } from "../wait-until.ts";
 import { DurableFleet } from "./durable-fleet.ts";
+import { LargeWrites } from "./large-writes.ts";
 
 const ROUNDS = Number(process.env.CREMA_KILL_ROUNDS ?? 3);
 const COUNTERS = Array.from({ length: 8 }, (_, index) => `counter:${index}`);
@@ -23,6 +24,7 @@ it(
     const options = { ports: fleet.respPorts, workers: 3, depth: 4, resend: false };
     const writes = new WriteLoad(options).start();
     const increments = new IncrementLoad({ ...options, workers: 2 }, COUNTERS).start();
+    const large = new LargeWrites({ ...options, workers: 2 }).start();
     for (let round = 0; round < ROUNDS; round++) {
       const before = writes.acknowledgedCount;
       await waitUntil("the load runs", 30_000, () => (writes.acknowledgedCount > before + 60 ? true : null));
@@ -33,9 +35,11 @@ it(
       await fleet.kill(victims);
       await fleet.startStopped();
     }
-    await Promise.all([writes.stop(), increments.stop()]);
+    await Promise.all([writes.stop(), increments.stop(), large.stop()]);
     expect([0, 1, 2].map((member) => fleet.node(member).ready.nodeId)).toEqual(ids);
     for (const port of fleet.respPorts) expect(await writes.verify(port)).toEqual([]);
+    await large.expectKept(fleet.respPorts[0] ?? 0);
+    expect(fleet.payloadFiles(0)).not.toEqual([]);
     await expectExact(increments, fleet.respPorts[0] ?? 0);
   },
   600_000 + ROUNDS * 20_000,

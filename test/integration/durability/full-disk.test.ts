@@ -13,6 +13,7 @@ import { freePorts, TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
 import { waitUntil } from "../wait-until.ts";
 import { DurableFleet } from "./durable-fleet.ts";
+import { LargeWrites } from "./large-writes.ts";
 
 it("a lone node with too little space answers reads and refuses writes, and says why", async () => {
   const root = mkdtempSync(join(tmpdir(), "crema-low-disk-"));
@@ -120,6 +121,29 @@ for (const fsync of ["always", "interval:200"])
     expect(moved.exit).toBeNull();
     for (const port of fleet.respPorts) expect(await load.verify(port)).toEqual([]);
   });
+
+it("a lone node whose disk fills up during large writes resumes, and has them all after a kill", async (context) => {
+  const disk = mountSmallDisk();
+  if (disk === null) return skipWithout(context, "the right to mount a file system");
+  const flags = { "data-dir": join(disk, "data"), "min-free-disk": "0", shards: "1" };
+  const fleet = await DurableFleet.start(1, flags);
+  const load = new LargeWrites({ ports: fleet.respPorts, workers: 2, depth: 2, resend: false }).start();
+  const goesOn = (count = load.acknowledgedCount) =>
+    waitUntil("writes go on", 30_000, () => load.acknowledgedCount > count + 20 || null);
+  await goesOn();
+  fill(join(disk, "ballast"));
+  await waitUntil(
+    "the node knows that its disk is full",
+    30_000,
+    async () => /^crema_disk_full 1$/m.test(await fleet.node(0).httpText("/metrics")) || null,
+  );
+  rmSync(join(disk, "ballast"));
+  await goesOn();
+  await load.stop();
+  await fleet.kill([0]);
+  await fleet.startStopped();
+  await load.expectKept(fleet.respPorts[0] ?? 0);
+});
 
 /** As soon as somebody listens there. */
 function openLater(port: number): Promise<RespClient> {

@@ -1,8 +1,8 @@
 /** Overwrites a few keys with values that are large enough for payload files, and remembers what each key may hold. */
 import { createHash } from "node:crypto";
 import { expect } from "vitest";
+import { RespClient } from "../../support/resp-client.ts";
 import { Load, type Outcome } from "../load.ts";
-import { RespClient } from "../resp-client.ts";
 
 const VALUE_BYTES = 100_000;
 

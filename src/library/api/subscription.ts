@@ -172,9 +172,10 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     if (this.#state === "ended") return Promise.resolve(DONE);
     if (this.#waiting !== null)
       return Promise.reject(new TypeError("a subscription allows only one reader at a time"));
+    if (this.#unread.size > 0 && this.#hasTurn()) return Promise.resolve(this.#take());
     return new Promise((resolve) => {
       this.#waiting = { resolve };
-      this.readOn();
+      if (this.#unread.size === 0) this.readOn();
     });
   }
 
@@ -182,8 +183,10 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     if (this.#waiting === null) return;
     if (this.#unread.size === 0) {
       if (this.#state === "finishing") void this.return();
-    } else if (this.#pace.exempts(this.#unread.size) || this.#pace.takes(this)) {
-      this.#give(this.#waiting);
+    } else if (this.#hasTurn()) {
+      const { resolve } = this.#waiting;
+      this.#waiting = null;
+      resolve(this.#take());
     }
   }
 
@@ -203,13 +206,17 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     await this.return();
   }
 
-  #give({ resolve }: Waiting): void {
-    const unread = this.#unread.shift();
-    if (unread === undefined) return;
-    this.#waiting = null;
+  /** Returns whether a message may be read now. If not, {@link readOn} is called in a later turn. */
+  #hasTurn(): boolean {
+    return this.#pace.exempts(this.#unread.size) || this.#pace.takes(this);
+  }
+
+  /** Removes the oldest unread message, which must exist. */
+  #take(): IteratorResult<ReceivedMessage> {
+    const unread = this.#unread.shift() as Unread;
     this.#unreadBytes -= unread.message.text.length;
     this.#backlog.remove(unread.parcel);
-    resolve({ done: false, value: new ReceivedMessage(unread.message, unread.pattern) });
+    return { done: false, value: new ReceivedMessage(unread.message, unread.pattern) };
   }
 
   #end(): void {

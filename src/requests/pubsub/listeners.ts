@@ -10,8 +10,11 @@ export type { Message };
 
 /** Who hears messages. Never throws. */
 export interface Listener {
-  /** `pattern`: through which of its patterns; null: it listens to the channel itself. */
-  hear(message: Message, pattern: string | null): void;
+  /**
+   * `pattern`: through which of its patterns; null: it listens to the channel itself. All listeners of one message get the same set
+   * `reached`, in which those that share a link note that it has the message.
+   */
+  hear(message: Message, pattern: string | null, reached: Set<object>): void;
   /** Messages may have been lost. A listener that stays gets the later ones. */
   missed?(): void;
 }
@@ -19,16 +22,18 @@ export interface Listener {
 /** The listeners of one topic, each with the start of its subscription. Without a start, a listener gets every message that arrives. */
 type Subscribers = Map<Listener, SubscriptionStart | null>;
 
-interface HeldMessage {
+/** A message for the listeners of one topic. */
+interface Offer {
   readonly message: Message | LoggedMessage;
   readonly pattern: string | null;
   readonly subscribers: Subscribers;
+  readonly reached: Set<object>;
 }
 
 export class Listeners {
   readonly #table = new TopicTable<Subscribers>();
   /** The messages that wait for a pending start. All later messages of their listener wait behind them, so that the order is kept. */
-  readonly #held = new Map<Listener, HeldMessage[]>();
+  readonly #held = new Map<Listener, Offer[]>();
   /** Told when somebody has come to a topic, or left it. */
   readonly observers = new Set<(topic: Topic) => void>();
 
@@ -99,9 +104,11 @@ export class Listeners {
   /** Gives `message` to all who hear it; how often that was. */
   deliver(message: Message | LoggedMessage): number {
     let count = 0;
+    const reached = new Set<object>();
     this.#table.forEachHearing(message.kind, message.channel, (subscribers, pattern) => {
+      const offer = { message, pattern, subscribers, reached };
       for (const listener of subscribers.keys()) {
-        this.#offer(listener, message, pattern, subscribers);
+        this.#offer(listener, offer);
         count++;
       }
     });
@@ -112,23 +119,16 @@ export class Listeners {
   releaseHeld(): void {
     const all = [...this.#held];
     this.#held.clear();
-    for (const [listener, held] of all)
-      for (const { message, pattern, subscribers } of held)
-        this.#offer(listener, message, pattern, subscribers);
+    for (const [listener, held] of all) for (const offer of held) this.#offer(listener, offer);
   }
 
-  #offer(
-    listener: Listener,
-    message: HeldMessage["message"],
-    pattern: string | null,
-    subscribers: Subscribers,
-  ): void {
+  #offer(listener: Listener, offer: Offer): void {
+    const { message, pattern, subscribers, reached } = offer;
     const start = subscribers.get(listener);
     if (start === undefined) return;
     const held = this.#held.size === 0 ? undefined : this.#held.get(listener);
-    if (held !== undefined) held.push({ message, pattern, subscribers });
-    else if (start?.isPending === true && "sequence" in message)
-      this.#held.set(listener, [{ message, pattern, subscribers }]);
-    else if (start?.excludes(message) !== true) listener.hear(message, pattern);
+    if (held !== undefined) held.push(offer);
+    else if (start?.isPending === true && "sequence" in message) this.#held.set(listener, [offer]);
+    else if (start?.excludes(message) !== true) listener.hear(message, pattern, reached);
   }
 }

@@ -20,7 +20,14 @@ const WAITING_MAX = 1_000_000;
 /** Control frames may exceed both limits by this many. */
 const CONTROL_FRAMES_MAX = 500_000;
 
+/**
+ * The links share the body of a message of this size at any time. They share a smaller one only while it is the latest, because a weak map
+ * with a backlog of small messages makes each garbage collection take hundreds of milliseconds.
+ */
+const MAPPED_BYTES_MIN = 4 * 1024;
+
 const bodies = new WeakMap<Message, SharedBody>();
+let latest: { readonly message: Message; readonly body: SharedBody } | undefined;
 
 export class MessageQueue {
   readonly channel: Channel;
@@ -72,11 +79,11 @@ export class MessageQueue {
 }
 
 function bodyOf(message: Message): SharedBody {
-  let body = bodies.get(message);
-  if (body === undefined) {
-    body = new SharedBody(messageBytes(message), (writer) => writeMessage(writer, message));
-    bodies.set(message, body);
-  }
+  if (latest?.message === message) return latest.body;
+  const bytes = messageBytes(message);
+  const body = bodies.get(message) ?? new SharedBody(bytes, (writer) => writeMessage(writer, message));
+  if (bytes >= MAPPED_BYTES_MIN) bodies.set(message, body);
+  else latest = { message, body };
   return body;
 }
 

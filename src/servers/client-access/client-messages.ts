@@ -21,6 +21,7 @@ import {
   topicBytes,
 } from "../../requests/pubsub/message-frames.ts";
 import { MessageQueue, messageBytes } from "../../requests/pubsub/message-queue.ts";
+import type { Publisher, PublisherTurns } from "../../requests/pubsub/publisher-turns.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
 import type { Topic } from "../../requests/pubsub/topic-table.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
@@ -33,13 +34,12 @@ interface Subscription extends Listener {
   readonly topics: readonly Topic[];
 }
 
-export class ClientMessages {
+export class ClientMessages implements Publisher {
   readonly #messages: PubSubApi;
+  readonly #turns: PublisherTurns;
   readonly #channel: Channel;
   readonly #queue: MessageQueue;
   readonly #subscriptions = new Map<number, Subscription>();
-  /** A message is sent once, however many subscriptions match. The client matches it again. */
-  readonly #forwarded = new WeakSet<Message>();
   /** A frame that a full link drops is not repeated, because the previous confirmation expires by itself. */
   readonly #sendLiveness = (): void => {
     const writer = this.#channel.beginFrame(FRAME_MESSAGES, "light");
@@ -51,12 +51,11 @@ export class ClientMessages {
   /** The messages that wait to be published, by the ids of their calls, oldest first. */
   readonly #held = new Map<number, Message>();
   #heldBytes = 0;
-  /** Whether another node has to catch up before the next message is published. */
-  #isPaced = false;
   #topicBytes = 0;
 
-  constructor(messages: PubSubApi, channel: Channel, backlogs: Backlogs) {
+  constructor(messages: PubSubApi, turns: PublisherTurns, channel: Channel, backlogs: Backlogs) {
     this.#messages = messages;
+    this.#turns = turns;
     this.#channel = channel;
     this.#queue = new MessageQueue(
       channel,
@@ -76,6 +75,10 @@ export class ClientMessages {
     else if (operation === OP_SUBSCRIBE && !this.#subscriptions.has(id))
       this.#subscribe(id, this.#readTopics(reader));
     else throw new WireError("unexpected pub/sub operation", 0);
+  }
+
+  advance(): void {
+    this.#publishHeld(false);
   }
 
   drained(): void {
@@ -104,18 +107,15 @@ export class ClientMessages {
     this.#publishHeld(this.#heldBytes > HELD_BYTES_MAX);
   }
 
-  /** Publishes the held messages in order, at the pace of the other nodes, which may have far more to do for each. A forced call does not wait. */
+  /** Publishes the held messages in order, at the pace at which they are delivered. A forced call does not wait. */
   #publishHeld(isForced: boolean): void {
     for (const [id, message] of this.#held) {
-      if (this.#isPaced && !isForced) return;
+      if (!isForced && this.#turns.holdsBack(this)) return;
       this.#held.delete(id);
       this.#heldBytes -= messageBytes(message);
-      this.#respond(id, this.#messages.publish(message));
-      if (this.#isPaced) continue;
-      this.#isPaced = this.#messages.awaitsOthers(() => {
-        this.#isPaced = false;
-        this.#publishHeld(false);
-      });
+      const subscribers = this.#messages.publish(message);
+      this.#respond(id, subscribers);
+      this.#turns.published(subscribers);
     }
   }
 
@@ -135,7 +135,10 @@ export class ClientMessages {
       this.#respond(id, denial);
       return;
     }
-    const subscription: Subscription = { topics, hear: (message) => this.#forward(message) };
+    const subscription: Subscription = {
+      topics,
+      hear: (message, _, reached) => this.#forward(message, reached),
+    };
     this.#subscriptions.set(id, subscription);
     this.#topicBytes += topicBytes(topics);
     for (const topic of topics) this.#messages.listen(topic, subscription);
@@ -153,9 +156,10 @@ export class ClientMessages {
     for (const topic of subscription.topics) this.#messages.leave(topic, subscription);
   }
 
-  #forward(message: Message): void {
-    if (this.#forwarded.has(message)) return;
-    this.#forwarded.add(message);
+  /** Sends a message once, however many subscriptions match. The client matches it again. */
+  #forward(message: Message, reached: Set<object>): void {
+    if (reached.has(this)) return;
+    reached.add(this);
     if (!this.#queue.add(message)) this.#cutOff();
   }
 

@@ -2,6 +2,7 @@
 
 import { CremaError } from "../../foundation/base/errors.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
 import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -12,6 +13,7 @@ import {
   FRAME_WATCH,
 } from "../../network/transport/format/frame-types.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
+import { PublisherTurns } from "../../requests/pubsub/publisher-turns.ts";
 import type { PubSub } from "../../requests/pubsub/pubsub.ts";
 import type { Router } from "../../requests/routing/router.ts";
 import { ClientMessages } from "./client-messages.ts";
@@ -19,6 +21,7 @@ import type { ConnectedClients } from "./connected-clients.ts";
 import { type UserServingNode, userFrames } from "./serve-user.ts";
 
 export interface ServingNode extends UserServingNode {
+  readonly clock: Clock;
   readonly links: PeerLinks;
   readonly turns: TurnWatch;
   readonly transit: TransitBudget;
@@ -35,6 +38,7 @@ export interface ServingNode extends UserServingNode {
  */
 export function serveClients(node: ServingNode): void {
   const { links, turns, forwarding, watches } = node;
+  const publishers = new PublisherTurns(node.clock, node.messages);
   links.setChannelHandler("client", (channel) => {
     const { login } = channel.terms;
     node.connectedClients.opened(channel);
@@ -55,7 +59,7 @@ export function serveClients(node: ServingNode): void {
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
       if (type === FRAME_REQUESTS && node.router.refusal) return;
       if (type === FRAME_MESSAGES) {
-        messages ??= new ClientMessages(node.messages, channel, node.transit.unsent);
+        messages ??= new ClientMessages(node.messages, publishers, channel, node.transit.unsent);
         messages.onFrame(body);
       } else serve(type, body);
     };

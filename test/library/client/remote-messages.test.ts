@@ -59,6 +59,26 @@ it("a burst of a client is published at the pace of the other members, and arriv
   expect(heard).toEqual([texts, texts, texts]);
 });
 
+it("the messages of clients cause a limited number of deliveries in one turn of their member", async () => {
+  const cluster = new VirtualCluster(8);
+  const { node, clock } = cluster.start(1, [], { shards: 1 });
+  expect(await cluster.until(() => cluster.ready, 60_000)).toBe(true);
+  const { messageApi } = await connected(cluster, 9);
+  const turns = [];
+  let inTurn = 0;
+  const hear = () => {
+    if (inTurn++ > 0) return;
+    clock.defer(() => {
+      turns.push(inTurn);
+      inTurn = 0;
+    });
+  };
+  for (let at = 0; at < 200; at++) node.messages.listen({ kind: "channel", name: "news" }, { hear });
+  await cluster.settle(Promise.all(Array.from({ length: 1_000 }, () => messageApi.publish("news", "m"))));
+  await cluster.run(10);
+  expect(turns).toEqual(Array(5).fill(40_000));
+});
+
 it("a subscriber that reads at once keeps up with any burst that its socket delivers in one turn", async () => {
   const pace = new WatchPace(new VirtualClock(), true);
   const reader = new SubscriptionReader(pace, new Backlogs(new VirtualClock()), undefined, () => {});

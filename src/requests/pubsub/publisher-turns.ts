@@ -1,11 +1,11 @@
 /**
- * Slows the publishers of one server to the pace at which their messages are delivered. A `PUBLISH` is a short request, but costs a hundred
+ * Slows the publishers on one port to the pace at which their messages are delivered. A `PUBLISH` is a short request, but costs a hundred
  * times that with a hundred subscribers. Without a limit, the turns of this node would grow long and its links would fill with messages,
  * and every other request needs several turns and both directions of a link.
  * @see docs/decisions/0081-overload.md
  */
-import type { Clock } from "../../../foundation/ports/clock.ts";
-import type { PubSubApi } from "../../../requests/pubsub/pubsub-api.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import type { PubSubApi } from "./pubsub-api.ts";
 
 /** The deliveries that the publishers may cause in one turn of the event loop, on all nodes. Each takes about a microsecond. */
 const DELIVERIES_MAX = 40_000;

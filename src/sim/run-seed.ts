@@ -150,6 +150,7 @@ class Run {
     this.#enabled = drawFaults(random, options);
     this.#limits = drawLimits(options, this.#enabled.includes("eviction"));
     this.#memory = this.#limits === null ? null : smallMemory(this.#limits);
+    const hasDistantLimit = this.#limits === null && this.#enabled.includes("memory-limit");
     this.#fleet = new Fleet({
       seed: options.seed,
       keyHash,
@@ -163,7 +164,7 @@ class Run {
         drainTimeoutMs: 3_600_000,
         // So small that consumers of the change stream often fall out of it.
         changeBacklogBytes: 64 * 1024,
-        ...(this.#limits ?? (this.#enabled.includes("memory-limit") ? DISTANT_LIMIT : {})),
+        ...(hasDistantLimit ? DISTANT_LIMIT : this.#limits),
         ...nodeOptionsOf(this.#enabled),
       },
       ...(this.#enabled.includes("workers") ? { workerAt } : {}),
@@ -204,6 +205,7 @@ class Run {
       durable: this.#durable,
       seedsFor: (machine) => this.#seedsFor(machine),
     });
+    if (hasDistantLimit) this.#storm.count("memory-limit", 1);
     for (let machine = 0; machine < options.nodes; machine++) this.#fleet.addMachine();
     this.#watch();
   }

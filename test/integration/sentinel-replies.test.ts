@@ -79,7 +79,9 @@ it.skipIf(lacksPrograms("redis-server"))(
         const isSettled = [replies.replicas, replies.slaves, replies.sentinels].every(
           (list) => up(list) === usable - 1 && down(list) === 3 - usable,
         );
-        return isSettled && replies.quorum.includes(`${usable} usable`) && replies;
+        if (!isSettled || !replies.quorum.includes(`${usable} usable`)) return false;
+        // The first of these replies may be from before the sentinel had settled.
+        return repliesOf(real);
       });
       for (const name of excluded) delete expected[name];
       await expect.poll(() => repliesOf(own), { timeout: 30_000 }).toMatchObject(expected);

@@ -1,6 +1,7 @@
 /** Compares a shard with the copy that a consumer of the change stream has made of it. */
 
 import type { CacheMachine } from "../storage/shard/cache-machine.ts";
+import { LEASED_EXPIRY_MS } from "../storage/shard/changes/change-record.ts";
 import { isExpiringHash } from "../storage/store/collections/hash.ts";
 import { TextHash } from "../storage/store/text-hash.ts";
 import { kindOf } from "../storage/store/value-table.ts";
@@ -20,7 +21,8 @@ export function contentsOf(cache: CacheMachine): Map<string, string> {
       const comparable = isExpiringHash(value) ? value.copy() : null;
       comparable?.rebase(0);
       kind.digest(hash, comparable ?? value);
-      const expiry = expiresAtMs === null ? "never" : (momentMs ?? "unknown");
+      const withoutTtl = cache.locks.leases.has(key, version) ? LEASED_EXPIRY_MS : "never";
+      const expiry = expiresAtMs === null ? withoutTtl : (momentMs ?? "unknown");
       contents.set(key, `${kind.name} ${hash.take().join(".")}, version ${version}, expires ${expiry}`);
     }
   return contents;

@@ -113,6 +113,14 @@ describe("a fleet of another shape", () => {
   );
 });
 
+test.each([
+  ["a connection whose AUTH a node without a majority has refused", 920_100_036n],
+  ["a copy of a key that ends with a lease", 920_100_054n],
+])("the checkers accept %s", async (_, seed) => {
+  const report = await runSeed(resolveRunOptions({ seed, chaosMs: 6_000, shards: 4 }));
+  expect(report.failure, told(report)).toBeNull();
+});
+
 test("the final checks wait for a drain request that arrives after the faults have ended", async () => {
   const report = await runSeed(resolveRunOptions({ seed: 996_291_628n, chaosMs: 6_000, shards: 4 }));
   expect(report.failure, told(report)).toBeNull();

@@ -3,6 +3,7 @@
 import { findMember } from "../../fleet/cluster/cluster-map.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { BY_PROGRAM, type SettingsChange } from "../../requests/contracts/settings-api.ts";
+import type { Reply } from "../../streams/import/resp/reply-parser.ts";
 import { outcomeOf } from "../faults/checked-workload.ts";
 import { mismatch, type Operation, textOf } from "./operation.ts";
 import type { Command } from "./redis-model.ts";
@@ -14,6 +15,8 @@ export class ClusterUser {
   readonly #name: string;
   readonly #admin: RedisPort;
   readonly #port: RedisPort;
+  /** A node without a majority refuses AUTH, and the connection then stays the default user's. */
+  #isSignedIn = false;
 
   /** `admin` makes the changes, and `port` has the connection. */
   constructor(name: string, admin: RedisPort, port: RedisPort) {
@@ -28,10 +31,10 @@ export class ClusterUser {
     if (!(await this.#isConfirmed(this.#admin.settings.setUser(this.#name, rules, BY_PROGRAM)))) return [];
     const allowed = `${prefixes[0]}unused`;
     return [
-      { commands: [["AUTH", this.#name, "secret"]], check: (reply) => mismatch(reply, "OK") },
-      denied(["SET", FORBIDDEN, "1"]),
-      denied(["MGET", allowed, FORBIDDEN]),
-      denied(["EVAL", "return redis.call('GET', ARGV[1])", "1", allowed, FORBIDDEN]),
+      { commands: [["AUTH", this.#name, "secret"]], check: (reply) => this.#checkSignIn(reply) },
+      this.#denied(["SET", FORBIDDEN, "1"]),
+      this.#denied(["MGET", allowed, FORBIDDEN]),
+      this.#denied(["EVAL", "return redis.call('GET', ARGV[1])", "1", allowed, FORBIDDEN]),
     ];
   }
 
@@ -39,7 +42,7 @@ export class ClusterUser {
   async delete(): Promise<Operation[]> {
     if (!this.#admin.life.process.running) return [];
     const deletion = this.#admin.settings.deleteUsers([this.#name], BY_PROGRAM);
-    return (await this.#isConfirmed(deletion)) ? [denied(["PING"])] : [];
+    return (await this.#isConfirmed(deletion)) ? [this.#denied(["PING"])] : [];
   }
 
   async #isConfirmed(change: Promise<SettingsChange>): Promise<boolean> {
@@ -49,13 +52,19 @@ export class ClusterUser {
     if (outcome instanceof CremaError || map === null) return false;
     return findMember(map, nodeId)?.state === "alive" && !outcome.unconfirmed.includes(nodeId);
   }
-}
 
-function denied(command: Command): Operation {
-  return {
-    commands: [command],
-    feature: "users",
-    check: (reply) =>
-      /^"-(NOPERM|NOAUTH|ERR The user .* can't access)/.test(textOf(reply)) ? null : "expected a denial",
-  };
+  #checkSignIn(reply: Reply): string | null {
+    this.#isSignedIn = true;
+    return mismatch(reply, "OK");
+  }
+
+  #denied(command: Command): Operation {
+    const isDenial = (reply: Reply): boolean =>
+      /^"-(NOPERM|NOAUTH|ERR The user .* can't access)/.test(textOf(reply));
+    return {
+      commands: [command],
+      feature: "users",
+      check: (reply) => (isDenial(reply) || !this.#isSignedIn ? null : "expected a denial"),
+    };
+  }
 }

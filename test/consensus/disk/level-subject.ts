@@ -32,6 +32,15 @@ export type DiskState = "well" | "full" | "broken";
 /** Replicas that leave a store only the constant part of its budget, so that it gives up fallbacks all the time. */
 export const WITHOUT_DATA = { checkpointLogBytes: 0, dataBytes: () => 0, requestCheckpoint: () => {} };
 
+/** These thresholds make a store tidy its log after a few small writes. */
+export const EAGER = {
+  dropBytesMin: 1,
+  dropRecordsMin: 1,
+  cleanBytesMin: 2_000,
+  baseBytesMin: 2_000,
+  compactBytesMin: 8_000,
+};
+
 /** Sizes at which about half of the records of a `StoreModel` go to payload files, a few to each file. */
 export const SMALL_PAYLOADS: PayloadSizes = { recordBytesMin: 150, writeBytesMin: 150, fileBytes: 1_500 };
 

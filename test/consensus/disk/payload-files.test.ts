@@ -9,17 +9,10 @@ import { LOG_END_FILE } from "../../../src/consensus/disk/mark-file.ts";
 import { parseFsync } from "../../../src/foundation/base/fsync-policy.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { folderBytes } from "../../support/folder-bytes.ts";
-import { interceptFiles, LevelSubject, SMALL_PAYLOADS, WITHOUT_DATA } from "./level-subject.ts";
+import { EAGER, interceptFiles, LevelSubject, SMALL_PAYLOADS, WITHOUT_DATA } from "./level-subject.ts";
 import { StoreModel, stateText } from "./store-calls.ts";
 
 const LARGE_BYTES = 100_000;
-const EAGER = {
-  dropBytesMin: 1,
-  dropRecordsMin: 1,
-  cleanBytesMin: 2_000,
-  baseBytesMin: 2_000,
-  compactBytesMin: 8_000,
-};
 const DAMAGED = { code: "CREMA_STORE_DAMAGED" };
 
 function newSubject(...parts: ConstructorParameters<typeof LevelSubject>): LevelSubject {

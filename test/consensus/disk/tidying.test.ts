@@ -5,16 +5,9 @@
 import { readdirSync } from "node:fs";
 import { afterEach, expect, it } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { LevelSubject, WITHOUT_DATA } from "./level-subject.ts";
+import { EAGER, LevelSubject, WITHOUT_DATA } from "./level-subject.ts";
 import { StoreModel, stateText } from "./store-calls.ts";
 
-const EAGER = {
-  dropBytesMin: 1,
-  dropRecordsMin: 1,
-  cleanBytesMin: 2_000,
-  baseBytesMin: 2_000,
-  compactBytesMin: 8_000,
-};
 let subject: LevelSubject;
 
 afterEach(() => subject.dispose());

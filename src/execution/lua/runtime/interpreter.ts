@@ -187,7 +187,7 @@ export class Interpreter implements TailCall {
     this.charge(length >>> 4);
   }
 
-  /** Something of `bytes` is about to be made. Copying them takes time as well. A metered script then pays `meteredBytes` likewise. */
+  /** Charges the memory and the copying time of an allocation of `bytes`. A metered script also pays for `meteredBytes`. */
   allocate(bytes: number, meteredBytes = 0): void {
     // NaN, as from zero times infinity, would switch the limit off.
     if (!(bytes > 0)) return;

@@ -55,7 +55,7 @@ export const ROUND_LENGTH = 64;
 
 /** A value that lies on the heap. A handle may keep it, to read the value again without finding its record. */
 export interface HeldValue {
-  /** It is null once the record has another value, or the same one in packed form. */
+  /** The collection is null once the record has another value, or the same one in packed form. */
   readonly value: Collection | null;
 }
 

@@ -19,6 +19,11 @@ import type { ShardWrites } from "./shard-writes.ts";
 const LEFT_AFTER_MS = 2_000;
 /** Longer than one takes mostly: it is time to see which processes have ended. All that they have left may stand in one line. */
 const SLOW_AFTER_MS = 200;
+/**
+ * The time that a coordinator gets to end its committed transaction, after a leader has found it overdue. Only the first `end` of a part
+ * gets its replies, and a stall of the log makes a transaction overdue at the moment when its coordinator learns of the commit.
+ */
+const HEAD_START_MS = 1_000;
 /** For one command. What fails is begun again. */
 const PATIENCE_MS = 5_000;
 
@@ -48,10 +53,10 @@ export class OrphanedTransactions {
       const beforeMs = nowMs - LEFT_AFTER_MS;
       const shard = shardOfGroup(group.id);
       for (const prepared of cache.transactions.heldSince(beforeMs, true))
-        this.#ask(shard, prepared, () => cache.transactions.queuedWith(prepared));
+        this.#ask(shard, prepared, HEAD_START_MS, () => cache.transactions.queuedWith(prepared));
       if (cache.transactions.heldSince(nowMs - SLOW_AFTER_MS).length > 0)
-        for (const prepared of cache.transactions.leftBehind(this.#isDead)) this.#ask(shard, prepared);
-      for (const decision of cache.transactions.decidedSince(beforeMs)) this.#spread(shard, decision);
+        for (const prepared of cache.transactions.leftBehind(this.#isDead)) this.#ask(shard, prepared, 0);
+      for (const decision of cache.transactions.decidedSince(beforeMs)) void this.#spread(shard, decision);
       for (const { id } of cache.transactions.abandonedPieces(nowMs)) this.#discard(shard, id);
     }
     return delayMs;
@@ -60,27 +65,36 @@ export class OrphanedTransactions {
   /**
    * What is prepared on `shard` ends as the deciding shard says. If its process has not ended it by then, the `queued` parts of that process are
    * resolved at once: gossip knows nothing of a dead client, and each of its parts would hold the keys for the full time in turn.
+   * A part that has committed is ended only after `headStartMs`.
    */
-  #ask(shard: ShardId, { id }: PrepareOp, queued: () => readonly PrepareOp[] = () => []): void {
+  #ask(
+    shard: ShardId,
+    { id }: PrepareOp,
+    headStartMs: number,
+    queued: () => readonly PrepareOp[] = () => [],
+  ): void {
     const name = `${shard}<${nameOfTransaction(id)}`;
     if (!this.#begin(name)) return;
     const { session, sequence } = id;
     const others = queued();
+    const end = (commits: boolean): void =>
+      this.#send(shard, { type: "end", id, commits }, name, (ended) => {
+        this.#underWay.delete(name);
+        if (Array.isArray(ended)) for (const other of others) this.#ask(shard, other, 0);
+      });
     this.#send(id.shard, { type: "decide", session, sequence }, name, (outcome) => {
       if (outcome === null) this.#underWay.delete(name);
-      else
-        this.#send(shard, { type: "end", id, commits: outcome === 1 }, name, (ended) => {
-          this.#underWay.delete(name);
-          if (Array.isArray(ended)) for (const other of others) this.#ask(shard, other);
-        });
+      else if (outcome === 1 && headStartMs > 0) void this.#writes.pause(headStartMs).then(() => end(true));
+      else end(outcome === 1);
     });
   }
 
   /** All participants of what was committed on `shard` do their parts, and then it is forgotten. */
-  #spread(shard: ShardId, { session, sequence, participants }: DecisionRecord): void {
+  async #spread(shard: ShardId, { session, sequence, participants }: DecisionRecord): Promise<void> {
     const id = { shard, session, sequence };
     const name = nameOfTransaction(id);
     if (!this.#begin(name)) return;
+    await this.#writes.pause(HEAD_START_MS);
     let left = participants.length;
     for (const participant of participants)
       this.#send(participant, { type: "end", id, commits: true }, name, () => {

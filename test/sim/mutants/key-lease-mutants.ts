@@ -33,16 +33,20 @@ export const KEY_LEASE_MUTANTS: readonly Mutant[] = Object.freeze([
     },
     { shards: 1, faults: ["key-leases", "split"] },
   ),
-  mutant(
-    "merge-forgets-leases",
-    "The leased keys of a merged shard stay for ever.",
-    {
-      file: "src/storage/shard/locks/lock-table.ts",
-      find: 'else if (record.type === "lease") this.leases.restore(record);',
-      replace: 'else if (record.type === "lease") return;',
-    },
-    { shards: 4, faults: ["key-leases", "merge"] },
-  ),
+  {
+    ...mutant(
+      "merge-forgets-leases",
+      "The leased keys of a merged shard stay for ever.",
+      {
+        file: "src/storage/shard/locks/lock-table.ts",
+        find: 'else if (record.type === "lease") this.leases.restore(record);',
+        replace: 'else if (record.type === "lease") return;',
+      },
+      { shards: 4, faults: ["key-leases", "merge"] },
+    ),
+    // The comparison of a merged shard with its two halves includes leases, and runs before a lease can end.
+    caughtBy: ["key-leases", "one-owner"],
+  },
   mutant("guard-takes-any-holder", "A shard applies a guarded transaction although its ticket has ended.", {
     file: "src/storage/shard/transactions/transaction.ts",
     find: "return shard.locks.isHeld(ticket);",

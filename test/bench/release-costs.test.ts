@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { compareCosts, compareMean } from "./release-costs.ts";
+import { compareCosts, compareMean, EXEMPT_ROWS } from "./release-costs.ts";
+import { RELEASE_ROWS } from "./rows.ts";
 
 const measured = (perSecond, cores, loadCores = 0) => ({ perSecond, serverCores: [cores, cores], loadCores });
 const peer = measured(1_000, 0.5);
@@ -18,6 +19,15 @@ it("a build is slower only if most pairs say so", () => {
   const [equal, slow] = [1_000, 750].map((perSecond) => ({ ours: measured(perSecond, 0.5), peer }));
   expect(compareCosts({ type: "resp" }, [equal, slow, equal]).isSlower).toBe(false);
   expect(compareCosts({ type: "resp" }, [slow, equal, slow]).isSlower).toBe(true);
+});
+
+it("an exempt row exists, and still fails below its own floor", () => {
+  for (const [name, floor] of EXEMPT_ROWS) {
+    const { work } = RELEASE_ROWS[name];
+    const isSlowerAt = (ratio) =>
+      compareCosts(work, [{ ours: measured(1_000 * ratio, 0.5), peer }], floor).isSlower;
+    expect([isSlowerAt(1.1 * floor), isSlowerAt(0.9 * floor)]).toEqual([false, true]);
+  }
 });
 
 it("the load counts only if it runs Crema's code", () => {

@@ -9,6 +9,16 @@ export const RATIO_MIN = 0.85;
 /** The run fails below this geometric mean of its rows, in which their noise cancels out. */
 export const MEAN_RATIO_MIN = 0.95;
 
+/**
+ * The rows that are slower than the last release in exchange for a right result, with their own floors. The changelog states each of them.
+ * They are left out of the mean. The next release empties this table.
+ */
+export const EXEMPT_ROWS: ReadonlyMap<string, number> = new Map([
+  // Pipelined writes across shards keep their order. See docs/decisions/0083-order-across-shards.md.
+  ["Redis SET, 64 x P=16", 0.15],
+  ["SET with a change stream", 0.15],
+]);
+
 export interface Comparison {
   /** The median processor time per operation of each build, in microseconds. */
   readonly oursUs: number;
@@ -18,11 +28,15 @@ export interface Comparison {
   readonly isSlower: boolean;
 }
 
-export function compareCosts(work: Work, pairs: readonly Pair<Measurement>[]): Comparison {
+export function compareCosts(
+  work: Work,
+  pairs: readonly Pair<Measurement>[],
+  ratioMin = RATIO_MIN,
+): Comparison {
   const ours = pairs.map((pair) => costUs(work, pair.ours));
   const other = pairs.map((pair) => costUs(work, pair.peer));
   const ratio = median(ours.map((us, at) => other[at] / us));
-  return { oursUs: median(ours), otherUs: median(other), ratio, isSlower: !(ratio >= RATIO_MIN) };
+  return { oursUs: median(ours), otherUs: median(other), ratio, isSlower: !(ratio >= ratioMin) };
 }
 
 /** Whether the rows with these ratios are slower together, which many small losses can cause. */

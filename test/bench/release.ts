@@ -12,7 +12,14 @@ import { exitInOrder, expectBuilt, secondsOf, shardsOf, understood, wholeNumber 
 import { type Measurement, measure } from "./measuring.ts";
 import { type Pair, runPairs } from "./pairing.ts";
 import { findPrograms } from "./programs.ts";
-import { type Comparison, compareCosts, compareMean, MEAN_RATIO_MIN, RATIO_MIN } from "./release-costs.ts";
+import {
+  type Comparison,
+  compareCosts,
+  compareMean,
+  EXEMPT_ROWS,
+  MEAN_RATIO_MIN,
+  RATIO_MIN,
+} from "./release-costs.ts";
 import { RELEASE_ROWS, type Side } from "./rows.ts";
 import { Stage } from "./stage.ts";
 import { table } from "./table.ts";
@@ -49,11 +56,12 @@ const ratios: number[] = [];
 for (const [name, side] of given.rows) {
   console.error(name);
   try {
-    const { oursUs, otherUs, ratio, isSlower } = await compare(side);
-    const verdict = isSlower ? "SLOWER" : "ok";
+    const ownFloor = EXEMPT_ROWS.get(name);
+    const { oursUs, otherUs, ratio, isSlower } = await compare(side, ownFloor ?? RATIO_MIN);
+    const verdict = `${isSlower ? "SLOWER" : "ok"}${ownFloor === undefined ? "" : ` (exempt, floor ${ownFloor})`}`;
     lines.push([name, ...[oursUs, otherUs, ratio].map((each) => each.toFixed(2)), verdict]);
-    if (verdict === "SLOWER") process.exitCode = 1;
-    ratios.push(ratio);
+    if (isSlower) process.exitCode = 1;
+    if (ownFloor === undefined) ratios.push(ratio);
   } catch (error) {
     console.error(error);
     lines.push([name, "", "", "", "FAILED"]);
@@ -115,7 +123,7 @@ function checkoutOf(against: string): string {
   return join(TOOL_CACHE, `release-${against}`);
 }
 
-async function compare(side: Side): Promise<Comparison> {
+async function compare(side: Side, ratioMin: number): Promise<Comparison> {
   const ours = await warmUp(stages[0], side);
   const peer = await warmUp(stages[1], side);
   const onPair = (title: string, pair: Pair<Measurement>): void =>
@@ -123,8 +131,8 @@ async function compare(side: Side): Promise<Comparison> {
   const run = async (pairs: number) => (await runPairs({ pairs, runAgainMax: 0, ours, peer, onPair })).pairs;
   const first = await run(given.pairs);
   // A few pairs can be unlucky, so a row fails only on three times as many.
-  const more = compareCosts(side.work, first).isSlower ? await run(2 * given.pairs) : [];
-  return compareCosts(side.work, [...first, ...more]);
+  const more = compareCosts(side.work, first, ratioMin).isSlower ? await run(2 * given.pairs) : [];
+  return compareCosts(side.work, [...first, ...more], ratioMin);
 }
 
 /** Starts and warms up the cluster of `side`. Returns the function that takes one measurement. */

@@ -97,7 +97,7 @@ async function killOne(kill: number): Promise<void> {
   try {
     await awake();
     const killedAtMs = performance.now();
-    if (values.freeze) victim.server.freeze();
+    if (values.freeze) victim.server.signal("SIGSTOP");
     else void victim.server.kill();
     const times = await Promise.all(
       led.map(async (shard, turn) => {

@@ -11,6 +11,7 @@ import { Histogram } from "./histogram.ts";
 import { DEFAULT_DATA, KEY_BYTES, KEY_COUNT, type RespWork } from "./job.ts";
 import { RespLoad } from "./load/resp-load.ts";
 import { Tally } from "./tally.ts";
+import { waitUntil } from "./wait-until.ts";
 
 const STORED_VALUE_BYTES = 1_000;
 const PROBE_PAUSE_MS = 2;
@@ -49,7 +50,10 @@ try {
     const startedAtMs = performance.now();
     const replica = new CremaProcess("replica", flags, { profileDirectory: values.profile ?? null });
     opened.push(() => replica.server.stop());
-    await replica.untilReady();
+    // The polls of `untilReady` are too far apart for a measurement.
+    await waitUntil("the replica is ready", 30_000, () =>
+      replica.server.isReady ? null : replica.server.tail(),
+    );
     const syncSeconds = (performance.now() - startedAtMs) / 1_000;
     const bytes = keys * (KEY_BYTES + STORED_VALUE_BYTES) + KEY_COUNT * (KEY_BYTES + DEFAULT_DATA.valueBytes);
     console.log(

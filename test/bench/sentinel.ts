@@ -8,9 +8,9 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { freePorts } from "../support/free-ports.ts";
+import { ServerProcess } from "../support/server-process.ts";
 import { PYTHON } from "../support/tool-cache.ts";
 import { CremaProcess } from "./clusters/crema-process.ts";
-import { ServerProcess } from "./clusters/server-process.ts";
 import { missingToSettle } from "./clusters/settled.ts";
 import { waitUntil } from "./wait-until.ts";
 
@@ -36,7 +36,7 @@ class Client {
   #doneAtMs = 0;
 
   constructor(name: string, program: string, argv: readonly string[]) {
-    this.process = new ServerProcess(name, program, argv, { onLine: (line) => this.#read(line) });
+    this.process = new ServerProcess(name, [program, ...argv], { onLine: (line) => this.#read(line) });
   }
 
   untilProgress(): Promise<void> {

@@ -1,9 +1,9 @@
 /** One machine of the drill: the built `crema-node` in a memory cgroup of its own, with the environment of the shipped unit. */
-import { type ChildProcess, execFile, spawn } from "node:child_process";
-import { once } from "node:events";
-import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { promisify } from "node:util";
+import { ServerProcess } from "../support/server-process.ts";
 import type { MemoryGroup } from "./memory-groups.ts";
 
 const UNIT = "examples/systemd/crema-node.service";
@@ -20,44 +20,35 @@ export interface MachineOptions {
   readonly fail: (reason: string) => void;
 }
 
-export class Machine {
+export class Machine extends ServerProcess {
   readonly name: string;
   readonly memoryBytes: number;
   readonly address: string;
   readonly respPort: number;
   readonly #http: string;
-  readonly #child: ChildProcess;
-  readonly #exited: Promise<void>;
+  readonly #removed: Promise<void>;
   #expectedExit: 0 | "SIGKILL" | null = null;
   #snapshotBytes = 0;
 
   constructor({ name, memoryBytes, group, port, flags, dataDir, logFile, fail }: MachineOptions) {
-    this.name = name;
-    this.memoryBytes = memoryBytes;
-    this.address = `127.0.0.1:${port}`;
-    this.respPort = port + 1;
-    this.#http = `127.0.0.1:${port + 2}`;
     const command = [
       ...[process.execPath, "lib/crema-node.js", ...flags, "--name", name, "--machine", name],
       ...["--port", `${port}`, "--resp-port", `${port + 1}`, "--http-port", `${port + 2}`],
       ...(dataDir === null ? [] : ["--data-dir", dataDir]),
     ];
-    const log = openSync(logFile, "w");
-    this.#child = spawn("sh", group.shellArguments(command), {
-      stdio: ["ignore", log, log],
-      env: unitEnvironment(),
-    });
-    closeSync(log);
-    this.#exited = once(this.#child, "exit").then(async ([code, signal]) => {
+    writeFileSync(logFile, "");
+    super(name, ["sh", ...group.shellArguments(command)], { env: unitEnvironment(), logFile });
+    this.name = name;
+    this.memoryBytes = memoryBytes;
+    this.address = `127.0.0.1:${port}`;
+    this.respPort = port + 1;
+    this.#http = `127.0.0.1:${port + 2}`;
+    this.#removed = this.exited.then(async ({ code, signal }) => {
       if (group.hasKilled()) fail(`${name} was killed for memory at ${memoryBytes / 2 ** 20} MiB`);
       else if ((signal ?? code) !== this.#expectedExit) fail(`${name} exited with ${signal ?? code}`);
       if (dataDir !== null) await rm(dataDir, { recursive: true, force: true });
       group.remove();
     });
-  }
-
-  get isRunning(): boolean {
-    return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
   /** Returns the body of a response. Rejects with the node's reason unless the status is 200. */
@@ -85,7 +76,7 @@ export class Machine {
   /** Returns the peak resident memory since the last call. The cgroup's own peak would include the page cache. */
   takePeakBytes(): number {
     if (!this.isRunning) return 0;
-    const folder = `/proc/${this.#child.pid}`;
+    const folder = `/proc/${this.pid}`;
     try {
       const kibibytes = /^VmHWM:\s*(\d+)/m.exec(readFileSync(`${folder}/status`, "latin1"))?.[1];
       writeFileSync(`${folder}/clear_refs`, "5");
@@ -95,10 +86,6 @@ export class Machine {
       if (error instanceof Error && "code" in error && error.code === "EACCES") return 0;
       throw error;
     }
-  }
-
-  signal(signal: "SIGSTOP" | "SIGCONT"): void {
-    this.#child.kill(signal);
   }
 
   /** Removes the node from its cluster with `crema leave`. */
@@ -121,8 +108,8 @@ export class Machine {
   /** Resolves when the process, its data directory and its cgroup are gone. */
   end(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     this.#expectedExit = signal === "SIGTERM" ? 0 : signal;
-    this.#child.kill(signal);
-    return this.#exited;
+    this.signal(signal);
+    return this.#removed;
   }
 }
 

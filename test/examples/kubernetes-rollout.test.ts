@@ -4,8 +4,6 @@
  * time, and no write may fail or be lost. Needs mount namespaces.
  */
 // @tier long
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,6 +14,7 @@ import { ROOT, readSource } from "../architecture/imports.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { lacks, succeeds } from "../support/requirements.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
+import { ServerProcess } from "../support/server-process.ts";
 import { SHORT_LIFE } from "../support/short-life.ts";
 import { slowdown } from "../support/slowdown.ts";
 import { readYaml } from "./read-yaml.ts";
@@ -58,11 +57,10 @@ class Pods {
     this.#container = container;
     this.#nameOf = nameOf;
     onTestFailed(() => {
-      for (const pod of this.running.values())
-        process.stderr.write(`${pod.name}:\n${pod.log.slice(-2_000)}\n`);
+      for (const pod of this.running.values()) process.stderr.write(`${pod.process.tail()}\n`);
     });
     onTestFinished(async () => {
-      await Promise.all([...this.running.values()].map((pod) => pod.kill()));
+      await Promise.all([...this.running.values()].map((pod) => pod.process.kill()));
       rmSync(this.root, { recursive: true, force: true });
     });
   }
@@ -98,7 +96,7 @@ class Pods {
   /** What Kubernetes does to a pod that shall go. */
   async stop(pod: Pod): Promise<void> {
     this.running.delete(pod.name);
-    await pod.terminate();
+    expect(await pod.process.terminate()).toEqual({ code: 0, signal: null });
   }
 
   #show(to: Pod, pods: readonly Pod[]): void {
@@ -109,12 +107,11 @@ class Pods {
 }
 
 class Pod {
-  log = "";
   readonly name: string;
   readonly address: string;
   readonly hosts: string;
   readonly #environment: Readonly<Record<string, string>>;
-  #process: ChildProcess | null = null;
+  process: ServerProcess;
 
   constructor(name: string, address: string, hosts: string, environment: Readonly<Record<string, string>>) {
     this.name = name;
@@ -127,16 +124,12 @@ class Pod {
     const mounted = 'mount --bind "$0" /etc/hosts && exec "$@"';
     const node = [process.execPath, ...SHORT_LIFE, `${ROOT}lib/crema-node.js`];
     const env = { PATH: process.env.PATH, ...this.#environment };
-    this.#process = spawn("unshare", ["-m", "sh", "-c", mounted, this.hosts, ...node], { env });
-    for (const stream of [this.#process.stdout, this.#process.stderr]) {
-      stream?.on("data", (text) => {
-        this.log += String(text);
-      });
-    }
+    const command = ["unshare", "-m", "sh", "-c", mounted, this.hosts, ...node];
+    this.process = new ServerProcess(this.name, command, { env, linesMax: Number.POSITIVE_INFINITY });
   }
 
   get clusterId(): string | undefined {
-    return /"clusterId":"(\w+)"/.exec(this.log)?.[1];
+    return /"clusterId":"(\w+)"/.exec(this.process.lines.join("\n"))?.[1];
   }
 
   async ask(
@@ -157,20 +150,6 @@ class Pod {
       if (status === 200 && this.clusterId === undefined) throw new Error("its log has not arrived");
       return true;
     });
-  }
-
-  /** SIGTERM; resolves when the process is gone, which it must be in order. */
-  async terminate(): Promise<void> {
-    const exited = this.#process === null ? [] : once(this.#process, "exit");
-    this.#process?.kill("SIGTERM");
-    expect(await exited).toEqual([0, null]);
-  }
-
-  async kill(): Promise<void> {
-    if (this.#process === null || this.#process.exitCode !== null) return;
-    const exited = once(this.#process, "exit");
-    this.#process.kill("SIGKILL");
-    await exited;
   }
 }
 

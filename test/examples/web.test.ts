@@ -2,13 +2,12 @@
  * Three servers of `examples/web` on a cluster whose machines are all killed and replaced, one after the other, while browsers ask: nobody
  * notices, nothing is counted twice or forgotten, and the slow database is asked once for each product and period.
  */
-import { type ChildProcess, spawn } from "node:child_process";
-import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { TestCluster } from "../integration/harness.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
+import { ServerProcess } from "../support/server-process.ts";
 import { SHORT_LIFE } from "../support/short-life.ts";
 
 const PRODUCTS = ["tea", "coffee", "cocoa"];
@@ -21,27 +20,17 @@ const PAUSE_MS = 50;
 /** The channel between them ends with this process, however it ends. */
 const END_WITH_PARENT = "data:text/javascript,process.once('disconnect', () => process.exit())";
 
-class Shop {
+class Shop extends ServerProcess {
   /** When the database was asked, by product. */
   readonly loads = new Map<string, number[]>();
   port = 0;
-  readonly #process: ChildProcess;
 
   constructor(nodes: readonly string[], secretFile: string) {
-    this.#process = spawn(
-      process.execPath,
-      [...SHORT_LIFE, "--import", END_WITH_PARENT, "examples/web/server.mjs"],
-      {
-        env: { PATH: process.env.PATH, PORT: "0", NODES: nodes.join(","), SECRET_FILE: secretFile },
-        stdio: ["ignore", "pipe", "inherit", "ipc"],
-      },
-    );
-    if (this.#process.stdout === null) throw new Error("the shop has no output");
-    createInterface({ input: this.#process.stdout }).on("line", (line) => this.#read(line));
-  }
-
-  stop(): void {
-    this.#process.kill("SIGKILL");
+    super("shop", [process.execPath, ...SHORT_LIFE, "--import", END_WITH_PARENT, "examples/web/server.mjs"], {
+      env: { PATH: process.env.PATH, PORT: "0", NODES: nodes.join(","), SECRET_FILE: secretFile },
+      channel: true,
+      onLine: (line) => this.#read(line),
+    });
   }
 
   #read(line: string): void {
@@ -78,9 +67,7 @@ it("a shop on three servers does not notice that every machine of its cluster is
   const first = [...(await cluster.start(3, flags))];
   const addresses = first.map(({ ready }) => ready.cluster);
   const shops = [1, 2, 3].map(() => new Shop(addresses, secret.path));
-  onTestFinished(() => {
-    for (const shop of shops) shop.stop();
-  });
+  onTestFinished(() => Promise.all(shops.map((shop) => shop.kill())));
   await waitUntil("the servers listen", 20_000, () => shops.every(({ port }) => port !== 0));
 
   const browsers = [new Browser(), new Browser(), new Browser()];

@@ -80,7 +80,7 @@ it("crema-node stops in order at the first signal and at once at the second", as
 it("crema-node ends when the process that started it is gone", async () => {
   const cluster = new TestCluster();
   const [node] = await cluster.start(1);
-  node?.disconnect();
+  node?.child.disconnect();
   expect(await node?.exited).toEqual({ code: 1, signal: null });
 });
 

@@ -2,26 +2,18 @@
  * One real node of ours, started as a user starts it.
  */
 import { once } from "node:events";
-import { createWriteStream, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { ClusterStatus, RebalanceStatus } from "../../../src/index.ts";
+import { DaemonProcess, type ReadyLine } from "../../support/server-process.ts";
 import { waitUntil } from "../wait-until.ts";
 import { COLLECTED_LINE } from "./collected-line.ts";
-import { ServerProcess } from "./server-process.ts";
 
-const READY_WITHIN_MS = 30_000;
 const COLLECTED_WITHIN_MS = 60_000;
 const ANSWERED_WITHIN_MS = 30_000;
-
-interface ReadyLine {
-  readonly nodeId: string;
-  readonly cluster: string;
-  readonly resp: string;
-  readonly http: string;
-}
 
 export interface ProcessOptions {
   /** It leaves a profile of its processor time there, and its log with a line for every collection of garbage. */
@@ -41,9 +33,8 @@ export interface ProcessOptions {
 }
 
 export class CremaProcess {
-  readonly server: ServerProcess;
+  readonly server: DaemonProcess;
   readonly #serverCa: string | undefined;
-  #ready: ReadyLine | null = null;
   #collections = 0;
   readonly #counts: Record<string, number>[] = [];
 
@@ -63,10 +54,6 @@ export class CremaProcess {
   ) {
     this.#serverCa = serverCa;
     if (profileDirectory !== null) mkdirSync(profileDirectory, { recursive: true });
-    const log =
-      profileDirectory === null
-        ? null
-        : createWriteStream(join(profileDirectory, "node-1.log"), { flags: "a" });
     const defaults = {
       ...("replica-of" in flags ? {} : { port: "0", "drain-timeout": "0" }),
       // A benchmark that names neither shards nor a preset measures the paths between many shards.
@@ -75,7 +62,7 @@ export class CremaProcess {
       "http-port": "0",
       "log-format": "json",
     };
-    const [program, ...argv] = [
+    const command = [
       ...(controlGroup === undefined
         ? []
         : ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', controlGroup]),
@@ -91,34 +78,27 @@ export class CremaProcess {
       ...Object.entries({ ...defaults, ...flags }).flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",
     ];
-    this.server = new ServerProcess(label, program, argv, {
+    this.server = new DaemonProcess(label, command, {
       channel: true,
+      logFile: profileDirectory === null ? undefined : join(profileDirectory, "node-1.log"),
       onLine: (line) => {
         onLine?.(line);
-        log?.write(`${line}\n`);
         if (line === COLLECTED_LINE) this.#collections++;
         if (line.startsWith('{"counts":')) this.#counts.push(JSON.parse(line).counts);
-        if (this.#ready === null && line.includes('"crema-node ready"')) this.#ready = JSON.parse(line);
       },
     });
   }
 
-  /** What it said when it was ready. Throws before. */
   get ready(): ReadyLine {
-    if (this.#ready === null) throw new Error(`${this.server.label} is not ready`);
-    return this.#ready;
+    return this.server.ready;
   }
 
   get respPort(): number {
-    return Number(this.ready.resp.split(":").at(-1));
+    return this.server.respPort;
   }
 
-  async untilReady(): Promise<ReadyLine> {
-    await waitUntil(`${this.server.label} is ready`, READY_WITHIN_MS, () => {
-      this.server.expectRunning();
-      return this.#ready === null ? "no ready line" : null;
-    });
-    return this.ready;
+  untilReady(): Promise<ReadyLine> {
+    return this.server.untilReady();
   }
 
   async status(): Promise<ClusterStatus> {

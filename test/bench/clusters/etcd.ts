@@ -3,11 +3,11 @@
  */
 import { join } from "node:path";
 import { freePorts } from "../../support/free-ports.ts";
+import { ServerProcess } from "../../support/server-process.ts";
 import { callEtcd } from "../load/etcd-call.ts";
 import { grpcMessage, PUT_PATH, putRequest } from "../load/etcd-messages.ts";
 import { waitUntil } from "../wait-until.ts";
 import type { Cluster } from "./cluster.ts";
-import { ServerProcess } from "./server-process.ts";
 
 const NODES = 3;
 const READY_WITHIN_MS = 30_000;
@@ -36,7 +36,7 @@ export async function startEtcd(program: string, dataDirectory: string): Promise
       "log-level": "error",
     };
     const argv = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
-    return new ServerProcess(`etcd ${name}`, program, argv);
+    return new ServerProcess(`etcd ${name}`, [program, ...argv]);
   });
   const close = async () => {
     await Promise.all(servers.map((server) => server.stop()));

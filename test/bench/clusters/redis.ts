@@ -4,10 +4,10 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../../support/free-ports.ts";
+import { ServerProcess } from "../../support/server-process.ts";
 import { askOnce } from "../load/ask-once.ts";
 import { waitUntil } from "../wait-until.ts";
 import type { Cluster } from "./cluster.ts";
-import { ServerProcess } from "./server-process.ts";
 
 const READY_WITHIN_MS = 30_000;
 
@@ -48,7 +48,7 @@ export async function startRedis(
       ...(at === 0 ? [] : [["replicaof", "127.0.0.1", String(upstream)]]),
     ];
     const argv = settings.flatMap(([name, ...values]) => [`--${name}`, ...values]);
-    return new ServerProcess(`redis ${at + 1}`, program, argv);
+    return new ServerProcess(`redis ${at + 1}`, [program, ...argv]);
   });
   const close = async () => {
     await Promise.all(servers.map((server) => server.stop()));

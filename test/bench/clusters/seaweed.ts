@@ -3,8 +3,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CreateBucketCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { freePorts } from "../../support/free-ports.ts";
+import { ServerProcess } from "../../support/server-process.ts";
 import { waitUntil } from "../wait-until.ts";
-import { ServerProcess } from "./server-process.ts";
 
 /** Processes that are started afterwards have the credentials of this server and no others. */
 export async function startSeaweed(folder: string): Promise<{ server: ServerProcess; endpoint: string }> {
@@ -23,7 +23,8 @@ export async function startSeaweed(folder: string): Promise<{ server: ServerProc
     JSON.stringify({ identities: [{ name: "bench", credentials, actions: ["Admin"] }] }),
   );
   const ports = await freePorts(8);
-  const server = new ServerProcess("SeaweedFS", "weed", [
+  const server = new ServerProcess("SeaweedFS", [
+    "weed",
     ...["server", `-dir=${folder}`, "-s3", `-s3.config=${config}`, "-ip=127.0.0.1", "-ip.bind=127.0.0.1"],
     ...["-master.volumeSizeLimitMB=1024", "-volume.max=32", "-master.telemetry=false", "-s3.port.iceberg=0"],
     ...["s3", "master", "volume", "filer"].flatMap((part, at) => [

@@ -3,7 +3,6 @@
  *
  *     npm run bench -- memory SCENARIO [MILLIONS [VALUE_BYTES [NODE_FLAGS]]]
  */
-import { fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
@@ -12,9 +11,12 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { DaemonProcess } from "../../support/server-process.ts";
 
 const PROGRAM = fileURLToPath(new URL("../../../lib/crema-node.js", import.meta.url));
 const PIPELINED = 500;
+/** A restart reads all data before the node is ready. */
+const READY_WITHIN_MS = 600_000;
 const IDLE_MS = 15_000;
 
 const [scenario, millions = "1", valueBytes = "64", ...nodeFlags] = process.argv.slice(2);
@@ -61,32 +63,20 @@ const SCENARIOS = {
 async function start(...flags) {
   const ports = ["--port", "0", "--resp-port", "0", "--no-http", "--log-format", "json"];
   const execArgv = [...process.execArgv, "--import", new URL("probe.mjs", import.meta.url).href];
-  const child = fork(PROGRAM, [...ports, ...flags, ...nodeFlags], {
-    execArgv,
-    stdio: ["ignore", "pipe", "inherit", "ipc"],
-  });
-  const exited = once(child, "exit");
-  const kill = async () => {
-    child.kill("SIGKILL");
-    await exited;
-  };
-  running.push(kill);
-  const port = await new Promise((resolve, reject) => {
-    exited.then(() => reject(new Error("the node has ended")));
-    createInterface(child.stdout).on("line", (line) => {
-      if (!line.startsWith("{")) console.log(line);
-      else if (JSON.parse(line).resp) resolve(Number(JSON.parse(line).resp.split(":").at(-1)));
-    });
-  });
+  const command = [process.execPath, ...execArgv, PROGRAM, ...ports, ...flags, ...nodeFlags];
+  const onLine = (line) => line.startsWith("{") || console.log(line);
+  const node = new DaemonProcess("the node", command, { env: process.env, channel: true, onLine });
+  running.push(node);
+  await node.untilReady(READY_WITHIN_MS);
   const report = async (what) => {
-    child.send("report");
-    console.log(what.padEnd(20), JSON.stringify((await once(child, "message"))[0]));
+    node.child.send("report");
+    console.log(what.padEnd(20), JSON.stringify((await once(node.child, "message"))[0]));
   };
   await report("ready");
   return {
-    kill,
+    kill: () => node.kill(),
     idle: () => sleep(IDLE_MS).then(() => report(`${IDLE_MS / 1_000} s later`)),
-    run: (what, ...load) => send(port, ...load).then(() => report(what)),
+    run: (what, ...load) => send(node.respPort, ...load).then(() => report(what)),
   };
 }
 
@@ -122,6 +112,6 @@ const folder = mkdtempSync(join(tmpdir(), "crema-memory-"));
 try {
   await SCENARIOS[scenario]();
 } finally {
-  await Promise.all(running.map((kill) => kill()));
+  await Promise.all(running.map((node) => node.kill()));
   rmSync(folder, { recursive: true, force: true });
 }

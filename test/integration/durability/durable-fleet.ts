@@ -5,8 +5,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
+import type { ExitStatus } from "../../support/server-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
-import type { ExitStatus, NodeProcess } from "../node-process.ts";
+import type { NodeProcess } from "../node-process.ts";
 
 export class DurableFleet {
   readonly cluster = new TestCluster();

@@ -19,6 +19,9 @@ const SOURCES = [`${ROOT}src/`, `${ROOT}cli/`];
  */
 const isBuilt = process.env.CREMA_BUILT === "1" || /^test(:|$)/.test(process.env.npm_lifecycle_event ?? "");
 
+/** Vitest shuffles files only with its own sequencer. */
+const isShuffled = process.argv.some((word) => word.startsWith("--sequence.shuffle"));
+
 /** The pools run one after the other. @see test/support/tiers.ts */
 const COMPUTE = {
   sequence: { groupOrder: 0 },
@@ -87,7 +90,7 @@ export default defineConfig({
       "test/support/state-home.ts",
     ],
     server: { deps: { external: [/\/dist\/(src|cli)\//] } },
-    sequence: { sequencer: LongestFirst },
+    sequence: isShuffled ? {} : { sequencer: LongestFirst },
     // Waits inside tests have limits of their own; this one is for what hangs, also on a machine that is busy with other things.
     testTimeout: 600_000,
     hookTimeout: 600_000,

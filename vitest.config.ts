@@ -89,6 +89,8 @@ export default defineConfig({
       "test/support/remove-folders.ts",
       "test/support/state-home.ts",
     ],
+    // Tests start many short-lived programs. A shared cache of compiled code saves about a fifth of the start of a node.
+    env: { NODE_COMPILE_CACHE: `${ROOT}node_modules/.cache/crema-tests/compiled` },
     server: { deps: { external: [/\/dist\/(src|cli)\//] } },
     sequence: isShuffled ? {} : { sequencer: LongestFirst },
     // Waits inside tests have limits of their own; this one is for what hangs, also on a machine that is busy with other things.

@@ -2,6 +2,7 @@
  * Clients that read and write large values through one of three nodes: theirs is the wait, and no link breaks. What it means for leaders the
  * simulator tells (`bulk-readers`, `bulk-writers`), for here processes also wait for their turn on a machine that others use.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { RespClient, RespError, type RespValue } from "../support/resp-client.ts";
 import { TestCluster } from "./harness.ts";

@@ -2,6 +2,7 @@
  * Three machines that sync late lose their power at once, and of what was not synced one page is missing where later ones are there. Nobody puts
  * a store aside, and whatever was synced is served.
  */
+// @tier long
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

@@ -1,7 +1,7 @@
 /**
  * A machine is added while clients write: nobody notices, except that work moves to it.
  */
-// @tier main-timing
+// @tier long
 import { expect, it } from "vitest";
 import type { ClusterStatus, NodeEvent, ShardStatus } from "../../../src/index.ts";
 import { TestCluster } from "../harness.ts";

@@ -1,6 +1,7 @@
 /**
  * A process that was stopped for so long that the cluster replaced it, and then goes on as if nothing had happened.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { RespClient } from "../../support/resp-client.ts";
 import { TestCluster } from "../harness.ts";

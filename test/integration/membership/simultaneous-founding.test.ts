@@ -1,6 +1,7 @@
 /**
  * Three fresh machines that know only each other, started at once by the same command, are one cluster: every time.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { amount } from "../../support/amount.ts";
 import { freePorts, TestCluster } from "../harness.ts";

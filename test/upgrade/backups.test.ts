@@ -21,7 +21,7 @@ import {
 } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { ends } from "../support/amount.ts";
-import { OLD_RELEASES, oldRelease, releasesSince } from "./old-release.ts";
+import { LAST_RELEASE, OLD_RELEASES, oldRelease, releasesSince } from "./old-release.ts";
 
 const KEYS = 600;
 
@@ -80,13 +80,13 @@ it.for(ends(releasesSince("0.3.0")))(
 );
 
 it.for(OLD_RELEASES)(
-  "a backup of %s fills a cluster of this release, and passes on to the last one by the commands of either",
+  "a backup of %s fills a cluster of this release, and passes back if that is the last one",
   async (release, context) => {
-    const [old, last] = [oldRelease(context, release), oldRelease(context)];
+    const old = oldRelease(context, release);
     const cluster = new TestCluster();
     const launch = (folder: string) => cluster.launch({ shards: "3", "log-level": "info" }, [], [], folder);
-    const [first, second, third] = [launch(old), launch(ROOT), launch(last)];
-    await Promise.all([first, second, third].map((node) => node.untilReady()));
+    const [first, second] = [launch(old), launch(ROOT)];
+    await Promise.all([first, second].map((node) => node.untilReady()));
     const stored: Stored = new Map();
     for (let at = 0; at < KEYS; at++) {
       const value = Buffer.alloc(at % 300, at);
@@ -94,11 +94,12 @@ it.for(OLD_RELEASES)(
     }
     await storeAll(redisAt(first), stored);
     const folder = await testFolder();
-    for (const [from, to, program, other] of [
+    const transfers = [
       [first, second, old, ROOT],
-      [second, third, ROOT, last],
-      [second, third, last, ROOT],
-    ] as const) {
+      [second, first, ROOT, old],
+      [second, first, old, ROOT],
+    ] as const;
+    for (const [from, to, program, other] of transfers.slice(0, release === LAST_RELEASE ? 3 : 1)) {
       const path = join(folder, `${from.label}-${program === ROOT}.crema`);
       expect(await cremaOf(program, from, "backup", "--out", path)).toMatchObject({ code: 0, errors: "" });
       expect(firstDifference(stored, await entriesOf(path))).toBeNull();

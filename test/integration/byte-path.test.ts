@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
 import { sha1 } from "../../src/foundation/base/sha1.ts";
 import { pick } from "../fuzz/commands/generator.ts";
+import { amount } from "../support/amount.ts";
 import { encodeRequest, RespTestClient } from "../support/resp-client.ts";
 import { sharedCluster, TestCluster } from "./harness.ts";
 
@@ -142,8 +143,9 @@ test("both paths give the same replies, and count and log their commands alike",
   await loadScripts(bytes);
   const random = new Random(0, 48);
   const setCalls = () => infoNumber(bytes, "commandstats", /cmdstat_set:calls=(\d+)/);
-  for (let round = 0; round < 150; round++) {
-    if (round === 75) for (const client of [bytes, general]) await client.ask("HELLO", "3");
+  const rounds = amount(50, 150);
+  for (let round = 0; round < rounds; round++) {
+    if (round === rounds / 2) for (const client of [bytes, general]) await client.ask("HELLO", "3");
     if (round % 5 === 0) for (const client of [bytes, general]) await client.ask("SELECT", `${round % 3}`);
     const pipeline = drawPipeline(random);
     const [before, callsBefore] = [await onBytePath(bytes), await setCalls()];

@@ -14,7 +14,6 @@ const CHAOS_MS = 12_000;
 /** Splits multiply them, and the cost of a run. */
 const SHARDS = amount(4, 16);
 const RARE_MAX = 31;
-const EITHER = ["memory", "disk"] as const;
 const SEEDS = Array.from({ length: amount(9, 24) }, (_, at) => 1 + at);
 
 /** What a failing test prints: enough to run it again and to begin to understand it. */
@@ -98,14 +97,14 @@ describe("a fleet at its limits", () => {
 
 describe("a fleet of another shape", () => {
   test.each([
-    { nodes: 1, shards: 4, replicationFactor: 1, storages: EITHER },
-    { nodes: 3, shards: 8, replicationFactor: 3, storages: EITHER },
-    { nodes: 7, shards: 4, replicationFactor: 5, storages: EITHER },
-    { nodes: 9, shards: 16, replicationFactor: 3, storages: EITHER },
-  ])(
+    { nodes: 1, shards: 4, replicationFactor: 1, storages: ["disk", "memory"] },
+    { nodes: 3, shards: 8, replicationFactor: 3, storages: ["memory", "disk"] },
+    { nodes: 7, shards: 4, replicationFactor: 5, storages: ["disk", "memory"] },
+    { nodes: 9, shards: 16, replicationFactor: 3, storages: ["memory", "disk"] },
+  ] as const)(
     "keeps every promise: $nodes nodes, $shards shards, factor $replicationFactor",
     async ({ storages, ...shape }) => {
-      for (const storage of storages) {
+      for (const storage of storages.slice(0, amount(1, 2))) {
         const report = await runSeed(resolveRunOptions({ seed: 4n, chaosMs: CHAOS_MS, storage, ...shape }));
         expect(report.failure, told(report)).toBeNull();
       }

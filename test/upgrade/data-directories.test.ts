@@ -141,17 +141,22 @@ async function killUnderLoad(fleet: DurableFleet): Promise<number[]> {
     while (rounds[writer] < 100_000 && (await write(rounds[writer] + 1)) === "OK") rounds[writer]++;
   });
   await waitUntil("every writer is served", 60_000, () => rounds.every((round) => round >= 10) || null);
-  await Promise.all([fleet.kill([0, 1, 2]), ...writers]);
+  await Promise.all([fleet.kill([0, 1, 2].slice(0, fleet.size)), ...writers]);
   fleet.folder = undefined;
   return rounds;
 }
 
-it.for(OLD_RELEASES)(
-  "a fleet of %s that was killed under load opens whole without one of its disks",
-  async (release, context) => {
-    const fleet = await DurableFleet.start(3, FLAGS, oldRelease(context, release));
+/** Every release runs on one machine at least. A fleet of three also loses a disk. */
+const KILLED_FLEETS = OLD_RELEASES.map(
+  (release) => [release, ends(OLD_RELEASES).includes(release) ? 3 : 1] as const,
+);
+
+it.for(KILLED_FLEETS)(
+  "a fleet of %s and size %i that was killed under load opens whole from a majority of its disks",
+  async ([release, size], context) => {
+    const fleet = await DurableFleet.start(size, FLAGS, oldRelease(context, release));
     const rounds = await killUnderLoad(fleet);
-    rmSync(fleet.dataDir(0), { recursive: true });
+    if (size > 1) rmSync(fleet.dataDir(0), { recursive: true });
     await fleet.startStopped();
     const redis = redisAt(fleet.node(0));
     for (const [writer, round] of rounds.entries()) {
@@ -162,7 +167,7 @@ it.for(OLD_RELEASES)(
       if (release !== "0.1.0") expect(new Set(values).size).toBe(1);
     }
     expect((await fleet.node(0).status()).clusterVersion).toBe(CLUSTER_VERSION_MIN);
-    expect(await crema(fleet.node(1), "check-replicas")).toMatchObject({ code: 0, errors: "" });
+    expect(await crema(fleet.node(1 % size), "check-replicas")).toMatchObject({ code: 0, errors: "" });
   },
 );
 

@@ -5,9 +5,10 @@ import { redisAt, testFolder } from "../integration/durability/backup-process.ts
 import { freePorts, TestCluster } from "../integration/harness.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
+import { ends } from "../support/amount.ts";
 import { oldRelease, releasesSince } from "./old-release.ts";
 
-it.for(releasesSince("0.3.0"))(
+it.for(ends(releasesSince("0.3.0")))(
   "a read replica's directory of %s opens without a new copy, and again in the last release",
   async (name, context) => {
     const [old, last] = [oldRelease(context, name), oldRelease(context)];

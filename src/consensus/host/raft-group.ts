@@ -125,7 +125,8 @@ export class RaftGroup<Result> {
   /** The copies and consumers that writes to this group must not outrun. */
   readonly creditSources = new Set<CreditSource>();
   readonly lagging: LaggingMembers;
-  #closed = false;
+  /** Whether {@link close} was called. Only this class sets it. */
+  closed = false;
 
   constructor(
     id: GroupId,
@@ -167,12 +168,8 @@ export class RaftGroup<Result> {
     if (machine.timeMs > 0) this.machineClock.applied(machine.timeMs);
   }
 
-  get closed(): boolean {
-    return this.#closed;
-  }
-
   get isLeader(): boolean {
-    return this.raft.role === "leader" && !this.#closed;
+    return this.raft.role === "leader" && !this.closed;
   }
 
   /**
@@ -298,7 +295,7 @@ export class RaftGroup<Result> {
 
   /** Returns whether a lease covers the reads that have arrived by now, and requests or renews it if that is due. */
   useLease(): boolean {
-    if (this.#closed || this.isHalted) return false;
+    if (this.closed || this.isHalted) return false;
     const isCovered = this.raft.useLease();
     if (!this.isDirty && this.raft.hasReady()) this.#observer.onDirty();
     return isCovered;
@@ -333,7 +330,7 @@ export class RaftGroup<Result> {
 
   /** Whether a turn would find anything to do for this replica. */
   get needsTurn(): boolean {
-    if (this.#closed) return false;
+    if (this.closed) return false;
     return this.raft.hasReady() || this.holdsCommands || this.#reads.areNew || this.hasWorkToApply;
   }
 
@@ -362,7 +359,7 @@ export class RaftGroup<Result> {
       if (entry !== undefined && this.#isTimeUp()) break;
     }
     this.guard.pause();
-    if (this.#closed) return true;
+    if (this.closed) return true;
     if (last !== null) this.#advanceTo(last);
     const finished = entry === undefined || this.guard.isBlocked;
     const servesReads = this.#reads.areGranted && !this.machineClock.isHeld;
@@ -468,8 +465,8 @@ export class RaftGroup<Result> {
 
   /** Ends this replica: everybody who waits learns that the outcome is unknown here. */
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.closed) return;
+    this.closed = true;
     this.lagging.clear();
     this.#checkpoints?.close();
     this.#pendingRestore?.kept?.discard();

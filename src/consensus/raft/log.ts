@@ -18,7 +18,8 @@ export function entryBytes(entry: Entry): number {
 
 /** Invariants: indexes are contiguous from the base on, and terms never fall. @see Raft Figure 3, Log Matching */
 export class RaftLog {
-  #baseIndex: LogIndex;
+  /** The index of the last entry that was compacted. Only this class sets it. */
+  baseIndex: LogIndex;
   #baseTerm: Term;
   #entries: Entry[] = [];
   /**
@@ -35,12 +36,8 @@ export class RaftLog {
   constructor(baseIndex: LogIndex, baseTerm: Term) {
     this.lastIndex = baseIndex;
     this.lastTerm = baseTerm;
-    this.#baseIndex = baseIndex;
+    this.baseIndex = baseIndex;
     this.#baseTerm = baseTerm;
-  }
-
-  get baseIndex(): LogIndex {
-    return this.#baseIndex;
   }
 
   get baseTerm(): Term {
@@ -55,8 +52,8 @@ export class RaftLog {
   /** The term of the entry at `index`; null if unknown, below the base or beyond the end. */
   termAt(index: number): Term | null {
     if (index === this.lastIndex) return this.lastTerm;
-    if (index === this.#baseIndex) return this.#baseTerm;
-    return this.#at(index - this.#baseIndex - 1)?.term ?? null;
+    if (index === this.baseIndex) return this.#baseTerm;
+    return this.#at(index - this.baseIndex - 1)?.term ?? null;
   }
 
   /** Whether this log holds an entry (or its base) with this index and term. */
@@ -85,8 +82,8 @@ export class RaftLog {
 
   /** Drops the entries at and above `index`. */
   truncateFrom(index: LogIndex): void {
-    assert(index > this.#baseIndex && index <= this.lastIndex, "a truncation lies within the log", { index });
-    const kept = index - this.#baseIndex - 1;
+    assert(index > this.baseIndex && index <= this.lastIndex, "a truncation lies within the log", { index });
+    const kept = index - this.baseIndex - 1;
     this.#entries.length = kept;
     this.#bytesUpTo.length = kept;
     this.lastIndex = logIndex(index - 1);
@@ -96,13 +93,13 @@ export class RaftLog {
 
   /** Entries `from` .. `to`, fewer if they exceed `bytesMax`, but at least one. */
   slice(from: number, to: number, bytesMax: number): Entry[] {
-    assert(from > this.#baseIndex && to <= this.lastIndex, "a slice lies within the log", { from, to });
+    assert(from > this.baseIndex && to <= this.lastIndex, "a slice lies within the log", { from, to });
     if (from > to) return [];
-    const first = from - this.#baseIndex - 1;
+    const first = from - this.baseIndex - 1;
     if (from === to) return [this.#entries[first] as Entry];
     const limit = this.bytesThrough(from - 1) + bytesMax;
     let low = first + 1;
-    let high = to - this.#baseIndex;
+    let high = to - this.baseIndex;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if ((this.#bytesUpTo[middle - 1] as number) <= limit) low = middle;
@@ -122,23 +119,23 @@ export class RaftLog {
    */
   lastIndexWithin(index: number, term: Term): LogIndex {
     let low = 0;
-    let high = Math.max(0, Math.min(index, this.lastIndex) - this.#baseIndex);
+    let high = Math.max(0, Math.min(index, this.lastIndex) - this.baseIndex);
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if ((this.#entries[middle - 1] as Entry).term <= term) low = middle;
       else high = middle - 1;
     }
-    return logIndex(this.#baseIndex + low);
+    return logIndex(this.baseIndex + low);
   }
 
   /** Moves the base up to `index` and returns the entries up to there, which it drops. */
   compactTo(index: LogIndex): Entry[] {
     const term = this.termAt(index);
     assert(term !== null, "the new base lies within the log", { index });
-    const dropped = index - this.#baseIndex;
+    const dropped = index - this.baseIndex;
     this.#bytesAtBase = this.bytesThrough(index);
     this.#bytesUpTo = this.#bytesUpTo.slice(dropped);
-    this.#baseIndex = index;
+    this.baseIndex = index;
     this.#baseTerm = term;
     return this.#entries.splice(0, dropped);
   }
@@ -151,7 +148,7 @@ export class RaftLog {
     this.#bytesAtEnd = 0;
     this.lastIndex = baseIndex;
     this.lastTerm = baseTerm;
-    this.#baseIndex = baseIndex;
+    this.baseIndex = baseIndex;
     this.#baseTerm = baseTerm;
   }
 
@@ -165,7 +162,7 @@ export class RaftLog {
 
   /** Returns the bytes of all entries up to `index`, including compacted ones. The count restarts when a snapshot replaces the log. */
   bytesThrough(index: number): number {
-    const position = index - this.#baseIndex - 1;
+    const position = index - this.baseIndex - 1;
     return position < 0 ? this.#bytesAtBase : (this.#bytesUpTo[position] as number);
   }
 }

@@ -18,7 +18,8 @@ interface OpenRequest {
 /** Invariants: `stableIndex <= requestedIndex <= log.lastIndex`; receipts count 1, 2, 3, ... without gaps. */
 export class Persistence {
   readonly #log: RaftLog;
-  #stableIndex: LogIndex;
+  /** The entries up to here are durable, and are the ones that the log holds. Only this class sets it. */
+  stableIndex: LogIndex;
   #requestedIndex: LogIndex;
   #lastReceipt = 0;
   #confirmedReceipt = 0;
@@ -33,13 +34,8 @@ export class Persistence {
   /** All of `log` is durable already. */
   constructor(log: RaftLog) {
     this.#log = log;
-    this.#stableIndex = log.lastIndex;
+    this.stableIndex = log.lastIndex;
     this.#requestedIndex = log.lastIndex;
-  }
-
-  /** The entries up to here are durable, and are the ones that the log holds. */
-  get stableIndex(): LogIndex {
-    return this.#stableIndex;
   }
 
   /** Whether a write is due. A new commit index alone waits for other changes, or for {@link commitIsDue}. */
@@ -80,7 +76,7 @@ export class Persistence {
    */
   truncatedFrom(index: LogIndex, before: LogIndex): void {
     assert(before + 1 === index, "a truncation names the index it keeps", { index, before });
-    if (this.#stableIndex > before) this.#stableIndex = before;
+    if (this.stableIndex > before) this.stableIndex = before;
     if (this.#requestedIndex > before) this.#requestedIndex = before;
     for (const request of this.#open) if (request.coversTo > before) request.coversTo = before;
   }
@@ -88,7 +84,7 @@ export class Persistence {
   /** The log was replaced by `snapshot`. Nothing below it needs to be written any more. */
   snapshotInstalled(snapshot: SnapshotMetadata, nothing: LogIndex): void {
     this.#snapshot = snapshot;
-    this.#stableIndex = snapshot.index;
+    this.stableIndex = snapshot.index;
     this.#requestedIndex = snapshot.index;
     for (const request of this.#open) request.coversTo = nothing;
   }
@@ -125,7 +121,7 @@ export class Persistence {
     while (this.#open.length > 0) {
       const oldest = this.#open[0] as OpenRequest;
       if (oldest.receipt > receipt) return;
-      if (oldest.coversTo > this.#stableIndex) this.#stableIndex = oldest.coversTo;
+      if (oldest.coversTo > this.stableIndex) this.stableIndex = oldest.coversTo;
       this.#open.shift();
     }
   }

@@ -68,14 +68,17 @@ export class RaftState {
   readonly lease: HeldLease | null;
   readonly offersCommits: () => boolean;
 
+  readonly term: Term;
+  readonly vote: NodeId | null;
+  readonly role: Role = "follower";
+  readonly leader: NodeId | null = null;
+  /** The leader's records of its members; null unless this replica leads. */
+  readonly leading: Leading | null = null;
+  readonly commit: LogIndex;
+  readonly applied: LogIndex;
+  /** This object, for the methods that change the fields above. The rules of the protocol can only read those fields. */
+  readonly #writable: { -readonly [Field in keyof RaftState]: RaftState[Field] } = this;
   readonly #random: Random;
-  #term: Term;
-  #vote: NodeId | null;
-  #role: Role = "follower";
-  #leader: NodeId | null = null;
-  #leading: Leading | null = null;
-  #commit: LogIndex;
-  #applied: LogIndex;
 
   /** Committed entries up to here have been returned to the host. */
   handedOut: LogIndex;
@@ -124,50 +127,21 @@ export class RaftState {
     this.tombstone = start.tombstone ?? null;
     const { term, vote } = startingVote(start.hardState, this.tombstone);
     this.settleTombstone();
-    this.#term = term;
-    this.#vote = vote;
+    this.term = term;
+    this.vote = vote;
     if (term !== start.hardState.term || vote !== start.hardState.vote) this.persistence.voteChanged();
-    this.#commit = logIndex(Math.max(start.hardState.commit, start.base.index));
-    this.#applied = start.base.index;
+    this.commit = logIndex(Math.max(start.hardState.commit, start.base.index));
+    this.applied = start.base.index;
     this.handedOut = start.base.index;
-    assert(this.#commit <= this.log.lastIndex, "the log reaches the stored commit index", {
-      commit: this.#commit,
+    assert(this.commit <= this.log.lastIndex, "the log reaches the stored commit index", {
+      commit: this.commit,
       lastIndex: this.log.lastIndex,
     });
-    assert(this.log.lastTerm <= this.#term, "no entry is of a later term than the stored one", {
+    assert(this.log.lastTerm <= this.term, "no entry is of a later term than the stored one", {
       lastTerm: this.log.lastTerm,
-      term: this.#term,
+      term: this.term,
     });
     this.restartElectionTimer();
-  }
-
-  get term(): Term {
-    return this.#term;
-  }
-
-  get vote(): NodeId | null {
-    return this.#vote;
-  }
-
-  get role(): Role {
-    return this.#role;
-  }
-
-  get leader(): NodeId | null {
-    return this.#leader;
-  }
-
-  /** The leader's records of its members; null unless this replica leads. */
-  get leading(): Leading | null {
-    return this.#leading;
-  }
-
-  get commit(): LogIndex {
-    return this.#commit;
-  }
-
-  get applied(): LogIndex {
-    return this.#applied;
   }
 
   get configuration(): Configuration {
@@ -186,7 +160,7 @@ export class RaftState {
     const { configurations } = this;
     if (this.tombstone !== null) return false;
     if (isVoter(configurations.current, this.self)) return true;
-    return configurations.currentIndex > this.#commit && isVoter(configurations.at(this.#commit), this.self);
+    return configurations.currentIndex > this.commit && isVoter(configurations.at(this.commit), this.self);
   }
 
   /**
@@ -195,13 +169,13 @@ export class RaftState {
    * @see Raft §6, Raft dissertation §4.2.3
    */
   get hasLiveLeader(): boolean {
-    if (this.#role === "leader") return true;
-    return this.#leader !== null && this.electionElapsedTicks < this.options.electionTimeoutTicks;
+    if (this.role === "leader") return true;
+    return this.leader !== null && this.electionElapsedTicks < this.options.electionTimeoutTicks;
   }
 
   /** Whether some replica may hold a read lease: the log has allowed leases, and their end is not known to be committed. */
   get mayHaveLeases(): boolean {
-    return this.configurations.hasLeasesFrom(this.#commit);
+    return this.configurations.hasLeasesFrom(this.commit);
   }
 
   /** Queues a message that promises nothing. */
@@ -216,15 +190,15 @@ export class RaftState {
 
   /** Follows `leader` (or nobody yet) in `term`. Also how a leader or candidate steps down. */
   becomeFollower(term: Term, leader: NodeId | null): void {
-    assert(term >= this.#term, "a term never goes back", { from: this.#term, to: term });
-    if (term > this.#term) this.#enterTerm(term, null);
+    assert(term >= this.term, "a term never goes back", { from: this.term, to: term });
+    if (term > this.term) this.#enterTerm(term, null);
     this.#take("follower", leader);
     this.restartElectionTimer();
   }
 
   /** Asks whether an election could be won. Changes neither term nor vote. @see Raft dissertation §9.6 */
   becomePreCandidate(): void {
-    assert(this.#role !== "leader", "a leader does not campaign");
+    assert(this.role !== "leader", "a leader does not campaign");
     this.#take("pre-candidate", null);
     this.#electionsBegun++;
     this.waitForElection();
@@ -232,8 +206,8 @@ export class RaftState {
 
   /** Enters a new term and votes for itself. @see Raft §5.2 */
   becomeCandidate(): void {
-    assert(this.#role !== "leader", "a leader does not campaign");
-    this.#enterTerm(toTerm(this.#term + 1), this.self);
+    assert(this.role !== "leader", "a leader does not campaign");
+    this.#enterTerm(toTerm(this.term + 1), this.self);
     this.#take("candidate", null);
     this.waitForElection();
   }
@@ -243,15 +217,15 @@ export class RaftState {
    * forced.ts
    */
   standByForce(steps: number): void {
-    assert(this.#role !== "leader", "a leader does not campaign");
-    this.#enterTerm(toTerm(this.#term + steps), this.self);
+    assert(this.role !== "leader", "a leader does not campaign");
+    this.#enterTerm(toTerm(this.term + steps), this.self);
     this.#take("candidate", null);
     this.restartElectionTimer();
   }
 
   /** The election is won. The no-op entry that opens the term is not appended yet. */
   becomeLeader(): Leading {
-    assert(this.#role === "candidate", "only a candidate becomes leader", { role: this.#role });
+    assert(this.role === "candidate", "only a candidate becomes leader", { role: this.role });
     const termStart = logIndex(this.log.lastIndex + 1);
     const leading = new Leading(this.self, this.options, termStart, this.persistence.stableIndex);
     leading.reconfigure(this.configuration, termStart, this.tick);
@@ -260,7 +234,7 @@ export class RaftState {
     // Their first answers will show whether they keep up.
     for (const peer of leading.peers) peer.inStep = peer.learner;
     this.#take("leader", this.self);
-    this.#leading = leading;
+    this.#writable.leading = leading;
     this.#electionsBegun = 0;
     this.restartElectionTimer();
     return leading;
@@ -268,26 +242,26 @@ export class RaftState {
 
   /** A message of the leader arrived, the first or a later one. */
   hearLeader(leader: NodeId): void {
-    if (this.#role !== "follower" || this.#leader !== leader) this.#take("follower", leader);
+    if (this.role !== "follower" || this.leader !== leader) this.#take("follower", leader);
     this.#electionsBegun = 0;
     this.restartElectionTimer();
   }
 
   /** A follower treats its leader as unknown. */
   loseLeader(): void {
-    assert(this.#role === "follower", "only a follower loses its leader", { role: this.#role });
+    assert(this.role === "follower", "only a follower loses its leader", { role: this.role });
     this.#take("follower", null);
   }
 
   /** Gives the vote of this term to `candidate`. @see Raft Figure 2, RequestVote */
   grantVote(candidate: NodeId): void {
-    assert(this.#vote === null || this.#vote === candidate, "one vote per term", {
-      term: this.#term,
-      vote: this.#vote,
+    assert(this.vote === null || this.vote === candidate, "one vote per term", {
+      term: this.term,
+      vote: this.vote,
       candidate,
     });
-    if (this.#vote === null) this.persistence.voteChanged();
-    this.#vote = candidate;
+    if (this.vote === null) this.persistence.voteChanged();
+    this.#writable.vote = candidate;
     this.#electionsBegun = 0;
     this.restartElectionTimer();
   }
@@ -326,12 +300,12 @@ export class RaftState {
 
   /** Everything up to `index` is committed. */
   commitTo(index: LogIndex): void {
-    if (index <= this.#commit) return;
+    if (index <= this.commit) return;
     assert(index <= this.log.lastIndex, "what is committed is in the log", {
       index,
       lastIndex: this.log.lastIndex,
     });
-    this.#commit = index;
+    this.#writable.commit = index;
     this.persistence.commitChanged();
   }
 
@@ -340,7 +314,7 @@ export class RaftState {
       index,
       handedOut: this.handedOut,
     });
-    if (index > this.#applied) this.#applied = index;
+    if (index > this.applied) this.#writable.applied = index;
   }
 
   /** Adds an entry to the log. A configuration applies from here on. @see Raft §6 */
@@ -353,8 +327,8 @@ export class RaftState {
 
   /** Removes the entries at and above `index`, together with their configurations. */
   truncateFrom(index: LogIndex): void {
-    assert(index > this.#commit, "what is committed is never overwritten", { index, commit: this.#commit });
-    assert(this.#leading === null, "a leader never overwrites its log", { index });
+    assert(index > this.commit, "what is committed is never overwritten", { index, commit: this.commit });
+    assert(this.leading === null, "a leader never overwrites its log", { index });
     this.log.truncateFrom(index);
     this.persistence.truncatedFrom(index, this.log.lastIndex);
     if (this.configurations.truncateFrom(index)) this.configurationChanged = true;
@@ -362,23 +336,23 @@ export class RaftState {
 
   /** Replaces everything by `snapshot`, which is ahead of our commit index. @see Raft §7 */
   installSnapshot(snapshot: SnapshotMetadata): void {
-    assert(snapshot.index > this.#commit, "a snapshot never takes the commit index back", {
+    assert(snapshot.index > this.commit, "a snapshot never takes the commit index back", {
       index: snapshot.index,
-      commit: this.#commit,
+      commit: this.commit,
     });
     this.log.reset(snapshot.index, snapshot.term);
     this.persistence.snapshotInstalled(snapshot, logIndex(0));
     this.configurations.reset(snapshot.index, snapshot.configuration);
     this.configurationChanged = true;
-    this.#commit = snapshot.index;
-    this.#applied = snapshot.index;
+    this.#writable.commit = snapshot.index;
+    this.#writable.applied = snapshot.index;
     this.handedOut = snapshot.index;
     this.persistence.commitChanged();
   }
 
   /** Drops the log up to `index`, which is applied, and returns the dropped entries. */
   compactTo(index: LogIndex): readonly Entry[] {
-    assert(index <= this.#applied, "only what is applied is compacted", { index, applied: this.#applied });
+    assert(index <= this.applied, "only what is applied is compacted", { index, applied: this.applied });
     if (index <= this.log.baseIndex) return [];
     this.configurations.compactTo(index);
     return this.log.compactTo(index);
@@ -395,22 +369,22 @@ export class RaftState {
   }
 
   #enterTerm(term: Term, vote: NodeId | null): void {
-    assert(term > this.#term, "a term never goes back", { from: this.#term, to: term });
-    this.#term = term;
-    this.#vote = vote;
+    assert(term > this.term, "a term never goes back", { from: this.term, to: term });
+    this.#writable.term = term;
+    this.#writable.vote = vote;
     this.leadershipChanged = true;
     this.persistence.voteChanged();
   }
 
   #take(role: Role, leader: NodeId | null): void {
-    if (this.#leading !== null) {
-      this.#leading.reads.drop(this.readsLost);
+    if (this.leading !== null) {
+      this.leading.reads.drop(this.readsLost);
       this.snapshotsWanted.length = 0;
-      this.#leading = null;
+      this.#writable.leading = null;
     }
-    if (this.#role !== role || this.#leader !== leader) this.leadershipChanged = true;
-    this.#role = role;
-    this.#leader = leader;
+    if (this.role !== role || this.leader !== leader) this.leadershipChanged = true;
+    this.#writable.role = role;
+    this.#writable.leader = leader;
     this.quiesced = false;
     this.ownVoteReceipt = 0;
     this.inTransferElection = false;

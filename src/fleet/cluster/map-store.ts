@@ -6,7 +6,8 @@ import type { ClusterMap } from "./cluster-map.ts";
 import { compareTimelines, isLater, timelineOf } from "./recovery/timeline.ts";
 
 export class MapStore {
-  #map: ClusterMap | null = null;
+  /** The latest map, or null before the first. Only {@link offer} sets it. */
+  map: ClusterMap | null = null;
   readonly #onChange: (map: ClusterMap, previous: ClusterMap | null) => void;
   /** Called first for a map of a later timeline. Returns whether this node may take it. */
   onFork: (map: ClusterMap, previous: ClusterMap) => boolean = () => true;
@@ -15,17 +16,13 @@ export class MapStore {
     this.#onChange = onChange;
   }
 
-  get map(): ClusterMap | null {
-    return this.#map;
-  }
-
   get version(): number {
-    return this.#map?.version ?? 0;
+    return this.map?.version ?? 0;
   }
 
   /** Takes `map` in if it is newer; true when it was. */
   offer(map: ClusterMap): boolean {
-    const previous = this.#map;
+    const previous = this.map;
     if (previous !== null) {
       assert(previous.clusterId === map.clusterId, "a node belongs to one cluster", {
         ours: previous.clusterId,
@@ -35,7 +32,7 @@ export class MapStore {
       if (compareTimelines(timelineOf(map), timelineOf(previous)) > 0 && !this.onFork(map, previous))
         return false;
     }
-    this.#map = map;
+    this.map = map;
     this.#onChange(map, previous);
     return true;
   }

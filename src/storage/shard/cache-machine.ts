@@ -475,7 +475,7 @@ export class CacheMachine {
 
   /** Bytes as limits count them: keys, values and overhead. @see memory-cost.ts */
   get accountedBytes(): number {
-    return this.#shard.keyspace.accountedBytes(this.costs) + this.#shard.locks.leases.bytes;
+    return this.#shard.keyspace.accountedBytes(ENGINE_COSTS) + this.#shard.locks.leases.bytes;
   }
 
   /** Bytes as a log entry of `clusterVersion` counts them. */

@@ -41,9 +41,9 @@ export class ChangeHistory {
   /** The change of revision r is the (r % capacity)th. */
   #ring: (StringValue | Uint8Array | number | null | undefined)[];
   readonly #queue = new ByteQueue();
-  /** Revision of the last change ever recorded. */
-  #last: number;
-  /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
+  /** Revision of the last change ever recorded. Only this class sets it. */
+  lastRevision: number;
+  /** Changes kept: revisions `lastRevision - #count + 1` .. `lastRevision`. */
   #count = 0;
   #bytes = 0;
   /** The entry that is being applied, if changes retain it: the revision of the first one, and their total size. */
@@ -58,11 +58,7 @@ export class ChangeHistory {
     this.#capacity = capacity;
     this.#bytesMax = bytesMax;
     this.#ring = new Array(capacity * FIELDS).fill(undefined);
-    this.#last = revision;
-  }
-
-  get lastRevision(): number {
-    return this.#last;
+    this.lastRevision = revision;
   }
 
   /** Keeps `scale` times as much as it was created for. @see limit-scale.ts */
@@ -72,7 +68,7 @@ export class ChangeHistory {
     this.scale = scale;
     while (this.#count > capacity || this.#bytes > this.#bytesMax) this.#forgetOldest();
     const ring = new Array(capacity * FIELDS).fill(undefined);
-    for (let revision = this.#last - this.#count + 1; revision <= this.#last; revision++)
+    for (let revision = this.lastRevision - this.#count + 1; revision <= this.lastRevision; revision++)
       for (let field = 0; field < FIELDS; field++)
         ring[(revision % capacity) * FIELDS + field] = this.#ring[this.#placeOf(revision) + field];
     this.#ring = ring;
@@ -110,7 +106,7 @@ export class ChangeHistory {
       return;
     }
     const bytes = data.subarray(keyStart, valueStart + valueBytes);
-    this.#retained ??= { entry: data, from: this.#last + 1, bytes: 0 };
+    this.#retained ??= { entry: data, from: this.lastRevision + 1, bytes: 0 };
     this.#retained.bytes += bytes.length;
     this.recordShared(bytes, keyBytes, valueBytes);
   }
@@ -127,8 +123,8 @@ export class ChangeHistory {
     this.#retained = null;
     if (fillsBuffer(retained.entry, retained.bytes)) return;
     for (
-      let revision = Math.max(retained.from, this.#last - this.#count + 1);
-      revision <= this.#last;
+      let revision = Math.max(retained.from, this.lastRevision - this.#count + 1);
+      revision <= this.lastRevision;
       revision++
     ) {
       const at = this.#placeOf(revision) + BYTES;
@@ -141,7 +137,7 @@ export class ChangeHistory {
 
   /** Replaces the change of the same revision, if that is still kept. */
   overwrite({ revision, type, key, value, event }: Change): void {
-    if (revision <= this.#last - this.#count) return;
+    if (revision <= this.lastRevision - this.#count) return;
     const at = this.#placeOf(revision);
     this.#bytes -= this.#ring[at + SIZE] as number;
     this.#ring.splice(at, BYTES, type, key, value, event, 0);
@@ -156,7 +152,7 @@ export class ChangeHistory {
     bytes: Uint8Array | number,
   ): number {
     const ring = this.#ring;
-    const at = this.#placeOf(++this.#last);
+    const at = this.#placeOf(++this.lastRevision);
     if (this.#count === this.#capacity) this.#release(at);
     else this.#count++;
     ring[at + TYPE] = type;
@@ -167,7 +163,7 @@ export class ChangeHistory {
     ring[at + BYTES] = bytes;
     this.#bytes += size;
     while (this.#bytes > this.#bytesMax) this.#forgetOldest();
-    return this.#last;
+    return this.lastRevision;
   }
 
   /**
@@ -176,8 +172,8 @@ export class ChangeHistory {
    * early with the first change for which `isLast` returns true.
    */
   since(revision: number, isLast?: (change: Change) => boolean): readonly Change[] | "compacted" {
-    if (revision >= this.#last) return [];
-    const start = this.#last - this.#count;
+    if (revision >= this.lastRevision) return [];
+    const start = this.lastRevision - this.#count;
     const earlier = revision < start ? (this.#earlier?.since(revision) ?? "compacted") : [];
     if (earlier === "compacted") return earlier;
     const lastAt = isLast === undefined ? -1 : earlier.findIndex(isLast);
@@ -185,8 +181,8 @@ export class ChangeHistory {
     const changes = [...earlier];
     const first = Math.max(revision, start) + 1;
     let position = this.#queue.end;
-    for (let at = first; at <= this.#last; at++) position -= this.#queuedBytesOf(at);
-    for (let at = first; at <= this.#last; at++) {
+    for (let at = first; at <= this.lastRevision; at++) position -= this.#queuedBytesOf(at);
+    for (let at = first; at <= this.lastRevision; at++) {
       const change = this.#changeOf(at, position);
       changes.push(change);
       if (isLast?.(change) === true) break;
@@ -229,7 +225,7 @@ export class ChangeHistory {
   }
 
   #forgetOldest(): void {
-    const at = this.#placeOf(this.#last - this.#count + 1);
+    const at = this.#placeOf(this.lastRevision - this.#count + 1);
     this.#release(at);
     for (let field = 0; field < FIELDS; field++) this.#ring[at + field] = undefined;
     this.#count--;

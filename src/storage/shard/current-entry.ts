@@ -51,22 +51,14 @@ export class CurrentEntry implements VersionGate {
   isReplaying = false;
   /** @see ShardState.costs */
   costs: MemoryCosts = ENGINE_COSTS;
-  #rules = BETWEEN_ENTRIES;
-  #isApplying = false;
-
-  /** The rules of the current entry, or {@link BETWEEN_ENTRIES}. */
-  get rules(): EntryRules {
-    return this.#rules;
-  }
-
-  /** False while a query or the leader's background work uses the shard. */
-  get isApplying(): boolean {
-    return this.#isApplying;
-  }
+  /** The rules of the current entry, or {@link BETWEEN_ENTRIES}. Only this class sets them. */
+  rules = BETWEEN_ENTRIES;
+  /** False while a query or the leader's background work uses the shard. Only this class sets it. */
+  isApplying = false;
 
   /** Whether the entry has cluster version `needed`. The next entry may have a lower one, if a new leader has not seen the upgrade yet. */
   allows(needed: number): boolean {
-    return needed <= this.#rules.version;
+    return needed <= this.rules.version;
   }
 
   /**
@@ -75,21 +67,21 @@ export class CurrentEntry implements VersionGate {
    */
   allowsOption(needed: number): boolean {
     return (
-      !this.#isApplying ||
+      !this.isApplying ||
       this.allows(needed) ||
       (this.isReplaying && this.allows(STORED_SINCE.crossShardExecution))
     );
   }
 
   begin(rules: EntryRules): void {
-    this.#rules = rules;
-    this.#isApplying = true;
+    this.rules = rules;
+    this.isApplying = true;
     this.costs = costsAt(rules.version);
   }
 
   end(): void {
-    this.#rules = BETWEEN_ENTRIES;
-    this.#isApplying = false;
+    this.rules = BETWEEN_ENTRIES;
+    this.isApplying = false;
     this.costs = ENGINE_COSTS;
   }
 }

@@ -243,7 +243,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   /** The size of the shard by {@link ShardState.costs}. */
   get accountedBytes(): number {
-    return this.keyspace.accountedBytes(this.costs);
+    return this.keyspace.accountedBytes(this.entry.costs);
   }
 
   /** The size of a copy of the shard on the heap, which scales the memory that a command may use. Independent of the cluster version. */

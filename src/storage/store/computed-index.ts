@@ -55,9 +55,11 @@ export function mayBeComputed(bytes: Uint8Array, start: number, length: number):
 }
 
 /** The index as the users of a keyspace see it. */
-export type ComputedKeys = Omit<ComputedIndex, "added" | "changed" | "removed">;
+export type ComputedKeys = Readonly<Omit<ComputedIndex, "added" | "changed" | "removed">>;
 
 export class ComputedIndex {
+  /** The number of guards, which every write and every check of a limit reads. Only this class sets it. */
+  guardCount = 0;
   /** The name of each guard, by the key that it guards. */
   readonly #guards = new Map<string, string>();
   readonly #candidates = new Map<string, TagCandidate>();
@@ -66,10 +68,6 @@ export class ComputedIndex {
   readonly #permitKeys = new Set<string>();
   #pinnedBytes = 0;
   #pinnedEntries = 0;
-
-  get guardCount(): number {
-    return this.#guards.size;
-  }
 
   /** Whether any key is named like the permit of a semaphore. If not, no client holds a permit by a key. */
   get hasPermitKeys(): boolean {
@@ -108,7 +106,7 @@ export class ComputedIndex {
 
   added(key: string, entry: Entry): void {
     const guarded = guardedKeyOf(key);
-    if (guarded !== null) this.#guards.set(guarded, key);
+    if (guarded !== null) this.guardCount = this.#guards.set(guarded, key).size;
     if (key.charCodeAt(0) === PERMIT_START && key.startsWith(SEMAPHORE_PREFIX)) this.#permitKeys.add(key);
     if (key.charCodeAt(0) !== RECORD_START || !key.startsWith(TAG_RECORD_PREFIX)) return;
     this.#candidates.set(key, { key, entry, restoredAtMs: Number.NEGATIVE_INFINITY, pinnedBytes: 0 });
@@ -126,8 +124,8 @@ export class ComputedIndex {
   }
 
   removed(key: string): void {
-    const guarded = this.#guards.size === 0 ? null : guardedKeyOf(key);
-    if (guarded !== null) this.#guards.delete(guarded);
+    const guarded = this.guardCount === 0 ? null : guardedKeyOf(key);
+    if (guarded !== null && this.#guards.delete(guarded)) this.guardCount--;
     if (this.#permitKeys.size !== 0) this.#permitKeys.delete(key);
     const candidate = this.#candidates.size === 0 ? undefined : this.#candidates.get(key);
     if (candidate === undefined) return;

@@ -25,7 +25,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/consensus/raft/state.ts",
-        find: "    this.#vote = candidate;\n",
+        find: "    this.#writable.vote = candidate;\n",
         replace: "",
       },
     ],

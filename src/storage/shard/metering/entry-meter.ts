@@ -59,7 +59,8 @@ export const OUT_OF_MEMORY = refusal("OOM command not allowed when used memory >
 export class EntryMeter {
   readonly entry: CurrentEntry;
   readonly #shard: MeteredShard;
-  #budget = BUDGET;
+  /** The budget of the current entry. Only this class sets it. */
+  budget = BUDGET;
   /** Weighted steps of the entry so far, and their value when the current command began. */
   #steps = 0;
   #stepsBeforeCommand = 0;
@@ -84,11 +85,6 @@ export class EntryMeter {
     this.#shard = shard;
   }
 
-  /** The budget of the current entry. */
-  get budget(): Budget {
-    return this.#budget;
-  }
-
   get isInScript(): boolean {
     return this.#script !== null;
   }
@@ -111,9 +107,9 @@ export class EntryMeter {
   /** Starts to count for the shard's current entry. Between entries, each query is checked against the limits of one command. */
   reset(): void {
     const { entry } = this;
-    if (entry.allows(STORED_SINCE.longScripts)) this.#budget = budgetWith(entry.rules.scriptSteps);
-    else if (entry.allows(STORED_SINCE.largerScripts)) this.#budget = scaledBudget(entry.rules.scriptSteps);
-    else this.#budget = entry.allows(STORED_SINCE.meteredEntries) ? VERSION_3_BUDGET : UNMETERED_BUDGET;
+    if (entry.allows(STORED_SINCE.longScripts)) this.budget = budgetWith(entry.rules.scriptSteps);
+    else if (entry.allows(STORED_SINCE.largerScripts)) this.budget = scaledBudget(entry.rules.scriptSteps);
+    else this.budget = entry.allows(STORED_SINCE.meteredEntries) ? VERSION_3_BUDGET : UNMETERED_BUDGET;
     this.#steps = 0;
     this.#script = null;
   }
@@ -122,7 +118,7 @@ export class EntryMeter {
   beginCommand(): void {
     const { rules } = this.entry;
     this.#stepsBeforeCommand = this.#steps;
-    this.#busy = this.#steps >= this.#budget.entrySteps ? ENTRY_EXHAUSTED : null;
+    this.#busy = this.#steps >= this.budget.entrySteps ? ENTRY_EXHAUSTED : null;
     this.#isWaived = false;
     this.#replyBytes = 0;
     this.#bytesMax = rules.bytesMax;
@@ -153,7 +149,7 @@ export class EntryMeter {
     if (!this.entry.isApplying)
       return weigh(steps, canPause, BUDGET) > BUDGET.commandSteps ? TOO_MUCH_WORK : null;
     if (this.#isWaived) return null;
-    const budget = this.#budget;
+    const budget = this.budget;
     const used = this.#steps - this.#stepsBeforeCommand;
     if (used + weigh(steps, canPause, budget) > budget.commandSteps) return TOO_MUCH_WORK;
     if (this.#replyBytes > budget.replyBytes(this.#shard.copiedBytes)) return TOO_MUCH_MEMORY;
@@ -235,7 +231,7 @@ export class EntryMeter {
 
   endScript(steps: number): void {
     this.#script = null;
-    this.#count(Math.min(steps, this.#budget.countedScriptSteps ?? steps), false);
+    this.#count(Math.min(steps, this.budget.countedScriptSteps ?? steps), false);
     this.#bytesMax = this.#outsideScript.bytesMax;
     this.#keysMax = this.#outsideScript.keysMax;
   }
@@ -250,7 +246,7 @@ export class EntryMeter {
   }
 
   #count(steps: number, canPause: boolean): void {
-    if (this.entry.isApplying) this.#steps += weigh(steps, canPause, this.#budget);
+    if (this.entry.isApplying) this.#steps += weigh(steps, canPause, this.budget);
   }
 }
 

@@ -39,14 +39,16 @@ export class Session {
   lastUsedIndex: number;
   /** By which its sender routes; 0: by the shards of the founding. @see split/split-routing.ts */
   layoutVersion = 0;
-  #lowWater = 1;
+  /** The caller has the answers to all sequences below this one. Only this class sets it, and it only rises. */
+  lowWater = 1;
   #ring: (Reply | LateReply | undefined)[] = new Array(RING_MIN).fill(undefined);
   #head = 0;
   /** Places from the head to the highest applied sequence. All further ones are empty. */
   #span = 0;
   /** Memory of each stored reply that is large, by sequence; null until there is one. */
   #large: Map<number, number> | null = null;
-  #largeReplyBytes = 0;
+  /** Memory that its large replies take until they are acknowledged. Equal on all replicas. Only this class sets it. */
+  largeReplyBytes = 0;
 
   constructor(id: number, node: NodeId, boot: BootNonce, lastUsedIndex: number) {
     this.id = id;
@@ -55,27 +57,17 @@ export class Session {
     this.lastUsedIndex = lastUsedIndex;
   }
 
-  /** The caller has the answers to all sequences below this one. It only rises. */
-  get lowWater(): number {
-    return this.#lowWater;
-  }
-
-  /** Memory that its large replies take until they are acknowledged. Equal on all replicas. */
-  get largeReplyBytes(): number {
-    return this.#largeReplyBytes;
-  }
-
   /** The stored reply, one that is still to come, or undefined when `sequence` (at or above the low water) has not arrived yet. */
   replyTo(sequence: number): Reply | LateReply | undefined {
-    const offset = sequence - this.#lowWater;
+    const offset = sequence - this.lowWater;
     if (offset >= this.#span) return undefined;
     return this.#ring[(this.#head + offset) & (this.#ring.length - 1)];
   }
 
   /** Stores the reply of a sequence at or above the low water that has none, or one that was still to come. */
   remember(sequence: number, reply: Reply | LateReply): void {
-    const offset = sequence - this.#lowWater;
-    assert(offset >= 0, "no reply is stored below the low water", { sequence, lowWater: this.#lowWater });
+    const offset = sequence - this.lowWater;
+    assert(offset >= 0, "no reply is stored below the low water", { sequence, lowWater: this.lowWater });
     if (offset >= this.#ring.length) this.#grow(offset + 1);
     this.#ring[(this.#head + offset) & (this.#ring.length - 1)] = reply;
     if (offset >= this.#span) this.#span = offset + 1;
@@ -85,12 +77,12 @@ export class Session {
 
   /** Raises the low water and forgets the replies below it. A value below the current one changes nothing. */
   acknowledge(lowWater: number): void {
-    const distance = lowWater - this.#lowWater;
+    const distance = lowWater - this.lowWater;
     if (distance <= 0) return;
     const dropped = Math.min(distance, this.#span);
     if (this.#large !== null)
-      for (let count = 0; count < dropped; count++) this.#discount(this.#lowWater + count);
-    this.#lowWater = lowWater;
+      for (let count = 0; count < dropped; count++) this.#discount(this.lowWater + count);
+    this.lowWater = lowWater;
     const mask = this.#ring.length - 1;
     for (let count = 0; count < dropped; count++) {
       this.#ring[this.#head] = undefined;
@@ -107,7 +99,7 @@ export class Session {
   *replies(): Generator<readonly [sequence: number, reply: Reply]> {
     for (let offset = 0; offset < this.#span; offset++) {
       const reply = this.#ring[(this.#head + offset) & (this.#ring.length - 1)];
-      if (reply !== undefined && !(reply instanceof LateResult)) yield [this.#lowWater + offset, reply];
+      if (reply !== undefined && !(reply instanceof LateResult)) yield [this.lowWater + offset, reply];
     }
   }
 
@@ -116,11 +108,11 @@ export class Session {
     this.#discount(sequence);
     this.#large ??= new Map();
     this.#large.set(sequence, bytes);
-    this.#largeReplyBytes += bytes;
+    this.largeReplyBytes += bytes;
   }
 
   #discount(sequence: number): void {
-    this.#largeReplyBytes -= this.#large?.get(sequence) ?? 0;
+    this.largeReplyBytes -= this.#large?.get(sequence) ?? 0;
     if (this.#large?.delete(sequence) === true && this.#large.size === 0) this.#large = null;
   }
 

@@ -41,23 +41,15 @@ export interface PageLimits {
 export class OrderedTable {
   readonly #limits: PageLimits;
   #pages: OrderedPage[] = [];
-  #size = 0;
-  #bytes = 0;
+  /** The number of members. Only this class sets it. */
+  size = 0;
+  /** The memory that the pages take. Only this class sets it. */
+  bytes = 0;
   /** null until the table has been large. */
   #seals: PageSeals<OrderedPage> | null = null;
 
   constructor(limits: PageLimits) {
     this.#limits = limits;
-  }
-
-  /** Number of members. */
-  get size(): number {
-    return this.#size;
-  }
-
-  /** What the pages take in memory. */
-  get bytes(): number {
-    return this.#bytes;
   }
 
   visitParts(visit: PartVisitor): void {
@@ -121,7 +113,7 @@ export class OrderedTable {
     const last = this.#pages[at];
     if (last !== undefined && this.#fits(last, fields)) this.#setPage(at, appendMember(last, key, fields));
     else this.#insertPage(at + 1, appendMember(emptyPage(key, fields, last), key, fields));
-    this.#size++;
+    this.size++;
   }
 
   /** Adds a member, or gives it other fields. */
@@ -133,7 +125,7 @@ export class OrderedTable {
       return;
     }
     const place = placeOf(page, key);
-    if (!place.isFound) this.#size++;
+    if (!place.isFound) this.size++;
     if (place.isAtEnd && !this.#fits(page, fields)) {
       this.#insertPage(at + 1, appendMember(emptyPage(key, fields, page), key, fields));
       return;
@@ -148,7 +140,7 @@ export class OrderedTable {
     const page = this.#pages[at];
     const place = page === undefined ? null : placeOf(page, key);
     if (page === undefined || place === null || !place.isFound) return false;
-    this.#size--;
+    this.size--;
     if (page.count === 1) this.#removePages(at, 1);
     else this.#setPage(at, putMember(page, place, null));
     return true;
@@ -163,7 +155,7 @@ export class OrderedTable {
       const left = withoutKeys(page, removed);
       assert(left.count < page.count, "all members to be removed exist");
       next += page.count - left.count;
-      this.#size -= page.count - left.count;
+      this.size -= page.count - left.count;
       if (left.count > 0) this.#setPage(at, left);
       else this.#removePages(at, 1);
     }
@@ -171,7 +163,7 @@ export class OrderedTable {
 
   /** Removes the first page with all its members. */
   deleteFirstPage(): void {
-    this.#size -= this.#pages[0]?.count ?? 0;
+    this.size -= this.#pages[0]?.count ?? 0;
     this.#removePages(0, 1);
   }
 
@@ -184,10 +176,10 @@ export class OrderedTable {
     for (; end < this.#pages.length && (this.#pages[end] as OrderedPage).first < to; end++) {
       const page = this.#pages[end] as OrderedPage;
       const next = this.#pages[end + 1];
-      this.#size -= page.count;
+      this.size -= page.count;
       if (page.first >= from && next !== undefined && next.first <= to) continue;
       const rest = withoutRange(page, from, to);
-      this.#size += rest.count;
+      this.size += rest.count;
       if (rest.count > 0) left.push(rest);
     }
     const [only] = left;
@@ -217,15 +209,15 @@ export class OrderedTable {
   copy(): OrderedTable {
     const copy = new OrderedTable(this.#limits);
     copy.#pages = this.#pages.slice();
-    copy.#size = this.#size;
-    copy.#bytes = this.#bytes;
+    copy.size = this.size;
+    copy.bytes = this.bytes;
     copy.#seals = this.#seals?.copy() ?? null;
     return copy;
   }
 
   /** Adds a page behind all others. */
   addPage(page: OrderedPage): void {
-    this.#size += page.count;
+    this.size += page.count;
     this.#insertPage(this.#pages.length, page);
   }
 
@@ -298,7 +290,7 @@ export class OrderedTable {
       page !== undefined && page.count * 2 < membersMax && packedBytes(page.texts) * 2 < bytesMax;
     if (isShort) this.#removePages(0, 1);
     this.#insertMembers(0, isShort ? [member, ...membersOf(page)] : [member]);
-    this.#size++;
+    this.size++;
   }
 
   /** Makes several pages of one that has become too large. */
@@ -328,13 +320,13 @@ export class OrderedTable {
   #insertPage(at: number, page: OrderedPage): void {
     if (at === this.#pages.length) this.#pages.push(page);
     else this.#pages.splice(at, 0, page);
-    this.#bytes += pageBytes(page);
+    this.bytes += pageBytes(page);
     this.#seals?.count(page, 1);
     this.#seal();
   }
 
   #setPage(at: number, page: OrderedPage): void {
-    this.#bytes += pageBytes(page) - pageBytes(this.#pages[at] as OrderedPage);
+    this.bytes += pageBytes(page) - pageBytes(this.#pages[at] as OrderedPage);
     this.#seals?.count(this.#pages[at] as OrderedPage, -1);
     this.#seals?.count(page, 1);
     this.#pages[at] = page;
@@ -343,14 +335,14 @@ export class OrderedTable {
 
   #removePages(at: number, count: number): void {
     for (const page of this.#pages.splice(at, count)) {
-      this.#bytes -= pageBytes(page);
+      this.bytes -= pageBytes(page);
       this.#seals?.count(page, -1);
     }
     this.#seal();
   }
 
   #seal(): void {
-    if (this.#seals === null && this.#bytes < SEALED_COLLECTION_BYTES_MIN) return;
+    if (this.#seals === null && this.bytes < SEALED_COLLECTION_BYTES_MIN) return;
     this.#seals ??= new PageSeals(ORDERED_PAGE_FORM, this.#pages);
     this.#seals.sweep(this.#pages);
   }

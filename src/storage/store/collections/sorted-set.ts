@@ -66,7 +66,8 @@ export class SortedSet {
   #order: MemberOrder | string | null = "";
   /** Scores by name. While the set is small, only the seed for them. */
   #scores: TextTable | number;
-  #size = 0;
+  /** The number of members. Only this class sets it. */
+  size = 0;
   /** What the order takes, whether or not it is made. */
   #orderBytes = 0;
 
@@ -77,11 +78,6 @@ export class SortedSet {
 
   get shape(): TableShape {
     return SCORES;
-  }
-
-  /** Number of members. */
-  get size(): number {
-    return this.#size;
   }
 
   get isSmall(): boolean {
@@ -144,7 +140,7 @@ export class SortedSet {
   /** The members from rank `from` up to and without `end`. */
   *range(from: number, end: number): Work<ScoredMembers> {
     const members: ScoredMembers = { names: [], scores: [] };
-    const last = Math.min(end, this.#size);
+    const last = Math.min(end, this.size);
     for (let at = from; at < last; at += PIECE_MEMBERS) {
       this.visit(at, Math.min(at + PIECE_MEMBERS, last), (name, score) => {
         members.names.push(name);
@@ -169,13 +165,13 @@ export class SortedSet {
 
   /** A set without the members from rank `from` up to `end`. This one stays as it is. */
   *without(from: number, end: number): Work<SortedSet> {
-    const left = this.#size - (end - from);
+    const left = this.size - (end - from);
     // To make few members a set anew takes less than to take many out.
     if (left <= 2 * (end - from)) {
       const set = new SortedSet(this.#seed);
       if (!this.isSmall) set.#enlarge();
       const before = yield* this.range(0, from);
-      const behind = yield* this.range(end, this.#size);
+      const behind = yield* this.range(end, this.size);
       yield* set.fill({
         names: before.names.concat(behind.names),
         scores: before.scores.concat(behind.scores),
@@ -194,7 +190,7 @@ export class SortedSet {
   clear(): void {
     this.#order = "";
     this.#scores = this.#seed;
-    this.#size = 0;
+    this.size = 0;
     this.#orderBytes = 0;
   }
 
@@ -213,9 +209,9 @@ export class SortedSet {
   /** Members whose name comes before this one, or up to it. Names are in order where scores are equal, or rise with them. */
   countBeforeName(name: string, orEqual: boolean): number {
     const order = this.#ordered();
-    const [lowest, highest] = [this.#at(0), this.#at(this.#size - 1)];
+    const [lowest, highest] = [this.#at(0), this.#at(this.size - 1)];
     if (lowest.score === highest.score) return order.countBefore(lowest.score, orEqual ? `${name}\0` : name);
-    let [from, end] = [0, this.#size];
+    let [from, end] = [0, this.size];
     while (from < end) {
       const middle = (from + end) >>> 1;
       const other = this.#at(middle).name;
@@ -245,7 +241,7 @@ export class SortedSet {
   scan(cursor: number, count: number, into: string[]): number {
     const table = this.#table;
     if (table === null) {
-      this.visit(0, this.#size, (name, score) => into.push(name, scoreDigits(score)));
+      this.visit(0, this.size, (name, score) => into.push(name, scoreDigits(score)));
       return 0;
     }
     const first = into.length;
@@ -259,7 +255,7 @@ export class SortedSet {
     const copy = new SortedSet(this.#seed);
     copy.#order = this.#order instanceof MemberOrder ? this.#order.copy() : this.#order;
     copy.#scores = this.#table?.copy() ?? this.#seed;
-    copy.#size = this.#size;
+    copy.size = this.size;
     copy.#orderBytes = this.#orderBytes;
     return copy;
   }
@@ -286,15 +282,15 @@ export class SortedSet {
         const whole = parts[at] as PackedTexts;
         const wholeBytes = packedBytes(whole);
         // Nearly always; the loop below would leave garbage for each leaf.
-        if (part.#size > 0 && part.#orderBytes + wholeBytes <= bytesMax) {
+        if (part.size > 0 && part.#orderBytes + wholeBytes <= bytesMax) {
           part.#append(whole, counts[at] as number, wholeBytes);
           continue;
         }
         const isLong = wholeBytes > bytesMax;
         for (const leaf of isLong ? singles(whole) : [whole]) {
           const bytes = packedBytes(leaf);
-          if (part.#size === 0 || part.#orderBytes + bytes > bytesMax) {
-            if (part.#size > 0) yield part;
+          if (part.size === 0 || part.#orderBytes + bytes > bytesMax) {
+            if (part.size > 0) yield part;
             part = this.#awaiting();
           }
           part.#append(leaf, isLong ? 1 : (counts[at] as number), bytes);
@@ -330,7 +326,7 @@ export class SortedSet {
 
   /** Whether no part is missing. */
   get isWhole(): boolean {
-    return this.#table === null || this.#table.size === this.#size;
+    return this.#table === null || this.#table.size === this.size;
   }
 
   /** Adds all members of `other`, as if one by one. */
@@ -393,7 +389,7 @@ export class SortedSet {
       return;
     }
     writer.varint(this.#scores);
-    writer.varint(this.#size);
+    writer.varint(this.size);
     this.#each((name, score) => {
       writeValue(writer, name);
       writeValue(writer, score);
@@ -463,7 +459,7 @@ export class SortedSet {
 
   #replace(name: string, old: string | undefined, score: string): boolean {
     if (old === score) return false;
-    if (this.isSmall && (name.length > SMALL_NAME_BYTES_MAX || this.#size >= SMALL_MEMBERS_MAX))
+    if (this.isSmall && (name.length > SMALL_NAME_BYTES_MAX || this.size >= SMALL_MEMBERS_MAX))
       this.#enlarge();
     const order = this.#ordered();
     if (old === undefined) this.#count(name, 1);
@@ -493,13 +489,13 @@ export class SortedSet {
   }
 
   #count(name: string, added: 1 | -1): void {
-    this.#size += added;
+    this.size += added;
     this.#orderBytes += added * memberBytes(name.length);
   }
 
   /** The order, to be read, or to be changed and then kept. */
   #ordered(): MemberOrder {
-    if (typeof this.#order === "string") return MemberOrder.of(this.#order, this.#size);
+    if (typeof this.#order === "string") return MemberOrder.of(this.#order, this.size);
     if (this.#order !== null) return this.#order;
     const order = new MemberOrder();
     this.#each((name, score) => order.add(score, name));
@@ -509,7 +505,7 @@ export class SortedSet {
 
   #withScores(scores: TextTable): SortedSet {
     const set = this.#withTable(scores);
-    set.#size = 0;
+    set.size = 0;
     set.#each((name) => set.#count(name, 1));
     return set;
   }
@@ -519,7 +515,7 @@ export class SortedSet {
     const set = new SortedSet(this.#seed);
     set.#order = null;
     set.#scores = scores;
-    set.#size = scores.size;
+    set.size = scores.size;
     return set;
   }
 
@@ -535,15 +531,15 @@ export class SortedSet {
     const order = this.#ordered();
     order.append(leaf, count);
     this.#order = order.leaf ?? order;
-    this.#size += count;
+    this.size += count;
     this.#orderBytes += bytes;
   }
 
   /** What of a set this is. Every member takes bytes in the order, and has a place in the table. */
   get #told(): number {
     if (this.#table === null) return SMALL;
-    if (this.#table.size === 0 && this.#size > 0) return ORDER;
-    return this.#orderBytes === 0 && this.#size > 0 ? TABLE : MEMBERS;
+    if (this.#table.size === 0 && this.size > 0) return ORDER;
+    return this.#orderBytes === 0 && this.size > 0 ? TABLE : MEMBERS;
   }
 
   #writeOrder(writer: ValueWriter): void {
@@ -568,7 +564,7 @@ export class SortedSet {
   #each(visitor: MemberVisitor): void {
     const table = this.#table;
     if (table === null) {
-      this.#ordered().visit(0, this.#size, visitor);
+      this.#ordered().visit(0, this.size, visitor);
       return;
     }
     const texts: string[] = [];

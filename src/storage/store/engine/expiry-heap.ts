@@ -39,14 +39,11 @@ export class ExpiryHeap {
   readonly #pool: SegmentPool;
   readonly #pages: Page[] = [];
   #capacity = 0;
-  #size = 0;
+  /** The number of expiring keys. Only this class sets it. */
+  size = 0;
 
   constructor(pool: SegmentPool) {
     this.#pool = pool;
-  }
-
-  get size(): number {
-    return this.#size;
   }
 
   get allocatedBytes(): number {
@@ -72,15 +69,15 @@ export class ExpiryHeap {
 
   /** Sets the expiry of the record at `address`, whose position so far is `position`. */
   set(address: number, position: number, timeMs: number, momentMs: number): void {
-    if (position === NOT_EXPIRING && this.#size === this.#capacity) this.#grow();
+    if (position === NOT_EXPIRING && this.size === this.#capacity) this.#grow();
     if (position === NOT_EXPIRING) this.#count(address, 1);
-    this.#settle(position === NOT_EXPIRING ? this.#size++ : position, address, timeMs, momentMs);
+    this.#settle(position === NOT_EXPIRING ? this.size++ : position, address, timeMs, momentMs);
   }
 
   remove(position: number): void {
     this.#count(this.addressAt(position), -1);
     this.#updateRecord(this.addressAt(position), NOT_EXPIRING);
-    const last = --this.#size;
+    const last = --this.size;
     if (position !== last)
       this.#settle(position, this.addressAt(last), this.timeAt(last), this.momentAt(last));
     if (this.#capacity - last < 2 * PAGE_ITEMS) return;
@@ -90,14 +87,14 @@ export class ExpiryHeap {
 
   /** Calls `visit` with up to `max` positions that expire at or before `nowMs`, in no particular order, and returns their number. */
   visitDue(nowMs: number, max: number, visit: ((position: number) => void) | null): number {
-    if (this.#size === 0 || this.timeAt(0) > nowMs) return 0;
+    if (this.size === 0 || this.timeAt(0) > nowMs) return 0;
     // The parent of a due item is due, so only the top of the heap is walked.
     const stack = [0];
     let count = 0;
     for (; count < max && stack.length > 0; count++) {
       const position = stack.pop() as number;
       visit?.(position);
-      const end = Math.min(this.#size, ARITY * (position + 1) + 1);
+      const end = Math.min(this.size, ARITY * (position + 1) + 1);
       for (let child = ARITY * position + 1; child < end; child++)
         if (this.timeAt(child) <= nowMs) stack.push(child);
     }
@@ -128,9 +125,9 @@ export class ExpiryHeap {
     let vacancy = from;
     while (vacancy > 0 && this.timeAt((vacancy - 1) >>> 2) > timeMs)
       vacancy = this.#pull((vacancy - 1) >>> 2, vacancy);
-    for (let first = ARITY * vacancy + 1; first < this.#size; first = ARITY * vacancy + 1) {
+    for (let first = ARITY * vacancy + 1; first < this.size; first = ARITY * vacancy + 1) {
       let earliest = first;
-      const end = Math.min(this.#size, first + ARITY);
+      const end = Math.min(this.size, first + ARITY);
       for (let child = first + 1; child < end; child++)
         if (this.timeAt(child) < this.timeAt(earliest)) earliest = child;
       if (this.timeAt(earliest) >= timeMs) break;

@@ -4,7 +4,7 @@
  * entries. Which of them are durable, committed or applied is tracked elsewhere. Entries are held by
  * reference, and their data is never copied or read here.
  */
-import { assert } from "../../foundation/base/assert.ts";
+import { assert, brokenInvariant } from "../../foundation/base/assert.ts";
 import { type LogIndex, logIndex, type Term } from "../../foundation/base/ids.ts";
 import type { Entry } from "./entry.ts";
 
@@ -68,11 +68,13 @@ export class RaftLog {
 
   /** Adds one entry at the end. */
   append(entry: Entry): void {
-    assert(entry.index === this.lastIndex + 1, "entries are appended without gaps", { index: entry.index });
-    assert(entry.term >= this.lastTerm, "terms in a log never fall", {
-      index: entry.index,
-      term: entry.term,
-    });
+    if (entry.index !== this.lastIndex + 1)
+      throw brokenInvariant("entries are appended without gaps", { index: entry.index });
+    if (entry.term < this.lastTerm)
+      throw brokenInvariant("terms in a log never fall", {
+        index: entry.index,
+        term: entry.term,
+      });
     this.#bytesAtEnd += entryBytes(entry);
     this.#bytesUpTo.push(this.#bytesAtEnd);
     this.#entries.push(entry);
@@ -93,7 +95,8 @@ export class RaftLog {
 
   /** Entries `from` .. `to`, fewer if they exceed `bytesMax`, but at least one. */
   slice(from: number, to: number, bytesMax: number): Entry[] {
-    assert(from > this.baseIndex && to <= this.lastIndex, "a slice lies within the log", { from, to });
+    if (from <= this.baseIndex || to > this.lastIndex)
+      throw brokenInvariant("a slice lies within the log", { from, to });
     if (from > to) return [];
     const first = from - this.baseIndex - 1;
     if (from === to) return [this.#entries[first] as Entry];

@@ -3,7 +3,7 @@
  * and in order, and the log may change meanwhile. So each open write remembers how much of what it wrote is
  * still in the log.
  */
-import { assert } from "../../foundation/base/assert.ts";
+import { assert, brokenInvariant } from "../../foundation/base/assert.ts";
 import type { LogIndex } from "../../foundation/base/ids.ts";
 import type { RaftLog } from "./log.ts";
 import type { SnapshotMetadata } from "./messages.ts";
@@ -115,7 +115,8 @@ export class Persistence {
 
   /** The store confirmed everything up to `receipt`. */
   confirm(receipt: number): void {
-    assert(receipt <= this.#lastReceipt, "only what was requested is confirmed", { receipt });
+    if (receipt > this.#lastReceipt)
+      throw brokenInvariant("only what was requested is confirmed", { receipt });
     if (receipt <= this.#confirmedReceipt) return;
     this.#confirmedReceipt = receipt;
     while (this.#open.length > 0) {

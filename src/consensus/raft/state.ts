@@ -5,7 +5,7 @@
  * `applied <= commit <= lastIndex`.
  * @see Raft Figure 2, State
  */
-import { assert } from "../../foundation/base/assert.ts";
+import { assert, brokenInvariant } from "../../foundation/base/assert.ts";
 import {
   type LogIndex,
   logIndex,
@@ -301,19 +301,21 @@ export class RaftState {
   /** Everything up to `index` is committed. */
   commitTo(index: LogIndex): void {
     if (index <= this.commit) return;
-    assert(index <= this.log.lastIndex, "what is committed is in the log", {
-      index,
-      lastIndex: this.log.lastIndex,
-    });
+    if (index > this.log.lastIndex)
+      throw brokenInvariant("what is committed is in the log", {
+        index,
+        lastIndex: this.log.lastIndex,
+      });
     this.#writable.commit = index;
     this.persistence.commitChanged();
   }
 
   appliedTo(index: LogIndex): void {
-    assert(index <= this.handedOut, "only what was handed out is applied", {
-      index,
-      handedOut: this.handedOut,
-    });
+    if (index > this.handedOut)
+      throw brokenInvariant("only what was handed out is applied", {
+        index,
+        handedOut: this.handedOut,
+      });
     if (index > this.applied) this.#writable.applied = index;
   }
 

@@ -20,7 +20,15 @@ export function assert(
   message: string,
   details?: Readonly<Record<string, unknown>>,
 ): asserts condition {
-  if (!condition) throw new InvariantError(`invariant broken: ${message}`, details);
+  if (!condition) throw brokenInvariant(message, details);
+}
+
+/** Returns the error that {@link assert} throws. A check on the path of every request throws it itself, and so builds `details` only if it fails. */
+export function brokenInvariant(
+  message: string,
+  details?: Readonly<Record<string, unknown>>,
+): InvariantError {
+  return new InvariantError(`invariant broken: ${message}`, details);
 }
 
 /** Ends every switch over a union: the compiler proves that no case is missing. */

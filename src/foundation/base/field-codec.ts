@@ -3,7 +3,7 @@
  * each can declare its encoding here, in the pure room.
  */
 
-import { assert } from "./assert.ts";
+import { brokenInvariant } from "./assert.ts";
 import { DATABASES, fitsKeyLimit, NAME_BYTES_MAX } from "./databases.ts";
 import type { BootNonce, NodeId } from "./ids.ts";
 import { VALUE_BYTES_MAX } from "./limits.ts";
@@ -53,7 +53,7 @@ export type ValueReader = Pick<FieldReader, "u8" | "varint" | "bool" | "latin1" 
  * far.
  */
 export function writeKey(writer: FieldWriter, key: string): void {
-  assert(fitsKeyLimit(key), "a key fits its limit", { bytes: key.length });
+  if (!fitsKeyLimit(key)) throw brokenInvariant("a key fits its limit", { bytes: key.length });
   writer.latin1(key);
 }
 
@@ -64,9 +64,10 @@ export function readKey(reader: FieldReader): string {
 
 /** A paged string must have been detached from its operation before. */
 export function writeValue(writer: ValueWriter, value: string | { readonly length: number }): void {
-  assert(typeof value === "string" && value.length <= VALUE_BYTES_MAX, "a value fits its limit", {
-    bytes: value.length,
-  });
+  if (typeof value !== "string" || value.length > VALUE_BYTES_MAX)
+    throw brokenInvariant("a value fits its limit", {
+      bytes: value.length,
+    });
   writer.latin1(value);
 }
 

@@ -5,7 +5,7 @@
  * A node id, cluster id or boot nonce is 64 random bits, written as 16 lower-case hexadecimal digits.
  */
 // @public
-import { assert } from "./assert.ts";
+import { assert, brokenInvariant } from "./assert.ts";
 import type { Random } from "./random.ts";
 
 declare const brand: unique symbol;
@@ -30,12 +30,14 @@ export type GroupId = Brand<number, "GroupId">;
 const HEX_64 = /^[0-9a-f]{16}$/;
 
 export function term(value: number): Term {
-  assert(Number.isSafeInteger(value) && value >= 0, "a term is an integer >= 0", { value });
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw brokenInvariant("a term is an integer >= 0", { value });
   return value as Term;
 }
 
 export function logIndex(value: number): LogIndex {
-  assert(Number.isSafeInteger(value) && value >= 0, "a log index is an integer >= 0", { value });
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw brokenInvariant("a log index is an integer >= 0", { value });
   return value as LogIndex;
 }
 
@@ -55,12 +57,14 @@ export function bootNonce(value: string): BootNonce {
 }
 
 export function shardId(value: number): ShardId {
-  assert(Number.isInteger(value) && value >= 0 && value < SHARDS_MAX, "a shard id is 0..4095", { value });
+  if (!Number.isInteger(value) || value < 0 || value >= SHARDS_MAX)
+    throw brokenInvariant("a shard id is 0..4095", { value });
   return value as ShardId;
 }
 
 export function groupId(value: number): GroupId {
-  assert(Number.isInteger(value) && value >= 0 && value <= SHARDS_MAX, "a group id is 0..4096", { value });
+  if (!Number.isInteger(value) || value < 0 || value > SHARDS_MAX)
+    throw brokenInvariant("a group id is 0..4096", { value });
   return value as GroupId;
 }
 

@@ -6,7 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { copyBytes } from "../../foundation/base/argument-bytes.ts";
-import { assert } from "../../foundation/base/assert.ts";
+import { assert, brokenInvariant } from "../../foundation/base/assert.ts";
 import type { BootNonce, ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import { writeLatin1 } from "../../foundation/base/latin1.ts";
 import { allocate, isShared, release, retain } from "../base/buffers/buffer-pool.ts";
@@ -99,7 +99,8 @@ export class ByteWriter {
 
   /** Writes the low bits of `value` until the rest has 31 bits, and returns that rest. */
   #beginLargeVarint(value: number): number {
-    assert(Number.isSafeInteger(value) && value >= 0, "a varint is an integer in 0 .. 2^53-1", { value });
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw brokenInvariant("a varint is an integer in 0 .. 2^53-1", { value });
     let rest = value;
     for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 128))
       this.#buffer[this.#length++] = (rest % 128) | 0x80;
@@ -225,7 +226,8 @@ export class ByteWriter {
   /** Writes `value` over the four bytes at `offset`, for lengths that are known only later. */
   patchU32(offset: number, value: number): void {
     const at = this.#lentBytes === 0 ? offset : this.#placeOf(offset);
-    assert(at >= 0 && at + 4 <= this.#length, "a patch lies within what was written", { offset });
+    if (at < 0 || at + 4 > this.#length)
+      throw brokenInvariant("a patch lies within what was written", { offset });
     this.#setU32(at, value);
   }
 
@@ -237,7 +239,7 @@ export class ByteWriter {
 
   /** What was written from `start` on, as a view that stays valid until the next call on this writer. */
   view(start = 0): Uint8Array {
-    assert(this.#lentBytes === 0, "what is borrowed is taken in pieces");
+    if (this.#lentBytes !== 0) throw brokenInvariant("what is borrowed is taken in pieces");
     this.#views ??= new ByteViews(this.#buffer);
     return this.#views.of(start, this.#length);
   }
@@ -252,7 +254,7 @@ export class ByteWriter {
    * small copies share memory.
    */
   copy(): Uint8Array {
-    assert(this.#lentBytes === 0, "what is borrowed is taken in pieces");
+    if (this.#lentBytes !== 0) throw brokenInvariant("what is borrowed is taken in pieces");
     // Memory of its own would cost more than the copy, and these are two of three buffers that a node makes
     // (docs/decisions/0004).
     const copy = Buffer.allocUnsafe(this.#length);

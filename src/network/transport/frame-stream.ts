@@ -3,7 +3,7 @@
  * turn, and the bound on what may wait. What the frames mean is not known here.
  */
 
-import { assert } from "../../foundation/base/assert.ts";
+import { assert, brokenInvariant } from "../../foundation/base/assert.ts";
 import { release } from "../../foundation/base/buffers/buffer-pool.ts";
 import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { FRAME_BYTES_MAX } from "../../foundation/base/limits.ts";
@@ -247,7 +247,7 @@ export class FrameStream {
    */
   beginFrame(type: number, manner: FrameManner = "usual"): ByteWriter | null {
     if (this.#state !== "open") return null;
-    assert(this.#frameStart < 0, "one frame is written at a time", { type });
+    if (this.#frameStart >= 0) throw brokenInvariant("one frame is written at a time", { type });
     const writtenBytes = this.#writer.length;
     const waitingBytes = this.#connection.bufferedBytes + this.#held.bytes + writtenBytes;
     if (
@@ -269,7 +269,7 @@ export class FrameStream {
   /** The frame is complete; it leaves at the end of this turn. */
   endFrame(): void {
     const start = this.#frameStart;
-    assert(start >= 0, "a frame was begun");
+    if (start < 0) throw brokenInvariant("a frame was begun");
     this.#frameStart = -1;
     endFrame(this.#pen, start);
     this.#context.counters.framesSent++;
@@ -292,7 +292,7 @@ export class FrameStream {
   flush(): void {
     this.#queued = false;
     if (this.#state === "closed") return;
-    assert(this.#frameStart < 0, "no frame is flushed half written");
+    if (this.#frameStart >= 0) throw brokenInvariant("no frame is flushed half written");
     if (this.#ahead !== null && this.#ahead.length > 0) {
       this.#count(this.#ahead.length);
       this.#connection.write(this.#ahead.copy());

@@ -6,7 +6,7 @@
  */
 
 import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
-import { assert } from "../../foundation/base/assert.ts";
+import { brokenInvariant } from "../../foundation/base/assert.ts";
 import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
 import type { LogIndex } from "../../foundation/base/ids.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
@@ -163,10 +163,11 @@ export class CacheMachine {
     rules: EntryRules = UNVERSIONED_RULES,
   ): (Reply | LateReply)[] {
     const shard = this.#shard;
-    assert(index > shard.appliedIndex, "entries are applied in order", {
-      index,
-      applied: shard.appliedIndex,
-    });
+    if (index <= shard.appliedIndex)
+      throw brokenInvariant("entries are applied in order", {
+        index,
+        applied: shard.appliedIndex,
+      });
     shard.appliedIndex = index;
     const { hits, misses, split, merge, layoutVersion } = shard;
     if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;

@@ -3,7 +3,7 @@
  * answers. A repeated command is answered from here and not applied again.
  * @see Raft dissertation §6.3
  */
-import { assert } from "../../../foundation/base/assert.ts";
+import { brokenInvariant } from "../../../foundation/base/assert.ts";
 import { type BootNonce, type NodeId, SHARDS_MAX } from "../../../foundation/base/ids.ts";
 import { LateResult } from "../../../foundation/base/late-result.ts";
 import { type LateReply, type Reply, replyMemoryBytes } from "../reply.ts";
@@ -67,7 +67,8 @@ export class Session {
   /** Stores the reply of a sequence at or above the low water that has none, or one that was still to come. */
   remember(sequence: number, reply: Reply | LateReply): void {
     const offset = sequence - this.lowWater;
-    assert(offset >= 0, "no reply is stored below the low water", { sequence, lowWater: this.lowWater });
+    if (offset < 0)
+      throw brokenInvariant("no reply is stored below the low water", { sequence, lowWater: this.lowWater });
     if (offset >= this.#ring.length) this.#grow(offset + 1);
     this.#ring[(this.#head + offset) & (this.#ring.length - 1)] = reply;
     if (offset >= this.#span) this.#span = offset + 1;

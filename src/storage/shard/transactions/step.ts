@@ -2,7 +2,7 @@
  * One step of a transaction: a command or a query, encoded as it is anywhere else.
  */
 
-import { assert } from "../../../foundation/base/assert.ts";
+import { brokenInvariant } from "../../../foundation/base/assert.ts";
 import type { FieldReader, FieldWriter } from "../../../foundation/base/field-codec.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { listFor } from "../../../foundation/base/short-list.ts";
@@ -207,7 +207,7 @@ export function runStep(asked: Asked, { command, query }: Step, index: number): 
     spec.price === undefined ? null : asked.shard.entryMeter.charge(spec.price(asked.shard, query));
   if (refused !== null) return refused;
   const reply = spec.answer(asked, query, null);
-  assert(!(reply instanceof ExpiredFirst), "at machine time nothing is left to expire first");
+  if (reply instanceof ExpiredFirst) throw brokenInvariant("at machine time nothing is left to expire first");
   return reply;
 }
 

@@ -35,7 +35,7 @@ import {
   ENTRY_BYTES_MIN,
   encodeConfiguration,
   encodeEntry,
-  ordinal,
+  ORDINAL_MAX,
 } from "../raft-codec/entry-codec.ts";
 
 /** A record as a database holds it. */
@@ -459,9 +459,9 @@ function readOptionalBytes(reader: ByteReader): Uint8Array | null {
 }
 
 function readTerm(reader: ByteReader): Term {
-  return toTerm(ordinal(reader, reader.varint()));
+  return toTerm(reader.varint(ORDINAL_MAX));
 }
 
 function readIndex(reader: ByteReader): LogIndex {
-  return logIndex(ordinal(reader, reader.varint()));
+  return logIndex(reader.varint(ORDINAL_MAX));
 }

@@ -59,7 +59,7 @@ export function decodeEntry(
   keeper: ByteSlab | null = null,
 ): Entry {
   const kind = reader.u8();
-  const term = toTerm(ordinal(reader, previousTerm + reader.varint()));
+  const term = toTerm(previousTerm + reader.varint(ORDINAL_MAX - previousTerm));
   switch (kind) {
     case NOOP:
       return { kind: "noop", index, term };
@@ -99,12 +99,6 @@ export function decodeConfiguration(reader: ByteReader): Configuration {
   return mark === LEASES
     ? { ...members, autoLeave: false, leases: true }
     : { ...members, autoLeave: mark === AUTO_LEAVE };
-}
-
-/** Returns `value`, which was just read, if it is a valid term or index. */
-export function ordinal(reader: ByteReader, value: number): number {
-  if (value > ORDINAL_MAX) throw new WireError(`term or index ${value} is too large`, reader.offset);
-  return value;
 }
 
 function encodeNodes(writer: ByteWriter, nodes: readonly NodeId[]): void {

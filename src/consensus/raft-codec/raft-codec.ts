@@ -25,7 +25,7 @@ import {
   ENTRY_BYTES_MIN,
   encodeConfiguration,
   encodeEntry,
-  ordinal,
+  ORDINAL_MAX,
 } from "./entry-codec.ts";
 
 /** First byte of each message. Never renumbered, because that would need a new protocol version. */
@@ -254,9 +254,9 @@ function readTime(reader: ByteReader): number {
 }
 
 function readTerm(reader: ByteReader): Term {
-  return toTerm(ordinal(reader, reader.varint()));
+  return toTerm(reader.varint(ORDINAL_MAX));
 }
 
 function readIndex(reader: ByteReader): LogIndex {
-  return logIndex(ordinal(reader, reader.varint()));
+  return logIndex(reader.varint(ORDINAL_MAX));
 }

@@ -111,7 +111,7 @@ export class ArgumentBytes {
   }
 
   stringAt(index: number): string {
-    return readLatin1(this.bytes, this.startOf(index), this.lengthOf(index));
+    return readLatin1(this.bytes, this.starts[index] as number, this.lengths[index] as number);
   }
 
   /** The name and all arguments, as copies. */
@@ -161,7 +161,7 @@ export class ArgumentBytes {
   /** Writes the argument as a key or value field. */
   write(index: number, to: SpanWriter, isKey = index === 1): void {
     if (isKey && this.database !== 0) to.latin1(nameIn(this.database, this.stringAt(index)));
-    else to.span(this.view, this.startOf(index), this.lengthOf(index));
+    else to.span(this.view, this.starts[index] as number, this.lengths[index] as number);
   }
 }
 

@@ -42,7 +42,7 @@ export function fitsKeyLimit(name: string): boolean {
 
 /** The key that has this name. */
 export function keyOf(name: string): string {
-  return name.slice(keyStart(name));
+  return name.charCodeAt(0) === DATABASE_MARK_START ? name.slice(keyStart(name)) : name;
 }
 
 /** `text`, which names keys for people, without the marks. */

@@ -36,41 +36,9 @@ const {
   },
 } = Buffer.prototype;
 
-/** A flat copy of `length` bytes. */
+/** A flat copy of `length` bytes. Each short length has its own call: a list of arguments takes twice as long, and joined pieces are not flat. */
 export function readLatin1(bytes: Uint8Array, start: number, length: number): string {
-  return length > SHORT_READ_MAX
-    ? latin1Slice.call(bytes, start, start + length)
-    : readShort(bytes, start, length);
-}
-
-export function writeLatin1(bytes: Uint8Array, start: number, text: string): void {
-  const { length } = text;
-  if (length > SHORT_WRITE_MAX) latin1Write.call(bytes, text, start, length);
-  else for (let unit = 0; unit < length; unit++) bytes[start + unit] = text.charCodeAt(unit);
-}
-
-/** Names that were read lately, each at a place that follows from some of its bytes. */
-const names: string[] = new Array<string>(NAMES_KEPT).fill("");
-
-/** As {@link readLatin1}, for texts of which there are few: one that was read lately is not made and hashed again. */
-export function readName(bytes: Uint8Array, start: number, length: number): string {
-  if (length < 2 || length > NAME_BYTES_MAX) return readLatin1(bytes, start, length);
-  const mixed =
-    (bytes[start] as number) * 31 + (bytes[start + 1] as number) * 7 + (bytes[start + length - 1] as number);
-  const place = (mixed + length) % NAMES_KEPT;
-  if (!isLatin1(bytes, start, length, names[place] as string))
-    names[place] = readLatin1(bytes, start, length);
-  return names[place] as string;
-}
-
-function isLatin1(bytes: Uint8Array, start: number, length: number, text: string): boolean {
-  if (length !== text.length) return false;
-  for (let unit = 0; unit < length; unit++) if (bytes[start + unit] !== text.charCodeAt(unit)) return false;
-  return true;
-}
-
-/** One call for each length: a list of arguments takes twice as long, and joined pieces are not flat. */
-function readShort(bytes: Uint8Array, start: number, length: number): string {
+  if (length > SHORT_READ_MAX) return latin1Slice.call(bytes, start, start + length);
   if (length === 0) return "";
   const a = bytes[start] as number;
   if (length === 1) return String.fromCharCode(a);
@@ -104,4 +72,30 @@ function readShort(bytes: Uint8Array, start: number, length: number): string {
   if (length === 15) return String.fromCharCode(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o);
   const p = bytes[start + 15] as number;
   return String.fromCharCode(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p);
+}
+
+export function writeLatin1(bytes: Uint8Array, start: number, text: string): void {
+  const { length } = text;
+  if (length > SHORT_WRITE_MAX) latin1Write.call(bytes, text, start, length);
+  else for (let unit = 0; unit < length; unit++) bytes[start + unit] = text.charCodeAt(unit);
+}
+
+/** Names that were read lately, each at a place that follows from some of its bytes. */
+const names: string[] = new Array<string>(NAMES_KEPT).fill("");
+
+/** As {@link readLatin1}, for texts of which there are few: one that was read lately is not made and hashed again. */
+export function readName(bytes: Uint8Array, start: number, length: number): string {
+  if (length < 2 || length > NAME_BYTES_MAX) return readLatin1(bytes, start, length);
+  const mixed =
+    (bytes[start] as number) * 31 + (bytes[start + 1] as number) * 7 + (bytes[start + length - 1] as number);
+  const place = (mixed + length) % NAMES_KEPT;
+  if (!isLatin1(bytes, start, length, names[place] as string))
+    names[place] = readLatin1(bytes, start, length);
+  return names[place] as string;
+}
+
+function isLatin1(bytes: Uint8Array, start: number, length: number, text: string): boolean {
+  if (length !== text.length) return false;
+  for (let unit = 0; unit < length; unit++) if (bytes[start + unit] !== text.charCodeAt(unit)) return false;
+  return true;
 }

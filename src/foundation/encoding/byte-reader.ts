@@ -67,8 +67,8 @@ export class ByteReader {
     return this.#buffer.readUInt32BE(this.#take(4));
   }
 
-  /** 0 .. 2^53-1. Encodings longer than needed are accepted up to 8 bytes; larger numbers are refused. */
-  varint(): number {
+  /** 0 .. `valueMax`, which is at most 2^53-1. Encodings longer than needed are accepted up to 8 bytes; larger numbers are refused. */
+  varint(valueMax: number = Number.MAX_SAFE_INTEGER): number {
     const buffer = this.#buffer;
     // Up to four bytes fit into the integers that V8 is fast with.
     const end = Math.min(this.#end, this.#offset + 4);
@@ -77,13 +77,13 @@ export class ByteReader {
       value |= (byte & 0x7f) << shift;
       if (byte < 0x80) {
         this.#offset = at + 1;
-        return value;
+        return value <= valueMax ? value : this.#failAbove(valueMax);
       }
     }
-    return this.#longVarint();
+    return this.#longVarint(valueMax);
   }
 
-  #longVarint(): number {
+  #longVarint(valueMax: number): number {
     const buffer = this.#buffer;
     let value = 0;
     let scale = 1;
@@ -91,10 +91,7 @@ export class ByteReader {
       if (this.#offset === this.#end) this.#failShort(1);
       const byte = buffer[this.#offset++] as number;
       value += (byte & 0x7f) * scale;
-      if (byte < 0x80) {
-        if (value > Number.MAX_SAFE_INTEGER) throw new WireError("number above 2^53-1", this.#offset);
-        return value;
-      }
+      if (byte < 0x80) return value <= valueMax ? value : this.#failAbove(valueMax);
       scale *= 128;
     }
     throw new WireError("number of more than 8 bytes", this.#offset);
@@ -118,7 +115,8 @@ export class ByteReader {
 
   /** 0 or 1; anything else is refused. */
   bool(): boolean {
-    const value = this.u8();
+    if (this.#offset === this.#end) this.#failShort(1);
+    const value = this.#buffer[this.#offset++] as number;
     if (value > 1) throw new WireError(`flag with value ${value}`, this.#offset - 1);
     return value === 1;
   }
@@ -128,7 +126,10 @@ export class ByteReader {
    * remaining bytes cannot hold so many, or if it exceeds `countMax`. Allocate memory only after this.
    */
   count(elementBytesMin: number, countMax: number = Number.MAX_SAFE_INTEGER): number {
-    const count = this.varint();
+    // Nearly every count is one byte.
+    let count = this.#offset < this.#end ? (this.#buffer[this.#offset] as number) : 0x80;
+    if (count < 0x80) this.#offset++;
+    else count = this.varint();
     if (count > countMax || count * elementBytesMin > this.#end - this.#offset) {
       throw new WireError(`count ${count} is too large`, this.#offset);
     }
@@ -219,6 +220,13 @@ export class ByteReader {
     if (count > this.#end - at) this.#failShort(count);
     this.#offset = at + count;
     return at;
+  }
+
+  #failAbove(valueMax: number): never {
+    throw new WireError(
+      `number above ${valueMax === Number.MAX_SAFE_INTEGER ? "2^53-1" : valueMax}`,
+      this.#offset,
+    );
   }
 
   #failShort(count: number): never {

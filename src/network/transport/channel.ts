@@ -57,7 +57,7 @@ export class Channel {
     this.terms = terms;
     this.remote = terms.remote;
     frames.trust();
-    frames.onFrame = (type, body) => this.#receive(type, body);
+    frames.onFrame = this.#receive;
     frames.onDrain = () => this.onDrain();
     frames.onClose = (error) => this.#closed(error);
   }
@@ -190,7 +190,7 @@ export class Channel {
     this.#frames.forgiveSilence();
   }
 
-  #receive(type: number, body: Uint8Array): void {
+  readonly #receive = (type: number, body: Uint8Array): void => {
     switch (type) {
       case FRAME_PING:
         this.#pong(body);
@@ -205,7 +205,7 @@ export class Channel {
       default:
         this.onFrame(type, body);
     }
-  }
+  };
 
   #pong(ping: Uint8Array): void {
     const writer = this.#frames.beginFrame(FRAME_PONG);

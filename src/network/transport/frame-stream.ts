@@ -131,7 +131,7 @@ export class FrameStream {
       context.counters.framesReceived++;
       this.onFrame(type, body);
     }, frameBytesMax);
-    connection.onData = (bytes) => this.#receive(bytes);
+    connection.onData = this.#receive;
     connection.onDrain = () => this.#onConnectionDrain();
     connection.onClose = (error) => this.#closed(error);
   }
@@ -410,7 +410,7 @@ export class FrameStream {
     return sheds && manner === "usual" ? limit : limit * 2;
   }
 
-  #receive(bytes: Uint8Array): void {
+  readonly #receive = (bytes: Uint8Array): void => {
     if (this.#state !== "open") return;
     this.#lastHeardMs = this.#context.clock.nowMs();
     this.#context.counters.bytesReceived += bytes.length;
@@ -429,7 +429,7 @@ export class FrameStream {
       this.#context.counters.malformed++;
       this.destroy(error);
     }
-  }
+  };
 
   /** Counts `bytes` that have just arrived, and sends a receipt if one is due. */
   #confirm(bytes: number): void {

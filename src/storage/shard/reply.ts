@@ -170,7 +170,8 @@ export function replyBytes(reply: Reply): number {
   if (!Array.isArray(reply))
     return reply instanceof ErrorReply && reply.code === "long-string" ? reply.text.length : 8;
   let bytes = 0;
-  for (const each of reply as readonly Reply[]) bytes += replyBytes(each);
+  for (const each of reply as readonly Reply[])
+    bytes += typeof each === "string" ? each.length : replyBytes(each);
   return bytes;
 }
 
@@ -182,6 +183,9 @@ export function replyMemoryBytes(reply: Reply): number {
   if (typeof reply === "string") return ELEMENT_BYTES + reply.length;
   if (!Array.isArray(reply)) return ELEMENT_BYTES;
   let bytes = ELEMENT_BYTES;
-  for (const each of reply as readonly Reply[]) bytes += replyMemoryBytes(each);
+  for (const each of reply as readonly Reply[]) {
+    if (Array.isArray(each)) bytes += replyMemoryBytes(each);
+    else bytes += ELEMENT_BYTES + (typeof each === "string" ? each.length : 0);
+  }
   return bytes;
 }

@@ -36,8 +36,10 @@ export function isReference(reply: Reply): reply is ErrorReply & { readonly code
 
 /** Whether `reply` is a reference or contains one. */
 export function hasReference(reply: Reply): boolean {
-  if (typeof reply !== "object") return false;
-  return Array.isArray(reply) ? reply.some(hasReference) : isReference(reply);
+  if (!Array.isArray(reply)) return typeof reply === "object" && isReference(reply);
+  for (const each of reply as readonly Reply[])
+    if (typeof each === "object" && hasReference(each)) return true;
+  return false;
 }
 
 /** All references in `reply`, in their order. */

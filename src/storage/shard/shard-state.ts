@@ -9,7 +9,7 @@ import { Hash } from "../store/collections/hash.ts";
 import { DeterministicRandom } from "../store/deterministic-random.ts";
 import { SegmentKeyspace } from "../store/engine/segment-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
-import type { Entry, Keyspace } from "../store/keyspace.ts";
+import { type Entry, type Keyspace, NEVER_MS } from "../store/keyspace.ts";
 import { HEAP_COSTS, type MemoryCosts } from "../store/memory-cost.ts";
 import { isString, type StoredValue, type StringValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
@@ -275,7 +275,8 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   liveUntouched(key: string): Entry | undefined {
     const entry = this.keyspace.get(key);
     if (entry === undefined) return undefined;
-    if (entry.hasExpiry && this.keyspace.expiryOf(entry) <= this.machineTimeMs) {
+    const expiresAtMs = this.keyspace.expiryOf(entry);
+    if (expiresAtMs !== NEVER_MS && expiresAtMs <= this.machineTimeMs) {
       this.expire(key, entry);
       return undefined;
     }

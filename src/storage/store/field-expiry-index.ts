@@ -22,7 +22,7 @@ export class FieldExpiryIndex {
   }
 
   get heapBytes(): number {
-    return this.size === 0 ? 0 : this.#keys.bytes - this.#keys.sealedBytes;
+    return this.#keys.size === 0 ? 0 : this.#keys.bytes - this.#keys.sealedBytes;
   }
 
   /** Indexes a new key if its value has expiring fields. */
@@ -37,7 +37,7 @@ export class FieldExpiryIndex {
 
   /** Updates the index after a change in place. A collection that has never had expiries costs no look-up. */
   changed(key: string, value: StoredValue): void {
-    if (isExpiringHash(value) || (this.size !== 0 && this.#changing.delete(value as object)))
+    if (isExpiringHash(value) || (this.#keys.size !== 0 && this.#changing.delete(value as object)))
       this.update(key, value);
   }
 
@@ -55,7 +55,7 @@ export class FieldExpiryIndex {
   }
 
   remove(key: string): void {
-    if (this.size !== 0 && this.#keys.delete(key)) this.#findNext();
+    if (this.#keys.size !== 0 && this.#keys.delete(key)) this.#findNext();
   }
 
   /** Returns how many hashes have a field that expires at or before `nowMs`. */

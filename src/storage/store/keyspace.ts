@@ -233,7 +233,8 @@ export function dueHashOf(keyspace: Keyspace, entry: Entry, nowMs: number): Hash
 
 /** Whether the key has expired at `nowMs`, or is a hash whose fields all have. */
 export function hasEnded(keyspace: Keyspace, entry: Entry, nowMs: number): boolean {
-  if (entry.hasExpiry && keyspace.expiryOf(entry) <= nowMs) return true;
+  const expiresAtMs = keyspace.expiryOf(entry);
+  if (expiresAtMs !== NEVER_MS && expiresAtMs <= nowMs) return true;
   const hash = dueHashOf(keyspace, entry, nowMs);
   return hash !== null && hash.countDue(nowMs) === hash.size;
 }

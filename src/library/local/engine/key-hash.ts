@@ -2,7 +2,7 @@
  * HalfSipHash-1-3, with the same results as the cluster's `KeyHasher`. Its rounds are spelled out twice instead of being
  * selected in one loop, which halves the time. That matters here, where hashing is a fifth of a read.
  */
-import { type HashSeed, tailMask } from "../../../storage/store/engine/key-hasher.ts";
+import { type HashSeed, TAIL_MASKS } from "../../../storage/store/engine/key-hasher.ts";
 
 export class KeyHash {
   readonly #low: number;
@@ -20,7 +20,7 @@ export class KeyHash {
     let v2 = v0 ^ 0x6c796765;
     let v3 = v1 ^ 0x74656462;
     const last = start + (length & ~3);
-    const lastWord = (view.getInt32(last, true) & tailMask(length)) | (length << 24);
+    const lastWord = (view.getInt32(last, true) & (TAIL_MASKS[length & 3] as number)) | (length << 24);
     for (let at = start; at <= last; at += 4) {
       const word = at === last ? lastWord : view.getInt32(at, true);
       v3 ^= word;

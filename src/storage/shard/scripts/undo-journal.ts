@@ -59,12 +59,13 @@ export class UndoJournal implements ShardObserver {
 
   beforeChange(keyspace: Keyspace, key: string, entry: Entry): void {
     if (keyspace !== this.#keyspace || this.#before.has(key)) return;
-    const { value, version, hasExpiry } = entry;
+    const { value, version } = entry;
+    const expiresAtMs = keyspace.expiryOf(entry);
     this.#before.set(key, {
-      value: kindOf(value).freeze(value),
+      value: typeof value === "string" ? value : kindOf(value).freeze(value),
       version,
-      expiresAtMs: hasExpiry ? keyspace.expiryOf(entry) : NEVER_MS,
-      momentMs: hasExpiry ? keyspace.momentOf(entry) : 0,
+      expiresAtMs,
+      momentMs: expiresAtMs === NEVER_MS ? 0 : keyspace.momentOf(entry),
       detached: null,
     });
   }
@@ -110,7 +111,8 @@ export class UndoJournal implements ShardObserver {
 
 /** Whether a journal is recording the changes of `shard`. */
 export function hasOpenJournal({ observers }: ShardState): boolean {
-  return observers.all.some((observer) => observer instanceof UndoJournal);
+  for (const observer of observers.all) if (observer instanceof UndoJournal) return true;
+  return false;
 }
 
 /**

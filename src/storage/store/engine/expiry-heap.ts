@@ -51,7 +51,7 @@ export class ExpiryHeap {
   }
 
   timeAt(position: number): number {
-    return this.#pageOf(position).times[position & PAGE_MASK] as number;
+    return (this.#pages[position >>> PAGE_BITS] as Page).times[position & PAGE_MASK] as number;
   }
 
   momentAt(position: number): number {

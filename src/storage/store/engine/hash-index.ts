@@ -4,7 +4,7 @@
  * @see Fagin et al., "Extendible Hashing", 1979
  */
 import { InvariantError } from "../../../foundation/base/assert.ts";
-import { tailMask } from "./key-hasher.ts";
+import { TAIL_MASKS } from "./key-hasher.ts";
 import { HEADER_BYTES, keyBytesAt } from "./record.ts";
 import { NO_ADDRESS, offsetOf, type SegmentPool } from "./segment.ts";
 
@@ -185,12 +185,8 @@ export class HashIndex {
   }
 
   #pageOf(hash: number): Page {
-    return this.#directory[this.#placeOf(hash)] as Page;
-  }
-
-  #placeOf(hash: number): number {
     // Two shifts, because a shift by 32 does nothing.
-    return (hash >>> 1) >>> (31 - this.#depth);
+    return this.#directory[(hash >>> 1) >>> (31 - this.#depth)] as Page;
   }
 
   #hasKey(address: number, key: DataView, start: number, length: number): boolean {
@@ -201,9 +197,8 @@ export class HashIndex {
     const whole = length & ~3;
     for (let at = 0; at < whole; at += 4)
       if (view.getInt32(stored + at, true) !== key.getInt32(start + at, true)) return false;
-    return (
-      ((view.getInt32(stored + whole, true) ^ key.getInt32(start + whole, true)) & tailMask(length)) === 0
-    );
+    const difference = view.getInt32(stored + whole, true) ^ key.getInt32(start + whole, true);
+    return (difference & (TAIL_MASKS[length & 3] as number)) === 0;
   }
 
   #haveSameKey(first: number, second: number): boolean {
@@ -241,7 +236,7 @@ export class HashIndex {
   /** Makes `page` responsible for the hashes that begin like `hash`. */
   #install(page: Page, hash: number): void {
     const places = 1 << (this.#depth - page.depth);
-    const first = this.#placeOf(hash) & -places;
+    const first = ((hash >>> 1) >>> (31 - page.depth)) * places;
     this.#directory.fill(page, first, first + places);
     this.#slotCount += page.slots.length / 2;
   }

@@ -7,6 +7,9 @@
 /** 64 secret bits, as two 32-bit integers. */
 export type HashSeed = readonly [number, number];
 
+/** The masks for the bytes of a key's last, incomplete word, by their number. */
+export const TAIL_MASKS: Int32Array = Int32Array.of(0, 0xff, 0xffff, 0xff_ffff);
+
 export class KeyHasher {
   readonly #low: number;
   readonly #high: number;
@@ -28,7 +31,7 @@ export class KeyHasher {
       let word = 0;
       if (round < words) word = view.getInt32(start + 4 * round, true);
       else if (round === words)
-        word = (view.getInt32(start + 4 * round, true) & tailMask(length)) | (length << 24);
+        word = (view.getInt32(start + 4 * round, true) & (TAIL_MASKS[length & 3] as number)) | (length << 24);
       else if (round === words + 1) v2 ^= 0xff;
       v3 ^= word;
       v0 = (v0 + v1) | 0;
@@ -45,9 +48,4 @@ export class KeyHasher {
     }
     return v1 ^ v3;
   }
-}
-
-/** Selects the bytes of a key's last, incomplete word. */
-export function tailMask(length: number): number {
-  return (1 << ((length & 3) << 3)) - 1;
 }

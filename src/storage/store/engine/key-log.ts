@@ -151,6 +151,7 @@ export class KeyLog {
 
   #discard(segment: Segment, at: number, bytes: number): void {
     markDead(segment.view, at, bytes);
+    segment.generation++;
     segment.liveBytes -= bytes;
     this.#liveBytes -= bytes;
     this.#garbageBytes += bytes;

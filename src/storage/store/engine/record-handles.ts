@@ -13,6 +13,7 @@ import {
   isCollectionAt,
   keyBytesAt,
   NOT_EXPIRING,
+  OBJECT,
   placeAt,
   recordBytesAt,
   revisionOffsetAt,
@@ -35,6 +36,8 @@ export class RecordEntry implements Entry {
   readonly #records: Records;
   readonly #key: string;
   #segment: Segment;
+  /** The generation of the segment in which the record was last known to lie there. */
+  #generation: number;
   /** The value that was read last, if it lay on the heap. */
   #held: HeldValue | null = null;
   /** Offset of the record. Valid after {@link RecordEntry.locate}, until the next write to the keyspace. */
@@ -44,6 +47,7 @@ export class RecordEntry implements Entry {
     this.#records = records;
     this.#key = key;
     this.#segment = segment;
+    this.#generation = segment.generation;
     this.at = at;
   }
 
@@ -54,7 +58,10 @@ export class RecordEntry implements Entry {
   /** Returns the segment in which the record lies now. */
   locate(): Segment {
     const segment = this.#segment;
-    return segment.isReleased || placeAt(segment.view, this.at) === DEAD ? this.#findAgain() : segment;
+    if (segment.generation === this.#generation) return segment;
+    if (segment.isReleased || placeAt(segment.view, this.at) === DEAD) this.#findAgain();
+    this.#generation = this.#segment.generation;
+    return this.#segment;
   }
 
   get value(): StoredValue {
@@ -97,17 +104,18 @@ export class RecordEntry implements Entry {
   #read(): StoredValue {
     const { values } = this.#records;
     const segment = this.locate();
+    const place = placeAt(segment.view, this.at);
+    if (place !== OBJECT) return values.decode(segment, this.at, place);
     this.#held = values.heldAt(segment, this.at);
-    return this.#held?.value ?? values.decode(segment, this.at);
+    return this.#held.value as StoredValue;
   }
 
-  #findAgain(): Segment {
+  #findAgain(): void {
     const found = this.#records.get(this.#key);
     if (found === undefined)
       throw new InvariantError("invariant broken: an entry is used only while its key exists");
     this.#segment = found.#segment;
     this.at = found.at;
-    return this.#segment;
   }
 }
 

@@ -32,6 +32,7 @@ import {
   isCollectionAt,
   keyBytesAt,
   LARGE_STRING,
+  locatorAt,
   OBJECT,
   OVERFLOW,
   placeAt,
@@ -111,25 +112,28 @@ export class RecordValues {
   }
 
   read(segment: Segment, at: number): StoredValue {
-    return this.heldAt(segment, at)?.value ?? this.decode(segment, at);
+    const place = placeAt(segment.view, at);
+    return place === OBJECT
+      ? (this.heldAt(segment, at).value as Collection)
+      : this.decode(segment, at, place);
   }
 
-  /** Returns null unless the value is a collection or a paged string on the heap. */
-  heldAt({ view }: Segment, at: number): HeldValue | null {
-    return placeAt(view, at) === OBJECT ? (this.#objectAt(view, at) as HeapCollection) : null;
+  /** Returns the collection or paged string of a record whose place is `OBJECT`. */
+  heldAt({ view }: Segment, at: number): HeldValue {
+    return this.#objectAt(view, at) as HeapCollection;
   }
 
-  /** Reads a value for which {@link heldAt} returns null. */
-  decode(segment: Segment, at: number): StoredValue {
+  /** Reads the value of a record with any other `place`. */
+  decode(segment: Segment, at: number, place: number): StoredValue {
     const { view } = segment;
     if (!isCollectionAt(view, at))
-      return placeAt(view, at) === LARGE_STRING
+      return place === LARGE_STRING
         ? this.#large.read(this.#objectAt(view, at) as LargeString)
-        : this.#text(segment, at);
+        : this.#text(segment, at, place);
     const createdRevision = segment.baseRevision + revisionOffsetAt(view, at);
     let value = this.#decoded.get(createdRevision);
     if (value === undefined) {
-      value = unpackCollection(this.#text(segment, at));
+      value = unpackCollection(this.#text(segment, at, place));
       if (this.#decoded.size >= DECODED_MAX) this.#decoded.clear();
       this.#decoded.set(createdRevision, value);
     }
@@ -138,8 +142,9 @@ export class RecordValues {
 
   /** As {@link read}, but a string that was written whole is flat, and shares no pooled buffer with the keyspace. */
   readFlat(segment: Segment, at: number): StoredValue {
-    const isFlat = placeAt(segment.view, at) !== OBJECT && !isCollectionAt(segment.view, at);
-    return isFlat ? this.#text(segment, at) : this.read(segment, at);
+    const place = placeAt(segment.view, at);
+    const isFlat = place !== OBJECT && !isCollectionAt(segment.view, at);
+    return isFlat ? this.#text(segment, at, place) : this.read(segment, at);
   }
 
   /** Passes a string that lies in memory of its own to `to`. */
@@ -157,7 +162,7 @@ export class RecordValues {
       const { kind, value } = this.#objectAt(view, at) as HeapCollection;
       return kind.bytesOf(value as Collection);
     }
-    if (isCollectionAt(view, at)) return accountedBytesOfPacked(this.#text(segment, at));
+    if (isCollectionAt(view, at)) return accountedBytesOfPacked(this.#text(segment, at, place));
     if (place === INLINE) return inlineBytesAt(view, at);
     if (place === OVERFLOW) return this.#overflow.lengthOf(locatorAt(view, at));
     return (this.#objectAt(view, at) as LargeString).length;
@@ -165,13 +170,13 @@ export class RecordValues {
 
   /** Replaces the value. The record itself does not move. */
   write(segment: Segment, at: number, value: StoredValue | Text): void {
-    if (isText(value) || isShortPaged(value)) {
-      this.#writeText(segment, at, isText(value) ? value : value.toString(), false);
-      return;
+    if (isText(value)) this.#writeText(segment, at, value, false);
+    else if (isShortPaged(value)) this.#writeText(segment, at, value.toString(), false);
+    else {
+      this.release(segment, at);
+      this.#storeOnHeap(segment, at, value);
+      this.#shrinkToFit(segment, at, 0);
     }
-    this.release(segment, at);
-    this.#storeOnHeap(segment, at, value);
-    this.#shrinkToFit(segment, at, 0);
   }
 
   /** Returns the stored length of the value in a block of the value log. */
@@ -189,8 +194,9 @@ export class RecordValues {
 
   /** Makes the value an object that can be changed in place. For a packed collection it is the one that {@link RecordValues.read} returned last. */
   unpack(segment: Segment, at: number): void {
-    if (placeAt(segment.view, at) === OBJECT) return;
-    const value = this.decode(segment, at);
+    const place = placeAt(segment.view, at);
+    if (place === OBJECT) return;
+    const value = this.decode(segment, at, place);
     this.release(segment, at);
     this.#storeOnHeap(segment, at, typeof value === "string" ? PagedString.from(value) : value);
   }
@@ -254,8 +260,7 @@ export class RecordValues {
     return value instanceof LargeText && value.isOffHeap;
   }
 
-  #text({ bytes, view }: Segment, at: number): string {
-    const place = placeAt(view, at);
+  #text({ bytes, view }: Segment, at: number, place: number): string {
     if (place === INLINE) return readLatin1(bytes, valueAt(view, at), inlineBytesAt(view, at));
     if (place === OVERFLOW) return this.#overflow.read(locatorAt(view, at));
     return (this.#objectAt(view, at) as LargeString).text;
@@ -351,8 +356,4 @@ export class RecordValues {
  */
 function isShortPaged(value: Collection): boolean {
   return value instanceof PagedString && value.length <= COPIED_BYTES_MAX;
-}
-
-function locatorAt(view: DataView, at: number): number {
-  return view.getInt32(valueAt(view, at), true);
 }

@@ -52,8 +52,9 @@ export function markDead(view: DataView, at: number, recordBytes: number): void 
 }
 
 export function recordBytesAt(view: DataView, at: number): number {
-  if (placeAt(view, at) === DEAD) return view.getInt32(at + 4, true);
-  return aligned(HEADER_BYTES + keyBytesAt(view, at)) + (view.getUint8(at + 4) << 3);
+  const head = view.getInt32(at, true);
+  if (head >>> PLACE_SHIFT === DEAD) return view.getInt32(at + 4, true);
+  return aligned(HEADER_BYTES + (head & KEY_MASK)) + (view.getUint8(at + 4) << 3);
 }
 
 export function setRecordBytes(view: DataView, at: number, recordBytes: number): void {
@@ -66,7 +67,12 @@ export function keyBytesAt(view: DataView, at: number): number {
 
 /** Returns the offset of the value area. */
 export function valueAt(view: DataView, at: number): number {
-  return at + HEADER_BYTES + keyBytesAt(view, at);
+  return at + HEADER_BYTES + (view.getInt32(at, true) & KEY_MASK);
+}
+
+/** Returns the index or block that locates a value outside its record. */
+export function locatorAt(view: DataView, at: number): number {
+  return view.getInt32(at + HEADER_BYTES + (view.getInt32(at, true) & KEY_MASK), true);
 }
 
 export function placeAt(view: DataView, at: number): number {
@@ -89,7 +95,7 @@ export function setPlace(
   inlineBytes = 0,
 ): void {
   const value = (inlineBytes << INLINE_SHIFT) | (isCollection ? COLLECTION : 0) | (place << PLACE_SHIFT);
-  view.setInt32(at, keyBytesAt(view, at) | value, true);
+  view.setInt32(at, (view.getInt32(at, true) & KEY_MASK) | value, true);
 }
 
 /** Returns the position in the expiry heap, or {@link NOT_EXPIRING}. */

@@ -163,8 +163,9 @@ export class SegmentKeyspace implements Keyspace, Records {
     if (createdRevision <= this.#lastCreated || key.length > NAME_BYTES_MAX)
       throw new InvariantError("invariant broken: keys fit their limit and are added in order of creation");
     this.#lastCreated = createdRevision;
-    const valueBytes = isText(value) ? value.length : bytesOf(value);
-    const inlineBytes = isText(value) && valueBytes <= INLINE_BYTES_MAX ? valueBytes : 0;
+    const isFlat = isText(value);
+    const valueBytes = isFlat ? value.length : bytesOf(value);
+    const inlineBytes = isFlat && valueBytes <= INLINE_BYTES_MAX ? valueBytes : 0;
     const recordBytes = recordBytesFor(key.length, inlineBytes);
     const database = databaseOf(key);
     const segment = this.#log.append(key.length, recordBytes, createdRevision, database);
@@ -180,7 +181,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.#lastEntry = entry;
     this.#count(key, database, valueBytes, 1);
     this.computed.added(key, entry);
-    if (!isText(value)) this.fieldExpiries.added(key, value);
+    if (!isFlat) this.fieldExpiries.added(key, value);
     return entry;
   }
 
@@ -188,9 +189,10 @@ export class SegmentKeyspace implements Keyspace, Records {
     if (this.#snapshots.length !== 0) this.#keep(key, entry);
     const segment = entry.locate();
     const { at } = entry;
-    if (!isText(value)) this.fieldExpiries.update(key, value);
+    const isFlat = isText(value);
+    if (!isFlat) this.fieldExpiries.update(key, value);
     else if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
-    this.valueBytes += (isText(value) ? value.length : bytesOf(value)) - this.values.bytesOf(segment, at);
+    this.valueBytes += (isFlat ? value.length : bytesOf(value)) - this.values.bytesOf(segment, at);
     this.values.write(segment, at, value);
     setVersion(segment.view, at, version);
     this.computed.changed(key);

@@ -38,6 +38,8 @@ export class Segment {
   liveBytes = 0;
   /** Whether the segment was released. Its memory and id may then belong to another one. */
   isReleased = false;
+  /** Rises when a record of the key log dies here, and when the segment is released. While it stays, every record is still at its offset. */
+  generation = 0;
   /** In the key log, creation revisions are stored relative to this one, and are lower than that of the next segment. */
   baseRevision = 0;
   /** The number of keys of each database above 0 in this segment of the key log, or null if it never had any. */
@@ -121,6 +123,7 @@ export class SegmentPool {
 
   release(segment: Segment): void {
     segment.isReleased = true;
+    segment.generation++;
     this.#byId[segment.id] = null;
     this.#freeIds.push(segment.id);
     this.#allocatedBytes -= segment.bytes.length;

@@ -9,7 +9,8 @@ export function applyLogOp<Some extends { readonly type: string }>(
   op: Some,
   index: number,
 ): Reply {
-  const refused = spec.price === undefined ? null : shard.entryMeter.charge(spec.price(shard, op));
+  const price = spec.price?.(shard, op) ?? 0;
+  const refused = price === 0 ? null : shard.entryMeter.charge(price);
   if (refused !== null) return refused;
   const reply = spec.apply(shard, op, index);
   shard.observers.applied(op, reply);

@@ -32,8 +32,7 @@ export function expiryItemOf(shard: ShardState, key: string, entry: Entry, nowMs
 }
 
 /** Whether a field of the key expires after machine time, and by `nowMs`. */
-function losesFields({ keyspace, machineTimeMs }: ShardState, entry: Entry, nowMs: number | null): boolean {
-  if (nowMs === null) return false;
+function losesFields({ keyspace, machineTimeMs }: ShardState, entry: Entry, nowMs: number): boolean {
   const hash = dueHashOf(keyspace, entry, nowMs);
   return hash !== null && hash.countDue(nowMs) > hash.countDue(machineTimeMs);
 }
@@ -55,8 +54,9 @@ export function remainingMs(shard: ShardState, entry: Entry, nowMs: number | nul
  */
 export function peek(shard: ShardState, key: string, nowMs: number | null): Entry | undefined | ExpiredFirst {
   const entry = shard.keyspace.get(key);
-  if (entry === undefined || !(isExpired(shard, entry, nowMs) || losesFields(shard, entry, nowMs)))
-    return entry;
+  if (entry === undefined) return undefined;
+  if (nowMs === null) return hasEnded(shard.keyspace, entry, shard.machineTimeMs) ? undefined : entry;
+  if (!(isExpired(shard, entry, nowMs) || losesFields(shard, entry, nowMs))) return entry;
   if (isExpired(shard, entry, null)) return undefined;
   return new ExpiredFirst([expiryItemOf(shard, key, entry, nowMs)]);
 }

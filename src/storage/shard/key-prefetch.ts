@@ -1,7 +1,7 @@
 /** Hashes the keys of an entry's encoded writes shortly before they are applied, and loads their records into the processor's cache. */
 
 import type { ByteKeyspace } from "../store/keyspace.ts";
-import type { LogOp, SessionOp } from "./log-op.ts";
+import type { SessionOp } from "./log-op.ts";
 import { EncodedWrite } from "./ops/encoded-write.ts";
 
 /** The number of lookups that are prefetched together, so that their cache misses overlap. */
@@ -28,14 +28,15 @@ export class KeyPrefetch {
     this.#count = 0;
     for (let at = position; at < this.#hashedTo; at++) {
       const { command } = this.#commands[at] as SessionOp;
-      if (command.type !== "transaction") this.#hash(command, keyspace);
-      else for (const step of command.steps) this.#hash(step.command, keyspace);
+      if (command instanceof EncodedWrite) this.#hash(command, keyspace);
+      else if (command.type === "transaction")
+        for (const step of command.steps)
+          if (step.command instanceof EncodedWrite) this.#hash(step.command, keyspace);
     }
     if (this.#count > 1) keyspace.prefetch(hashes, this.#count);
   }
 
-  #hash(op: LogOp | null, keyspace: ByteKeyspace): void {
-    if (!(op instanceof EncodedWrite)) return;
+  #hash(op: EncodedWrite, keyspace: ByteKeyspace): void {
     this.#view ??= new DataView(op.data.buffer, op.data.byteOffset, op.data.length);
     op.view = this.#view;
     op.hash = keyspace.hashOf(this.#view, op.keyStart, op.keyBytes);

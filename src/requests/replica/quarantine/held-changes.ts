@@ -108,11 +108,11 @@ export class HeldChanges implements ShardObserver {
     this.#bytesLeft = -1;
   }
 
-  /** Delivers the held changes to the listeners, after the entry has succeeded. */
+  /** Delivers the held changes to the listeners, after the entry has succeeded. A node without watchers gets none. */
   release(to: ChangeListeners): void {
     if (this.#count === 0 && this.#overflow === null && this.#paged.size === 0) return;
     const held = this.#held;
-    for (let at = 0; at < this.#count; at++) {
+    for (let at = 0; this.#isWatched && at < this.#count; at++) {
       const next = held[at];
       if (typeof next === "string") to.onNote(next, held[++at] as KeyNote);
       else to.onChange(next as Change);

@@ -70,8 +70,6 @@ export type ShardClock = Readonly<Pick<ShardState, "machineTimeMs" | "epochMs">>
 const UNCOUNTED_BYTES_MAX = 64;
 
 export class ShardContext {
-  /** The number of arguments, including the name. */
-  readonly count: number;
   readonly #shard: ShardState;
   readonly #call: CommandInvocation;
   readonly #writes: boolean;
@@ -86,8 +84,13 @@ export class ShardContext {
     this.#charges = charges;
     this.#shard = shard;
     this.#call = call;
-    this.count = argumentCountOf(call);
+
     this.#writes = writes;
+  }
+
+  /** The number of arguments, including the name. */
+  get count(): number {
+    return argumentCountOf(this.#call);
   }
 
   /** The name and all arguments. {@link count} and {@link arg} may avoid decoding them. */

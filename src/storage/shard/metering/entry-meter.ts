@@ -152,7 +152,8 @@ export class EntryMeter {
     const budget = this.budget;
     const used = this.#steps - this.#stepsBeforeCommand;
     if (used + weigh(steps, canPause, budget) > budget.commandSteps) return TOO_MUCH_WORK;
-    if (this.#replyBytes > budget.replyBytes(this.#shard.copiedBytes)) return TOO_MUCH_MEMORY;
+    if (this.#replyBytes > 0 && this.#replyBytes > budget.replyBytes(this.#shard.copiedBytes))
+      return TOO_MUCH_MEMORY;
     return this.#busy;
   }
 
@@ -161,7 +162,9 @@ export class EntryMeter {
     if (steps <= 0) return null;
     this.noteWork(steps);
     if (this.#script !== null) {
-      this.#chargeScript(this.#script, steps);
+      const due = Math.ceil(steps) - this.#prepaidSteps;
+      this.#prepaidSteps = Math.max(0, -due);
+      if (due > 0) this.#chargeScript(this.#script, due);
       return null;
     }
     const refused = this.refusalOfSteps(steps, canPause);
@@ -236,10 +239,7 @@ export class EntryMeter {
     this.#keysMax = this.#outsideScript.keysMax;
   }
 
-  #chargeScript(script: ScriptSteps, steps: number): void {
-    const due = Math.ceil(steps) - this.#prepaidSteps;
-    this.#prepaidSteps = Math.max(0, -due);
-    if (due <= 0) return;
+  #chargeScript(script: ScriptSteps, due: number): void {
     if (this.entry.allows(STORED_SINCE.meteredEntries)) script.spend(due);
     else if (this.refusalOfSteps(due, false) === null) this.#count(due, false);
     else script.exhausted();

@@ -12,7 +12,8 @@ import type { SetSpans, ShardObserver } from "./shard-observer.ts";
 export class ObserverList implements Required<ShardObserver> {
   /** The array is replaced instead of changed, so that an observer can be removed during a call. */
   #all: readonly ShardObserver[] = [];
-  #acceptsEncodedSets = true;
+  /** The number of observers without {@link ShardObserver.appliedEncodedSet}. */
+  #decodingCount = 0;
 
   get all(): readonly ShardObserver[] {
     return this.#all;
@@ -20,7 +21,7 @@ export class ObserverList implements Required<ShardObserver> {
 
   /** Whether every observer implements {@link ShardObserver.appliedEncodedSet}. */
   get acceptsEncodedSets(): boolean {
-    return this.#acceptsEncodedSets;
+    return this.#decodingCount === 0;
   }
 
   get isIdle(): boolean {
@@ -29,12 +30,16 @@ export class ObserverList implements Required<ShardObserver> {
   }
 
   add(observer: ShardObserver): void {
-    this.#replace([...this.#all, observer]);
+    this.#all = [...this.#all, observer];
+    if (observer.appliedEncodedSet === undefined) this.#decodingCount++;
   }
 
   /** Removes `observer` if it is in the list. */
   remove(observer: ShardObserver): void {
-    this.#replace(this.#all.filter((each) => each !== observer));
+    const at = this.#all.indexOf(observer);
+    if (at < 0) return;
+    this.#all = this.#all.toSpliced(at, 1);
+    if (observer.appliedEncodedSet === undefined) this.#decodingCount--;
   }
 
   detach(keyspace: Keyspace, key: string, entry: Entry): boolean {
@@ -43,7 +48,8 @@ export class ObserverList implements Required<ShardObserver> {
   }
 
   savepoint(): () => void {
-    const rollbacks = this.#all.map((observer) => observer.savepoint?.());
+    const rollbacks: ((() => void) | undefined)[] = [];
+    for (const observer of this.#all) rollbacks.push(observer.savepoint?.());
     return () => {
       for (const rollBack of rollbacks) rollBack?.();
     };
@@ -137,10 +143,5 @@ export class ObserverList implements Required<ShardObserver> {
 
   merged(childSequence: number): void {
     for (const observer of this.#all) observer.merged?.(childSequence);
-  }
-
-  #replace(all: readonly ShardObserver[]): void {
-    this.#all = all;
-    this.#acceptsEncodedSets = all.every((observer) => observer.appliedEncodedSet !== undefined);
   }
 }

@@ -80,8 +80,7 @@ export class LuaReplyWriter implements ReplyWriter {
 
   array(count: number): void {
     const table = new LuaTable();
-    this.#add(table);
-    this.#begin(table, count, "list");
+    this.#put(table, { table, size: count, count: 0, kind: "list", key: undefined, outer: this.#open });
   }
 
   map(count: number): void {
@@ -116,42 +115,37 @@ export class LuaReplyWriter implements ReplyWriter {
 
   #beginNamed(kind: "map" | "set", count: number): void {
     const table = new LuaTable();
-    const outer = tableWith(kind, table);
-    this.#add(outer);
-    this.#begin(table, count, kind);
+    this.#put(tableWith(kind, table), {
+      table,
+      size: count,
+      count: 0,
+      kind,
+      key: undefined,
+      outer: this.#open,
+    });
   }
 
-  #begin(table: LuaTable, size: number, kind: Open["kind"]): void {
-    this.#open = { table, size, count: 0, kind, key: undefined, outer: this.#open };
-    this.#close();
-  }
-
-  #put(value: LuaValue): void {
-    this.#add(value);
-    this.#close();
-  }
-
-  #add(value: LuaValue): void {
+  /** Adds `value` to the innermost open collection, or makes it the answer. `begun` is the collection that `value` begins, if any. */
+  #put(value: LuaValue, begun: Open | null = null): void {
     this.bytes += VALUE_BYTES + (typeof value === "string" ? Math.min(value.length, TEXT_BYTES_MAX) : 0);
     if (typeof value === "string")
       this.meteredBytes += VALUE_BYTES + Math.max(0, value.length - TEXT_BYTES_MAX);
     else if (value instanceof LuaTable) this.meteredBytes += RECORD_BYTES;
-    const open = this.#open;
-    if (open === null) {
-      this.value = value;
-      return;
-    }
-    open.count++;
-    if (open.kind === "list") open.table.set(open.count, value);
-    else if (open.kind === "set") open.table.set(value, true);
-    else if (open.count % 2 === 1) open.key = value;
-    else open.table.set(open.key, value);
+    let open = this.#open;
+    if (open === null) this.value = value;
+    else addTo(open, value);
+    open = begun ?? open;
+    while (open !== null && open.count === open.size) open = open.outer;
+    this.#open = open;
   }
+}
 
-  /** Ends what is complete now. */
-  #close(): void {
-    while (this.#open !== null && this.#open.count === this.#open.size) this.#open = this.#open.outer;
-  }
+function addTo(open: Open, value: LuaValue): void {
+  open.count++;
+  if (open.kind === "list") open.table.set(open.count, value);
+  else if (open.kind === "set") open.table.set(value, true);
+  else if (open.count % 2 === 1) open.key = value;
+  else open.table.set(open.key, value);
 }
 
 export function tableWith(key: string, value: LuaValue): LuaTable {

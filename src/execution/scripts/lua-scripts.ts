@@ -30,7 +30,7 @@ import { CompiledCache } from "./compiled-cache.ts";
 import { LibraryState } from "./library-state.ts";
 import { LuaLibraries } from "./lua-libraries.ts";
 import { OlderScriptRun } from "./migration/older-script-run.ts";
-import { redisLibrary, resumableRedisCalls } from "./redis-library.ts";
+import { type CurrentScript, redisLibrary, resumableRedisCalls } from "./redis-library.ts";
 import { failureTextOf, returnedErrorOf } from "./script-error.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
@@ -66,6 +66,7 @@ interface Started {
   /** What errors call the script. */
   readonly name: string;
   readonly limits: RunLimits;
+  readonly tools: Tools;
   /** Turns what `body` returns or throws into the reply, and ends the run. */
   finish(body: () => LuaValue): Reply;
 }
@@ -80,7 +81,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   /** The one that was asked for last: each is checked before it runs, and clients repeat themselves. */
   #latest: { readonly name: string; readonly compiled: Compiled | ErrorReply } | null = null;
   readonly #sizes = new ScriptSizes();
-  #run: ScriptRun | null = null;
+  readonly #current: { run: ScriptRun | null } = { run: null };
   #rights = new ScriptRights("");
   readonly #knownRights = new CompiledCache<ScriptRights>(RIGHTS_MAX);
   readonly #functionCounts = new CallCounts();
@@ -106,7 +107,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const started = this.#start(shard, order, compiled, index, order.name);
     if (started instanceof ErrorReply) return started;
     return started.finish(() =>
-      this.#readyTools().engine.run(compiled.script, variablesOf(order), started.limits, order.seed),
+      started.tools.engine.run(compiled.script, variablesOf(order), started.limits, order.seed),
     );
   }
 
@@ -137,7 +138,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     if (started instanceof ErrorReply) return started;
     const isConstant = shard.entry.allows(STORED_SINCE.constantLibraries);
     return started.finish(() =>
-      this.#readyTools().libraries.call(library.source, started.name, order, started.limits, isConstant),
+      started.tools.libraries.call(library.source, started.name, order, started.limits, isConstant),
     );
   }
 
@@ -151,7 +152,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
 
   /** For an instance that runs nothing else. */
   *#runAlone(shard: ShardState, order: ScriptOrder, program: string | Library): Generator<undefined, Reply> {
-    const current = (): ScriptRun => this.#run as ScriptRun;
+    const current = this.#current as CurrentScript;
     const engine = new ResumableEngine(
       { redis: redisLibrary(current) },
       { redis: resumableRedisCalls(current) },
@@ -221,7 +222,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const shardApi = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
     const Run = shard.entry.allows(STORED_SINCE.removalsAtLimit) ? ScriptRun : OlderScriptRun;
     const run = new Run(order, limits, shardApi, this.#rights, counts);
-    this.#run = run;
+    this.#current.run = run;
     const result = new ScriptResult(run);
     const { interpreter } = tools.engine;
     const { isAtomic } = run;
@@ -236,7 +237,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     };
     const { scriptSteps } = meter.budget;
     const isMetered = shard.entry.allows(STORED_SINCE.meteredEntries);
-    meter.beginScript(interpreter, lengthOf(order.keys) + lengthOf(order.args), order.keys.length);
+    meter.beginScript(interpreter, argumentBytesOf(order), order.keys.length);
     const finish = (body: () => LuaValue): Reply => {
       try {
         const value = body();
@@ -262,14 +263,14 @@ export class LuaScripts implements ScriptRunner<ShardState> {
         result.fail(text);
         return result.parts;
       } finally {
-        this.#run = null;
+        this.#current.run = null;
         journal?.commit();
         const steps = scriptSteps - Math.max(0, interpreter.steps) + result.parts.length;
         meter.endScript(steps);
         shard.scriptCosts.note(name, steps);
       }
     };
-    return { name, limits: { steps: scriptSteps, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered }, finish };
+    return { name, limits: { steps: scriptSteps, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered }, tools, finish };
   }
 
   #parseRights(text: string): ScriptRights {
@@ -282,7 +283,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
 
   #readyTools(): Tools {
     return (
-      this.#tools ?? this.#useEngine(new LuaEngine({ redis: redisLibrary(() => this.#run as ScriptRun) }))
+      this.#tools ?? this.#useEngine(new LuaEngine({ redis: redisLibrary(this.#current as CurrentScript) }))
     );
   }
 
@@ -344,9 +345,10 @@ function variablesOf({ keys, args }: ScriptOrder): Record<"KEYS" | "ARGV", LuaTa
   return { KEYS: new LuaTable(keys.map(keyOf)), ARGV: new LuaTable([...args]) };
 }
 
-function lengthOf(texts: readonly string[]): number {
+function argumentBytesOf({ keys, args }: ScriptOrder): number {
   let bytes = 0;
-  for (const { length } of texts) bytes += length;
+  for (const { length } of keys) bytes += length;
+  for (const { length } of args) bytes += length;
   return bytes;
 }
 

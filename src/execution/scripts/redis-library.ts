@@ -34,6 +34,11 @@ export const sharedFields: Readonly<Record<string, Native | LuaValue>> = Object.
   REDIS_VERSION_NUM: FORMER_REDIS_VERSION.number,
 } satisfies Record<string, Native | LuaValue>);
 
+/** The script that an engine is running. A library function is called only while there is one. */
+export interface CurrentScript {
+  readonly run: ScriptRun;
+}
+
 /** Sets the version in the library `redis` of `globals`. */
 export function reportVersion(globals: LuaTable, isCurrent: boolean): void {
   const { text, number } = isCurrent ? REDIS_VERSION : FORMER_REDIS_VERSION;
@@ -42,8 +47,8 @@ export function reportVersion(globals: LuaTable, isCurrent: boolean): void {
   redis.set("REDIS_VERSION_NUM", number);
 }
 
-/** `current`: the script that runs. */
-export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, Native | LuaValue>> {
+/** Returns the fields of the library `redis`. */
+export function redisLibrary(current: CurrentScript): Readonly<Record<string, Native | LuaValue>> {
   return Object.freeze({
     ...sharedFields,
     call: commandCaller(current, false),
@@ -79,7 +84,7 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
     setresp(args, check) {
       if (args.length !== 1) throw failure(check, "redis.setresp() requires one argument.");
       if (args[0] !== 2 && args[0] !== 3) throw failure(check, "RESP version must be 2 or 3.");
-      current().isResp3 = args[0] === 3;
+      current.run.isResp3 = args[0] === 3;
       return NOTHING;
     },
     acl_check_cmd(args, check) {
@@ -87,7 +92,7 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
       for (const { length } of texts) check.interpreter.charge(ARGUMENT_STEPS + (length >>> 3));
       if (texts.length === 0)
         throw failure(check, "Please specify at least one argument for this redis lib call");
-      const answer = current().mayRun(texts);
+      const answer = current.run.mayRun(texts);
       if (answer === null) throw failure(check, "Invalid command passed to redis.acl_check_cmd()");
       return answer;
     },
@@ -107,7 +112,7 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
 }
 
 /** Returns `redis.call` or `redis.pcall`. A call site in generated code looks up a constant command name only once. */
-function commandCaller(current: () => ScriptRun, isProtected: boolean): Native {
+function commandCaller(current: CurrentScript, isProtected: boolean): Native {
   const callerOf =
     (known: ScriptCommand | undefined): Native =>
     (args, check) => {
@@ -116,7 +121,7 @@ function commandCaller(current: () => ScriptRun, isProtected: boolean): Native {
       const result =
         texts instanceof ScriptFailure
           ? texts
-          : current().call(
+          : current.run.call(
               known ?? scriptCommand(texts[0] as string),
               texts,
               interpreter,
@@ -128,12 +133,12 @@ function commandCaller(current: () => ScriptRun, isProtected: boolean): Native {
 }
 
 /** The forms of `call` and `pcall` that suspend the script while their command waits. */
-export function resumableRedisCalls(current: () => ScriptRun): Readonly<Record<string, ResumableNative>> {
+export function resumableRedisCalls(current: CurrentScript): Readonly<Record<string, ResumableNative>> {
   const calling = (isProtected: boolean): ResumableNative =>
     function* (args, check) {
       const texts = commandOf(args, check);
       const result =
-        texts instanceof ScriptFailure ? texts : yield* current().callResumably(texts, check.interpreter);
+        texts instanceof ScriptFailure ? texts : yield* current.run.callResumably(texts, check.interpreter);
       return result instanceof ScriptFailure ? reportFailure(check, result, isProtected) : result;
     };
   return { call: calling(false), pcall: calling(true) };

@@ -92,7 +92,8 @@ export class ScriptResult {
     else if (typeof status === "string") this.#putLine("+", status);
     else if (typeof double === "number") this.#put(",", Number.isNaN(double) ? Number.NaN : double);
     else if (typeof digits === "string") this.#putLine("(", digits);
-    else if (!this.#addVerbatim(table.get("verbatim_string"))) this.#addCollection(table, depth + 1);
+    else if (!this.#addVerbatim(table.get("verbatim_string")))
+      this.#addCollection(table, depth + 1, table.get("map"), table.get("set"));
   }
 
   #addVerbatim(value: LuaValue): boolean {
@@ -104,9 +105,8 @@ export class ScriptResult {
     return true;
   }
 
-  #addCollection(table: LuaTable, depth: number): void {
-    const map = table.get("map");
-    const set = table.get("set");
+  /** `map` and `set` are the fields of `table` with these names. */
+  #addCollection(table: LuaTable, depth: number, map?: LuaValue, set?: LuaValue): void {
     const members = map instanceof LuaTable ? map : set instanceof LuaTable ? set : null;
     const countAt = this.parts.length + 1;
     this.#put(members === null ? "*" : members === map ? "%" : "~", 0);

@@ -164,7 +164,9 @@ export class ScriptRun {
     this.#ignoresReply = ignoresReply;
     const command = availableCommand(named, this.shardApi.entry);
     const begun = this.#begin(command, args, interpreter);
-    if (begun instanceof ScriptCall) begun.advance(FURTHER_STEPS, false);
+    // Only a cross-shard script queues operations, which must run even after their command has its reply.
+    if (begun instanceof ScriptCall && (!begun.settled || this.order.execute !== undefined))
+      begun.advance(FURTHER_STEPS, false);
     return this.#end(command, args, begun, interpreter);
   }
 
@@ -182,7 +184,8 @@ export class ScriptRun {
   #begin(command: ScriptCommand | undefined, args: readonly string[], interpreter: Interpreter): Begun {
     const { entryMeter } = this.shardApi.shard;
     entryMeter.beginScriptCommand(COMMAND_STEPS);
-    const bytes = totalLength(args);
+    let bytes = 0;
+    for (let at = 0; at < args.length; at++) bytes += (args[at] as string).length;
     // This is the price of checking, hashing and copying the arguments.
     entryMeter.charge(args.length * STEPS_PER_LOOKUP + copySteps(4 * bytes));
     return command === undefined
@@ -485,12 +488,6 @@ export class ScriptRun {
     const missing = this.#rights.checkOf(spec)(args);
     return missing === null ? null : DENIED[missing.reason];
   }
-}
-
-function totalLength(args: readonly string[]): number {
-  let bytes = 0;
-  for (let at = 0; at < args.length; at++) bytes += (args[at] as string).length;
-  return bytes;
 }
 
 /** V8 shares the characters of a longer string with its slices and concatenations. */

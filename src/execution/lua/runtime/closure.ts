@@ -5,9 +5,9 @@
 import type { FunctionTree } from "../syntax/tree.ts";
 import { LuaFunction, type LuaResults, type LuaValue, NOTHING } from "./value.ts";
 
-/** A variable that several functions share. */
+/** A variable that several functions share. The classes of this file `declare` their fields, which would otherwise be initialized twice. */
 export class Cell {
-  value: LuaValue;
+  declare value: LuaValue;
 
   constructor(value: LuaValue) {
     this.value = value;
@@ -50,21 +50,22 @@ export interface TailCall {
 }
 
 export class Closure extends LuaFunction {
-  readonly code: FunctionCode;
-  readonly captures: readonly Cell[];
-  readonly #tail: TailCall;
+  declare readonly code: FunctionCode;
+  declare readonly captures: readonly Cell[];
+  /** The place where a function names its tail call. */
+  declare readonly tail: TailCall;
 
   constructor(code: FunctionCode, captures: readonly Cell[], tail: TailCall) {
     super();
     this.code = code;
     this.captures = captures;
-    this.#tail = tail;
+    this.tail = tail;
   }
 
   invoke(args: LuaValue[]): LuaResults {
     let results = this.code.run(this, args);
     while (results === TAIL_CALL) {
-      const { tailFunction, tailArgs } = this.#tail;
+      const { tailFunction, tailArgs } = this.tail;
       results = tailFunction === null ? NOTHING : tailFunction.code.run(tailFunction, tailArgs);
     }
     return results;
@@ -73,19 +74,19 @@ export class Closure extends LuaFunction {
 
 /** One call that is running. */
 export class Frame {
-  readonly closure: Closure;
+  declare readonly closure: Closure;
   /** Local variables. Captured ones are {@link Cell}s. */
-  readonly slots: (LuaValue | Cell)[];
-  readonly varargs: readonly LuaValue[];
+  declare readonly slots: (LuaValue | Cell)[];
+  declare readonly varargs: readonly LuaValue[];
   /** null: nothing called it. */
-  readonly caller: Frame | null;
+  declare readonly caller: Frame | null;
   /** Line of the caller at which it was called; 0: a library did. */
-  readonly callerLine: number;
+  declare readonly callerLine: number;
   /** How much of the stack is in use. */
-  readonly depth: number;
+  declare readonly depth: number;
   /** Arguments, variables and intermediate values that this call and its callers may hold. */
-  readonly values: number;
-  results: LuaResults = NOTHING;
+  declare readonly values: number;
+  declare results: LuaResults;
 
   constructor(
     closure: Closure,
@@ -103,5 +104,6 @@ export class Frame {
     this.callerLine = callerLine;
     this.depth = depth;
     this.values = values;
+    this.results = NOTHING;
   }
 }

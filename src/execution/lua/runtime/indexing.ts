@@ -93,11 +93,12 @@ export function setRaw(
   if (table.readOnly) throw interpreter.failure(line, "Attempt to modify a readonly table");
   if (key === undefined) throw interpreter.failure(line, "table index is nil");
   if (typeof key === "number" && Number.isNaN(key)) throw interpreter.failure(line, "table index is NaN");
-  const { length, fields } = table;
+  const { list, fields } = table;
+  const { length } = list;
   if (!table.set(key, value)) return;
   if (line !== 0) interpreter.line = line;
   interpreter.allocate(FIELD_BYTES);
-  if (table.length === length) {
+  if (list.length === length) {
     interpreter.spend(NAMED_FIELD_STEPS);
     if (fields === null) interpreter.chargeBytes(MAP_BYTES);
   } else if (!table.hasPaidReserve) {

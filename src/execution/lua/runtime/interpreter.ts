@@ -156,8 +156,10 @@ export class Interpreter implements TailCall {
 
   /** Like {@link spend}, for work that only a metered script pays from its own steps. */
   charge(steps: number): void {
-    if (this.#unmetered === null) this.spend(steps);
-    else if (!this.#unmetered.takeSteps(steps)) this.exhausted();
+    if (this.#unmetered === null) {
+      this.steps -= steps;
+      if (this.steps < this.checkAtSteps) this.checkSteps();
+    } else if (!this.#unmetered.takeSteps(steps)) this.exhausted();
   }
 
   /** Like {@link allocate}, for memory that only a metered script pays from its own bytes. */

@@ -33,9 +33,7 @@ export function firstOf(results: LuaResults): LuaValue {
   return isMany(results) ? results[0] : results;
 }
 
-export function isMany(results: LuaResults): results is readonly LuaValue[] {
-  return Array.isArray(results);
-}
+export const isMany = Array.isArray as (results: LuaResults) => results is readonly LuaValue[];
 
 /**
  * Returns `[first, ...rest]`. The spread itself becomes several times slower once V8 has seen different kinds of arrays in it, and

@@ -5,6 +5,10 @@ import type { Interpreter } from "../runtime/interpreter.ts";
 import type { LuaTable, LuaValue } from "../runtime/value.ts";
 import { readFloat, readInteger } from "./numbers-as-bytes.ts";
 
+/** The price of reading an integer, and of each of its bytes. The type of an item is an integer of one byte. */
+const INTEGER_STEPS = 2;
+const BYTE_STEPS = 8;
+
 /** A list or map of which `read` of `size` keys and values are known. */
 interface OpenTable {
   readonly table: LuaTable;
@@ -51,7 +55,8 @@ export class MessagePackDecoder {
   /** Reads a simple value, or the head of a table. A table with members is left open. */
   #item(): LuaValue {
     this.#interpreter.spend(1);
-    const type = this.#integer(1, false);
+    this.#interpreter.charge(INTEGER_STEPS + BYTE_STEPS);
+    const type = this.#bytes.charCodeAt(this.#take(1));
     if (type <= 0x7f) return type;
     if (type >= 0xe0) return type - 256;
     if (type <= 0x8f) return this.#map(type & 15);
@@ -102,7 +107,7 @@ export class MessagePackDecoder {
   }
 
   #integer(size: number, hasSign: boolean): number {
-    this.#interpreter.charge(2 + 8 * size);
+    this.#interpreter.charge(INTEGER_STEPS + BYTE_STEPS * size);
     return readInteger(this.#bytes, this.#take(size), size, false, hasSign);
   }
 

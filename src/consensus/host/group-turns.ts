@@ -139,13 +139,11 @@ export class GroupTurns {
     if (this.#turnScheduled || this.#inTurn || this.#closed) return;
     this.#turnScheduled = true;
     this.#parts.transport.awaitWriter();
-    this.#parts.clock.defer(() => {
-      this.#turnScheduled = false;
-      this.#turn();
-    });
+    this.#parts.clock.defer(this.#turn);
   }
 
-  #turn(): void {
+  readonly #turn = (): void => {
+    this.#turnScheduled = false;
     if (this.#closed) {
       // Others may have written, and wait for it.
       this.#parts.transport.flush();
@@ -170,7 +168,7 @@ export class GroupTurns {
     this.#inTurn = false;
     this.#parts.turns.endsDeferred();
     if (hasWork || this.#dirty.length > 0 || this.#preludes.length > 0) this.#schedule();
-  }
+  };
 
   #runPreludes(): void {
     const preludes = this.#preludes;

@@ -439,7 +439,7 @@ export class MultiRaft {
   /** One raft frame from a peer: any number of messages of any groups. Throws `WireError` on damage. */
   receiveFrame(from: NodeId, body: Uint8Array): void {
     const reader = new ByteReader(body);
-    while (reader.remaining > 0) {
+    while (reader.offset < body.length) {
       const id = readGroupId(reader);
       const keeper = this.#groups.get(id)?.entryBytes ?? new ByteSlab();
       const message = readRaftMessage(reader, from, this.#self, keeper);

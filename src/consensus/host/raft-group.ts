@@ -45,17 +45,16 @@ const DROPPED_MAX = 64;
 
 /** Committed entries of one replica that wait to be applied, oldest first. */
 class ApplyQueue {
+  /** The oldest entry, if there is one. */
+  first: Entry | undefined;
   #entries: Entry[] = [];
   #head = 0;
-
-  get first(): Entry | undefined {
-    return this.#head < this.#entries.length ? this.#entries[this.#head] : undefined;
-  }
 
   /** A copy takes just the room it needs; an array that grows takes that for seventeen at once, in each turn of each group. */
   add(entries: readonly Entry[]): void {
     if (this.#entries.length === 0) this.#entries = [...entries];
     else for (const entry of entries) this.#entries.push(entry);
+    this.first ??= entries[0];
   }
 
   /** The entry at `index`, if it is queued. */
@@ -69,14 +68,19 @@ class ApplyQueue {
   /** Removes the first `count` entries. */
   drop(count: number): void {
     this.#head += count;
-    if (this.#head >= this.#entries.length) this.clear();
-    else if (this.#head >= DROPPED_MAX && 8 * this.#head >= this.#entries.length) {
+    if (this.#head >= this.#entries.length) {
+      this.clear();
+      return;
+    }
+    this.first = this.#entries[this.#head];
+    if (this.#head >= DROPPED_MAX && 8 * this.#head >= this.#entries.length) {
       this.#entries = this.#entries.slice(this.#head);
       this.#head = 0;
     }
   }
 
   clear(): void {
+    this.first = undefined;
     this.#entries.length = 0;
     this.#head = 0;
   }

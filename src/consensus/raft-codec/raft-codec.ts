@@ -128,7 +128,7 @@ export function decodeRaftMessage(
  */
 export function readRaftMessage(reader: ByteReader, from: NodeId, to: NodeId, keeper: ByteSlab): RaftMessage {
   const code = reader.u8();
-  const term = readTerm(reader);
+  const term = toTerm(reader.varint(ORDINAL_MAX));
   switch (code) {
     case CODE["pre-vote-request"]:
       return { type: "pre-vote-request", from, to, term, ...readLogEnd(reader, term) };
@@ -148,9 +148,9 @@ export function readRaftMessage(reader: ByteReader, from: NodeId, to: NodeId, ke
         term,
         session: reader.varint(),
         rejected: reader.bool(),
-        index: readIndex(reader),
-        hintIndex: readIndex(reader),
-        hintTerm: readTerm(reader),
+        index: logIndex(reader.varint(ORDINAL_MAX)),
+        hintIndex: logIndex(reader.varint(ORDINAL_MAX)),
+        hintTerm: toTerm(reader.varint(ORDINAL_MAX)),
       };
     case CODE.heartbeat:
       return {
@@ -158,7 +158,7 @@ export function readRaftMessage(reader: ByteReader, from: NodeId, to: NodeId, ke
         from,
         to,
         term,
-        commit: readIndex(reader),
+        commit: logIndex(reader.varint(ORDINAL_MAX)),
         readRound: reader.varint(),
         quiesce: reader.bool(),
       };
@@ -177,10 +177,10 @@ export function readRaftMessage(reader: ByteReader, from: NodeId, to: NodeId, ke
         askedMs: readTime(reader),
         receivedMs: readTime(reader),
         machineMs: readTime(reader),
-        commit: readIndex(reader),
+        commit: logIndex(reader.varint(ORDINAL_MAX)),
       };
     case CODE["commit-offer"]:
-      return { type: "commit-offer", from, to, term, index: readIndex(reader) };
+      return { type: "commit-offer", from, to, term, index: logIndex(reader.varint(ORDINAL_MAX)) };
     case CODE["timeout-now"]:
       return { type: "timeout-now", from, to, term };
     default:
@@ -209,9 +209,9 @@ function readAppendRequest(
   keeper: ByteSlab,
 ): AppendRequest {
   const session = reader.varint();
-  const previousIndex = readIndex(reader);
-  const previousTerm = readTerm(reader);
-  const commit = readIndex(reader);
+  const previousIndex = logIndex(reader.varint(ORDINAL_MAX));
+  const previousTerm = toTerm(reader.varint(ORDINAL_MAX));
+  const commit = logIndex(reader.varint(ORDINAL_MAX));
   const count = reader.count(ENTRY_BYTES_MIN);
   const entries = listFor<Entry>(count);
   let lastTerm = previousTerm;
@@ -225,8 +225,8 @@ function readAppendRequest(
 }
 
 function readInstallSnapshot(reader: ByteReader, from: NodeId, to: NodeId, term: Term): InstallSnapshot {
-  const index = readIndex(reader);
-  const snapshotTerm = readTerm(reader);
+  const index = logIndex(reader.varint(ORDINAL_MAX));
+  const snapshotTerm = toTerm(reader.varint(ORDINAL_MAX));
   notAbove(reader, snapshotTerm, term);
   const configuration = decodeConfiguration(reader);
   return { type: "install-snapshot", from, to, term, snapshot: { index, term: snapshotTerm, configuration } };
@@ -236,8 +236,8 @@ function readLogEnd(
   reader: ByteReader,
   term: Term,
 ): { readonly lastIndex: LogIndex; readonly lastTerm: Term } {
-  const lastIndex = readIndex(reader);
-  const lastTerm = readTerm(reader);
+  const lastIndex = logIndex(reader.varint(ORDINAL_MAX));
+  const lastTerm = toTerm(reader.varint(ORDINAL_MAX));
   notAbove(reader, lastTerm, term);
   return { lastIndex, lastTerm };
 }
@@ -251,12 +251,4 @@ function readTime(reader: ByteReader): number {
   const timeMs = reader.f64();
   if (!Number.isFinite(timeMs)) throw new WireError(`${timeMs} is not a time`, reader.offset);
   return timeMs;
-}
-
-function readTerm(reader: ByteReader): Term {
-  return toTerm(reader.varint(ORDINAL_MAX));
-}
-
-function readIndex(reader: ByteReader): LogIndex {
-  return logIndex(reader.varint(ORDINAL_MAX));
 }

@@ -323,7 +323,7 @@ export class Raft {
       state.outbox.hasOpen ||
       state.persistence.due ||
       state.leading?.flushDue === true ||
-      state.handedOut < this.#deliverable() ||
+      state.handedOut < Math.min(state.commit, state.persistence.stableIndex) ||
       state.readsGranted.length > 0 ||
       state.readsLost.length > 0 ||
       state.snapshotsWanted.length > 0 ||
@@ -349,7 +349,7 @@ export class Raft {
     return {
       persist: state.persistence.request(this.#hardState),
       messages: state.outbox.take(),
-      committed: this.#takeCommitted(),
+      committed: state.handedOut < state.commit ? this.#takeCommitted() : NOTHING,
       reads: hasAnswers ? readsGranted : NOTHING,
       readsLost: hasAnswers ? readsLost : NOTHING,
       snapshotsWanted: hasAnswers ? snapshotsWanted : NOTHING,
@@ -528,15 +528,10 @@ export class Raft {
     return { type: "not-leader", leader: this.#state.leader };
   }
 
-  /** The last entry that is committed and durable here, and so may be returned. */
-  #deliverable(): number {
-    const { commit, handedOut, persistence } = this.#state;
-    return commit === handedOut ? commit : Math.min(commit, persistence.stableIndex);
-  }
-
+  /** Returns the next entries that are committed and durable here. */
   #takeCommitted(): readonly Entry[] {
     const state = this.#state;
-    const upTo = this.#deliverable();
+    const upTo = Math.min(state.commit, state.persistence.stableIndex);
     if (state.handedOut >= upTo) return NOTHING;
     const entries = state.log.slice(state.handedOut + 1, upTo, state.options.committedBytesPerReadyMax);
     state.handedOut = (entries[entries.length - 1] as Entry).index;

@@ -20,7 +20,8 @@ import { WireError } from "./wire-error.ts";
 export class ByteReader {
   readonly #buffer: Buffer;
   readonly #end: number;
-  #offset: number;
+  /** Where the next byte will be read. Only this class sets it. */
+  offset: number;
   #makesText = true;
 
   /** Reads `input` from `offset` up to, and not including, `end`. */
@@ -31,7 +32,7 @@ export class ByteReader {
         : Buffer.from(input.buffer, input.byteOffset, input.byteLength);
     if (offset < 0 || end > input.length || offset > end)
       throw new WireError("bounds outside the input", offset);
-    this.#offset = offset;
+    this.offset = offset;
     this.#end = end;
   }
 
@@ -45,18 +46,13 @@ export class ByteReader {
     return reader;
   }
 
-  /** Where the next byte will be read. */
-  get offset(): number {
-    return this.#offset;
-  }
-
   get remaining(): number {
-    return this.#end - this.#offset;
+    return this.#end - this.offset;
   }
 
   u8(): number {
-    if (this.#offset === this.#end) this.#failShort(1);
-    return this.#buffer[this.#offset++] as number;
+    if (this.offset === this.#end) this.#failShort(1);
+    return this.#buffer[this.offset++] as number;
   }
 
   u16(): number {
@@ -70,31 +66,25 @@ export class ByteReader {
   /** 0 .. `valueMax`, which is at most 2^53-1. Encodings longer than needed are accepted up to 8 bytes; larger numbers are refused. */
   varint(valueMax: number = Number.MAX_SAFE_INTEGER): number {
     const buffer = this.#buffer;
+    let at = this.offset;
+    let low = 0;
     // Up to four bytes fit into the integers that V8 is fast with.
-    const end = Math.min(this.#end, this.#offset + 4);
-    for (let at = this.#offset, value = 0, shift = 0; at < end; at++, shift += 7) {
-      const byte = buffer[at] as number;
-      value |= (byte & 0x7f) << shift;
+    for (let shift = 0; shift < 28 && at < this.#end; shift += 7) {
+      const byte = buffer[at++] as number;
+      low |= (byte & 0x7f) << shift;
       if (byte < 0x80) {
-        this.#offset = at + 1;
-        return value <= valueMax ? value : this.#failAbove(valueMax);
+        this.offset = at;
+        return low <= valueMax ? low : this.#failAbove(valueMax);
       }
     }
-    return this.#longVarint(valueMax);
-  }
-
-  #longVarint(valueMax: number): number {
-    const buffer = this.#buffer;
-    let value = 0;
-    let scale = 1;
-    for (let count = 0; count < 8; count++) {
-      if (this.#offset === this.#end) this.#failShort(1);
-      const byte = buffer[this.#offset++] as number;
+    this.offset = at;
+    for (let value = low, scale = 2 ** 28; scale < 2 ** 56; scale *= 128) {
+      if (this.offset === this.#end) this.#failShort(1);
+      const byte = buffer[this.offset++] as number;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value <= valueMax ? value : this.#failAbove(valueMax);
-      scale *= 128;
     }
-    throw new WireError("number of more than 8 bytes", this.#offset);
+    throw new WireError("number of more than 8 bytes", this.offset);
   }
 
   /** Each number has one encoding, so a negative zero is refused. */
@@ -115,9 +105,9 @@ export class ByteReader {
 
   /** 0 or 1; anything else is refused. */
   bool(): boolean {
-    if (this.#offset === this.#end) this.#failShort(1);
-    const value = this.#buffer[this.#offset++] as number;
-    if (value > 1) throw new WireError(`flag with value ${value}`, this.#offset - 1);
+    if (this.offset === this.#end) this.#failShort(1);
+    const value = this.#buffer[this.offset++] as number;
+    if (value > 1) throw new WireError(`flag with value ${value}`, this.offset - 1);
     return value === 1;
   }
 
@@ -127,35 +117,35 @@ export class ByteReader {
    */
   count(elementBytesMin: number, countMax: number = Number.MAX_SAFE_INTEGER): number {
     // Nearly every count is one byte.
-    let count = this.#offset < this.#end ? (this.#buffer[this.#offset] as number) : 0x80;
-    if (count < 0x80) this.#offset++;
+    let count = this.offset < this.#end ? (this.#buffer[this.offset] as number) : 0x80;
+    if (count < 0x80) this.offset++;
     else count = this.varint();
-    if (count > countMax || count * elementBytesMin > this.#end - this.#offset) {
-      throw new WireError(`count ${count} is too large`, this.#offset);
+    if (count > countMax || count * elementBytesMin > this.#end - this.offset) {
+      throw new WireError(`count ${count} is too large`, this.offset);
     }
     return count;
   }
 
   latin1(bytesMax: number = Number.MAX_SAFE_INTEGER): string {
     const length = this.count(1, bytesMax);
-    const at = this.#offset;
-    this.#offset = at + length;
+    const at = this.offset;
+    this.offset = at + length;
     return this.#makesText ? readLatin1(this.#buffer, at, length) : "";
   }
 
   /** As `latin1`, for a text that recurs: it is the same string as last time, which V8 has hashed already. */
   name(bytesMax: number = Number.MAX_SAFE_INTEGER): string {
     const length = this.count(1, bytesMax);
-    const at = this.#offset;
-    this.#offset = at + length;
+    const at = this.offset;
+    this.offset = at + length;
     return this.#makesText ? readName(this.#buffer, at, length) : "";
   }
 
   /** Malformed UTF-8 becomes U+FFFD. */
   utf8(bytesMax: number = Number.MAX_SAFE_INTEGER): string {
     const length = this.count(1, bytesMax);
-    const at = this.#offset;
-    this.#offset = at + length;
+    const at = this.offset;
+    this.offset = at + length;
     return this.#buffer.toString("utf8", at, at + length);
   }
 
@@ -172,7 +162,7 @@ export class ByteReader {
 
   /** Moves on to `offset`, behind bytes that the caller has read by itself. */
   skipTo(offset: number): void {
-    this.#take(offset - this.#offset);
+    this.#take(offset - this.offset);
   }
 
   /** Calls `read`, for whom `latin1` answers the text in any case. */
@@ -200,13 +190,13 @@ export class ByteReader {
 
   /** Refuses the input because of what was read last. */
   fail(message: string): never {
-    throw new WireError(message, this.#offset - 1);
+    throw new WireError(message, this.offset - 1);
   }
 
   /** Refuses remaining bytes, because a message must be read to its end. */
   expectEnd(): void {
-    if (this.#offset !== this.#end) {
-      throw new WireError(`${this.#end - this.#offset} trailing bytes`, this.#offset);
+    if (this.offset !== this.#end) {
+      throw new WireError(`${this.#end - this.offset} trailing bytes`, this.offset);
     }
   }
 
@@ -216,20 +206,20 @@ export class ByteReader {
   }
 
   #take(count: number): number {
-    const at = this.#offset;
+    const at = this.offset;
     if (count > this.#end - at) this.#failShort(count);
-    this.#offset = at + count;
+    this.offset = at + count;
     return at;
   }
 
   #failAbove(valueMax: number): never {
     throw new WireError(
       `number above ${valueMax === Number.MAX_SAFE_INTEGER ? "2^53-1" : valueMax}`,
-      this.#offset,
+      this.offset,
     );
   }
 
   #failShort(count: number): never {
-    throw new WireError(`unexpected end of input: ${count} more bytes needed`, this.#offset);
+    throw new WireError(`unexpected end of input: ${count} more bytes needed`, this.offset);
   }
 }

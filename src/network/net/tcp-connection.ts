@@ -182,9 +182,9 @@ export class TcpConnection implements Connection {
   }
 
   /** Passes received bytes on. */
-  receive(bytes: Uint8Array): void {
+  readonly receive = (bytes: Uint8Array): void => {
     if (!this.#isRevoked) this.onData(bytes);
-  }
+  };
 
   destroy(): void {
     this.#socket.destroy();
@@ -248,7 +248,7 @@ export class TcpConnection implements Connection {
   }
 
   #read(): void {
-    this.#socket.on("data", (bytes: Buffer) => this.receive(bytes));
+    this.#socket.on("data", this.receive);
     this.#socket.resume();
   }
 
@@ -258,7 +258,7 @@ export class TcpConnection implements Connection {
     // `read()` returns one chunk, not everything that is buffered.
     const arrived: Buffer[] = [];
     while (accepted.readableLength > 0) arrived.push(accepted.read());
-    this.#socket = input.read(accepted, (bytes) => this.receive(bytes));
+    this.#socket = input.read(accepted, this.receive);
     if (this.#socket !== accepted) this.#listenTo(this.#socket);
     this.receive(Buffer.concat(arrived));
   }

@@ -95,7 +95,9 @@ export class FrameStream {
   /** In a row. */
   #smallWrites = 0;
   #queued = false;
-  #state: "open" | "ending" | "closed" = "open";
+  /** False once the connection is ending or closed. Only this class sets it. */
+  isOpen = true;
+  #isClosed = false;
   #closeReported = false;
   #linger: Timer | null = null;
   /** The claims for the frame that is arriving and for the frames that wait to leave. Only connections of clients have them. */
@@ -138,10 +140,6 @@ export class FrameStream {
 
   get remoteHost(): string {
     return this.#connection.remote.host;
-  }
-
-  get isOpen(): boolean {
-    return this.#state === "open";
   }
 
   /** Bytes that are written here and not yet handed to the network. */
@@ -189,7 +187,7 @@ export class FrameStream {
 
   /** Returns whether a frame of `bytes` may be written now. If not, {@link onDrain} is called when it may. */
   admits(bytes: number): boolean {
-    return this.#state !== "open" || (this.#claims?.outgoing.set(this.bufferedBytes + bytes, true) ?? true);
+    return !this.isOpen || (this.#claims?.outgoing.set(this.bufferedBytes + bytes, true) ?? true);
   }
 
   /** Lets the owner write what has waited, and then gives up the part of the claim that it has not used. */
@@ -205,7 +203,7 @@ export class FrameStream {
     if (this.#isBehind) {
       this.flush();
       // The connection reports no further drain if the remainder was small and has left at once.
-      if (this.#state !== "open" || this.bufferedBytes > 0) return;
+      if (!this.isOpen || this.bufferedBytes > 0) return;
     }
     if (this.#isDrainAwaited || this.#claims !== null) this.#drained();
   }
@@ -218,7 +216,7 @@ export class FrameStream {
   }
 
   #claimIncoming(isNewFrame: boolean): void {
-    if (this.#claims === null || this.#state !== "open") return;
+    if (this.#claims === null || !this.isOpen) return;
     const bytes = this.#reader.announcedBytes;
     const isPaused = !this.#claims.incoming.set(bytes, true, isNewFrame ? bytes : 0);
     if (isPaused === this.#isPaused) return;
@@ -246,7 +244,7 @@ export class FrameStream {
    * the frame cannot be sent: the connection is closed, or too much waits (counted as dropped or refused by its type).
    */
   beginFrame(type: number, manner: FrameManner = "usual"): ByteWriter | null {
-    if (this.#state !== "open") return null;
+    if (!this.isOpen) return null;
     if (this.#frameStart >= 0) throw brokenInvariant("one frame is written at a time", { type });
     const writtenBytes = this.#writer.length;
     const waitingBytes = this.#connection.bufferedBytes + this.#held.bytes + writtenBytes;
@@ -291,7 +289,7 @@ export class FrameStream {
    */
   flush(): void {
     this.#queued = false;
-    if (this.#state === "closed") return;
+    if (this.#isClosed) return;
     if (this.#frameStart >= 0) throw brokenInvariant("no frame is flushed half written");
     if (this.#ahead !== null && this.#ahead.length > 0) {
       this.#count(this.#ahead.length);
@@ -383,11 +381,11 @@ export class FrameStream {
 
   /** Sends what is written, then closes. Nothing more is delivered. Idempotent. */
   end(): void {
-    if (this.#state !== "open") return;
+    if (!this.isOpen) return;
     this.flush();
     this.#release(Number.POSITIVE_INFINITY);
     if (this.#writer.length > 0) this.#sendWritten(this.#writer.length, false);
-    this.#state = "ending";
+    this.isOpen = false;
     this.#reader.stop();
     this.#connection.end();
     this.#linger = this.#context.clock.setTimer(LINGER_MS, () => this.#connection.destroy());
@@ -395,8 +393,9 @@ export class FrameStream {
 
   /** Closes at once; `onClose` will report `error`. Idempotent. */
   destroy(error: Error | null): void {
-    if (this.#state === "closed") return;
-    this.#state = "closed";
+    if (this.#isClosed) return;
+    this.isOpen = false;
+    this.#isClosed = true;
     this.#reader.stop();
     this.#connection.onClose = () => this.#report(error);
     this.#connection.destroy();
@@ -411,7 +410,7 @@ export class FrameStream {
   }
 
   readonly #receive = (bytes: Uint8Array): void => {
-    if (this.#state !== "open") return;
+    if (!this.isOpen) return;
     this.#lastHeardMs = this.#context.clock.nowMs();
     this.#context.counters.bytesReceived += bytes.length;
     try {
@@ -448,7 +447,8 @@ export class FrameStream {
   }
 
   #closed(error: Error | null): void {
-    this.#state = "closed";
+    this.isOpen = false;
+    this.#isClosed = true;
     this.#reader.stop();
     this.#report(error);
   }

@@ -96,15 +96,12 @@ function decodeRules(reader: ByteReader): EntryRules {
     version > CLUSTER_VERSION_MAX
   )
     reader.fail(`entry of cluster version ${version}`);
-  const readLimit = (): number => {
-    const encoded = reader.varint();
-    return encoded === 0 ? Number.POSITIVE_INFINITY : encoded - 1;
-  };
+  // A limit is stored plus one, and 0 stands for none.
   return {
     version,
-    bytesMax: readLimit(),
-    keysMax: readLimit(),
-    replyBytesMax: readLimit(),
+    bytesMax: (reader.varint() || Number.POSITIVE_INFINITY) - 1,
+    keysMax: (reader.varint() || Number.POSITIVE_INFINITY) - 1,
+    replyBytesMax: (reader.varint() || Number.POSITIVE_INFINITY) - 1,
     scriptSteps: version >= STORED_SINCE.largerScripts ? reader.varint() : UNVERSIONED_RULES.scriptSteps,
     limitScale: version >= STORED_SINCE.scaledLimits ? readLimitScale(reader) : 1,
     excess: hasExcess ? { bytes: reader.varint(), entries: reader.varint() } : undefined,
@@ -190,7 +187,11 @@ export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = 
   const sequence = reader.varint();
   const lowWater = reader.varint();
   const inPlace =
-    source === null ? null : (readInPlace(reader, source, 0) ?? readTransaction(reader, source));
+    source === null
+      ? null
+      : source[reader.offset] === TRANSACTION
+        ? readTransaction(reader, source)
+        : readInPlace(reader, source, 0);
   if (inPlace !== null) return { session, sequence, lowWater, command: inPlace };
   const tag = reader.u8();
   const spec = logOpSpecOfTag(tag);
@@ -207,9 +208,8 @@ function readInPlace(reader: ByteReader, source: Uint8Array, skipped: number): S
   return call;
 }
 
-/** Reads a transaction, and leaves its writes encoded. Returns null, with no effect, for another operation. */
-function readTransaction(reader: ByteReader, source: Uint8Array): TransactionOp | null {
-  if (source[reader.offset] !== TRANSACTION) return null;
+/** Reads a transaction, and leaves its writes encoded. */
+function readTransaction(reader: ByteReader, source: Uint8Array): TransactionOp {
   reader.u8();
   const { steps, conditions } = readPart(reader, () => {
     const command = source[reader.offset] === COMMAND ? readInPlace(reader, source, 1) : null;

@@ -57,6 +57,8 @@ export type FrameHandler = (type: number, body: Uint8Array) => void;
 export class FrameReader {
   /** The whole of a longer frame is allocated only when this much of it has arrived, because its connection may be paused before. */
   upfrontBytesMax = Number.POSITIVE_INFINITY;
+  /** The length of the frame that has begun and is not complete; 0 if there is none. Only this class sets it. */
+  announcedBytes = 0;
   readonly #onFrame: FrameHandler;
   #frameBytesMax: number;
   #stopped = false;
@@ -65,7 +67,7 @@ export class FrameReader {
   #headerBytes = 0;
   /** Type and body of the frame that spans chunks. */
   #assembly: Uint8Array = NOTHING;
-  #assemblyLength = 0;
+
   #assembled = 0;
 
   /** `frameBytesMax` includes the header. */
@@ -77,11 +79,6 @@ export class FrameReader {
   /** Sets the limit from the next frame on. It is small before the handshake. */
   limit(frameBytesMax: number): void {
     this.#frameBytesMax = frameBytesMax;
-  }
-
-  /** The length of the frame that has begun and is not complete; 0 if there is none. */
-  get announcedBytes(): number {
-    return this.#headerBytes === LENGTH_BYTES ? this.#assemblyLength : 0;
   }
 
   /** Stops delivering frames, also those in the current chunk. */
@@ -97,12 +94,12 @@ export class FrameReader {
       if (this.#headerBytes === LENGTH_BYTES) {
         at = this.#continue(chunk, at);
       } else if (this.#headerBytes === 0 && chunk.length - at >= LENGTH_BYTES) {
-        const length = this.#checked(readU32(chunk, at), at);
+        const length = this.#lengthAt(chunk, at, at);
         at = this.#start(chunk, at + LENGTH_BYTES, length);
       } else {
         this.#header[this.#headerBytes++] = chunk[at++] as number;
         if (this.#headerBytes === LENGTH_BYTES) {
-          at = this.#start(chunk, at, this.#checked(readU32(this.#header, 0), at));
+          at = this.#start(chunk, at, this.#lengthAt(this.#header, 0, at));
         }
       }
     }
@@ -115,7 +112,7 @@ export class FrameReader {
       this.#onFrame(chunk[at] as number, chunk.subarray(at + 1, at + length));
       return at + length;
     }
-    this.#assemblyLength = length;
+    this.announcedBytes = length;
     this.#assembled = 0;
     this.#assembly = allocate(Math.min(length, this.upfrontBytesMax));
     this.#headerBytes = LENGTH_BYTES;
@@ -123,37 +120,35 @@ export class FrameReader {
   }
 
   #continue(chunk: Uint8Array, at: number): number {
-    const end = Math.min(chunk.length, at + this.#assemblyLength - this.#assembled);
+    const end = Math.min(chunk.length, at + this.announcedBytes - this.#assembled);
     if (this.#assembled + end - at > this.#assembly.length) {
       const begun = this.#assembly.subarray(0, this.#assembled);
-      this.#assembly = allocate(this.#assemblyLength);
+      this.#assembly = allocate(this.announcedBytes);
       this.#assembly.set(begun);
       release(begun);
     }
     this.#assembly.set(chunk.subarray(at, end), this.#assembled);
     this.#assembled += end - at;
-    if (this.#assembled === this.#assemblyLength) {
+    if (this.#assembled === this.announcedBytes) {
       const frame = this.#assembly;
       this.#headerBytes = 0;
+      this.announcedBytes = 0;
       this.#assembly = NOTHING;
-      this.#onFrame(frame[0] as number, frame.subarray(1, this.#assemblyLength));
+      this.#onFrame(frame[0] as number, frame.subarray(1, this.#assembled));
       release(frame);
     }
     return end;
   }
 
-  #checked(length: number, at: number): number {
+  /** Reads and checks the length at `at` of `bytes`. An error names `chunkOffset`. */
+  #lengthAt(bytes: Uint8Array, at: number, chunkOffset: number): number {
+    const length =
+      (bytes[at] as number) * 0x100_0000 +
+      (((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number));
     if (length < 1 || length > this.#frameBytesMax - LENGTH_BYTES) {
       this.stop();
-      throw new FrameLengthError(length, this.#frameBytesMax - LENGTH_BYTES, at);
+      throw new FrameLengthError(length, this.#frameBytesMax - LENGTH_BYTES, chunkOffset);
     }
     return length;
   }
-}
-
-function readU32(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at] as number) * 0x100_0000 +
-    (((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number))
-  );
 }

@@ -36,6 +36,8 @@ export class CapacityLimits {
   readonly refuses: boolean;
   /** Infinity: no limit. */
   readonly limit: Holding;
+  /** Whether there is a limit to keep. */
+  readonly isLimited: boolean;
   /** What removals aim at. */
   readonly target: Holding;
   /** Beyond it growing writes are refused. Where the node {@link refuses}, that is the limit itself. */
@@ -59,6 +61,7 @@ export class CapacityLimits {
       entries: maxEntries === 0 ? Number.POSITIVE_INFINITY : Math.ceil(maxEntries * share),
     };
     const { bytes, entries } = this.limit;
+    this.isLimited = bytes !== Number.POSITIVE_INFINITY || entries !== Number.POSITIVE_INFINITY;
     this.target = { bytes: belowLimit(bytes), entries: belowLimit(entries) };
     this.ceiling = this.refuses
       ? this.limit
@@ -66,11 +69,6 @@ export class CapacityLimits {
           bytes: bytes + Math.max(CEILING_BYTES_MIN, bytes * CEILING_SHARE),
           entries: entries + Math.max(CEILING_ENTRIES_MIN, Math.floor(entries * CEILING_SHARE)),
         };
-  }
-
-  /** There is a limit to keep. */
-  get isLimited(): boolean {
-    return this.limit.bytes !== Number.POSITIVE_INFINITY || this.limit.entries !== Number.POSITIVE_INFINITY;
   }
 
   /** How many uses of a key are told apart; 0: it does not matter which keys are in use. */

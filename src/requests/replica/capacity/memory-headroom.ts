@@ -20,6 +20,7 @@ export interface HeldBytes {
 const NOTHING: HeldBytes = Object.freeze({ bytes: 0, heapBytes: 0 });
 
 export class MemoryHeadroom {
+  readonly isBounded: boolean;
   readonly #whole: DataBounds;
   #bounds: DataBounds;
   readonly #held: HeldBytes;
@@ -29,6 +30,7 @@ export class MemoryHeadroom {
 
   /** `bounds`: null when the process may be filled until it ends. `held`: by the shards; `beside`: by all others. */
   constructor(bounds: DataBounds | null, held: HeldBytes, beside: HeldBytes = NOTHING) {
+    this.isBounded = bounds !== null;
     this.#whole = bounds ?? ANY_AMOUNT;
     this.#bounds = this.#whole;
     this.#held = held;
@@ -46,10 +48,6 @@ export class MemoryHeadroom {
   set isHeapOnly(isHeapOnly: boolean) {
     this.#isHeapOnly = isHeapOnly;
     this.limitTo(this.#share);
-  }
-
-  get isBounded(): boolean {
-    return this.#whole !== ANY_AMOUNT;
   }
 
   /** 0: nothing is held; 1: as much as can be. */

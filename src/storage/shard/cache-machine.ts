@@ -178,7 +178,7 @@ export class CacheMachine {
     const sessionCommands = this.#sessionCommands;
     const prefetch = new KeyPrefetch(commands);
     const hadWaits = this.waits.count !== 0;
-    let { revision } = shard;
+    let revision = shard.history.lastRevision;
     for (let at = 0; at < commands.length; at++) {
       if (at > 0) shard.entryMeter.beginCommand();
       const sent = commands[at] as SessionOp;
@@ -187,7 +187,7 @@ export class CacheMachine {
         ? sessionCommands.apply(index, sent)
         : sessionCommands.skip(index, sent);
       const revisionBefore = revision;
-      revision = shard.revision;
+      revision = shard.history.lastRevision;
       if (revision !== revisionBefore) this.#commandsChanging++;
       shard.observers.commandEnded();
       const servesWaits = this.waits.count !== 0;

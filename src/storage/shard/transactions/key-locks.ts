@@ -74,6 +74,8 @@ export class KeyLocks {
   #queues = new Map<string, KeyLock[]>();
   /** The claims on all keys, the oldest first. */
   #onAll: KeyLock[] = [];
+  /** Whether {@link guard} is running, which every step asks. Only this class sets it. */
+  isGuarding = false;
   /** Set during {@link guard}. */
   #guarded: { readonly claim: KeyLock | null; conflict: KeyConflict | null } | null = null;
   /** Not blocked any more, and not taken out yet. */
@@ -145,16 +147,14 @@ export class KeyLocks {
   guard(claim: KeyLock | null, run: () => Reply): Reply | KeyConflict {
     const guarded = { claim, conflict: null };
     this.#guarded = guarded;
+    this.isGuarding = true;
     try {
       const reply = run();
       return guarded.conflict ?? reply;
     } finally {
       this.#guarded = null;
+      this.isGuarding = false;
     }
-  }
-
-  get isGuarding(): boolean {
-    return this.#guarded !== null;
   }
 
   admits(keys: readonly string[] | null): boolean {

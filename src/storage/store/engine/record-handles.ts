@@ -10,6 +10,7 @@ import {
   expiryPositionAt,
   HEADER_BYTES,
   heatAt,
+  inlineStringBytesAt,
   isCollectionAt,
   keyBytesAt,
   NOT_EXPIRING,
@@ -19,6 +20,7 @@ import {
   revisionOffsetAt,
   setHeat,
   setVersion,
+  valueAt,
   versionAt,
 } from "./record.ts";
 import type { HeldValue, RecordValues } from "./record-values.ts";
@@ -104,6 +106,8 @@ export class RecordEntry implements Entry {
   #read(): StoredValue {
     const { values } = this.#records;
     const segment = this.locate();
+    const inlineBytes = inlineStringBytesAt(segment.view, this.at);
+    if (inlineBytes >= 0) return readLatin1(segment.bytes, valueAt(segment.view, this.at), inlineBytes);
     const place = placeAt(segment.view, this.at);
     if (place !== OBJECT) return values.decode(segment, this.at, place);
     this.#held = values.heldAt(segment, this.at);

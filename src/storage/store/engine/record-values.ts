@@ -29,6 +29,7 @@ import {
   INLINE,
   INLINE_BYTES_MAX,
   inlineBytesAt,
+  inlineStringBytesAt,
   isCollectionAt,
   keyBytesAt,
   LARGE_STRING,
@@ -157,13 +158,15 @@ export class RecordValues {
   /** Returns the accounted bytes of the value. */
   bytesOf(segment: Segment, at: number): number {
     const { view } = segment;
+    const inlineBytes = inlineStringBytesAt(view, at);
+    if (inlineBytes >= 0) return inlineBytes;
     const place = placeAt(view, at);
     if (place === OBJECT) {
       const { kind, value } = this.#objectAt(view, at) as HeapCollection;
       return kind.bytesOf(value as Collection);
     }
     if (isCollectionAt(view, at)) return accountedBytesOfPacked(this.#text(segment, at, place));
-    if (place === INLINE) return inlineBytesAt(view, at);
+
     if (place === OVERFLOW) return this.#overflow.lengthOf(locatorAt(view, at));
     return (this.#objectAt(view, at) as LargeString).length;
   }
@@ -272,7 +275,7 @@ export class RecordValues {
     const start = valueAt(view, at);
     const areaBytes = at + recordBytesAt(view, at) - start;
     if (length <= areaBytes && length <= INLINE_BYTES_MAX) {
-      if (placeAt(view, at) !== INLINE || isCollectionAt(view, at)) this.release(segment, at);
+      if (inlineStringBytesAt(view, at) < 0) this.release(segment, at);
       writeText(segment.bytes, start, text);
       setPlace(view, at, INLINE, isCollection, length);
       if (areaBytes - length > SLACK_BYTES) this.#shrinkToFit(segment, at, length);

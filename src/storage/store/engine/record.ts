@@ -87,6 +87,14 @@ export function inlineBytesAt(view: DataView, at: number): number {
   return (view.getInt32(at, true) >>> INLINE_SHIFT) & INLINE_MASK;
 }
 
+/** Returns the length of a string that lies in the record itself, and -1 for any other value. */
+export function inlineStringBytesAt(view: DataView, at: number): number {
+  const head = view.getInt32(at, true);
+  return (head & COLLECTION) === 0 && head >>> PLACE_SHIFT === INLINE
+    ? (head >>> INLINE_SHIFT) & INLINE_MASK
+    : -1;
+}
+
 export function setPlace(
   view: DataView,
   at: number,

@@ -99,7 +99,7 @@ export class LuaEngine {
       return firstOf(script.invoke([]));
     } finally {
       // The next script has mostly the same ones.
-      for (const name in variables) globals.vacate(name);
+      for (const name in variables) globals.bind(name, undefined);
       interpreter.release();
     }
   }
@@ -160,14 +160,15 @@ export class LuaEngine {
   ): void {
     const { interpreter } = this;
     interpreter.reset(limits, seed);
-    for (const name in variables) interpreter.globals.set(name, variables[name]);
+    for (const name in variables) interpreter.globals.bind(name, variables[name]);
     this.#chargeCode(script);
   }
 
   /** The code of a large script counts as memory of its run. */
   #chargeCode({ code }: Script): void {
     const { interpreter } = this;
-    if (interpreter.isMetered) interpreter.allocate((code.nodes - FREE_NODES) * NODE_BYTES);
+    if (interpreter.isMetered && code.nodes > FREE_NODES)
+      interpreter.allocate((code.nodes - FREE_NODES) * NODE_BYTES);
   }
 
   #extension(fields: Readonly<Record<string, Native | LuaValue>>): LuaTable {

@@ -45,10 +45,11 @@ export class CallCounts {
 
   /** As `countsOf` reads it; empty: there was none. */
   get text(): string {
-    const isTold =
-      this.#used === this.#toldNames.length &&
-      beginsWith(this.#names, this.#toldNames) &&
-      beginsWith(this.#counts, this.#toldCounts);
+    let isTold = this.#used === this.#toldNames.length;
+    for (let at = 0; isTold && at < this.#toldNames.length; at++)
+      isTold = this.#names[at] === this.#toldNames[at];
+    for (let at = 0; isTold && at < this.#toldCounts.length; at++)
+      isTold = this.#counts[at] === this.#toldCounts[at];
     if (!isTold) {
       this.#toldNames = this.#names.slice(0, this.#used);
       this.#toldCounts = this.#counts.slice(0, this.#used * OUTCOMES.length);
@@ -62,11 +63,6 @@ export class CallCounts {
     }
     return this.#told;
   }
-}
-
-function beginsWith(list: readonly unknown[], start: readonly unknown[]): boolean {
-  for (let at = 0; at < start.length; at++) if (list[at] !== start[at]) return false;
-  return true;
 }
 
 export class CallReport {
@@ -88,13 +84,14 @@ export class CallReport {
     return this.counts.text === "" && this.#errors === null;
   }
 
-  /** `name`: of the command; null: there is none like it. `error`: what the script was told; null: it went well. */
-  note(name: string | null, args: readonly string[], outcome: CallOutcome, error: string | null): void {
-    if (name !== null) this.counts.note(name, outcome);
-    if (error !== null) {
-      this.#errors ??= [];
-      if (this.#errors.length < ERRORS_MAX) this.#errors.push(error);
-    }
+  /** Records an error that the script was told. */
+  noteError(error: string): void {
+    this.#errors ??= [];
+    if (this.#errors.length < ERRORS_MAX) this.#errors.push(error);
+  }
+
+  /** Records a command for the clients that watch, if there are any. */
+  noteCall(args: readonly string[]): void {
     if (this.calls === null || hasToldEnough(this.calls.length, this.#bytes)) return;
     for (const arg of args) this.#bytes += arg.length;
     this.#arguments += args.length;

@@ -54,7 +54,8 @@ export class ScriptResult {
   /** Stops as soon as {@link bytes} exceeds {@link COMMAND_BYTES_MAX}: tables that are shared or cyclic can stand for a result of any size. */
   add(value: LuaValue, depth = 0): void {
     if (typeof value === "string") this.#put("$", value);
-    else if (typeof value === "number") this.#put(":", whole(value));
+    else if (typeof value === "number")
+      this.#put(":", Number.isSafeInteger(value) ? value + 0 : whole(value));
     else if (typeof value === "boolean") this.#addBoolean(value);
     else if (value instanceof LuaTable) this.#addTable(value, depth);
     else this.#put("_", null);

@@ -110,6 +110,8 @@ export class ScriptRun {
   readonly #rights: ScriptRights;
   /** Whether {@link refusalOfUse} can refuse a command of this run. */
   readonly #checksUse: boolean;
+  /** Whether this run can refuse a command that scripts may use. */
+  readonly #isRestricted: boolean;
   /** The growth limit of a script on one full shard, and otherwise null. The trial of a cross-shard script has its own limit. */
   readonly #growthLimit: ScriptGrowthLimit | null;
 
@@ -129,6 +131,7 @@ export class ScriptRun {
     this.#shardBytes = shardApi.shard.copiedBytes;
     this.#rights = rights;
     this.#checksUse = !rights.mayAll || !this.reachesAllKeys;
+    this.#isRestricted = this.#checksUse || limits.isReadOnly;
     this.#earnsMemory = shardApi.entry.allows(STORED_SINCE.longScripts);
     this.#growthLimit =
       this.isGrowthLimited && command.execute === undefined ? new ScriptGrowthLimit(shardApi.shard) : null;
@@ -162,7 +165,7 @@ export class ScriptRun {
     ignoresReply: boolean,
   ): LuaValue | ScriptFailure {
     this.#ignoresReply = ignoresReply;
-    const command = availableCommand(named, this.shardApi.entry);
+    const command = named?.since === undefined ? named : availableCommand(named, this.shardApi.entry);
     const begun = this.#begin(command, args, interpreter);
     // Only a cross-shard script queues operations, which must run even after their command has its reply.
     if (begun instanceof ScriptCall && (!begun.settled || this.order.execute !== undefined))
@@ -210,8 +213,10 @@ export class ScriptRun {
     }
     if (this.report !== null) {
       const known = command?.name ?? (isRedisCommand(name.toLowerCase()) ? name.toLowerCase() : null);
-      if (result instanceof ScriptFailure) this.report.note(known, args, result.outcome, result.text);
-      else this.report.note(known, args, "ok", null);
+      const failure = result instanceof ScriptFailure ? result : null;
+      if (known !== null) this.report.counts.note(known, failure?.outcome ?? "ok");
+      if (failure !== null) this.report.noteError(failure.text);
+      if (this.report.calls !== null) this.report.noteCall(args);
     }
     return result;
   }
@@ -222,11 +227,21 @@ export class ScriptRun {
     const database = this.#database;
     const named = database === 0 ? args : argumentsIn(database, spec, args);
     const tooLarge = sizeRefusalOf(command, args, bytes, database, this.shardApi.entry);
-    const refusal = tooLarge === null ? this.#refusalOf(command, args, named) : this.limit(tooLarge);
+    if (tooLarge !== null) return new ScriptFailure(this.limit(tooLarge));
+    const refusal =
+      this.#isRestricted || command.isForbidden || command.mayBlock
+        ? this.#refusalOf(command, args, named)
+        : null;
     if (refusal !== null) return new ScriptFailure(refusal);
     this.#growthLimit?.limit(command);
     interpreter.spend(COMMAND_STEPS);
-    if (this.#earnsMemory) this.#earnMemory(interpreter);
+    if (
+      this.#earnsMemory &&
+      this.#earnedBytes + this.#grantedBytes + COMMAND_BYTES <= SCRIPT_DATA_BYTES_MAX
+    ) {
+      this.#earnedBytes += COMMAND_BYTES;
+      interpreter.grantBytes(COMMAND_BYTES);
+    }
     interpreter.allocateTexts(args);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
     if (searched !== 0) this.shardApi.prepay(searched);
@@ -347,12 +362,6 @@ export class ScriptRun {
     );
     this.#grantedBytes += bytes;
     interpreter.grantBytes(bytes);
-  }
-
-  #earnMemory(interpreter: Interpreter): void {
-    if (this.#earnedBytes + this.#grantedBytes + COMMAND_BYTES > SCRIPT_DATA_BYTES_MAX) return;
-    this.#earnedBytes += COMMAND_BYTES;
-    interpreter.grantBytes(COMMAND_BYTES);
   }
 
   /** What the script has written lies nowhere else while it runs. */

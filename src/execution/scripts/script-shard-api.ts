@@ -132,8 +132,8 @@ export class ScriptShardApi implements ShardApi {
 
   /** Applies `command` to the shard of the script. A cross-shard script must use {@link write}. */
   apply(command: LogOp): Reply {
-    const refused =
-      this.#onCopy === undefined ? this.#refusalOf(command) : refusal(this.#onCopy.writeRefusal);
+    if (this.#onCopy !== undefined) return refusal(this.#onCopy.writeRefusal);
+    const refused = this.#limitsMembers ? this.#refusalOf(command) : null;
     if (refused !== null) return refused;
     const rewritten = logOpSpec(command).rewrites?.(this.shard, command) ?? 0;
     if (rewritten > 0) this.prepay(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
@@ -164,7 +164,7 @@ export class ScriptShardApi implements ShardApi {
   /** Answers `query` from the shard of the script. A cross-shard script must use {@link read}. */
   answer(query: Query): Reply {
     return (
-      this.#refusalOf(query) ??
+      (this.#limitsMembers ? this.#refusalOf(query) : null) ??
       this.#onCopy?.refusalOf(query) ??
       runStep(this, { command: null, query }, this.#index)
     );
@@ -182,7 +182,7 @@ export class ScriptShardApi implements ShardApi {
   }
 
   #refusalOf(op: LogOp | Query): ErrorReply | null {
-    return this.#limitsMembers && op.type === "call" ? refusalInScript(this.shard, op) : null;
+    return op.type === "call" ? refusalInScript(this.shard, op) : null;
   }
 
   get cursors(): ScanCursors {

@@ -3,7 +3,6 @@
  * files beside this one.
  */
 
-import { listFor } from "../../../foundation/base/short-list.ts";
 import { isTrue } from "../runtime/arithmetic.ts";
 import { type Cell, Closure, type Frame, type FunctionCode } from "../runtime/closure.ts";
 import { indexValue } from "../runtime/indexing.ts";
@@ -138,8 +137,11 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
       const key = compileOperand(compilation, expression.key);
       const site = { line: expression.line, subject: subjectOf(expression.object) };
       const field = freeKeyOf(key);
+      const global = globalNameOf(compilation, expression.object);
       return (frame) => {
-        const table = typeof object === "function" ? object(frame) : readLeaf(object, frame);
+        const table =
+          (global === null ? undefined : interpreter.globals.get(global)) ??
+          (typeof object === "function" ? object(frame) : readLeaf(object, frame));
         const name = field ?? (typeof key === "function" ? key(frame) : readLeaf(key, frame));
         if (field === undefined && typeof name === "string") interpreter.read(name);
         if (table instanceof LuaTable) {
@@ -192,6 +194,13 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
   }
 }
 
+/** Returns the name of a global variable that can be read without its closure, as in `redis.call` and `KEYS[1]`; otherwise null. */
+function globalNameOf(compilation: Compilation, expression: Expression): string | null {
+  return expression.type === "global" && compilation.evaluated?.has(expression) !== true
+    ? intern(expression.name)
+    : null;
+}
+
 /** Returns the value of `key` if it is a constant whose lookup is free of charge, as in `KEYS[1]` and `options.delay`. */
 function freeKeyOf(key: Operand): LuaValue {
   if (typeof key === "function" || key.kind !== "constant") return undefined;
@@ -204,7 +213,7 @@ export function compileClosure(compilation: Compilation, tree: FunctionTree): Ev
   const code = compilation.innerFunction(tree);
   const { captures } = tree;
   return (frame) => {
-    const cells = listFor<Cell>(captures.length);
+    const cells = new Array<Cell>(captures.length);
     for (let at = 0; at < captures.length; at++) {
       const { variable, index } = captures[at] as Capture;
       cells[at] = (variable === null ? frame.closure.captures[index] : frame.slots[variable.slot]) as Cell;

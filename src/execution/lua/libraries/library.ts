@@ -67,17 +67,13 @@ export class Arguments {
   }
 }
 
-export function native(interpreter: Interpreter, name: string, run: Native): NativeFunction {
-  const check = new Arguments(interpreter, name);
-  const steps = callStepsOf(name);
+export function native(interpreter: Interpreter, name: string, run: Native): NativeFunction<Arguments> {
   const { specialize } = run;
-  const invoke = (args: LuaValue[]): LuaResults => {
-    interpreter.charge(steps);
-    return run(args, check);
-  };
   return new NativeFunction(
     name,
-    invoke,
+    new Arguments(interpreter, name),
+    callStepsOf(name),
+    run,
     specialize && ((first) => native(interpreter, name, specialize(first))),
   );
 }

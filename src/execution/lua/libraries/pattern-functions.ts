@@ -31,7 +31,7 @@ export const patternFunctions: Readonly<Record<string, Native>> = Object.freeze(
     const match = new PatternMatch(interpreter, text, pattern);
     let from = 0;
     interpreter.chargeBytes(ITERATOR_BYTES);
-    return new NativeFunction("gmatch", () => {
+    return new NativeFunction("gmatch", check, 0, () => {
       for (; from <= text.length; from++) {
         const start = from;
         const end = match.run(start, 0);

@@ -197,7 +197,8 @@ export class Interpreter implements TailCall {
     if (bytes + further > this.bytes) this.#runOutOfMemory(bytes > this.bytes ? 0 : bytes >>> 6);
     this.bytes -= bytes + further;
     const steps = (bytes >>> 6) + (further >>> 6);
-    if (steps !== 0) this.spend(steps);
+    this.steps -= steps;
+    if (steps !== 0 && this.steps < this.checkAtSteps) this.checkSteps();
   }
 
   /** Pays as much as {@link allocate} would for each of `texts`. */

@@ -115,9 +115,9 @@ export class LuaTable {
     return this.#setInMap(key, value);
   }
 
-  /** Removes the value of a name that it has. The name keeps its place among the keys, where nobody sees it. */
-  vacate(name: string): void {
-    this.#map?.set(name, undefined);
+  /** Sets a short name of a table that has fields. With nil the name keeps its place among the keys, where no script sees it. */
+  bind(name: string, value: LuaValue): void {
+    this.#map?.set(name, value);
   }
 
   /** A border as Lua defines it: the value there is not nil, and the next one is. */

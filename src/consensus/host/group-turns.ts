@@ -156,10 +156,11 @@ export class GroupTurns {
     this.#inTurn = true;
     if (this.#preludes.length > 0) this.#runPreludes();
     const deadlineMs = this.#nowMs + this.#parts.options.applySliceMs;
-    let hasWork = this.#hasWork;
-    for (let round = 0; hasWork && round < ROUNDS_PER_TURN_MAX && this.#nowMs <= deadlineMs; round++) {
+    let hasWork: boolean;
+    for (let round = 0; ; round++) {
+      hasWork = this.#dirty.length > 0 || this.#late.size > 0;
+      if (!hasWork || round === ROUNDS_PER_TURN_MAX || this.#nowMs > deadlineMs) break;
       this.#round(deadlineMs);
-      hasWork = this.#hasWork;
     }
     if (this.#nowMs > deadlineMs) this.#noteOverrun(this.#nowMs, this.#nowMs - deadlineMs);
     this.#outbox.sendAll();
@@ -175,10 +176,6 @@ export class GroupTurns {
     this.#preludes = [];
     for (const work of preludes) work();
     this.#nowMs = this.#parts.clock.nowMs();
-  }
-
-  get #hasWork(): boolean {
-    return this.#dirty.length > 0 || this.#late.size > 0;
   }
 
   #round(deadlineMs: number): void {

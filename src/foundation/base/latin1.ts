@@ -89,13 +89,10 @@ export function readName(bytes: Uint8Array, start: number, length: number): stri
   const mixed =
     (bytes[start] as number) * 31 + (bytes[start + 1] as number) * 7 + (bytes[start + length - 1] as number);
   const place = (mixed + length) % NAMES_KEPT;
-  if (!isLatin1(bytes, start, length, names[place] as string))
-    names[place] = readLatin1(bytes, start, length);
+  const known = names[place] as string;
+  let isKnown = known.length === length;
+  for (let unit = 0; isKnown && unit < length; unit++)
+    isKnown = bytes[start + unit] === known.charCodeAt(unit);
+  if (!isKnown) names[place] = readLatin1(bytes, start, length);
   return names[place] as string;
-}
-
-function isLatin1(bytes: Uint8Array, start: number, length: number, text: string): boolean {
-  if (length !== text.length) return false;
-  for (let unit = 0; unit < length; unit++) if (bytes[start + unit] !== text.charCodeAt(unit)) return false;
-  return true;
 }

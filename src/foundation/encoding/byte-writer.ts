@@ -83,7 +83,7 @@ export class ByteWriter {
 
   /** 0 .. 2^32-1. */
   u32(value: number): void {
-    this.#setU32(this.#grow(4), value);
+    this.patchU32(this.reserveU32(), value);
   }
 
   /** A safe integer >= 0: seven bits per byte, lowest first, 1 to 8 bytes. Small numbers stay small. */
@@ -228,7 +228,10 @@ export class ByteWriter {
     const at = this.#lentBytes === 0 ? offset : this.#placeOf(offset);
     if (at < 0 || at + 4 > this.#length)
       throw brokenInvariant("a patch lies within what was written", { offset });
-    this.#setU32(at, value);
+    this.#buffer[at] = value >>> 24;
+    this.#buffer[at + 1] = value >>> 16;
+    this.#buffer[at + 2] = value >>> 8;
+    this.#buffer[at + 3] = value;
   }
 
   /** Removes `count` bytes at `offset`. Nothing may be borrowed. */
@@ -343,13 +346,6 @@ export class ByteWriter {
       release(bytes);
     }
     this.#length = length - this.#lentBytes;
-  }
-
-  #setU32(at: number, value: number): void {
-    this.#buffer[at] = value >>> 24;
-    this.#buffer[at + 1] = value >>> 16;
-    this.#buffer[at + 2] = value >>> 8;
-    this.#buffer[at + 3] = value;
   }
 
   /** Makes room for `count` more bytes, counts them as written, and returns where they start. */

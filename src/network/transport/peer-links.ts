@@ -173,7 +173,7 @@ export class PeerLinks {
     }
     const link = new PeerLink(node, address, this.#context, this.random, this.#dialler, {
       onUp: (channel) => {
-        channel.onFrame = (type, body) => this.#dispatch(channel, type, body);
+        channel.onFrame = this.#dispatcherOf(channel);
         channel.onDrain = () => this.onDrain(channel);
         channel.onRoundTrip = (roundTripMs, peerWallMs) => this.onRoundTrip(node, roundTripMs, peerWallMs);
         this.onMet(channel.remote, channel.terms.release);
@@ -391,7 +391,7 @@ export class PeerLinks {
     const node = channel.remote.node;
     const previous = this.#incoming.get(node);
     this.#incoming.set(node, channel);
-    channel.onFrame = (type, body) => this.#dispatch(channel, type, body);
+    channel.onFrame = this.#dispatcherOf(channel);
     channel.onDrain = () => this.onDrain(channel);
     channel.onClose = (error) => {
       const current = this.#incoming.get(node) === channel;
@@ -403,10 +403,12 @@ export class PeerLinks {
     this.#peers.get(node)?.heard();
   }
 
-  #dispatch(channel: Channel, type: number, body: Uint8Array): void {
-    const route = this.#routes[type];
-    if (route !== undefined) route(channel, body);
-    else this.onFrame(channel, channel.terms.incoming, type, body);
+  #dispatcherOf(channel: Channel): Channel["onFrame"] {
+    return (type, body) => {
+      const route = this.#routes[type];
+      if (route !== undefined) route(channel, body);
+      else this.onFrame(channel, channel.terms.incoming, type, body);
+    };
   }
 
   #reportLost(channel: Channel, error: Error | null): void {

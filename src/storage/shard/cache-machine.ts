@@ -35,7 +35,7 @@ import type { ExpiredFirst } from "./expired-first.ts";
 import { dueRemovals, nextRemovalMs } from "./field-expiry.ts";
 import { type Growth, neverGrows } from "./growth.ts";
 import { readStrings } from "./key-lookup.ts";
-import { KeyPrefetch } from "./key-prefetch.ts";
+import { PREFETCHED_MAX, prefetchKeys } from "./key-prefetch.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
 import { logOpSpec } from "./log-op-table.ts";
@@ -176,13 +176,12 @@ export class CacheMachine {
     if (rules.version >= STORED_SINCE.scaledLimits && rules.limitScale !== shard.history.scale)
       shard.history.scaleTo(rules.limitScale);
     const sessionCommands = this.#sessionCommands;
-    const prefetch = new KeyPrefetch(commands);
     const hadWaits = this.waits.count !== 0;
     let revision = shard.history.lastRevision;
     for (let at = 0; at < commands.length; at++) {
       if (at > 0) shard.entryMeter.beginCommand();
       const sent = commands[at] as SessionOp;
-      prefetch.advanceTo(at, shard.keyspace.byBytes);
+      if (at % PREFETCHED_MAX === 0) prefetchKeys(commands, at, shard.keyspace.byBytes);
       replies[at] = this.steps.command(at, revision)
         ? sessionCommands.apply(index, sent)
         : sessionCommands.skip(index, sent);

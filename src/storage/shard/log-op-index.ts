@@ -9,18 +9,21 @@ interface Declared {
 
 export class LogOpIndex<Spec extends Declared> {
   readonly #byType = new Map<string, Spec>();
-  readonly #byTag: (Spec | undefined)[] = [];
+  /** The declarations by the first byte of their commands. undefined: no known command starts with that byte. */
+  readonly byTag: readonly (Spec | undefined)[];
   /** What was looked up last: a command is looked up several times on its way, and most that follow are like it. */
   #lastType = "";
   #last: Spec | undefined;
 
   constructor(specs: readonly Spec[]) {
+    const byTag: (Spec | undefined)[] = [];
+    this.byTag = byTag;
     for (const spec of specs) {
       assert(!this.#byType.has(spec.type), "a command is declared once", { type: spec.type });
       this.#byType.set(spec.type, spec);
       for (const tag of spec.tags) {
-        assert(this.#byTag[tag] === undefined, "a tag belongs to one command", { tag });
-        this.#byTag[tag] = spec;
+        assert(byTag[tag] === undefined, "a tag belongs to one command", { tag });
+        byTag[tag] = spec;
       }
     }
   }
@@ -36,10 +39,5 @@ export class LogOpIndex<Spec extends Declared> {
       this.#lastType = type;
     }
     return this.#last as Spec;
-  }
-
-  /** undefined: no known command starts with this byte. */
-  ofTag(tag: number): Spec | undefined {
-    return this.#byTag[tag];
   }
 }

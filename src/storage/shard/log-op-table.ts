@@ -30,5 +30,5 @@ export function logOpSpec(op: LogOp): AnyLogOpSpec {
 
 /** undefined: no known command starts with this byte. */
 export function logOpSpecOfTag(tag: number): AnyLogOpSpec | undefined {
-  return index.ofTag(tag);
+  return index.byTag[tag];
 }

@@ -61,7 +61,9 @@ export class MemoryHeadroom {
 
   /** How much more fits on the heap. Negative if the process holds too much. */
   get freeBytes(): number {
-    return Math.min(this.#bounds.heapBytes - this.#heapBytes, this.#bounds.allBytes - this.#bytes);
+    const heapBytes = this.#held.heapBytes + this.#beside.heapBytes;
+    const bytes = this.#held.bytes + this.#beside.bytes;
+    return Math.min(this.#bounds.heapBytes - heapBytes, this.#bounds.allBytes - bytes);
   }
 
   /** Whether `bytes` more fit, wherever they will lie. */

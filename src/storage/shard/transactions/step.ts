@@ -89,7 +89,7 @@ export function readStep(reader: FieldReader): Step {
     const spec = querySpecOfTag(tag) ?? reader.fail(`query with unknown tag ${tag}`);
     return { command: null, query: spec.read(reader) };
   }
-  const spec = ops.ofTag(tag) ?? reader.fail(`command with unknown tag ${tag}`);
+  const spec = ops.byTag[tag] ?? reader.fail(`command with unknown tag ${tag}`);
   if (spec.applied !== "once") reader.fail(`a transaction cannot hold the command with tag ${tag}`);
   const command = spec.read(reader, tag);
   return seed === null ? { command, query: null } : { command, query: null, seed };

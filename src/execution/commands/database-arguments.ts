@@ -3,6 +3,7 @@
 import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import {
   DATABASE_MARK_BYTES,
+  DATABASE_MARK_START,
   DATABASES,
   databaseOf,
   keyOf,
@@ -27,7 +28,7 @@ export function refusalOfKey(key: string, database: number, entry?: VersionGate)
   const bytesMax = database === 0 ? KEY_BYTES_MAX : KEY_BYTES_MAX - DATABASE_MARK_BYTES;
   if ((key === "" && entry?.allows(STORED_SINCE.emptyKey) === false) || key.length > bytesMax)
     return keyTooLong(key.length, bytesMax);
-  return databaseOf(key) === 0 ? null : RESERVED;
+  return key.charCodeAt(0) === DATABASE_MARK_START && databaseOf(key) !== 0 ? RESERVED : null;
 }
 
 /** `args` of `spec` with the names that their keys, and patterns of keys, have in `database`. */

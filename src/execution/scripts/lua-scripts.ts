@@ -32,6 +32,7 @@ import { LuaLibraries } from "./lua-libraries.ts";
 import { OlderScriptRun } from "./migration/older-script-run.ts";
 import { type CurrentScript, redisLibrary, resumableRedisCalls } from "./redis-library.ts";
 import { failureTextOf, returnedErrorOf } from "./script-error.ts";
+import { type ScriptFeatures, scriptFeaturesOf } from "./script-features.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
 import { ScriptRun, WrongShard } from "./script-run.ts";
@@ -82,6 +83,8 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   #latest: { readonly name: string; readonly compiled: Compiled | ErrorReply } | null = null;
   readonly #sizes = new ScriptSizes();
   readonly #current: { run: ScriptRun | null } = { run: null };
+  /** The features of the last script. */
+  #features: ScriptFeatures | null = null;
   #rights = new ScriptRights("");
   readonly #knownRights = new CompiledCache<ScriptRights>(RIGHTS_MAX);
   readonly #functionCounts = new CallCounts();
@@ -218,9 +221,18 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     };
     if (this.#rights.text !== order.rights) this.#rights = this.#parseRights(order.rights);
     const tools = this.#readyTools();
-    tools.libraries.useVersion(shard.entry.allows(STORED_SINCE.scriptInspection));
-    const shardApi = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
-    const Run = shard.entry.allows(STORED_SINCE.removalsAtLimit) ? ScriptRun : OlderScriptRun;
+    if (this.#features?.version !== shard.entry.rules.version) this.#features = scriptFeaturesOf(shard);
+    const features = this.#features;
+    tools.libraries.useVersion(features.reportsCurrentVersion);
+    const shardApi = new ScriptShardApi(
+      shard,
+      order,
+      index,
+      this.#shardMaps,
+      tools.engine.interpreter,
+      features,
+    );
+    const Run = features.isOlder ? OlderScriptRun : ScriptRun;
     const run = new Run(order, limits, shardApi, this.#rights, counts);
     this.#current.run = run;
     const result = new ScriptResult(run);
@@ -236,7 +248,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       return reply;
     };
     const { scriptSteps } = meter.budget;
-    const isMetered = shard.entry.allows(STORED_SINCE.meteredEntries);
+    const { isMetered } = features;
     meter.beginScript(interpreter, argumentBytesOf(order), order.keys.length);
     const finish = (body: () => LuaValue): Reply => {
       try {

@@ -99,7 +99,6 @@ export class ScriptRun {
   /** The extra memory for replies, and for commands. */
   #grantedBytes = 0;
   #earnedBytes = 0;
-  readonly #earnsMemory: boolean;
   /** When the script began. */
   readonly #shardBytes: number;
   /** The one that its next command concerns. */
@@ -132,7 +131,6 @@ export class ScriptRun {
     this.#rights = rights;
     this.#checksUse = !rights.mayAll || !this.reachesAllKeys;
     this.#isRestricted = this.#checksUse || limits.isReadOnly;
-    this.#earnsMemory = shardApi.entry.allows(STORED_SINCE.longScripts);
     this.#growthLimit =
       this.isGrowthLimited && command.execute === undefined ? new ScriptGrowthLimit(shardApi.shard) : null;
   }
@@ -226,7 +224,12 @@ export class ScriptRun {
     if (!arityAllows(command.arity, args.length)) return new ScriptFailure(WRONG_NUMBER);
     const database = this.#database;
     const named = database === 0 ? args : argumentsIn(database, spec, args);
-    const tooLarge = sizeRefusalOf(command, args, bytes, database, this.shardApi.entry);
+    const { entry } = this.shardApi;
+    const tooLarge =
+      (bytes > VALUE_BYTES_MAX ? sizeRefusalOf(args, bytes) : null) ??
+      (command.hasOneKey
+        ? refusalOfKey(args[1] as string, database, entry)
+        : refusalOfKeys(spec, args, database, entry));
     if (tooLarge !== null) return new ScriptFailure(this.limit(tooLarge));
     const refusal =
       this.#isRestricted || command.isForbidden || command.mayBlock
@@ -236,7 +239,7 @@ export class ScriptRun {
     this.#growthLimit?.limit(command);
     interpreter.spend(COMMAND_STEPS);
     if (
-      this.#earnsMemory &&
+      this.shardApi.features.earnsMemory &&
       this.#earnedBytes + this.#grantedBytes + COMMAND_BYTES <= SCRIPT_DATA_BYTES_MAX
     ) {
       this.#earnedBytes += COMMAND_BYTES;
@@ -525,19 +528,22 @@ export class ScriptFailure {
   }
 }
 
-/** What a door refuses before it reaches a shard, which relies on that. */
-function sizeRefusalOf(
-  command: ScriptCommand,
+/** Returns the error for arguments of `bytes` in total that a server would refuse. A shard relies on that limit. */
+function sizeRefusalOf(args: readonly string[], bytes: number): string | null {
+  const tooLong = args.find(({ length }) => length > VALUE_BYTES_MAX);
+  if (tooLong !== undefined) return valueTooLarge(tooLong.length);
+  return bytes > COMMAND_BYTES_MAX ? valueTooLarge(bytes) : null;
+}
+
+/** Returns the error for the first key of `args` that a server would refuse. */
+function refusalOfKeys(
+  spec: CommandSpec,
   args: readonly string[],
-  bytes: number,
   database: number,
   gate: VersionGate,
 ): string | null {
-  const tooLong = bytes > VALUE_BYTES_MAX ? args.find(({ length }) => length > VALUE_BYTES_MAX) : undefined;
-  let refusal = tooLong === undefined ? null : valueTooLarge(tooLong.length);
-  if (bytes > COMMAND_BYTES_MAX) refusal ??= valueTooLarge(bytes);
-  if (command.hasOneKey) return refusal ?? refusalOfKey(args[1] as string, database, gate);
-  forEachKey(command.spec, args, (key) => {
+  let refusal: string | null = null;
+  forEachKey(spec, args, (key) => {
     refusal ??= refusalOfKey(key, database, gate);
   });
   return refusal;

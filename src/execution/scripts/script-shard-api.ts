@@ -6,7 +6,7 @@ import { Random } from "../../foundation/base/random.ts";
 import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import type { ShardLayout, ShardMap, ShardMapCache } from "../../foundation/sharding/shard-map.ts";
 import type { CurrentEntry } from "../../storage/shard/current-entry.ts";
-import { limitsMembers, refusalInScript } from "../../storage/shard/execution/effort.ts";
+import { refusalInScript } from "../../storage/shard/execution/effort.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../storage/shard/log-op-table.ts";
 import { amplifies } from "../../storage/shard/metering/amplifiers.ts";
@@ -19,6 +19,7 @@ import type { ShardState } from "../../storage/shard/shard-state.ts";
 import { runStep, type SingleOp } from "../../storage/shard/transactions/step.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
 import { queryOfVersion2 } from "./migration/older-queries.ts";
+import type { ScriptFeatures } from "./script-features.ts";
 
 /** 64 bytes of a value that is written anew for a change of a part of it. */
 const REWRITTEN_PER_STEP_SHIFT = 6;
@@ -39,9 +40,7 @@ export class ScriptShardApi implements ShardApi {
   readonly wait = null;
   /** The script runs without pauses on the only shard, so no key needs to be located. */
   readonly ownsAllKeys: boolean;
-  /** Whether the entry limits the members of one command, and whether it limits growth. */
-  readonly #limitsMembers: boolean;
-  readonly #limitsGrowth: boolean;
+  readonly features: ScriptFeatures;
   readonly #layout: ShardLayout;
   readonly #shardMaps: ShardMapCache;
   readonly #index: number;
@@ -65,6 +64,7 @@ export class ScriptShardApi implements ShardApi {
     index: number,
     shardMaps: ShardMapCache,
     interpreter: Interpreter,
+    features: ScriptFeatures,
   ) {
     this.#interpreter = interpreter;
     this.shard = shard;
@@ -79,8 +79,7 @@ export class ScriptShardApi implements ShardApi {
     // Whoever was asked has found the shard by the keys that are declared.
     this.#lastKey = command.execute === undefined ? command.keys[0] : undefined;
     this.#lastShard = shardId(command.shard);
-    this.#limitsMembers = limitsMembers(shard);
-    this.#limitsGrowth = shard.entry.allows(STORED_SINCE.meteredEntries);
+    this.features = features;
     this.ownsAllKeys =
       command.shardCount === 1 &&
       command.shard === 0 &&
@@ -133,7 +132,7 @@ export class ScriptShardApi implements ShardApi {
   /** Applies `command` to the shard of the script. A cross-shard script must use {@link write}. */
   apply(command: LogOp): Reply {
     if (this.#onCopy !== undefined) return refusal(this.#onCopy.writeRefusal);
-    const refused = this.#limitsMembers ? this.#refusalOf(command) : null;
+    const refused = this.features.limitsMembers ? this.#refusalOf(command) : null;
     if (refused !== null) return refused;
     const rewritten = logOpSpec(command).rewrites?.(this.shard, command) ?? 0;
     if (rewritten > 0) this.prepay(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
@@ -144,7 +143,7 @@ export class ScriptShardApi implements ShardApi {
   /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
   #refusalOfGrowth(command: SingleOp): ErrorReply | null {
     const { entryMeter } = this.shard;
-    if (!this.#limitsGrowth) return null;
+    if (!this.features.isMetered) return null;
     const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
     if (isFarFromLimit || amplifies(command, this.shard.commands)) return null;
     const { bytes, entries } = logOpSpec(command).growth(this.shard, command);
@@ -164,7 +163,7 @@ export class ScriptShardApi implements ShardApi {
   /** Answers `query` from the shard of the script. A cross-shard script must use {@link read}. */
   answer(query: Query): Reply {
     return (
-      (this.#limitsMembers ? this.#refusalOf(query) : null) ??
+      (this.features.limitsMembers ? this.#refusalOf(query) : null) ??
       this.#onCopy?.refusalOf(query) ??
       runStep(this, { command: null, query }, this.#index)
     );

@@ -1,7 +1,6 @@
 /**
  * Calls of functions and methods. Most have few arguments, so those go without a loop.
  */
-import { listFor } from "../../../foundation/base/short-list.ts";
 import type { Frame } from "../runtime/closure.ts";
 import { described, indexValue, type Site } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
@@ -41,7 +40,7 @@ export function listOfArguments(list: Arguments): (frame: Frame) => LuaValue[] {
     ];
   }
   return (frame) => {
-    const args = listFor<LuaValue>(single.length);
+    const args = new Array<LuaValue>(single.length);
     // Loops that can be part of a recursion use an index: `for ... of` makes the frame of cold code much larger.
     for (let at = 0; at < single.length; at++) {
       const operand = single[at] as Operand;
@@ -95,7 +94,7 @@ function callWithLoop(
   const { line } = site;
   return (frame) => {
     const target = typeof callee === "function" ? callee(frame) : readLeaf(callee, frame);
-    const values = listFor<LuaValue>(single.length);
+    const values = new Array<LuaValue>(single.length);
     for (let at = 0; at < single.length; at++) {
       const operand = single[at] as Operand;
       values[at] = typeof operand === "function" ? operand(frame) : readLeaf(operand, frame);
@@ -120,7 +119,7 @@ export function callMethod(
   return (frame) => {
     const target = object(frame);
     const method = indexValue(interpreter, target, name, site);
-    const values = listFor<LuaValue>(single.length + 1);
+    const values = new Array<LuaValue>(single.length + 1);
     values[0] = target;
     for (let at = 0; at < single.length; at++) {
       const operand = single[at] as Operand;

@@ -2,7 +2,6 @@
  * Operators on values that are already compiled. Two numbers take the short way; whatever else is left to
  * `runtime/arithmetic`.
  */
-import { listFor } from "../../../foundation/base/short-list.ts";
 import {
   areEqual,
   arithmetic,
@@ -122,7 +121,7 @@ export function joined(
   line: number,
 ): Evaluate {
   return (frame) => {
-    const values = listFor<LuaValue>(parts.length);
+    const values = new Array<LuaValue>(parts.length);
     for (let at = 0; at < parts.length; at++) {
       const part = parts[at] as Operand;
       values[at] = typeof part === "function" ? part(frame) : readLeaf(part, frame);

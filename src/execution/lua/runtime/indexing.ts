@@ -110,11 +110,12 @@ export function setRaw(
 /** Pays for a new table, and creates it from `list`. */
 export function createTable(interpreter: Interpreter, list: LuaValue[] = []): LuaTable {
   const { length } = list;
-  interpreter.allocate(TABLE_BYTES + length * 8);
   // Lists of up to three values are built without a reserve.
-  interpreter.chargeBytes(TABLE_EXTRA_BYTES + (length > 3 ? LIST_RESERVE_BYTES : 0));
+  const extraBytes = TABLE_EXTRA_BYTES + (length > 3 ? LIST_RESERVE_BYTES : 0);
+  interpreter.allocate(TABLE_BYTES + length * 8, extraBytes);
+  if (!interpreter.isMetered) interpreter.chargeBytes(extraBytes);
   // Each value is a small object of its own, whatever the length of the list.
-  if (interpreter.isMetered) interpreter.allocate(length * SMALL_VALUE_BYTES);
+  else if (length > 0) interpreter.allocate(length * SMALL_VALUE_BYTES);
   return new LuaTable(list);
 }
 

@@ -211,6 +211,16 @@ describe("a ByteReader", () => {
     expect(() => new ByteReader(writer.view()).latin1(3)).toThrow(WireError);
   });
 
+  test.each([1, 128, 2 ** 28 - 1, 2 ** 28, 2 ** 52])(
+    "reads %d only if the caller's limit allows it",
+    (value) => {
+      const writer = new ByteWriter();
+      writer.varint(value);
+      expect(new ByteReader(writer.view()).varint(value)).toBe(value);
+      expect(() => new ByteReader(writer.view()).varint(value - 1)).toThrow(WireError);
+    },
+  );
+
   test("refuses numbers that are not safe integers", () => {
     expect(() => new ByteReader(new Uint8Array(8).fill(0xff)).varint()).toThrow(WireError);
     const huge = new Uint8Array([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f]);

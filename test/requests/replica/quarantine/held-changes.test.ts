@@ -23,6 +23,17 @@ it("releases changes and notes once, in their order", () => {
   expect([released(held), released(held)]).toEqual([["new a", "a", "b"], []]);
 });
 
+it("releases nothing of an entry that began without watchers", () => {
+  const held = new HeldChanges();
+  held.begin(0, false);
+  held.noted("a", "new");
+  held.changed(put(1, "a"));
+  expect(released(held)).toEqual([]);
+  held.begin(0, true);
+  held.changed(put(2, "b"));
+  expect(released(held)).toEqual(["b"]);
+});
+
 it("drops changes that are too large to hold, and makes watchers reconnect", () => {
   const held = new HeldChanges();
   const value = "x".repeat(1024 * 1024);

@@ -113,7 +113,7 @@ export class RaftLog {
 
   /** Bytes of the entries above `after` up to and including `to`. */
   bytesBetween(after: LogIndex, to: LogIndex): number {
-    return this.bytesThrough(to) - this.bytesThrough(after);
+    return (to === this.lastIndex ? this.#bytesAtEnd : this.bytesThrough(to)) - this.bytesThrough(after);
   }
 
   /**

@@ -237,18 +237,18 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     this.#current.run = run;
     const result = new ScriptResult(run);
     const { interpreter } = tools.engine;
-    const { isAtomic } = run;
+    const { isAtomic, isMetered } = features;
     // A transaction has a journal of its own, and cannot move to another shard. A trial is discarded instead of undone.
     const isInTransaction = hasOpenJournal(shard);
     const writesDirectly = !isInTransaction && !limits.isReadOnly && order.execute === undefined;
-    let journal = writesDirectly && run.needsJournal ? new UndoJournal(shard) : null;
+    const mayBeUndone = isAtomic || (order.shardCount > 1 && features.mayLeaveShard);
+    let journal = writesDirectly && mayBeUndone ? new UndoJournal(shard) : null;
     const undo = (reply: ErrorReply): ErrorReply => {
       journal?.rollBack();
       journal = null;
       return reply;
     };
     const { scriptSteps } = meter.budget;
-    const { isMetered } = features;
     meter.beginScript(interpreter, argumentBytesOf(order), order.keys.length);
     const finish = (body: () => LuaValue): Reply => {
       try {

@@ -7,7 +7,7 @@ import { toNumber, toText } from "../lua/runtime/arithmetic.ts";
 import { RECORD_BYTES } from "../lua/runtime/prices.ts";
 import { type LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
 import { tableWith } from "./lua-reply-writer.ts";
-import { type ScriptCommand, scriptCommand } from "./script-commands.ts";
+import { SCRIPT_COMMANDS, type ScriptCommand } from "./script-commands.ts";
 import { ScriptFailure, type ScriptRun } from "./script-run.ts";
 
 const REPL_ALL = 3;
@@ -122,14 +122,16 @@ function commandCaller(current: CurrentScript, isProtected: boolean): Native {
         texts instanceof ScriptFailure
           ? texts
           : current.run.call(
-              known ?? scriptCommand(texts[0] as string),
+              known ?? SCRIPT_COMMANDS.find(texts[0] as string),
               texts,
               interpreter,
               args === interpreter.statementArgs,
             );
       return result instanceof ScriptFailure ? reportFailure(check, result, isProtected) : result;
     };
-  return Object.assign(callerOf(undefined), { specialize: (name: string) => callerOf(scriptCommand(name)) });
+  return Object.assign(callerOf(undefined), {
+    specialize: (name: string) => callerOf(SCRIPT_COMMANDS.find(name)),
+  });
 }
 
 /** The forms of `call` and `pcall` that suspend the script while their command waits. */

@@ -31,7 +31,8 @@ export interface ScriptCommand {
   readonly direct: ShardCommand | null;
 }
 
-const commands = new CommandIndex<ScriptCommand>(
+/** The commands by their names, in any case. */
+export const SCRIPT_COMMANDS: CommandIndex<ScriptCommand> = new CommandIndex<ScriptCommand>(
   DATA_COMMANDS.map((spec) => ({
     spec,
     name: spec.name,
@@ -78,7 +79,7 @@ export const BUILT_IN_COMMANDS = Object.freeze({
 
 /** `name`: in any case. */
 export function scriptCommand(name: string): ScriptCommand | undefined {
-  return commands.find(name);
+  return SCRIPT_COMMANDS.find(name);
 }
 
 /**

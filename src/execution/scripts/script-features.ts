@@ -19,6 +19,10 @@ export interface ScriptFeatures {
   readonly reportsCurrentVersion: boolean;
   /** Whether a script needs an `OlderScriptRun`. */
   readonly isOlder: boolean;
+  /** Whether a script that exceeds a limit is rolled back. */
+  readonly isAtomic: boolean;
+  /** Whether a script that meets a key of another shard is rolled back, and runs again across shards. */
+  readonly mayLeaveShard: boolean;
 }
 
 /** Returns the features of the entry that `shard` is applying. */
@@ -31,5 +35,7 @@ export function scriptFeaturesOf(shard: ShardState): ScriptFeatures {
     earnsMemory: entry.allows(STORED_SINCE.longScripts),
     reportsCurrentVersion: entry.allows(STORED_SINCE.scriptInspection),
     isOlder: !entry.allows(STORED_SINCE.removalsAtLimit),
+    isAtomic: entry.allows(STORED_SINCE.atomicLimits),
+    mayLeaveShard: entry.allows(STORED_SINCE.crossShardExecution),
   };
 }

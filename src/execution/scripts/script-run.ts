@@ -135,16 +135,6 @@ export class ScriptRun {
       this.isGrowthLimited && command.execute === undefined ? new ScriptGrowthLimit(shardApi.shard) : null;
   }
 
-  /** Whether a script that exceeds a limit is rolled back. */
-  get isAtomic(): boolean {
-    return true;
-  }
-
-  /** Whether the writes of the script may have to be undone. */
-  get needsJournal(): boolean {
-    return true;
-  }
-
   /** Whether memory is short, so that commands are refused by what they add. */
   protected get isGrowthLimited(): boolean {
     return !this.limits.mayGrow;

@@ -112,7 +112,16 @@ export class TurnWatch implements TurnNotes {
     if (this.#leftAtMs !== null) this.#endOutside(nowMs - this.#leftAtMs);
     if (isSame) return;
     if (this.#inTurn) this.#endPiece(nowMs);
-    else this.#beginTurn(nowMs);
+    else {
+      this.#inTurn = true;
+      this.#turnBeganMs = nowMs;
+      this.#longestMs = 0;
+      // The loop does not wait for anything before deferred work, so no idle time is counted.
+      if (!this.#inDeferred) {
+        this.#endAwaited = true;
+        this.#clock.defer(this.#onTurnEnd);
+      }
+    }
     this.#kind = kind;
     this.#name = name;
     this.#times = 1;
@@ -138,16 +147,6 @@ export class TurnWatch implements TurnNotes {
   rename(name: string): void {
     this.#name = name;
     this.#times = 1;
-  }
-
-  /** The loop does not wait for anything before deferred work, so no idle time is counted. */
-  #beginTurn(nowMs: number): void {
-    this.#inTurn = true;
-    this.#turnBeganMs = nowMs;
-    this.#longestMs = 0;
-    if (this.#inDeferred) return;
-    this.#endAwaited = true;
-    this.#clock.defer(this.#onTurnEnd);
   }
 
   /** Takes the time since the last callback out of the present piece, and counts it as a piece of its own. */

@@ -17,7 +17,7 @@ import {
   UNCLAIMED_BYTES_MAX,
 } from "../../foundation/scheduler/transit-budget.ts";
 import type { FlushQueue } from "./flush-queue.ts";
-import { beginFrame, endFrame, FrameReader } from "./format/frame.ts";
+import { beginFrame, endFrame, type FrameHandler, FrameReader } from "./format/frame.ts";
 import {
   FRAME_CALL,
   FRAME_PING,
@@ -117,8 +117,6 @@ export class FrameStream {
   #confirmedBytes = 0;
   /** When a frame that is slow to cross the network last advanced, in either direction. */
   movedAtMs = Number.NEGATIVE_INFINITY;
-  /** `body` is a view that is valid during the call only. A `WireError` thrown from here closes the connection. */
-  onFrame: (type: number, body: Uint8Array) => void = () => {};
   /** Nothing waits any more, after much has waited or a frame was refused. */
   onDrain: () => void = () => {};
   /** Called once, never from within a call to this object. */
@@ -129,13 +127,15 @@ export class FrameStream {
     this.#connection = connection;
     this.#lastHeardMs = context.clock.nowMs();
     this.#lastSentMs = this.#lastHeardMs;
-    this.#reader = new FrameReader((type, body) => {
-      context.counters.framesReceived++;
-      this.onFrame(type, body);
-    }, frameBytesMax);
+    this.#reader = new FrameReader(() => {}, frameBytesMax);
     connection.onData = this.#receive;
     connection.onDrain = () => this.#onConnectionDrain();
     connection.onClose = (error) => this.#closed(error);
+  }
+
+  /** `body` is a view that is valid during the call only. A `WireError` thrown from the handler closes the connection. */
+  set onFrame(handler: FrameHandler) {
+    this.#reader.onFrame = handler;
   }
 
   get remoteHost(): string {
@@ -413,13 +413,12 @@ export class FrameStream {
     if (!this.isOpen) return;
     this.#lastHeardMs = this.#context.clock.nowMs();
     this.#context.counters.bytesReceived += bytes.length;
+    const framesBefore = this.#reader.frameCount;
     try {
       if (this.#claims !== null) this.#claims.incoming.transferredBytes += bytes.length;
-      const { counters } = this.#context;
-      const framesBefore = counters.framesReceived;
       const wasInFrame = this.#reader.announcedBytes > 0;
       this.#reader.push(bytes);
-      const hasEndedFrame = counters.framesReceived !== framesBefore;
+      const hasEndedFrame = this.#reader.frameCount !== framesBefore;
       if (hasEndedFrame || !wasInFrame) this.#frameBeganMs = this.#lastHeardMs;
       this.#confirm(bytes.length);
       if (this.#claims !== null) this.#claimIncoming(hasEndedFrame);
@@ -427,6 +426,8 @@ export class FrameStream {
       if (!(error instanceof WireError)) throw error;
       this.#context.counters.malformed++;
       this.destroy(error);
+    } finally {
+      this.#context.counters.framesReceived += this.#reader.frameCount - framesBefore;
     }
   };
 

@@ -10,17 +10,6 @@ const LOCKED = "BUSY Script attempted to access a key of a transaction: declare 
 export class OlderScriptRun extends ScriptRun {
   #declared: ReadonlySet<string> | null = null;
 
-  override get isAtomic(): boolean {
-    return this.shardApi.entry.allows(STORED_SINCE.atomicLimits);
-  }
-
-  override get needsJournal(): boolean {
-    return (
-      this.isAtomic ||
-      (this.order.shardCount > 1 && this.shardApi.entry.allows(STORED_SINCE.crossShardExecution))
-    );
-  }
-
   protected override get isGrowthLimited(): boolean {
     return false;
   }
@@ -32,7 +21,7 @@ export class OlderScriptRun extends ScriptRun {
 
   /** Without a rollback, the limit is an ordinary error of the command. */
   protected override limit(text: string): string {
-    return this.isAtomic ? super.limit(text) : text;
+    return this.shardApi.features.isAtomic ? super.limit(text) : text;
   }
 
   protected override isInspection(name: string): name is "info" | "pubsub" {
@@ -67,7 +56,7 @@ export class OlderScriptRun extends ScriptRun {
   }
 
   protected override leaveShard(command: string | null): string {
-    if (this.shardApi.entry.allows(STORED_SINCE.crossShardExecution)) return super.leaveShard(command);
+    if (this.shardApi.features.mayLeaveShard) return super.leaveShard(command);
     return command === null ? ELSEWHERE : `ERR ${command} concerns all shards, and a script works on one`;
   }
 }

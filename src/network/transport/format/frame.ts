@@ -59,7 +59,10 @@ export class FrameReader {
   upfrontBytesMax = Number.POSITIVE_INFINITY;
   /** The length of the frame that has begun and is not complete; 0 if there is none. Only this class sets it. */
   announcedBytes = 0;
-  readonly #onFrame: FrameHandler;
+  /** The number of frames that were delivered. Only this class sets it. */
+  frameCount = 0;
+  /** It may be replaced at any time, also while it handles a frame. */
+  onFrame: FrameHandler;
   #frameBytesMax: number;
   #stopped = false;
   readonly #header = Buffer.alloc(LENGTH_BYTES);
@@ -72,7 +75,7 @@ export class FrameReader {
 
   /** `frameBytesMax` includes the header. */
   constructor(onFrame: FrameHandler, frameBytesMax: number = FRAME_BYTES_MAX) {
-    this.#onFrame = onFrame;
+    this.onFrame = onFrame;
     this.#frameBytesMax = frameBytesMax;
   }
 
@@ -109,7 +112,8 @@ export class FrameReader {
   #start(chunk: Uint8Array, at: number, length: number): number {
     if (chunk.length - at >= length) {
       this.#headerBytes = 0;
-      this.#onFrame(chunk[at] as number, chunk.subarray(at + 1, at + length));
+      this.frameCount++;
+      this.onFrame(chunk[at] as number, chunk.subarray(at + 1, at + length));
       return at + length;
     }
     this.announcedBytes = length;
@@ -134,7 +138,8 @@ export class FrameReader {
       this.#headerBytes = 0;
       this.announcedBytes = 0;
       this.#assembly = NOTHING;
-      this.#onFrame(frame[0] as number, frame.subarray(1, this.#assembled));
+      this.frameCount++;
+      this.onFrame(frame[0] as number, frame.subarray(1, this.#assembled));
       release(frame);
     }
     return end;

@@ -129,7 +129,7 @@ export class BytePath implements ByteRequestOwner {
   ): ByteVerdict {
     const client = this.#client;
     const lastKey = lastKeyOf(client, command, args);
-    const shard = admittedShard(client, entry, args, 1, lastKey);
+    const shard = admittedShard(client, this.#map, entry, args, 1, lastKey);
     if (shard === null) return "declined";
     const isOrdered = entry.writes || client.consistency !== "local";
     const mark = isOrdered && !entry.writes ? this.#markFor(entry, shard) : NO_MARK;
@@ -150,7 +150,7 @@ export class BytePath implements ByteRequestOwner {
   }
 
   #takeScript(requests: ByteRequests, entry: CommandEntry, args: ArgumentBytes): ByteVerdict {
-    const script = scanScript(this.#client, entry, args);
+    const script = scanScript(this.#client, this.#map, entry, args);
     if (script === null || !this.#fitsWave(script.shard, NO_MARK)) return "declined";
     if (!this.#admits(entry, args.count)) return this.#whenFull;
     const { shard, lastKey } = script;
@@ -170,7 +170,7 @@ export class BytePath implements ByteRequestOwner {
     const { offset } = args;
     if (lateMs(client.services) < SLOW_MS_MIN) return "declined";
     const keys = new KeyHashes();
-    const transaction = scanTransaction(client, multi, args, keys);
+    const transaction = scanTransaction(client, this.#map, multi, args, keys);
     if (transaction === null || !this.#fitsWave(transaction.shard, NO_MARK)) return "declined";
     const { exec, steps, shard, argumentCount } = transaction;
     args.offset = offset;

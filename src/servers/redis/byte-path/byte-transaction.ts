@@ -2,6 +2,7 @@
  * A transaction on the byte path. If MULTI, its commands and EXEC have been received together, and all commands have a byte encoding and use
  * one shard, they are encoded as one log operation and wait in the queue as one request. The connection never enters the MULTI state.
  */
+
 import { okForm, type ReplyForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { argumentsAt, scanRequest } from "../../../execution/resp/request-scan.ts";
 import type { RespWriter } from "../../../execution/resp/resp-writer.ts";
@@ -12,6 +13,7 @@ import {
 } from "../../../foundation/base/argument-bytes.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { encodeStepHeader, encodeTransactionHeader } from "../../../storage/shard-codec/log-op-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -49,6 +51,7 @@ const encodedSteps = new ByteWriter();
  */
 export function scanTransaction(
   client: Client,
+  shardMap: ShardMap,
   multi: CommandEntry,
   args: ArgumentBytes,
   keys: KeyHashes,
@@ -75,7 +78,7 @@ export function scanTransaction(
     const command = entry.bytes;
     if (command === null) return null;
     const lastKey = lastKeyOf(client, command, args);
-    const own = admittedShard(client, entry, args, 1, lastKey);
+    const own = admittedShard(client, shardMap, entry, args, 1, lastKey);
     if (own === null || (shard !== null && own !== shard)) return null;
     shard = own;
     encodeStepHeader(encodedSteps, entry.writes);

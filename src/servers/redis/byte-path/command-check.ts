@@ -1,8 +1,10 @@
 /** Decides whether a received command may take the byte path. Every check is at least as strict as the one of the general path. */
+
 import type { ByteCommand } from "../../../execution/commands/command-spec.ts";
 import { type ArgumentBytes, BYTE_REQUEST_BYTES_MAX } from "../../../foundation/base/argument-bytes.ts";
 import { DATABASE_MARK_START } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { arityAllows } from "../../../storage/shard/execution/command-metadata.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -28,17 +30,16 @@ export function isPlain(client: Client): boolean {
  */
 export function admittedShard(
   client: Client,
+  shardMap: ShardMap,
   entry: CommandEntry,
   args: ArgumentBytes,
   firstKey: number,
   lastKey: number,
 ): ShardId | null {
-  const { shardApi } = client.services;
   const { isUnrestricted } = client.user;
   if (!arityAllows(entry.arity, args.count)) return null;
   if (!isUnrestricted && !mayRun(client, entry)) return null;
   args.database = client.database;
-  const { shardMap } = shardApi;
   const hasOneShard = shardMap.count === 1;
   const hasText = !hasOneShard && !args.isLong;
   if (hasText) args.readText();

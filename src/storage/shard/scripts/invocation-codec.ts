@@ -6,7 +6,7 @@ import {
   type FieldReader,
   type FieldWriter,
   readDatabase,
-  readKeys,
+  readKey,
   readList,
   readValue,
   writeKeys,
@@ -57,7 +57,7 @@ export function writeRunOptions(writer: FieldWriter, order: RunOptions): void {
 
 /** All fields at once: every replica makes one of these for every run. */
 export function readOrder(reader: FieldReader, name: string): ScriptOrder {
-  const keys = readKeys(reader);
+  const keys = readList(reader, 1, readKey);
   const args = readList(reader, 1, readValue);
   const order: { -readonly [Field in keyof ScriptOrder]: ScriptOrder[Field] } = {
     name,

@@ -55,7 +55,7 @@ export class ExpiryHeap {
   }
 
   momentAt(position: number): number {
-    return this.#pageOf(position).moments[position & PAGE_MASK] as number;
+    return (this.#pages[position >>> PAGE_BITS] as Page).moments[position & PAGE_MASK] as number;
   }
 
   addressAt(position: number): number {

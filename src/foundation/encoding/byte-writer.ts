@@ -128,7 +128,8 @@ export class ByteWriter {
   }
 
   bool(value: boolean): void {
-    this.u8(value ? 1 : 0);
+    if (this.#length === this.#buffer.length) this.#enlarge(1);
+    this.#buffer[this.#length++] = value ? 1 : 0;
   }
 
   /** A string of code units 0 .. 255, as keys are: varint length, then one byte each. */
@@ -220,7 +221,10 @@ export class ByteWriter {
 
   /** Leaves four bytes unwritten for {@link ByteWriter.patchU32}, and returns their offset. */
   reserveU32(): number {
-    return this.#grow(4) + this.#lentBytes;
+    const at = this.#length;
+    if (at + 4 > this.#buffer.length) this.#enlarge(4);
+    this.#length = at + 4;
+    return at + this.#lentBytes;
   }
 
   /** Writes `value` over the four bytes at `offset`, for lengths that are known only later. */

@@ -32,12 +32,12 @@ export class LogOpIndex<Spec extends Declared> {
     return this.#byType.has(op.type);
   }
 
-  of(op: { readonly type: string }): Spec {
+  readonly of = (op: { readonly type: string }): Spec => {
     const { type } = op;
     if (type !== this.#lastType) {
       this.#last = this.#byType.get(type);
       this.#lastType = type;
     }
     return this.#last as Spec;
-  }
+  };
 }

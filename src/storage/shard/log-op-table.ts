@@ -24,9 +24,7 @@ export const LOG_OP_EVENTS: readonly KeyEvent[] = Object.freeze(
   (specs as readonly AnyLogOpSpec[]).flatMap((spec) => (spec.applied === "staged" ? [] : spec.notifies)),
 );
 
-export function logOpSpec(op: LogOp): AnyLogOpSpec {
-  return index.of(op);
-}
+export const logOpSpec: (op: LogOp) => AnyLogOpSpec = index.of;
 
 /** undefined: no known command starts with this byte. */
 export function logOpSpecOfTag(tag: number): AnyLogOpSpec | undefined {

@@ -151,23 +151,23 @@ export class HeldChanges implements ShardObserver {
 
 /** The messages of the entry that is being applied. Subscribers get them only once the whole entry has succeeded. */
 class HeldMessages {
+  /** The number of messages, which every entry and every script asks. Only this class sets it. */
+  count = 0;
   readonly #messages: Message[] = [];
-
-  get count(): number {
-    return this.#messages.length;
-  }
 
   /** Adds a message. Its strings are copied, because they may be slices that keep a much larger string of a script alive. */
   add({ kind, channel, text }: Message): void {
-    this.#messages.push({ kind, channel: detached(channel), text: detached(text) });
+    this.count = this.#messages.push({ kind, channel: detached(channel), text: detached(text) });
   }
 
   /** Drops all but the first `count` messages. */
   rollBack(count: number): void {
     this.#messages.length = count;
+    this.count = count;
   }
 
   take(): readonly Message[] {
+    this.count = 0;
     return this.#messages.splice(0);
   }
 }

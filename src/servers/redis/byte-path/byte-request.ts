@@ -235,7 +235,8 @@ function sizeOf(value: Reply): number {
   let bytes = value.length * ELEMENT_BYTES;
   for (let at = 0; at < value.length && bytes <= REPLY_BYTES_MAX; at++) {
     const each: Reply = value[at];
-    bytes += typeof each === "string" ? each.length : sizeOf(each);
+    if (typeof each === "string") bytes += each.length;
+    else if (typeof each === "object") bytes += sizeOf(each);
   }
   return bytes;
 }

@@ -35,6 +35,7 @@ import {
   expiryPositionAt,
   HEADER_BYTES,
   INLINE_BYTES_MAX,
+  inlineStringBytesAt,
   isCollectionAt,
   keyBytesAt,
   NOT_EXPIRING,
@@ -190,9 +191,11 @@ export class SegmentKeyspace implements Keyspace, Records {
     const segment = entry.locate();
     const { at } = entry;
     const isFlat = isText(value);
+    const inlineBytes = inlineStringBytesAt(segment.view, at);
     if (!isFlat) this.fieldExpiries.update(key, value);
-    else if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
-    this.valueBytes += (isFlat ? value.length : bytesOf(value)) - this.values.bytesOf(segment, at);
+    else if (inlineBytes < 0 && isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
+    const formerBytes = inlineBytes < 0 ? this.values.bytesOf(segment, at) : inlineBytes;
+    this.valueBytes += (isFlat ? value.length : bytesOf(value)) - formerBytes;
     this.values.write(segment, at, value);
     setVersion(segment.view, at, version);
     this.computed.changed(key);

@@ -7,15 +7,15 @@
 const RISE_MAX = 1.05;
 
 export const RECORDED_CALLS = Object.freeze({
-  SET: 2_460,
-  GET: 638,
-  "MGET of 16": 1_329,
-  "MULTI of HSET and EXPIRE": 3_865,
-  "EVALSHA of a rate limiter": 4_376,
-  "BullMQ job": 51_110,
-  "SET under a watch": 2_549,
-  "GET with leases": 290,
-  "MGET of 16 with leases": 870,
+  SET: 1_971,
+  GET: 561,
+  "MGET of 16": 1_170,
+  "MULTI of HSET and EXPIRE": 3_121,
+  "EVALSHA of a rate limiter": 3_137,
+  "BullMQ job": 40_417,
+  "SET under a watch": 2_077,
+  "GET with leases": 271,
+  "MGET of 16 with leases": 786,
 });
 
 export const RECORDED_COPIES = Object.freeze({ "10 kB": 7.9, "100 kB": 8.8 });

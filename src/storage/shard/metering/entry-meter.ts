@@ -197,7 +197,7 @@ export class EntryMeter {
 
   /** Whether the shard already holds all that the entry allows. */
   get isShardFull(): boolean {
-    return !this.#isWaived && this.#shard.accountedBytes + 1 > this.#bytesMax;
+    return this.refusalOfGrowth(1, 0) !== null;
   }
 
   /** Why a script cannot start; null if it can. A script starts with all its steps or not at all. */

@@ -170,7 +170,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     expect(decoding.heard.encodedSets).toBe(0);
     expect(encoded.heard.encodedSets).toBeGreaterThan(20);
     if (isWatched) expect(encoded.heard.events).toEqual(decoding.heard.events);
-    else expect(encoded.heard.events.length).toBeLessThan(decoding.heard.events.length);
+    else expect([encoded.heard.events, decoding.heard.events]).toEqual([[], []]);
   },
 );
 

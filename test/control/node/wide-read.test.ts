@@ -11,13 +11,13 @@ const QUESTIONS = [0, 1].map((shard) => ({
  * Reads two shards that are known to have reached entry and revision 10. `rounds` has the replies of the first shard: its position, and
  * the last change of its key, which a replica of 0.8.0 omits. The second shard never changes.
  */
-function read(...rounds: readonly (readonly [position: number, lastChange?: number])[]) {
+function readTaking(readMs, ...rounds: readonly (readonly [position: number, lastChange?: number])[]) {
   const known = new Map(QUESTIONS.map(({ shard }) => [shard, { index: 10, revision: 10 }]));
   const positions = { positionOf: (shard) => known.get(shard), noteReported: known.set.bind(known) };
   let reads = 0;
   let reply = null;
   const shardApi = {
-    nowMs: () => 0,
+    nowMs: () => reads * readMs,
     read(shard, _query, _consistency, _timeoutMs, sink) {
       const round = rounds[Math.floor(reads++ / 2)];
       const [position, lastChange] = shard === 0 ? round : [10, 0];
@@ -31,6 +31,9 @@ function read(...rounds: readonly (readonly [position: number, lastChange?: numb
   return { rounds: reads / 2, reply };
 }
 
+const read = (...rounds) => readTaking(0, ...rounds);
+/** The replies of a shard whose key changes during each of `count` rounds. */
+const changing = (count) => Array.from({ length: count }, (_, at) => [12 + 2 * at, 11 + 2 * at] as const);
 const replyAt = (position: number) => [[`0 at ${position}`], ["1 at 10"]];
 
 describe("a read from several shards", () => {
@@ -40,7 +43,17 @@ describe("a read from several shards", () => {
 
   test("asks all again if a key has changed meanwhile, and then in a transaction", () => {
     expect(read([12, 11], [13, 11])).toEqual({ rounds: 2, reply: replyAt(13) });
-    expect(read([12, 11], [14, 13], [16, 15])).toEqual({ rounds: 3, reply: "at one moment" });
+    expect(read(...changing(10), [30, 29])).toEqual({ rounds: 11, reply: replyAt(30) });
+    expect(read(...changing(100))).toEqual({ rounds: 64, reply: "at one moment" });
+  });
+
+  test("leaves most of its time to the transaction", () => {
+    expect(readTaking(25, ...changing(40))).toEqual({ rounds: 5, reply: "at one moment" });
+    expect(readTaking(150, ...changing(40))).toEqual({ rounds: 3, reply: "at one moment" });
+  });
+
+  test("goes on asking after replies without a last change, as those behind a key lock are", () => {
+    expect(read([11], [12], [13], [14], [14])).toEqual({ rounds: 5, reply: replyAt(14) });
   });
 
   test("asks again where a shard numbers its entries from an earlier one on", () => {

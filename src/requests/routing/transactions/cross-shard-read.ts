@@ -10,8 +10,15 @@ import type { KeysQuestion, ReplySink } from "../../../storage/shard/shard-api.t
 import type { RequestApi } from "../../contracts/request-api.ts";
 import { isUnchanged, type ReadChecks, type ShardPosition } from "../read-checks.ts";
 
-/** Each is cheaper than to hold all keys. */
-const ROUNDS = 3;
+/**
+ * The number of rounds before a read uses a transaction. Its locks delay writers, and the readers behind those, whose rounds then fail too.
+ * Reads of a few frequently written keys therefore get many rounds, as long as these have no more than {@link REREAD_KEYS_MAX} keys together.
+ */
+const ROUNDS_MIN = 3;
+const ROUNDS_MAX = 64;
+const REREAD_KEYS_MAX = 8_192;
+/** The share of its timeout after which a read begins no further round beyond the first {@link ROUNDS_MIN}. */
+const REREAD_TIME_SHARE = 0.25;
 /** A round asks for further keys only when these have their values, so that other requests get their turn. */
 const ASKED_KEYS_MAX = 10_000;
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
@@ -37,6 +44,7 @@ export class CrossShardRead {
   readonly #known: Positions;
   readonly #questions: readonly KeysQuestion[];
   readonly #deadlineMs: number;
+  readonly #rereadUntilMs: number;
   readonly #sink: ReplySink;
   #rounds = 0;
   /** Of the current round. */
@@ -60,6 +68,7 @@ export class CrossShardRead {
     this.#known = known;
     this.#questions = questions;
     this.#deadlineMs = deadlineMs;
+    this.#rereadUntilMs = deadlineMs - (1 - REREAD_TIME_SHARE) * this.#leftMs;
     this.#sink = sink;
   }
 
@@ -124,8 +133,17 @@ export class CrossShardRead {
     else if (this.#bytes > ANSWER_BYTES_MAX) this.#sink.fail(tooManyBytes());
     else if (this.#isWhole && this.#asked < this.#questions.length) this.#askMore(false);
     else if (this.#isWhole) this.#sink.reply(this.#answers);
-    else if (this.#rounds < ROUNDS) this.begin();
+    else if (this.#mayReadAgain) this.begin();
     else this.#transact();
+  }
+
+  get #mayReadAgain(): boolean {
+    if (this.#rounds < ROUNDS_MIN) return true;
+    const keys = this.#questions.reduce((sum, { query }) => sum + query.keys.length, 0);
+    return (
+      this.#rounds < Math.min(ROUNDS_MAX, REREAD_KEYS_MAX / keys) &&
+      this.#shardApi.nowMs() < this.#rereadUntilMs
+    );
   }
 
   #transact(): void {

@@ -6,7 +6,7 @@ import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { limitsMembers } from "../../storage/shard/execution/effort.ts";
 import type { ShardState } from "../../storage/shard/shard-state.ts";
 
-/** What the scripts in entries of one cluster version may do, and what they pay for. */
+/** The abilities and charges of scripts at one cluster version. */
 export interface ScriptFeatures {
   readonly version: number;
   /** Whether a script pays the prices of the meter, and the entry limits its growth. */

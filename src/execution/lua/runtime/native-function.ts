@@ -2,7 +2,7 @@
 import type { Interpreter } from "./interpreter.ts";
 import { LuaFunction, type LuaResults, type LuaValue } from "./value.ts";
 
-/** What a native function is given beside its arguments. */
+/** The context that a native function gets beside its arguments. */
 export interface NativeContext {
   readonly interpreter: Interpreter;
 }

@@ -61,7 +61,7 @@ export class FrameReader {
   announcedBytes = 0;
   /** The number of frames that were delivered. Only this class sets it. */
   frameCount = 0;
-  /** It may be replaced at any time, also while it handles a frame. */
+  /** The handler of complete frames. It may be replaced at any time, also while it runs. */
   onFrame: FrameHandler;
   #frameBytesMax: number;
   #stopped = false;

@@ -52,7 +52,7 @@ const inferred: boolean = await crema.getOrSet("key", ({ signal }) => signal.abo
 declare const schema: import("crema-node/client").StandardSchema<Date, string>;
 const dates = crema.namespace("dates", { schema });
 const date: Date = await dates.getOrSet(1, ({ stale }) => stale?.toISOString() ?? "2000-01-01");
-// @ts-expect-error A namespace stores the input of its schema.
+// @ts-expect-error A write takes the input type of the schema.
 await dates.put(1, date);
 const updated: Date = await dates.update(1, (text) => text?.trim() ?? "2000-01-01");
 await dates.getOrSetMany([1], () => new Map<number, string>());

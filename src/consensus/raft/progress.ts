@@ -47,8 +47,8 @@ export class Progress {
   inStep = false;
   /** Tick at which the member last got further, or lacked nothing. Kept for a sole voter. */
   pacedTick: number;
-  /** It has said that it is about to stop: nobody waits for it until their link has broken. */
-  excused = false;
+  /** The member has announced its stop, and is not waited for before this tick, unless its link breaks and returns. */
+  excusedUntilTick = 0;
   /** No member any more, but not yet told that its removal is committed. */
   departing = false;
   /** Departing, and what it lacks is compacted away or its replica destroyed: nothing can tell it any more, or need. */
@@ -119,7 +119,7 @@ export class Progress {
     this.probeSent = false;
     this.probeDueTick = 0;
     this.snapshotAsked = false;
-    this.excused = false;
+    this.excusedUntilTick = 0;
     this.snapshotIndex = NONE;
     this.inflights.clear();
   }

@@ -67,6 +67,8 @@ function isIdle(state: RaftState, leading: Leading): boolean {
   if (!leading.reads.empty || leading.transfer !== null) return false;
   for (const peer of leading.peers) {
     if (peer.state !== "replicate" || peer.match !== lastIndex) return false;
+    // A standby is counted again only by an answer, and a sleeping group gets none.
+    if (leading.hasStandby && peer.learner && !peer.inStep) return false;
     if (state.tick - peer.contactTick >= state.options.electionTimeoutTicks) return false;
   }
   return true;

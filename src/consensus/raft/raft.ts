@@ -401,13 +401,17 @@ export class Raft {
     else if (this.leader === node) state.electionElapsedTicks = 0;
   }
 
-  /** `node` is about to stop. A sole voter stops waiting for it until it has returned. */
+  /**
+   * `node` is about to stop. A sole voter ignores its answers for an election timeout, and waits for it again once it answers after
+   * that. The limit is needed because a graceful restart breaks no link.
+   */
   excuse(node: NodeId): void {
     const { leading } = this.#state;
     const peer = leading?.peer(node);
     if (leading === null || peer === undefined || !peer.learner) return;
-    peer.excused = true;
+    peer.excusedUntilTick = this.#state.tick + this.#state.options.electionTimeoutTicks;
     peer.inStep = false;
+    wake(this.#state);
     if (leading.hasStandby) advanceCommit(this.#state, leading);
   }
 

@@ -32,12 +32,12 @@ export function heldTwice(leading: Leading, agreed: number): number {
 export function noteStep(state: RaftState, peer: Progress, news: boolean, met: boolean): void {
   if (news) peer.pacedTick = state.tick;
   if (peer.inStep && !met) return;
-  if (!peer.excused) peer.inStep = isWithinReach(state, peer);
+  if (state.tick >= peer.excusedUntilTick) peer.inStep = isWithinReach(state, peer);
 }
 
 /** A learner answered a heartbeat. If it lacks nothing, this alone shows that it is back. */
 export function noteLife(state: RaftState, peer: Progress): void {
-  if (!peer.excused && peer.match >= state.log.lastIndex) peer.inStep = true;
+  if (state.tick >= peer.excusedUntilTick && peer.match >= state.log.lastIndex) peer.inStep = true;
 }
 
 /** One tick of a sole voter. Returns true if it waits for fewer standbys than before. */

@@ -157,6 +157,22 @@ describe("a sole voter with a standby", () => {
     expect(dataApplied(voter)).not.toContain("back");
   });
 
+  test.each([0, 1, 3])(
+    "waits again for one that has come back without a broken link (quiescence after %i heartbeats)",
+    (quiesceAfterHeartbeats) => {
+      const { cluster, voter, standby } = pair({ raft: { quiesceAfterHeartbeats } });
+      cluster.tick(2 * ELECTION_TIMEOUT_TICKS);
+      voter.raft.excuse(nodeOf(2));
+      standby.restart();
+      cluster.tick(2 * ELECTION_TIMEOUT_TICKS);
+      expect(voter.raft.status().progress.get(nodeOf(2))?.inStep).toBe(true);
+      expect(voter.raft.quiesced).toBe(quiesceAfterHeartbeats > 0);
+      submit(voter, "back");
+      cluster.settle(isAppend);
+      expect(dataApplied(voter)).not.toContain("back");
+    },
+  );
+
   test("waits for a voter that became its standby from the first entry on", () => {
     const cluster = Cluster.of(2);
     const voter = cluster.elect(1);

@@ -29,6 +29,8 @@ import type { SplitDriver } from "./split-driver.ts";
 import { readyShards } from "./split-reports.ts";
 
 const POLL_MS = 500;
+/** A plan waits this long for missing leaders, because the balancer may be transferring a leadership. */
+const LEADER_WAIT_MS = 1_000;
 
 type ReshardingMember = Member & {
   readonly view: ClusterView;
@@ -64,9 +66,14 @@ export class Resharding {
   /** @see CremaNode.reshardPlan */
   async plan(target: ReshardTarget): Promise<ReshardPlan> {
     const checked = checkedTarget(target);
-    const { view } = this.#node;
+    const { view, clock } = this.#node;
+    const untilMs = clock.nowMs() + LEADER_WAIT_MS;
     const map = this.#map();
-    const status = await this.#whileOpen(view.status());
+    let status = await this.#whileOpen(view.status());
+    while (status.shards.some(({ leader }) => leader === null) && clock.nowMs() < untilMs) {
+      await this.#whileOpen(this.#node.waitFor(() => false, POLL_MS));
+      status = await this.#whileOpen(view.status());
+    }
     return planReshard(
       { status, fleet: await this.#whileOpen(this.#node.control.snapshot({ map })) },
       checked,

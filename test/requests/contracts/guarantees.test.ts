@@ -47,15 +47,7 @@ const FAULTS = {
     const hasChanged = () => cluster.leaders().every((leader, at) => leader !== before[at]);
     while (!hasChanged()) await sleep(cluster.clock, 1);
   },
-  async "a split"({ cluster, members: [{ node }] }) {
-    const target = { shards: 2 * node.router.shardMap.count };
-    // A split is refused while the balancer transfers a leadership, which it does after the earlier faults.
-    for (let tries = 0; (await node.resharding.plan(target)).obstacles.length > 0; tries++) {
-      expect(tries).toBeLessThan(100);
-      await sleep(cluster.clock, 20);
-    }
-    await node.resharding.run(target, {});
-  },
+  "a split": ({ members: [{ node }] }) => node.resharding.run({ shards: 2 * node.router.shardMap.count }, {}),
 };
 
 /** Returns why a cell of the table does not apply, or undefined if it does. */

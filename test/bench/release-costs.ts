@@ -17,6 +17,8 @@ export const EXEMPT_ROWS: ReadonlyMap<string, number> = new Map([
   // Pipelined writes across shards keep their order. See docs/decisions/0083-order-across-shards.md.
   ["Redis SET, 64 x P=16", 0.15],
   ["SET with a change stream", 0.15],
+  // Pipelined reads across shards are checked for their order.
+  ["Redis GET, 64 x P=16", 0.7],
 ]);
 
 export interface Comparison {

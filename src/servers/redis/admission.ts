@@ -31,8 +31,11 @@ import type { Request } from "./request.ts";
 const IN_DATABASE =
   "ERR not executed: SELECT failed on this connection. Send SELECT 0 or RESET to return to database 0";
 
-/** Begins `request`; it may settle before this returns. */
-export function admit(request: Request): void {
+/**
+ * Begins `request`; it may settle before this returns. With a `failure` it fails instead of running. It is checked and gets its database
+ * even then, because a read after READONLY answers a failure by running on the local replica.
+ */
+export function admit(request: Request, failure: CremaError | null): void {
   const { client, entry } = request;
   const { transaction } = client;
   const database = transaction?.database ?? client.database;
@@ -47,7 +50,8 @@ export function admit(request: Request): void {
   else {
     request.enter(database);
     client.tracking?.starts(request);
-    if (!request.writes && request.footprint.path === "log") runLoggedRead(request);
+    if (failure !== null) request.fail(failure);
+    else if (!request.writes && request.footprint.path === "log") runLoggedRead(request);
     else request.run();
   }
   const { monitors, shardApi } = client.services;

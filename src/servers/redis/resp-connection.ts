@@ -337,9 +337,8 @@ export class RespConnection
       request.silent = true;
       if (client.replyMode === "skip-next") client.replyMode = "on";
     }
-    const refusal = this.#longTurn.refusalOf(request) ?? this.#queue.refusalOf(request);
-    if (refusal === null) request.attempt(admit);
-    else request.fail(refusal);
+    const failure = this.#longTurn.refusalOf(request) ?? this.#queue.refusalOf(request);
+    request.attempt(() => admit(request, failure));
   }
 
   onSettled(request: Request): void {

@@ -1,5 +1,5 @@
 /** Collections in snapshots: told in parts, as they were when the snapshot began, and equal on the replica that is made of them. */
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { logIndex } from "../../../../src/foundation/base/ids.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
@@ -95,11 +95,14 @@ describe("a snapshot with hashes", () => {
 });
 
 describe("a snapshot with a sorted set", () => {
-  const shard = new CallDriver();
-  for (let at = 0; at < 10_000; at += 100) {
-    const members = Array.from({ length: 100 }, (_, more) => [String(at + more), `member:${at + more}`]);
-    shard.callWith(["zadd", "large", ...members.flat()]);
-  }
+  let shard: CallDriver;
+  beforeEach(() => {
+    shard = new CallDriver();
+    for (let at = 0; at < 10_000; at += 100) {
+      const members = Array.from({ length: 100 }, (_, more) => [String(at + more), `member:${at + more}`]);
+      shard.callWith(["zadd", "large", ...members.flat()]);
+    }
+  });
 
   it("makes the same replica whether or not it tells the order, which backups leave out", () => {
     const plain = drained(shard.machine.beginSnapshot("plain"));

@@ -27,7 +27,7 @@ export const USAGE = `npm run bench -- [options]
   --json          [{ "name", "ours", "peer", "ratio", "unit", "shards" }] instead of tables
   --svg DIR       writes the plot of the applications, applications.svg, there
   --list          names of the rows
-  --profile DIR   the first of our nodes leaves a .cpuprofile and its log with garbage collections there`;
+  --profile DIR   the first of our daemons leaves a .cpuprofile and its log with garbage collections there`;
 
 const PAIRS_DEFAULT = "5";
 const SECONDS_DEFAULT = "5";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { compareCosts, compareMean, EXEMPT_ROWS } from "./release-costs.ts";
+import { compareCosts, compareMean, compareOverStarts, EXEMPT_ROWS } from "./release-costs.ts";
 import { RELEASE_ROWS } from "./rows.ts";
 
 const measured = (perSecond, cores, loadCores = 0) => ({ perSecond, serverCores: [cores, cores], loadCores });
@@ -19,6 +19,21 @@ it("a build is slower only if most pairs say so", () => {
   const [equal, slow] = [1_000, 750].map((perSecond) => ({ ours: measured(perSecond, 0.5), peer }));
   expect(compareCosts({ type: "resp" }, [equal, slow, equal]).isSlower).toBe(false);
   expect(compareCosts({ type: "resp" }, [slow, equal, slow]).isSlower).toBe(true);
+});
+
+it.each([
+  { rates: [1_000], isSlower: false },
+  { rates: [750, 1_000, 1_000], isSlower: false },
+  { rates: [750, 1_000, 750], isSlower: true },
+])("a row is slower only if most starts of its processes say so: $rates", async ({ rates, isSlower }) => {
+  const restarts = [];
+  const result = await compareOverStarts({ type: "resp" }, 0.85, async (isRestart) => {
+    const ours = measured(rates[restarts.length], 0.5);
+    restarts.push(isRestart);
+    return Array(5).fill({ ours, peer });
+  });
+  expect(result.isSlower).toBe(isSlower);
+  expect(restarts).toEqual(rates.map((_, at) => at > 0));
 });
 
 it("an exempt row exists, and still fails below its own floor", () => {

@@ -9,6 +9,9 @@ export const RATIO_MIN = 0.85;
 /** The run fails below this geometric mean of its rows, in which their noise cancels out. */
 export const MEAN_RATIO_MIN = 0.95;
 
+/** A row that seems slower is measured on this many further starts of its processes. */
+const RESTARTS = 2;
+
 /**
  * The rows that are slower than the last release in exchange for a right result, with their own floors. The changelog states each of them.
  * They are left out of the mean. The next release empties this table.
@@ -39,6 +42,21 @@ export function compareCosts(
   const other = pairs.map((pair) => costUs(work, pair.peer));
   const ratio = median(ours.map((us, at) => other[at] / us));
   return { oursUs: median(ours), otherUs: median(other), ratio, isSlower: !(ratio >= ratioMin) };
+}
+
+/**
+ * Compares the pairs that `runPairs` measures, and adds pairs on new processes if this build seems slower. One build can differ by a
+ * quarter from start to start, which more pairs on the same processes would only confirm.
+ */
+export async function compareOverStarts(
+  work: Work,
+  ratioMin: number,
+  runPairs: (isRestart: boolean) => Promise<readonly Pair<Measurement>[]>,
+): Promise<Comparison> {
+  const pairs = [...(await runPairs(false))];
+  if (compareCosts(work, pairs, ratioMin).isSlower)
+    for (let restart = 0; restart < RESTARTS; restart++) pairs.push(...(await runPairs(true)));
+  return compareCosts(work, pairs, ratioMin);
 }
 
 /** Whether the rows with these ratios are slower together, which many small losses can cause. */

@@ -16,6 +16,7 @@ import {
   type Comparison,
   compareCosts,
   compareMean,
+  compareOverStarts,
   EXEMPT_ROWS,
   MEAN_RATIO_MIN,
   RATIO_MIN,
@@ -31,7 +32,7 @@ const USAGE = `npm run bench -- release [options]
   --seconds S     length of one measurement; default 1, and five times as long with a disk
   --warm-up S     load on each build before a row; default 20
   --shards N      the number of shards, or auto; default 16
-  --profile DIR   the first node of each build leaves a .cpuprofile in DIR/ours or DIR/other`;
+  --profile DIR   the first daemon of each build leaves a .cpuprofile in DIR/ours or DIR/other`;
 /** Each measurement opens new connections, and does not count this first part. */
 const RAMP_UP_SECONDS = 0.2;
 /** Checkpoints and compactions come every few seconds. The median of shorter measurements would include them by chance. */
@@ -123,16 +124,15 @@ function checkoutOf(against: string): string {
   return join(TOOL_CACHE, `release-${against}`);
 }
 
-async function compare(side: Side, ratioMin: number): Promise<Comparison> {
-  const ours = await warmUp(stages[0], side);
-  const peer = await warmUp(stages[1], side);
+function compare(side: Side, ratioMin: number): Promise<Comparison> {
   const onPair = (title: string, pair: Pair<Measurement>): void =>
     console.error(`  ${title}: speed ${compareCosts(side.work, [pair]).ratio.toFixed(2)}`);
-  const run = async (pairs: number) => (await runPairs({ pairs, runAgainMax: 0, ours, peer, onPair })).pairs;
-  const first = await run(given.pairs);
-  // A few pairs can be unlucky, so a row fails only on three times as many.
-  const more = compareCosts(side.work, first, ratioMin).isSlower ? await run(2 * given.pairs) : [];
-  return compareCosts(side.work, [...first, ...more], ratioMin);
+  return compareOverStarts(side.work, ratioMin, async (isRestart) => {
+    if (isRestart) await closeStages();
+    const ours = await warmUp(stages[0], side);
+    const peer = await warmUp(stages[1], side);
+    return (await runPairs({ pairs: given.pairs, runAgainMax: 0, ours, peer, onPair })).pairs;
+  });
 }
 
 /** Starts and warms up the cluster of `side`. Returns the function that takes one measurement. */

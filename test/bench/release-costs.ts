@@ -22,6 +22,8 @@ export const EXEMPT_ROWS: ReadonlyMap<string, number> = new Map([
   ["SET with a change stream", 0.15],
   // Pipelined reads across shards are checked for their order.
   ["Redis GET, 64 x P=16", 0.7],
+  // A local read looks at the clock. See docs/decisions/0082-staleness-bound.md.
+  ["CremaNode get()", 0.7],
 ]);
 
 export interface Comparison {

@@ -35,6 +35,8 @@ const USAGE = `npm run bench -- release [options]
   --profile DIR   the first daemon of each build leaves a .cpuprofile in DIR/ours or DIR/other`;
 /** Each measurement opens new connections, and does not count this first part. */
 const RAMP_UP_SECONDS = 0.2;
+/** The builds warm up in turns of this length. One that rests through the whole warm-up of the other is slow in its first pairs. */
+const WARM_UP_TURN_SECONDS = 2.5;
 /** Checkpoints and compactions come every few seconds. The median of shorter measurements would include them by chance. */
 const DURABLE_LENGTH_FACTOR = 5;
 const RELEASES = Object.keys(JSON.parse(readFileSync("test/upgrade/releases.json", "utf8")));
@@ -129,24 +131,25 @@ function compare(side: Side, ratioMin: number): Promise<Comparison> {
     console.error(`  ${title}: speed ${compareCosts(side.work, [pair]).ratio.toFixed(2)}`);
   return compareOverStarts(side.work, ratioMin, async (isRestart) => {
     if (isRestart) await closeStages();
-    const ours = await warmUp(stages[0], side);
-    const peer = await warmUp(stages[1], side);
+    const runs = [await start(stages[0], side), await start(stages[1], side)];
+    for (let left = given.warmUpSeconds; left > 0; left -= WARM_UP_TURN_SECONDS)
+      for (const run of runs) await run(Math.min(left, WARM_UP_TURN_SECONDS));
+    const seconds = given.seconds * (side.cluster === "crema-durable" ? DURABLE_LENGTH_FACTOR : 1);
+    const [ours, peer] = runs.map((run) => () => run(seconds));
     return (await runPairs({ pairs: given.pairs, runAgainMax: 0, ours, peer, onPair })).pairs;
   });
 }
 
-/** Starts and warms up the cluster of `side`. Returns the function that takes one measurement. */
-async function warmUp(stage: Stage, side: Side) {
+/** Starts the cluster of `side`. Returns the function that takes a measurement of some seconds. */
+async function start(stage: Stage, side: Side): Promise<(seconds: number) => Promise<Measurement>> {
   const [performer] = await stage.set([side]);
-  const run = (seconds: number) =>
+  return (seconds) =>
     measure(side, performer, {
       duration: { warmUpSeconds: RAMP_UP_SECONDS, seconds },
       pids: stage.pids,
       programs,
       expectRunning: () => stage.expectRunning(),
     });
-  await run(given.warmUpSeconds);
-  return () => run(given.seconds * (side.cluster === "crema-durable" ? DURABLE_LENGTH_FACTOR : 1));
 }
 
 async function closeStages(): Promise<void> {

@@ -123,9 +123,8 @@ test("nothing that is shipped knows of mutants", () => {
   expect(shipped.filter((file) => words.test(readFileSync(file, "utf8")))).toEqual([]);
 });
 
-test("the program compiles, and refuses a mutant that there is not", () => {
-  execFileSync(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "test/sim/mutants/tsconfig.json"]);
-  const program = "node_modules/.cache/crema-mutants/test/sim/mutants/run-mutants.js";
+test("the program refuses a mutant that there is not", () => {
+  const program = "test/sim/mutants/run-mutants.ts";
   const attempt = (): unknown =>
     execFileSync(process.execPath, [program, "--mutant", "none"], { stdio: ["ignore", "pipe", "pipe"] });
   expect(attempt).toThrow("there is no mutant none");

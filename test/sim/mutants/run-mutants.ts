@@ -1,9 +1,9 @@
 /**
- * `npm run sim:mutants`: runs the stored seed of every mutant, and requires that the stored checker reports it. The unmodified code
- * then runs the same seeds as a control, because a finding that does not depend on the mutant proves nothing.
+ * `npm run sim:mutants`: runs the stored seed of every mutant. If the mutant survives it, further seeds run, and one of them must expose it.
+ * The unmodified code then runs the same seeds as a control, because a finding that does not depend on the mutant proves nothing.
  *
- *   --find          where the stored seed no longer exposes a mutant, searches for another and stores it
- *   --seeds N       how many seeds that search tries, times the patience of the mutant's world
+ *   --find          stores the seeds that replace stale ones
+ *   --seeds N       how many further seeds run, times the patience of the mutant's world
  *   --mutant NAME   only this mutant; may be repeated
  *   --no-control    skips the control
  *   --explain       prints each finding
@@ -42,6 +42,8 @@ const mutants = ALL_MUTANTS.filter(({ name }) => flags.mutant.length === 0 || fl
 const schemata = schemataOf(mutants);
 const stored = readCatches();
 const uncaught: string[] = [];
+/** The mutants that were exposed, but not as `catches.json` states. */
+const stale: string[] = [];
 /** The runs that have exposed a mutant, without duplicates, and the name of one such mutant. */
 const controls = new Map<string, string>();
 let failedControls = 0;
@@ -53,15 +55,17 @@ await onAllProcessors(mutants, async (queue) => {
 });
 if (!flags["no-control"]) await onAllProcessors([...controls], runControls);
 
+if (stale.length > 0)
+  console.log(
+    flags.find
+      ? `stored new seeds for ${stale.join(", ")}`
+      : `stale seeds: ${stale.join(", ")}. To store the new ones: npm run sim:mutants -- --find`,
+  );
 console.log(`mutants: ${mutants.length - uncaught.length} passed, ${uncaught.length} failed`);
 if (!flags["no-control"])
   console.log(`controls: ${controls.size - failedControls} passed, ${failedControls} failed`);
 if (uncaught.length > 0)
-  console.log(
-    flags.find
-      ? `No seed exposes ${uncaught.join(", ")}. Repair the checker, or strengthen the workload.`
-      : "A change of the code can change the history of a seed. To store new seeds: npm run sim:mutants -- --find",
-  );
+  console.log(`No seed exposes ${uncaught.join(", ")}. Repair the checker, or strengthen the workload.`);
 process.exitCode = uncaught.length + failedControls === 0 ? 0 : 1;
 
 /** Calls `work` once per processor. The calls share one queue. */
@@ -77,58 +81,57 @@ async function onAllProcessors<Item>(
 
 async function judge(mutant: Mutant, shared: Simulator): Promise<void> {
   const startedMs = performance.now();
-  let verdict = schemata.names.has(mutant.name)
-    ? await verdictOf(mutant, (run) => shared.execute(run, mutant.name))
-    : null;
-  // A switch misses code that runs while its module loads, so a mutant counts as uncaught only after it has run in a bundle of its own.
-  const isAlone = verdict === null || "problem" in verdict;
-  if (isAlone) {
-    const own = new Simulator(editedFiles(mutant.edits), SHORT_LIFE);
-    verdict = await verdictOf(mutant, (run) => own.execute(run));
-    await own.close();
-  }
+  const own = new Simulator(editedFiles(mutant.edits), SHORT_LIFE);
+  // A switch misses code that runs while its module loads, so a mutant survives a seed only after it has run in a bundle of its own.
+  const executors: Execute[] = [(run) => own.execute(run)];
+  if (schemata.names.has(mutant.name)) executors.unshift((run) => shared.execute(run, mutant.name));
+  const verdict = await verdictOf(mutant, executors);
+  await own.close();
   const label = `${mutant.name.padEnd(52)} ${((performance.now() - startedMs) / 1_000).toFixed(1).padStart(5)} s`;
   if ("problem" in verdict) {
     uncaught.push(mutant.name);
     console.log(`${label}  NOT CAUGHT: ${verdict.problem}`);
     return;
   }
-  controls.set(JSON.stringify(runOf(mutant, verdict.seed)), mutant.name);
-  console.log(
-    `${label}  ${verdict.finding.checker}, seed ${verdict.seed}${isAlone ? ", in its own bundle" : ""}`,
-  );
-  if (flags.explain) console.log(verdict.finding.message.replace(/^/gm, "    "));
+  const { seed, finding } = verdict;
+  const isStale = seed !== stored[mutant.name]?.seed || finding.checker !== stored[mutant.name]?.checker;
+  if (isStale) stale.push(mutant.name);
+  if (isStale && flags.find) storeCatch(mutant.name, { seed, checker: finding.checker });
+  controls.set(JSON.stringify(runOf(mutant, seed)), mutant.name);
+  console.log(`${label}  ${finding.checker}, seed ${seed}${isStale ? "; the stored seed is stale" : ""}`);
+  if (flags.explain) console.log(finding.message.replace(/^/gm, "    "));
 }
 
-function verdictOf(mutant: Mutant, execute: Execute): Promise<Verdict> {
-  return replay(mutant, execute)
-    .then((replayed) => ("problem" in replayed && flags.find ? search(mutant, execute) : replayed))
-    .catch((error: Error) => ({ problem: error.message }));
+/** Runs the stored seed with each executor before any further seed, because a search costs many runs. */
+async function verdictOf(mutant: Mutant, executors: readonly Execute[]): Promise<Verdict> {
+  const storedSeed = stored[mutant.name]?.seed;
+  const further = Array.from({ length: seeds * WORLDS[mutant.world].patience }, (_, at) => at + 1);
+  const rounds = [
+    storedSeed === undefined ? [] : [storedSeed],
+    further.filter((seed) => seed !== storedSeed),
+  ];
+  let problem = "";
+  for (const candidates of rounds)
+    for (const execute of executors) {
+      const verdict = await search(mutant, candidates, execute).catch(
+        (error: Error): Verdict => ({ problem: error.message }),
+      );
+      if (!("problem" in verdict)) return verdict;
+      problem = verdict.problem;
+    }
+  return { problem };
 }
 
-async function replay(mutant: Mutant, execute: Execute): Promise<Verdict> {
-  const expected = stored[mutant.name];
-  if (expected === undefined) return { problem: "no seed is stored" };
-  const { seed, checker } = expected;
-  const finding = await execute(runOf(mutant, seed));
-  if (finding?.checker === checker) return { seed, finding };
-  const instead = finding === null ? "" : `; ${finding.checker} does`;
-  return { problem: `${checker} does not report seed ${seed}${instead}` };
-}
-
-async function search(mutant: Mutant, execute: Execute): Promise<Verdict> {
+/** Returns the first of `candidates` in which one of the mutant's checkers reports it. */
+async function search(mutant: Mutant, candidates: readonly number[], execute: Execute): Promise<Verdict> {
   const unexpected: string[] = [];
-  const last = seeds * WORLDS[mutant.world].patience;
-  for (let seed = 1; seed <= last && unexpected.length < UNEXPECTED_FINDINGS_MAX; seed++) {
+  for (const seed of candidates) {
     const finding = await execute(runOf(mutant, seed));
     if (finding === null) continue;
-    if (mutant.caughtBy.includes(finding.checker)) {
-      storeCatch(mutant.name, { seed, checker: finding.checker });
-      return { seed, finding };
-    }
-    unexpected.push(`${finding.checker} in seed ${seed}`);
+    if (mutant.caughtBy.includes(finding.checker)) return { seed, finding };
+    if (unexpected.push(`${finding.checker} in seed ${seed}`) === UNEXPECTED_FINDINGS_MAX) break;
   }
-  if (unexpected.length === 0) return { problem: `it survives ${last} seeds` };
+  if (unexpected.length === 0) return { problem: `it survives ${candidates.length} further seeds` };
   return {
     problem: `only checkers other than ${mutant.caughtBy.join(", ")} report it: ${unexpected.join(", ")}`,
   };

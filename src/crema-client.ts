@@ -27,7 +27,7 @@ export class CremaClient extends CremaCache {
    * even if all of `nodes` are replaced.
    *
    * Rejects with `TypeError` or `RangeError` for invalid options, with CREMA_PROTOCOL if the cluster is below
-   * version 8, and with CREMA_UNREACHABLE, CREMA_ABORTED, CREMA_NOT_AUTHENTICATED, CREMA_SECRET_MISMATCH,
+   * version 9, and with CREMA_UNREACHABLE, CREMA_ABORTED, CREMA_NOT_AUTHENTICATED, CREMA_SECRET_MISMATCH,
    * CREMA_SECRET_INVALID or CREMA_CERTIFICATE_INVALID.
    */
   static async connect(options: GivenClientOptions): Promise<CremaClient> {

@@ -1,4 +1,4 @@
-# A tag such as v0.9.0 pushes the container image, and drafts a release with the npm package and the Helm chart.
+# A tag such as v0.10.0 pushes the container image, and drafts a release with the npm package and the Helm chart.
 # Nothing goes to the npm registry, because the name crema-node there does not belong to this project.
 name: release
 

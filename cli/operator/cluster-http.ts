@@ -76,8 +76,7 @@ export interface PutBackAnswer {
     readonly users: number;
     readonly createdUsers: readonly string[];
     readonly replacedUsers: readonly string[];
-    /** Nodes of 0.8.0 omit this. */
-    readonly deletedUsers?: readonly string[];
+    readonly deletedUsers: readonly string[];
     readonly settings: number;
     readonly keptUser: string | null;
   };
@@ -138,10 +137,7 @@ export class ClusterHttp {
   async status(timeoutMs = STATUS_TIMEOUT_MS, signal?: AbortSignal): Promise<ClusterStatus> {
     const request: ServerRequest = { method: "GET", path: "/status", timeoutMs };
     const answer = await this.#exchange(signal === undefined ? request : { ...request, signal });
-    const status: ClusterStatus = this.parse(accepted(answer).toString());
-    if (status.problemList === undefined)
-      throw new CommandFailed(`${this.address} runs a release before 0.8.0; use the crema of that release`);
-    return status;
+    return this.parse(accepted(answer).toString());
   }
 
   /** `reason` is null when the node can serve; `problems` are there all the same. */
@@ -376,16 +372,12 @@ export class ClusterHttp {
     return this.parse((await this.#order(path, order)).toString());
   }
 
-  /** What the cluster holds. Throws `CommandFailed` if the node has no cluster, or one that is too old for backups. */
+  /** What the cluster holds. Throws `CommandFailed` if the node has no cluster. */
   async contents(): Promise<ClusterContents> {
     const answer = await this.#exchange({ method: "GET", path: "/backup", timeoutMs: BACKUP_TIMEOUT_MS });
     const contents: ClusterContents = this.parse(accepted(answer).toString());
     if (contents.clusterId === null)
       throw new CommandFailed(`${this.address} does not belong to a cluster yet`);
-    if (contents.cut === undefined)
-      throw new CommandFailed(
-        "the cluster's version is too old for this crema: use the crema of 0.8.0, or run 0.8.0 on all nodes and then 'crema upgrade'",
-      );
     return contents;
   }
 

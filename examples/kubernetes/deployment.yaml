@@ -13,8 +13,8 @@ metadata:
     app.kubernetes.io/instance: crema-memory
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema-memory
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -29,8 +29,8 @@ metadata:
     app.kubernetes.io/instance: crema-memory
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema-memory
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 ---
 # The nodes find each other by listing the pods of their namespace. This also shows them the pods' plain environment variables, but no Secret.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -41,8 +41,8 @@ metadata:
     app.kubernetes.io/instance: crema-memory
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema-memory
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 rules:
   - apiGroups: [""]
     resources: ["pods"]
@@ -56,8 +56,8 @@ metadata:
     app.kubernetes.io/instance: crema-memory
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema-memory
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -76,8 +76,8 @@ metadata:
     app.kubernetes.io/instance: crema-memory
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema-memory
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
     prometheus-job: crema-memory
 spec:
   clusterIP: None
@@ -104,8 +104,8 @@ metadata:
     app.kubernetes.io/instance: crema-memory
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema-memory
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 spec:
   type: ClusterIP
   selector:
@@ -130,8 +130,8 @@ metadata:
     app.kubernetes.io/instance: crema-memory
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema-memory
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 spec:
   replicas: 3
   # An update starts a new pod first, and gives it time to receive replicas before an old one stops.
@@ -150,8 +150,8 @@ spec:
         app.kubernetes.io/instance: crema-memory
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: crema-memory
-        app.kubernetes.io/version: 0.9.0
-        helm.sh/chart: crema-0.9.0
+        app.kubernetes.io/version: 0.10.0
+        helm.sh/chart: crema-0.10.0
     spec:
       # A Service named crema would otherwise set CREMA_PORT=tcp://..., which crema-node rejects.
       enableServiceLinks: false
@@ -185,7 +185,7 @@ spec:
           matchLabelKeys: [pod-template-hash]
       containers:
         - name: crema-node
-          image: "crema-node:0.9.0"
+          image: "crema-node:0.10.0"
           env:
             # Nodes advertise their address instead of their name, because gossip spreads a new address faster than DNS does.
             - name: POD_IP

@@ -13,8 +13,8 @@ metadata:
     app.kubernetes.io/instance: crema
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -29,8 +29,8 @@ metadata:
     app.kubernetes.io/instance: crema
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 ---
 # This Service names all pods, for seeds and Prometheus. It includes those that are not ready, as all are before the cluster is founded.
 apiVersion: v1
@@ -42,8 +42,8 @@ metadata:
     app.kubernetes.io/instance: crema
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
     prometheus-job: crema
 spec:
   clusterIP: None
@@ -70,8 +70,8 @@ metadata:
     app.kubernetes.io/instance: crema
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 spec:
   type: ClusterIP
   selector:
@@ -96,8 +96,8 @@ metadata:
     app.kubernetes.io/instance: crema
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: crema
-    app.kubernetes.io/version: 0.9.0
-    helm.sh/chart: crema-0.9.0
+    app.kubernetes.io/version: 0.10.0
+    helm.sh/chart: crema-0.10.0
 spec:
   replicas: 3
   serviceName: crema-peers
@@ -122,8 +122,8 @@ spec:
         app.kubernetes.io/instance: crema
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: crema
-        app.kubernetes.io/version: 0.9.0
-        helm.sh/chart: crema-0.9.0
+        app.kubernetes.io/version: 0.10.0
+        helm.sh/chart: crema-0.10.0
     spec:
       # A Service named crema would otherwise set CREMA_PORT=tcp://..., which crema-node rejects.
       enableServiceLinks: false
@@ -153,7 +153,7 @@ spec:
               app.kubernetes.io/name: "crema"
       containers:
         - name: crema-node
-          image: "crema-node:0.9.0"
+          image: "crema-node:0.10.0"
           env:
             # Nodes advertise their address instead of their name, because gossip spreads a new address faster than DNS does.
             - name: POD_IP

@@ -81,11 +81,6 @@ export class VirtualClock implements Clock {
     this.onEntered?.(process, entry, detail);
   }
 
-  /** Timers that are set and neither due nor cancelled. */
-  get pendingTimers(): number {
-    return this.#queue.size;
-  }
-
   /** Lets `durationMs` pass, both ends included. */
   async runFor(durationMs: number): Promise<void> {
     await this.#run(this.#nowMs + durationMs, null);

@@ -209,14 +209,6 @@ describe("crema", () => {
     });
   });
 
-  it("names the step to take if the node's release sends no list of problems", async () => {
-    answer = (_request, response) =>
-      void response.end(JSON.stringify(exampleStatus({ problemList: undefined })));
-    await expect(run(["status"])).rejects.toThrow(
-      "runs a release before 0.8.0; use the crema of that release",
-    );
-  });
-
   it("pauses, resumes and shows the rebalancing", async () => {
     answer = ({ url }, response) =>
       void response.end(JSON.stringify(url === "/status" ? exampleStatus() : exampleRebalance()));

@@ -50,8 +50,8 @@ async function volumes() {
 /** One release lives from the chart of 0.6.0 until it is uninstalled. Its name is not the one that a new installation would give its objects. */
 async function oldRelease(password) {
   const load = new WriteLoad(["shop.default.svc.cluster.local"], password);
-  await step("Kubernetes: install 0.8.0 with the chart of 0.6.0", async () => {
-    await helm("shop", OLD_CHART, "--set image.tag=0.8.0");
+  await step("Kubernetes: install 0.9.0 with the chart of 0.6.0", async () => {
+    await helm("shop", OLD_CHART, "--set image.tag=0.9.0");
     await untilReady("shop");
     return load.verify();
   });

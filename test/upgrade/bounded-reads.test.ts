@@ -1,6 +1,6 @@
-/** Nodes of the last release confirm the replica of a new one, and answer its client's reads of any age. */
-import { expect, it, onTestFinished } from "vitest";
-import { CremaClient } from "../../src/client-index.ts";
+/** Nodes of the last release confirm the replica of a new one. */
+import { expect, it } from "vitest";
+import { redisAt } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { LAST_RELEASE, oldRelease } from "./old-release.ts";
@@ -11,10 +11,7 @@ it(`a node among those of ${LAST_RELEASE} reads locally, until they are gone`, a
   const cluster = new TestCluster();
   const first = cluster.launch(FLAGS, [], [], oldRelease(context));
   const { cluster: seed } = await first.untilReady();
-  const client = await CremaClient.connect({ nodes: [seed] });
-  onTestFinished(() => client.close());
-  await client.put("key", "value");
-  expect(await client.get("key", { allowStale: true })).toBe("value");
+  await redisAt(first).set("key", "value");
   await cluster.launch({ seed, ...FLAGS }, [], [], oldRelease(context)).untilReady();
   const member = await cluster.add({ seed, ...FLAGS });
   await cluster.untilSettled();

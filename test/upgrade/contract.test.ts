@@ -12,15 +12,9 @@ import { importFrom, LAST_RELEASE, oldRelease } from "./old-release.ts";
 import { runProgram } from "./program-of-0.1.0.ts";
 
 /** The defaults that the changelog lists as changed. */
-const CHANGED_DEFAULTS = {
-  pipelineOrder: "redis",
-  replicaMaxLagMs: 30_000,
-  evictionPolicy: "none",
-  clusterEnabled: "no",
-  shards: "auto",
-};
+const CHANGED_DEFAULTS = {};
 /** The routes that the changelog lists as removed. */
-const REMOVED_ROUTES = ["GET /backup/shards/<shard>"];
+const REMOVED_ROUTES = [];
 
 const including = (names) => expect.arrayContaining([...names]);
 const namesOf = (list) => list.map(({ name }) => name);

@@ -11,7 +11,7 @@ import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { importFrom, NEW_RELEASE, oldRelease } from "./old-release.ts";
 
-const STEP = "upgrade all clients and then all nodes to 0.8.0, and run 'crema upgrade'";
+const STEP = "upgrade all clients and then all nodes to 0.9.0, and run 'crema upgrade'";
 const REFUSED = { code: "CREMA_PROTOCOL", message: expect.stringContaining("'crema upgrade'") };
 const FLAGS = { "dead-grace": "60s" };
 
@@ -25,24 +25,24 @@ const untilSays = (node: NodeProcess, words: string): Promise<boolean> =>
 const formatOf = (folder: string): number =>
   JSON.parse(readFileSync(join(folder, "crema.json"), "utf8")).format;
 
-/** Three machines of 0.7.0 with one key. */
+/** Three machines of 0.8.0 with one key. */
 async function oldFleet(context): Promise<DurableFleet> {
-  const fleet = await DurableFleet.start(3, FLAGS, oldRelease(context, "0.7.0"));
+  const fleet = await DurableFleet.start(3, FLAGS, oldRelease(context, "0.8.0"));
   await redisAt(fleet.node(0)).set("kept", "yes");
   return fleet;
 }
 
-/** Three machines that run 0.8.0 at cluster version 7. */
+/** Three machines that run 0.9.0 at cluster version 8. */
 async function fleetBeforeUpgrade(context): Promise<DurableFleet> {
   const fleet = await oldFleet(context);
   await fleet.kill([0, 1, 2]);
-  fleet.folder = oldRelease(context, "0.8.0");
+  fleet.folder = oldRelease(context, "0.9.0");
   await fleet.startStopped();
   fleet.folder = undefined;
   return fleet;
 }
 
-it.for(["0.1.0", "0.2.0", "0.7.0"])(
+it.for(["0.1.0", "0.2.0", "0.8.0"])(
   "nodes and clients of %s and of this release refuse each other",
   async (release, context) => {
     const old = oldRelease(context, release);
@@ -71,7 +71,7 @@ it("new seeds found nothing while an old one answers, and the old one founds not
   const cluster = new TestCluster();
   const ports = (await freePorts(3)).map(String);
   const seed = ports.map((port) => `127.0.0.1:${port}`).join();
-  const old = cluster.launch({ seed, port: ports[0] }, [], [], oldRelease(context, "0.7.0"));
+  const old = cluster.launch({ seed, port: ports[0] }, [], [], oldRelease(context, "0.8.0"));
   await untilSays(old, "cannot be reached");
   const nodes = ports.slice(1).map((port) => cluster.launch({ seed, port }));
   for (const node of nodes) await untilSays(node, STEP);
@@ -79,14 +79,14 @@ it("new seeds found nothing while an old one answers, and the old one founds not
   // Two seeds of three would found a cluster without the successor while it starts.
   for (const node of nodes) node.signal("SIGSTOP");
   await old.kill();
-  const successor = cluster.launch({ seed, port: ports[0] }, [], [], oldRelease(context, "0.8.0"));
+  const successor = cluster.launch({ seed, port: ports[0] }, [], [], oldRelease(context, "0.9.0"));
   await untilSays(successor, "cannot be reached");
   for (const node of nodes) node.signal("SIGCONT");
   await successor.untilReady();
   await cluster.untilSettled();
 });
 
-it("a new node waits beside 0.8.0 at version 7, and joins after 'crema upgrade'", async (context) => {
+it("a new node waits beside 0.9.0 at version 8, and joins after 'crema upgrade'", async (context) => {
   const fleet = await fleetBeforeUpgrade(context);
   const seed = fleet.node(0).ready.cluster;
   const joiner = fleet.cluster.launch({ seed });
@@ -99,9 +99,9 @@ it("a new node waits beside 0.8.0 at version 7, and joins after 'crema upgrade'"
     errors: expect.stringContaining("'crema upgrade'"),
   });
   const { clusterVersion, members } = await fleet.node(0).status();
-  expect([clusterVersion, members.filter(({ state }) => state !== "joining").length]).toEqual([7, 3]);
+  expect([clusterVersion, members.filter(({ state }) => state !== "joining").length]).toEqual([8, 3]);
 
-  expect(await cremaOf(oldRelease(context, "0.8.0"), fleet.node(0), "upgrade")).toMatchObject({ code: 0 });
+  expect(await cremaOf(oldRelease(context, "0.9.0"), fleet.node(0), "upgrade")).toMatchObject({ code: 0 });
   await joiner.untilReady();
   expect(await redisAt(joiner).get("kept")).toBe("yes");
   expect((await joiner.status()).clusterVersion).toBe(CLUSTER_VERSION_MIN);
@@ -114,7 +114,7 @@ it("a member waits with its directory unchanged, and returns under its id after 
   await fleet.stop(2);
   const member = fleet.launch(2);
   await untilSays(member, "run 'crema upgrade'");
-  expect(formatOf(fleet.dataDir(2))).toBe(7);
+  expect(formatOf(fleet.dataDir(2))).toBe(8);
 
   expect(await crema(fleet.node(0), "upgrade")).toMatchObject({ code: 0, errors: "" });
   expect(await member.untilReady()).toMatchObject({ nodeId });
@@ -147,11 +147,11 @@ it("a member that has started alone takes no part in the old fleet that starts a
   await fleet.kill([0, 1, 2]);
   const member = fleet.launch(2);
   await expect.poll(() => formatOf(fleet.dataDir(2))).toBe(CLUSTER_VERSION_MIN);
-  fleet.folder = oldRelease(context, "0.8.0");
+  fleet.folder = oldRelease(context, "0.9.0");
   await Promise.all([0, 1].map((at) => fleet.launch(at).untilReady()));
   await expect.poll(() => redisAt(fleet.node(0)).set("later", "yes")).toBe("OK");
   expect(member.isReady).toBe(false);
-  expect((await fleet.node(0).status()).clusterVersion).toBe(7);
+  expect((await fleet.node(0).status()).clusterVersion).toBe(8);
 
   await expect.poll(async () => (await crema(fleet.node(0), "upgrade")).code).toBe(0);
   await member.untilReady();

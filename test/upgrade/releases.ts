@@ -1,7 +1,7 @@
 /** Released programs, built from the history of this repository by `.ci/install`, to be run beside the current one. */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { TOOL_CACHE } from "../support/tool-cache.ts";
 
@@ -17,9 +17,9 @@ export type ReleasedBuild =
   | { readonly folder: string; readonly missing: null }
   | { readonly folder: null; readonly missing: string };
 
-/** Returns the command of Node.js for a node of the package in `folder`, if that is a release. An upgrade thus changes the runtime too. */
+/** Returns the command of Node.js for a node of the package in `folder`, if that is a release before 0.9.0, whose users had Node.js 20. */
 export function runtimeOfRelease(folder: string): readonly string[] | null {
-  if (!folder.startsWith(join(TOOL_CACHE, "release-"))) return null;
+  if (dirname(folder) !== TOOL_CACHE || !/^release-0\.[1-8]\./.test(basename(folder))) return null;
   // The flags mean the same to that version as `SHORT_LIFE`.
   return [join(TOOL_CACHE, "bin/node-20"), "--interrupt-budget=600000", "--min-semi-space-size=16"];
 }

@@ -10,7 +10,6 @@ import type { TestCluster } from "../integration/harness.ts";
 import { WriteLoad } from "../integration/load.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
-import { connect } from "../integration/workers/machines.ts";
 import { amount } from "../support/amount.ts";
 import { RespClient } from "../support/resp-client.ts";
 import { LAST_RELEASE, NEW_RELEASE, oldRelease } from "./old-release.ts";
@@ -112,7 +111,6 @@ it(`three durable machines go from ${LAST_RELEASE} to the new release, back, and
   await roll(fleet, clients, undefined, back);
   expect(ids()).toEqual(before);
   expect(await releasesAt(fleet.node(0))).toEqual([NEW_RELEASE, NEW_RELEASE, NEW_RELEASE]);
-  expect(members.flatMap((member) => fleet.payloadFiles(member))).toEqual([]);
   expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
   expect(await crema(fleet.node(1), "check-replicas")).toMatchObject({ code: 0, errors: "" });
   await clients.goOn();
@@ -148,43 +146,12 @@ it(`three machines of ${LAST_RELEASE} without disks are replaced one by one unde
   await clients.end([0, 1, 2].map((member) => fleet.node(member)));
 });
 
-it(`a cache of ${LAST_RELEASE} without a preset keeps its shards and its eviction by the steps of the changelog`, async (context) => {
-  const flags = { ...FLAGS, shards: "", "data-dir": "", "max-memory": "256mb" };
-  const fleet = await DurableFleet.start(3, flags, oldRelease(context));
-  expect(await crema(fleet.node(0), "config", "set", "cluster-wide-commands", "yes")).toMatchObject({
-    code: 0,
-  });
-  const clients = new Clients(fleet.respPorts);
-  for (const step of ["set maxmemory-policy allkeys-lru", "unset cluster-wide-commands"])
-    expect(await crema(fleet.node(0), "config", ...step.split(" "))).toMatchObject({ code: 0 });
-  await roll(fleet, clients, undefined);
-  expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
-  await clients.goOn();
-  const nodes = [0, 1, 2].map((member) => fleet.node(member));
-  await clients.end(nodes);
-  expect(JSON.parse(await nodes[0].httpText("/admin/reshard"))).toMatchObject({
-    shardCount: 16,
-    autoShards: false,
-  });
-  for (const node of nodes) {
-    const client = await connect(node);
-    expect(await client.ask("CONFIG", "GET", "maxmemory-policy")).toEqual([
-      "maxmemory-policy",
-      "allkeys-lru",
-    ]);
-    expect(await client.ask("CONFIG", "GET", "appendonly")).toEqual(["appendonly", "no"]);
-  }
-});
-
-it(`a store of ${LAST_RELEASE} in memory moves to default directories under load, and then survives a kill of all`, async (context) => {
+it(`a store of ${LAST_RELEASE} keeps its default directories under load, and then survives a kill of all`, async (context) => {
   const flags = { ...FLAGS, shards: "", "data-dir": "", preset: "store", "max-memory": "256mb" };
   const fleet = await DurableFleet.start(3, flags, oldRelease(context));
   const clients = new Clients(fleet.respPorts);
   await roll(fleet, clients, undefined);
   expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
-  await waitUntil("the cluster is durable", 30_000, async () =>
-    /disk/.test((await crema(fleet.node(0), "config", "get", "durability")).output),
-  );
   await clients.goOn();
   await clients.stop();
   await fleet.kill([0, 1, 2]);

@@ -23,11 +23,6 @@ export class Outbox {
     return this.#open.some(({ type }) => type === "append-request");
   }
 
-  /** Messages waiting for a receipt. */
-  get heldCount(): number {
-    return this.#held.length;
-  }
-
   send(message: RaftMessage): void {
     // Mostly there is one: an array that grows would take room for seventeen.
     if (this.#open.length === 0) this.#open = [message];

@@ -11,7 +11,7 @@ export type StoredUsers = ReadonlyMap<string, string>;
 
 /**
  * The stored rules of a deleted user. They hide the local users of that name, and keep a restore from creating the user again. The rules
- * of other users are never this short, and release 0.8.0 reads these as a disabled user.
+ * of other users are never this short.
  */
 export const DELETED = "off";
 /** Older deletions are forgotten, unless they hide a local user. */

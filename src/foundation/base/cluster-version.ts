@@ -7,45 +7,14 @@
  */
 
 /** Oldest and newest cluster version that this program speaks. */
-export const CLUSTER_VERSION_MIN = 8;
-export const CLUSTER_VERSION_MAX = 9;
+export const CLUSTER_VERSION_MIN = 9;
+export const CLUSTER_VERSION_MAX = 10;
 
 /** The version of release 0.1.0. The handshake and the founding probe work with every release from there. */
 export const CLUSTER_VERSION_FIRST = 1;
 
 /** The version that each feature of the wire needs. A name goes, with its other branch, when {@link CLUSTER_VERSION_MIN} reaches it. */
-export const SINCE = Object.freeze({
-  /** The request kind `stale-read`. */
-  staleReads: 9,
-  /** A lane tells its leader that delayed writes are overdue. */
-  overdueWrites: 9,
-  /** The call with which a read replica fetches the cluster's users. */
-  replicaUsers: 9,
-  /** The default step limit of scripts, during which older members would close their links. */
-  longScripts: 9,
-  /** The scripts of `SCRIPT LOAD` are pinned, in log entries and snapshots. */
-  pinnedScripts: 9,
-  /** Plain messages are numbered, and a node asks their sender which ones it has missed. */
-  numberedMessages: 9,
-  /** Leaders report how far each replica has their log, for `WAIT`. */
-  replicaProgress: 9,
-  /** Members pass their requests to the `MONITOR` clients of others. */
-  clusterMonitors: 9,
-  /** The query `last-change`. */
-  lastChanges: 9,
-  /** Shards keep the key of a condition from expiring until its part has run, so the coordinator need not ask for that. */
-  conditionsAtVote: 9,
-  /** The internal command `await-turn`. */
-  reservedTurns: 9,
-  /** Leases of keys, tickets as conditions of transactions, and the values of elections. */
-  keyLeases: 9,
-  /** Members say whether they have a data directory. */
-  durability: 9,
-  /** Shards add to an integer of the `packed` codec. */
-  packedCounters: 9,
-  /** The query `key-range`. */
-  keyRanges: 9,
-});
+export const SINCE = Object.freeze({});
 
 /** Cluster versions that a program speaks, both ends included. */
 export interface VersionRange {
@@ -63,7 +32,7 @@ export interface VersionGate {
   allows(needed: number): boolean;
 }
 
-/** The oldest release that speaks `version`, such as "0.2.0", or "newer than 0.9.0" if this program does not know the version. */
+/** The oldest release that speaks `version`, such as "0.2.0", or "newer than 0.10.0" if this program does not know the version. */
 export function firstRelease(version: number): string {
   return version <= CLUSTER_VERSION_MAX
     ? `0.${version}.0`

@@ -50,7 +50,7 @@ export const LIBRARIES_BYTES_MAX = 4 * 1024 * 1024;
 export const LIBRARY_STEPS_MAX = 1_000_000;
 /** The default of `script-max-steps`, roughly the operations of one run. Four million short commands take that, and about 5 s in Redis. */
 export const SCRIPT_STEPS_DEFAULT = 1_200_000_000;
-/** The step limit of a script below cluster version 9 and on read replicas, and the most that a script counts towards its command and entry. */
+/** The step limit of a script in entries below cluster version 9 and on read replicas, and the most that a script counts towards its command and entry. */
 export const SCRIPT_STEPS_MAX = 60_000_000;
 /** Text and tables that one run of a script may make, whether it still needs them or not. */
 export const SCRIPT_MEMORY_BYTES_MAX = 128 * 1024 * 1024;

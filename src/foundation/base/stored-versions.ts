@@ -104,4 +104,6 @@ export const STORED_SINCE = Object.freeze({
   packedCounters: 9,
   /** Rate limits and load guards leave a key alone whose value they have not written. */
   foreignKeysKept: 9,
+  /** No key counts as the holder of a lock or semaphore. */
+  plainLockKeys: 10,
 });

@@ -475,14 +475,14 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "request timeout, including forwarding and retries",
   }),
   /**
-   * The order in which pipelined Redis commands take effect. `redis`, also called `strict`: as they were sent. `shard`: only within
+   * The order in which pipelined Redis commands take effect. `redis`: as they were sent. `shard`: only within
    * each shard, which is faster for bulk loads. `CLIENT ORDER` overrides this for one connection.
    */
-  pipelineOrder: choice(["redis", "shard", "strict"], {
+  pipelineOrder: choice(["redis", "shard"], {
     flag: "pipeline-order",
     group: "process",
     placeholder: "order",
-    meaning: "of pipelines: redis or strict (as sent), or shard (per shard)",
+    meaning: "of pipelines: redis (as sent) or shard (per shard)",
   }),
   /**
    * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks. The cluster setting `read-leases`

@@ -4,7 +4,6 @@
  */
 // @public
 
-import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
 import { packValue, unpackValue } from "../../foundation/encoding/packed-values.ts";
@@ -107,8 +106,6 @@ export class CacheApi {
   readonly writeListeners = new Set<(key: string | null) => void>();
   readonly collections: CollectionCommands;
   readonly pace: ReadPace;
-  /** The cluster version as far as it is known. A client knows it once it has connected. */
-  readonly version: VersionGate;
   readonly #shardApi: EmbeddedApi;
   readonly #clock: Pick<Clock, "nowMs">;
   /** Of a call that names none. */
@@ -121,9 +118,7 @@ export class CacheApi {
     shardApi: EmbeddedApi,
     defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
     clock: Pick<Clock, "defer" | "nowMs">,
-    version: VersionGate,
   ) {
-    this.version = version;
     this.pace = new ReadPace(clock);
     this.#shardApi = shardApi;
     this.#clock = clock;

@@ -1,10 +1,9 @@
 /**
- * `range`, `count`, and the listings behind namespaces and live maps. They use the ordered indexes of the shards. Before cluster version 9,
- * and if an index does not fit into a node's memory, they walk over all keys instead. Keys are binary strings unless they are called text.
+ * `range`, `count`, and the listings behind namespaces and live maps. They use the ordered indexes of the shards. If an index
+ * does not fit into a node's memory, they walk over all keys instead. Keys are binary strings unless they are called text.
  * @see docs/decisions/0084-ordered-ranges.md
  */
 import { numberArgument } from "../../foundation/base/arguments.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { GUARD_GLOB, GUARD_PREFIXES, guardedKeyOf } from "../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
@@ -242,7 +241,8 @@ class Listing implements ShardReads {
   }
 
   async count(range: KeyRange): Promise<number> {
-    const counted = (await this.#hasIndexes()) ? await new IndexedRange(this, range).count() : null;
+    await this.#connect();
+    const counted = await new IndexedRange(this, range).count();
     if (counted !== null) return counted[0] + (await this.confirm(counted[1].map(unsureRow), "keys")).length;
     let count = 0;
     for await (const rows of this.inOrder(range, () => ALL))
@@ -275,11 +275,10 @@ class Listing implements ShardReads {
     return found && { key, value: found[0], version: found[1] };
   }
 
-  async #hasIndexes(): Promise<boolean> {
+  async #connect(): Promise<void> {
     const { cache } = this.#source;
     if (cache.connecting !== null)
       await cache.connecting.run({ timeoutMs: this.#requestTimeoutMs, signal: this.#signal }, () => {});
-    return cache.version.allows(SINCE.keyRanges);
   }
 
   /** Yields pages from the indexes, and returns whether it has reached the end. */
@@ -288,7 +287,7 @@ class Listing implements ShardReads {
     range: KeyRange,
     wanted: () => number,
   ): AsyncGenerator<RangeRow[], boolean> {
-    if (!(await this.#hasIndexes())) return false;
+    await this.#connect();
     // A listing without a limit ends at the key that is last now. It might otherwise never catch up with a writer.
     let last: string | null = null;
     for (;;) {

@@ -3,7 +3,6 @@
  */
 
 import { nameArgument, nameOrNull, objectArgument } from "../../foundation/base/arguments.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { afterWrites, allWrites } from "../../foundation/base/partial-writes.ts";
 import { nextTurn } from "../../foundation/ports/clock.ts";
 import { limitArguments } from "../../requests/contracts/argument-counts.ts";
@@ -253,7 +252,7 @@ export class Namespace<Value, Input = Value> {
     const options = { ttlMs: cache.defaultTtlMs, ...this.#ttl, ...checkOptions(given, INCREMENT_OPTIONS) };
     if (cache.connecting !== null)
       return cache.connecting.run(options, (timeoutMs) => this.increment(key, by, { ...options, timeoutMs }));
-    const zero = this.#codec.zeroForShards(cache.version.allows(SINCE.packedCounters));
+    const zero = this.#codec.zeroForShards;
     if (zero !== null) return await cache.increment(at, step, options, zero);
     return await this.#updates.repeat(at, options, async (deadline) => {
       const found = await cache.lookUp(at, "linearizable", deadline.remaining());

@@ -77,10 +77,6 @@ export class ValueCodec<Value> {
     this.#given = codec === "packed" ? null : codec === "json" ? (JSON_CODEC as Codec<Value>) : codec;
   }
 
-  get isPacked(): boolean {
-    return this.#given === null;
-  }
-
   get #codec(): Codec<Value> {
     return this.#given ?? (this.#source().cache.packed as Codec<Value>);
   }
@@ -110,13 +106,13 @@ export class ValueCodec<Value> {
   }
 
   /**
-   * Returns the value with which a new counter begins, if shards can add to it. Otherwise null: the caller must read the counter, and write
+   * The value with which a new counter begins, if shards can add to it. Otherwise null: the caller must read the counter, and write
    * the result of {@link add}.
    */
-  zeroForShards(addsToPacked: boolean): CacheValue | null {
+  get zeroForShards(): CacheValue | null {
     if (this.#schema !== undefined) return null;
     if (this.#given === JSON_CODEC) return "0";
-    return this.#given === null && addsToPacked ? this.#codec.encode(0 as Value) : null;
+    return this.#given === null ? this.#codec.encode(0 as Value) : null;
   }
 
   /**

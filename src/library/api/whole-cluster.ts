@@ -1,8 +1,6 @@
 /** Calls of the typed API that concern several shards at one moment. */
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
-import { allWrites } from "../../foundation/base/partial-writes.ts";
 import { faultError, promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
@@ -38,43 +36,24 @@ export async function readSnapshot(
   const questions = parts.map(({ shard, keys }) => ({ shard, query: { type: "get-many", keys } }) as const);
   const [only, second] = questions;
   const { timeoutMs, signal } = limits;
-  try {
-    if (only !== undefined && second === undefined) {
-      const read = (sink: ReplySink): void =>
-        api.read(only.shard, only.query, "linearizable", timeoutMs, sink);
-      return [...((await promisedReply(read, signal)) as readonly Reply[])];
-    }
-    const answers = await allReplies((sink) => api.readAcrossShards(questions, timeoutMs, sink), signal);
-    const values = new Array<Reply>(keys.length).fill(null);
-    for (const [at, { positions }] of parts.entries())
-      for (const [place, position] of positions.entries())
-        values[position] = (answers[at] as readonly Reply[])[place] ?? null;
-    return values;
-  } catch (error) {
-    if (!isDenied(error)) throw error;
-    // A node of 0.8.0 lets a client with a user read only one key per query.
-    const steps = keys.map(
-      (key) => ({ shard: api.shardOf(key), command: null, query: { type: "get", key } }) as const,
-    );
-    return allReplies((sink) => api.transact(steps, [], timeoutMs, sink), signal);
+  if (only !== undefined && second === undefined) {
+    const read = (sink: ReplySink): void => api.read(only.shard, only.query, "linearizable", timeoutMs, sink);
+    return [...((await promisedReply(read, signal)) as readonly Reply[])];
   }
+  const answers = await allReplies((sink) => api.readAcrossShards(questions, timeoutMs, sink), signal);
+  const values = new Array<Reply>(keys.length).fill(null);
+  for (const [at, { positions }] of parts.entries())
+    for (const [place, position] of positions.entries())
+      values[position] = (answers[at] as readonly Reply[])[place] ?? null;
+  return values;
 }
 
 /** Removes the keys of database 0 from all shards at one moment, and returns their number. */
 export async function clearAllShards(api: RequestApi, { timeoutMs, signal }: Limits): Promise<number> {
   const command = { type: "clear-database", database: 0 } as const;
-  const sum = (counts: readonly Reply[]): number =>
-    counts.reduce<number>((all, count) => all + Number(count), 0);
   const steps = api.shardMap.ids.map((shard) => ({ shard, command, query: null }));
-  try {
-    return sum(await allReplies((sink) => api.transact(steps, [], timeoutMs, sink), signal));
-  } catch (error) {
-    if (!isDenied(error)) throw error;
-    // A node of 0.8.0 lets a client with a user clear only one shard at a time.
-    const clear = (shard: ShardId): Promise<Reply> =>
-      promisedReply((sink) => api.write(shard, command, timeoutMs, sink), signal);
-    return sum(await allWrites(api.shardMap.ids.map(clear)));
-  }
+  const counts = await allReplies((sink) => api.transact(steps, [], timeoutMs, sink), signal);
+  return counts.reduce<number>((all, count) => all + Number(count), 0);
 }
 
 async function allReplies(
@@ -84,8 +63,4 @@ async function allReplies(
   const replies = (await promisedReply(ask, signal)) as Reply[];
   for (const reply of replies) if (reply instanceof ErrorReply) throw faultError(reply);
   return replies;
-}
-
-function isDenied(error: unknown): boolean {
-  return error instanceof CremaError && error.code === "CREMA_NOT_ALLOWED" && !error.ambiguous;
 }

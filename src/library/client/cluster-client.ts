@@ -262,7 +262,6 @@ export class ClusterClient {
       new MeteredRequests(new UploadOrder(this.router, clock), this.#reporter, clock),
       settings,
       clock,
-      this.#version,
     );
     const keyspaces = remoteKeyspaces({
       calls: this.#calls,

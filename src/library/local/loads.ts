@@ -30,7 +30,7 @@ export interface StoreLoadContext {
   readonly setTtl: (ttlMs: number) => void;
 }
 
-/** Computes a value. A function whose `length` is 0 is called without the context, so that its default parameters apply. */
+/** Computes a value. */
 export type StoreLoad<Value> = (context: StoreLoadContext) => Value | PromiseLike<Value>;
 
 /** Options of {@link EmbeddedStore.getOrSet}. Without `loadTimeoutMs`, a loader is never aborted for its duration, but blocks other callers for only 30 seconds. */
@@ -75,14 +75,6 @@ export function resolveStoreLoadOptions(given: StoreLoadOptions = NO_OPTIONS): R
   const acceptsMiss = options.nullTtlMs !== undefined;
   const abortsLoader = options.loadTimeoutMs !== undefined;
   return { nullTtlMs, loadTimeoutMs, signal, timeoutMs, loadIfFull, ttlMs, acceptsMiss, abortsLoader };
-}
-
-/** Calls a loader, without the context if its `length` is 0: loaders for 0.4.0 and earlier got none, and may have default parameters. */
-export function callLoader<Value>(
-  load: StoreLoad<Value>,
-  context: StoreLoadContext,
-): Value | PromiseLike<Value> {
-  return load.length === 0 ? (load as () => Value)() : load(context);
 }
 
 type Wait = LoadWait<ResolvedStoreLoadOptions>;
@@ -262,7 +254,7 @@ class Flight {
         ttlMs = chosenMs;
       },
     };
-    const result = await this.#scope.run(() => callLoader(load, context));
+    const result = await this.#scope.run(() => load(context));
     if ((result === null || result === undefined) && this.owner.terms.acceptsMiss)
       return { value: null, ttlMs };
     const source = sourceOf(result);

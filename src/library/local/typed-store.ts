@@ -6,13 +6,7 @@ import type { ValueCodec } from "../api/value-codec.ts";
 import { checkStep } from "./arguments.ts";
 import { type CodecOptions, codecOf } from "./codecs.ts";
 import { Key } from "./engine/key.ts";
-import {
-  type AnyLoad,
-  callLoader,
-  type NullableLoadOptions,
-  type StoreLoad,
-  type StoreLoadOptions,
-} from "./loads.ts";
+import type { AnyLoad, NullableLoadOptions, StoreLoad, StoreLoadOptions } from "./loads.ts";
 import { type SetOptions, TTL_OPTIONS, type TtlOptions } from "./options.ts";
 import type { StoreKey, StoreValue, VersionedValue } from "./store-types.ts";
 import { binaryOf, sourceOf } from "./text.ts";
@@ -77,7 +71,7 @@ export class TypedStore<Value> {
     if (typeof load !== "function") throw new TypeError("load must be a function");
     const acceptsMiss = options?.nullTtlMs !== undefined;
     const loadEncoded: AnyLoad = async (context) => {
-      const value = await callLoader(load, context);
+      const value = await load(context);
       if (acceptsMiss && (value === null || value === undefined)) return null;
       // The copy is made at once, because a codec may reuse its buffer.
       return Buffer.from(sourceOf(this.#codec.encode(value as Value)));

@@ -5,7 +5,6 @@
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { FETCH_USERS, USER_LIST } from "../../fleet/cluster/settings/users-call.ts";
 import type { LogLevel } from "../../fleet/member/node-events.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
 import * as wire from "../../foundation/encoding/wire.ts";
@@ -83,13 +82,8 @@ export class SourceUsers {
 
   /** Fetches the users. Rejects if no member can confirm them. */
   async refresh(client: ClusterClient): Promise<void> {
-    const { clusterId, clusterVersion } = client.map as ClusterMap;
+    const { clusterId } = client.map as ClusterMap;
     const askedAtMs = this.#deps.clock.nowMs();
-    if (clusterVersion < SINCE.replicaUsers) {
-      this.#warnOnce("the cluster's users do not apply on this replica until 'crema upgrade' has run there");
-      if (this.list?.clusterId !== clusterId) await this.#adopt({ clusterId, hasRules: true, users: [] });
-      return;
-    }
     const known = this.#fetched?.client === client ? this.#fetched.version : 0;
     const { version, hasRules, ageMs, users } = await client.askAnyMember(FETCH_USERS, {
       version: known,

@@ -44,10 +44,6 @@ export class MemberTable {
     return this.#living.length;
   }
 
-  get deadCount(): number {
-    return this.#dead.length;
-  }
-
   get(id: NodeId): Member | undefined {
     return this.#slots.get(id)?.member;
   }

@@ -3,7 +3,6 @@
  * Never below what `wire/swim-codec` writes: a test holds the two together.
  */
 import { unreachable } from "../../foundation/base/assert.ts";
-import { MEMBER_META_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { memberMetaBytes, varintBytes } from "./member.ts";
 import type { SwimMessage } from "./messages.ts";
 
@@ -21,9 +20,6 @@ export const RUMOUR_KEY_BYTES_MAX = 64;
 
 /** The payload of a user's broadcast: fits one datagram beside a ping. */
 export const RUMOUR_PAYLOAD_BYTES_MAX = 1_024;
-
-/** The largest claim: room for it is always found in an otherwise empty packet. */
-export const CLAIM_BYTES_MAX = 1 + 8 + MEMBER_META_BYTES_MAX;
 
 /** Type 1, id 8, sequence 4 and the like, per kind of message. */
 export function messageBytes(message: SwimMessage): number {

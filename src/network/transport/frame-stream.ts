@@ -49,7 +49,7 @@ const LINGER_MS = 5_000;
  * one frame takes longer than that, or while this many bytes arrive and nothing is sent back.
  */
 const RECEIPT = Object.freeze({ everyMs: 250, bytesMin: 16 * 1024 });
-/** A receipt is a pong with a count of bytes and a flag for a slow frame. Release 0.8.0 takes it for a pong without times. */
+/** A receipt is a pong with a count of bytes and a flag for a slow frame. */
 export const RECEIPT_BYTES = 5;
 
 /**

@@ -3,7 +3,6 @@
  * what has changed. Whoever subscribes waits until the others know: a message that is published after that reaches them.
  */
 import { RETRY_MS } from "../../foundation/base/backoff.ts";
-import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -20,8 +19,6 @@ const FRAME_NAMES_BYTES_MAX = 64 * 1024;
 
 export interface MessagePeers {
   readonly clock: Clock;
-  /** It is absent on a server that has no peers. */
-  readonly version?: VersionGate;
   /** All other members, if they know of messages. */
   peers(): readonly NodeId[];
   /** Calls `waiter` once, when the link to `peer` is up or the present attempt has failed; perhaps at once. */

@@ -42,7 +42,7 @@ export const OP_CONFIRMED = 14;
 /** A member tells a client for how many milliseconds its subscriptions are live. */
 export const OP_LIVE = 15;
 
-// Between members, from `SINCE.numberedMessages`. @see gaps/gap-detector.ts
+// Between members. @see gaps/gap-detector.ts
 /** From the node with subscribers: the number of the last plain message that it has of this sender. */
 export const OP_CHECK_GAP = 16;
 /** Back, after the first check on a link: the number of a message, and the {@link Message}. */

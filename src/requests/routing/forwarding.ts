@@ -5,7 +5,6 @@
  */
 
 import type { LeaderTable } from "../../fleet/cluster/leader-table.ts";
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { groupOfShard, logIndex, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
@@ -142,7 +141,7 @@ export class Forwarding {
       const isResent = request.kind === "write" && request.uncertain > 0;
       const flags =
         (context === null ? 0 : TRACED) + (round === NO_ROUND ? 0 : IN_ROUND) + (isResent ? RESENT : 0);
-      writer.u8(KINDS.indexOf(kindOn(channel, request)) + flags);
+      writer.u8(KINDS.indexOf(request.sentAs) + flags);
       if (context !== null) writer.latin1(context);
       if (round !== NO_ROUND) writer.varint(round);
       writer.varint(request.shard);
@@ -445,7 +444,7 @@ export function sendOverdue(
   session: number,
   sequence: number,
 ): void {
-  if (channel === null || channel.terms.protocol < SINCE.overdueWrites) return;
+  if (channel === null) return;
   const writer = channel.beginFrame(FRAME_REQUESTS, "ahead");
   if (writer === null) return;
   writer.varint(session);
@@ -453,11 +452,6 @@ export function sendOverdue(
   writer.varint(shard);
   writer.varint(sequence);
   channel.endFrame();
-}
-
-/** The kind as which `request` is sent. A node of release 0.8.0 answers every local read at any age. */
-function kindOn(channel: Channel, { sentAs }: PendingRequest): RequestKind {
-  return sentAs === "stale-read" && channel.terms.protocol < SINCE.staleReads ? "local-read" : sentAs;
 }
 
 function positionIn(batch: RequestBatch, number: number): number {

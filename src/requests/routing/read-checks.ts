@@ -4,11 +4,10 @@
  * Reads that were sent to several shards in parallel, and pass this check, are therefore in the order in which they were sent.
  * @see docs/decisions/0083-order-across-shards.md
  */
-import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
-import { NO_MARK, type ReadChecker, type RequestApi } from "../contracts/request-api.ts";
+import type { ReadChecker, RequestApi } from "../contracts/request-api.ts";
 import type { Lanes } from "./lanes.ts";
 import type { RouterDeps } from "./router-deps.ts";
 
@@ -21,13 +20,13 @@ export interface ShardPosition {
 const BEGINNING: ShardPosition = Object.freeze({ index: 0, revision: 0 });
 
 export class ReadChecks implements ReadChecker {
-  readonly #node: Pick<RouterDeps, "shards" | "version">;
+  readonly #node: Pick<RouterDeps, "shards">;
   readonly #lanes: Lanes;
   readonly #router: Pick<RequestApi, "read">;
   /** The position in the latest reply of each shard that has reported one. */
   readonly #reported = new Map<ShardId, ShardPosition>();
 
-  constructor(node: Pick<RouterDeps, "shards" | "version">, lanes: Lanes, router: Pick<RequestApi, "read">) {
+  constructor(node: Pick<RouterDeps, "shards">, lanes: Lanes, router: Pick<RequestApi, "read">) {
     this.#node = node;
     this.#lanes = lanes;
     this.#router = router;
@@ -48,7 +47,6 @@ export class ReadChecks implements ReadChecker {
 
   markOf(shard: ShardId): number {
     const revision = this.#replicaOf(shard)?.revision;
-    if (revision === undefined && !this.#mayAskLeader) return NO_MARK;
     return Math.max(revision ?? 0, this.#reported.get(shard)?.revision ?? 0);
   }
 
@@ -74,10 +72,6 @@ export class ReadChecks implements ReadChecker {
       done(isUnchanged(mark, cache.revision, cache.lastChangeOf(keys)));
       return;
     }
-    if (!this.#mayAskLeader) {
-      done(false);
-      return;
-    }
     this.#router.read(shard, { type: "last-change", keys }, "linearizable", timeoutMs, {
       reply: (reply: Reply) => {
         if (!Array.isArray(reply)) {
@@ -91,10 +85,6 @@ export class ReadChecks implements ReadChecker {
       // The caller repeats the later reads, which report the failure if it lasts.
       fail: () => done(false),
     });
-  }
-
-  get #mayAskLeader(): boolean {
-    return this.#node.version?.allows(SINCE.lastChanges) === true;
   }
 
   #replicaOf(shard: ShardId): CacheMachine | undefined {

@@ -43,7 +43,6 @@ export function replicaSource(
       options,
       clock,
       // A replica answers every request itself.
-      { allows: (needed) => needed <= CLUSTER_VERSION_MAX },
     ),
     clock,
     router: Object.assign(replica.requests, { locks, tracer: null }),

@@ -160,7 +160,7 @@ export class Servers {
           fsync: fsyncPolicy(fsync).type,
           clusterEnabled: options.clusterEnabled,
         },
-        pipelineOrder: pipelineOrder === "shard" ? pipelineOrder : ("redis" as const),
+        pipelineOrder,
         users: access.users,
         userStore: access.store,
       };

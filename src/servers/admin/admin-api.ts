@@ -84,7 +84,7 @@ export interface AdminApi {
   /** Whether this node may be stopped now, and what that would cost. */
   safeToStop(): Promise<StopVerdict>;
   clusterStatus(): Promise<ClusterStatus>;
-  /** By shard; null where no current leader has responded. Needs `SINCE.replicaProgress`. */
+  /** By shard; null where no current leader has responded. */
   replicaProgress(): Promise<readonly (ShardProgress | null)[]>;
   /** As far as this node knows, at once. */
   members(): readonly MemberStatus[];

@@ -22,7 +22,7 @@ import type { AccessRules, UserRights } from "../../network/transport/logins.ts"
 import { keyPositions } from "../../storage/shard/execution/command-metadata.ts";
 import { checkedCommand } from "../../storage/shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
-import { lockName } from "../../storage/shard/locks/key-leases.ts";
+import { lockName } from "../../storage/shard/locks/lock-names.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply } from "../../storage/shard/reply.ts";

@@ -10,9 +10,6 @@ export interface Logger {
   error(fields: object, text: string): void;
 }
 
-/** A logger that says nothing. */
-export const SILENT_LOGGER: Logger = Object.freeze({ debug() {}, info() {}, warn() {}, error() {} });
-
 /** A logger that writes each line, fields behind the text, through one function. */
 export function lineLogger(write: (level: keyof Logger, line: string) => void): Logger {
   const lines = (level: keyof Logger) => (fields: object, text: string) => {

@@ -45,13 +45,6 @@ export function redisModeOf({ mode, settings }: RespServices): RespServices["mod
  */
 export type PipelineOrder = "redis" | "shard";
 
-/** The names by which users choose an order. */
-export const PIPELINE_ORDERS: ReadonlyMap<string, PipelineOrder> = new Map([
-  ["redis", "redis"],
-  ["shard", "shard"],
-  ["strict", "redis"],
-]);
-
 export interface RespServices {
   /** A Sentinel port has no data, so every authenticated user may use all its commands and channels. */
   readonly mode: "standalone" | "sentinel";

@@ -7,7 +7,7 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import type { Lock, LockOptions } from "../../library/api/locks/lock.ts";
-import { lockName, semaphoreName } from "../../storage/shard/locks/key-leases.ts";
+import { lockName, semaphoreName } from "../../storage/shard/locks/lock-names.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Program } from "../program.ts";
 import { drawDurationMs, type Fault } from "./fault.ts";

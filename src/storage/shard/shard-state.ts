@@ -137,8 +137,6 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   /** null until an entry of cluster version 3 has carried some. */
   clockMarks: ClockMarks | null = null;
   appliedIndex = 0;
-  /** Since this entry, or an earlier one, no transaction over several shards has changed this one. A replica's own. */
-  widelyChangedIndex = 0;
   readonly lastChanges = new LastChanges();
   /** No tag mark that was set after this machine time has been evicted. Each replica has its own value. */
   marksCompleteSinceMs = Number.NEGATIVE_INFINITY;

@@ -199,17 +199,6 @@ describe("crema backup", () => {
     expect(await readdir(folder)).toEqual([]);
   });
 
-  it("names the step to take if the cluster is too old for cuts, and so does a restore", async () => {
-    const withoutCuts: Answer = (_request, response) =>
-      response.end(JSON.stringify({ clusterId: CLUSTER, shardCount: 3, keys: 0, bytes: 0 }));
-    odd.set("GET /backup", [withoutCuts, withoutCuts]);
-    await expect(backup()).rejects.toThrow("use the crema of 0.8.0");
-    expect(await readdir(folder)).toEqual([]);
-    await giveFile();
-    await expect(restore()).rejects.toThrow("use the crema of 0.8.0");
-    expect(seen).toEqual(["GET /backup", "GET /backup"]);
-  });
-
   it("makes no file of two clusters, when another one answers at the same address in the middle", async () => {
     odd.set("GET /backup/cut", [
       (_request, response) => {

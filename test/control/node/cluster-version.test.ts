@@ -7,11 +7,11 @@ import { CLUSTER_VERSION_MAX, type VersionRange } from "../../../src/foundation/
 import { SharedCache } from "../../library/api/shared-cache.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
-const OLD: VersionRange = { min: 8, max: 8 };
-const NEW: VersionRange = { min: 8, max: CLUSTER_VERSION_MAX };
+const OLD: VersionRange = { min: 9, max: 9 };
+const NEW: VersionRange = { min: 9, max: CLUSTER_VERSION_MAX };
 const SEEDS = [1, 2, 3];
 const OPTIONS = { shards: 4, deadGraceMs: 2_000 };
-const NEEDED = "need release 0.9.0 or newer";
+const NEEDED = "need release 0.10.0 or newer";
 
 async function founded(seed: number, speaks: readonly VersionRange[]): Promise<VirtualCluster> {
   const cluster = new VirtualCluster(seed);
@@ -45,31 +45,31 @@ function at(cluster: VirtualCluster, index: number): VirtualMember {
 
 test("a cluster that is founded by new programs alone begins at the newest version", async () => {
   const cluster = await founded(1, [NEW, NEW, NEW]);
-  expect(versions(cluster)).toEqual([9, 9, 9]);
-  expect(at(cluster, 0).node.control.upgrade.plan()).toMatchObject({ clusterVersion: 9, nextVersion: 9 });
+  expect(versions(cluster)).toEqual([10, 10, 10]);
+  expect(at(cluster, 0).node.control.upgrade.plan()).toMatchObject({ clusterVersion: 10, nextVersion: 10 });
 });
 
 test("an old program among the founders keeps it at the old version, until all are new and somebody says so", async () => {
   const cluster = await founded(2, [NEW, OLD, NEW]);
-  expect(versions(cluster)).toEqual([8, 8, 8]);
+  expect(versions(cluster)).toEqual([9, 9, 9]);
   await expect(upgrade(cluster, at(cluster, 0))).rejects.toMatchObject({
     code: "CREMA_UPGRADE_REFUSED",
     message: expect.stringMatching(
-      /release 0\.9\.0 or newer first.*: m2 at 10\.0\.0\.2:7946 \(release 0\.8\.0\)$/,
+      /release 0\.10\.0 or newer first.*: m2 at 10\.0\.0\.2:7946 \(release 0\.9\.0\)$/,
     ),
   });
   await restart(cluster, 2, NEW);
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 30_000)).toBe(true);
   await cluster.run(60_000);
-  expect(versions(cluster)).toEqual([8, 8, 8]);
+  expect(versions(cluster)).toEqual([9, 9, 9]);
   expect(await upgrade(cluster, at(cluster, 1))).toMatchObject({
-    clusterVersion: 8,
-    nextVersion: 9,
+    clusterVersion: 9,
+    nextVersion: 10,
     tooOld: [],
   });
-  expect(await cluster.until(() => versions(cluster).every((version) => version === 9), 5_000)).toBe(true);
+  expect(await cluster.until(() => versions(cluster).every((version) => version === 10), 5_000)).toBe(true);
   // Once more is no error.
-  expect(await upgrade(cluster, at(cluster, 2))).toMatchObject({ clusterVersion: 9 });
+  expect(await upgrade(cluster, at(cluster, 2))).toMatchObject({ clusterVersion: 10 });
 });
 
 test("leases, guards and the values of elections are refused until the upgrade", async () => {
@@ -93,7 +93,7 @@ test("an upgrade directly after the last restart waits until the map lists the n
   expect(back.node.control.upgrade.plan().tooOld).toContainEqual(
     expect.objectContaining({ nodeId: back.node.nodeId, release: null }),
   );
-  expect(await upgrade(cluster, back)).toMatchObject({ clusterVersion: 8, nextVersion: 9, tooOld: [] });
+  expect(await upgrade(cluster, back)).toMatchObject({ clusterVersion: 9, nextVersion: 10, tooOld: [] });
 });
 
 test("a member that is down is not taken for a new program, whatever it ran before", async () => {
@@ -106,7 +106,7 @@ test("a member that is down is not taken for a new program, whatever it ran befo
   await expect(upgrade(cluster, at(cluster, 1))).rejects.toMatchObject({ code: "CREMA_UPGRADE_REFUSED" });
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 30_000)).toBe(true);
   expect(back.node.control.isListed).toBe(true);
-  expect(versions(cluster)).toEqual([8, 8, 8]);
+  expect(versions(cluster)).toEqual([9, 9, 9]);
 });
 
 test("an old program that asks to join an upgraded cluster is told what it needs, and founds nothing beside it", async () => {

@@ -9,7 +9,7 @@ const QUESTIONS = [0, 1].map((shard) => ({
 
 /**
  * Reads two shards that are known to have reached entry and revision 10. `rounds` has the replies of the first shard: its position, and
- * the last change of its key, which a replica of 0.8.0 omits. The second shard never changes.
+ * the last change of its key, which a reply from a log entry omits. The second shard never changes.
  */
 function readTaking(readMs, ...rounds: readonly (readonly [position: number, lastChange?: number])[]) {
   const known = new Map(QUESTIONS.map(({ shard }) => [shard, { index: 10, revision: 10 }]));

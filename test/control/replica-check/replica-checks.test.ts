@@ -241,12 +241,12 @@ test("the backups begin anew after a replica has differed", async () => {
 test("a cluster runs the check after its upgrade", async () => {
   const cluster = new VirtualCluster(7);
   const boot = (machine, max) =>
-    cluster.startDurable(machine, [1, 2, 3], { shards: 1 }, { speaks: { min: 8, max } });
-  const members = [await boot(1, 8), await boot(2, 8), await boot(3, 8)];
+    cluster.startDurable(machine, [1, 2, 3], { shards: 1 }, { speaks: { min: 9, max } });
+  const members = [await boot(1, 9), await boot(2, 9), await boot(3, 9)];
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 30_000)).toBe(true);
   for (const [at, member] of members.entries()) {
     cluster.kill(member);
-    await boot(at + 1, 9);
+    await boot(at + 1, 10);
     await cluster.run(5_000);
   }
   const { node } = cluster.living[0];

@@ -216,7 +216,7 @@ describe("map commands as bytes", () => {
     const bytes = Uint8Array.from(encodeMapCommand({ type: "remove-member", nodeId: idOf(1) }));
     bytes[0] = CLUSTER_VERSION_MAX + 1;
     expect(() => decodeMapCommand(bytes)).toThrow(
-      /cluster version 10, which needs release newer than 0\.9\.0; this release reads up to version 9/,
+      /cluster version 11, which needs release newer than 0\.10\.0; this release reads up to version 10/,
     );
   });
 });

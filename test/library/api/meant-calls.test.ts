@@ -14,9 +14,9 @@ import { SharedCache } from "./shared-cache.ts";
 
 const CUSTOM = { encode: serialize, decode: deserialize };
 
-async function open(speaks = undefined) {
+async function open() {
   const cluster = new VirtualCluster(23);
-  await cluster.startDurable(1, [], { shards: 2 }, speaks && { speaks });
+  await cluster.startDurable(1, [], { shards: 2 });
   await cluster.until(() => cluster.ready, 10_000);
   const [crema, other] = [await connected(cluster, 8), cluster.members[0].node].map(
     (each) => new SharedCache(each),
@@ -156,19 +156,6 @@ test("a schema checks the sum", async () => {
   expect(await settle(stock.increment("tea", 2))).toBe(2);
   await expect(settle(stock.increment("tea", -3))).rejects.toThrow(TypeError);
   expect(await settle(stock.get("tea"))).toBe(2);
-});
-
-test("at cluster version 8, a new field is a counter that programs of 0.8.0 can add to", async () => {
-  const { crema, settle } = await open({ min: 8, max: 8 });
-  const [hash, space] = [crema.hash("hash"), crema.namespace("space")];
-  await settle(hash.set("set", 3));
-  await settle(Promise.all([hash.increment("set"), hash.increment("new"), space.increment("new")]));
-  expect(await settle(Promise.all([hash.get("set"), hash.get("new"), space.get("new")]))).toEqual([
-    4,
-    "1",
-    1,
-  ]);
-  await expect(settle(crema.increment("space:new"))).rejects.toMatchObject({ code: "CREMA_WRONG_TYPE" });
 });
 
 test("update refuses a value that is no text, and keeps a byte order mark", async () => {

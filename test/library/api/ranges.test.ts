@@ -1,17 +1,18 @@
 /** Ranges and the listings that are built on them, on a client of a cluster in virtual time. */
 import { Readable } from "node:stream";
 import { setImmediate } from "node:timers/promises";
-import { describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { nameIn } from "../../../src/foundation/base/databases.ts";
+import { IndexedRange } from "../../../src/requests/contracts/indexed-range.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { SharedCache } from "./shared-cache.ts";
 
-async function open(options = {}, speaks = undefined) {
+async function open(options = {}) {
   const cluster = new VirtualCluster(29);
-  await cluster.startDurable(1, [], { shards: 4, ...options }, speaks && { speaks });
+  await cluster.startDurable(1, [], { shards: 4, ...options });
   await cluster.until(() => cluster.ready, 10_000);
   const { node } = cluster.members[0];
   const crema = new SharedCache(await connected(cluster, 8));
@@ -32,10 +33,16 @@ const numbered = (count, value = "v") =>
 const keysOf = ({ entries }) => entries.map(({ key }) => key);
 
 describe.each([
-  ["with indexes", undefined],
-  ["at cluster version 8", { min: 8, max: 8 }],
-])("%s", async (_, speaks) => {
-  const { cluster, crema, node, settle } = await open({}, speaks);
+  ["with indexes", false],
+  ["without memory for indexes", true],
+])("%s", async (_, walks) => {
+  const { cluster, crema, node, settle } = await open();
+  beforeEach(() => {
+    for (const method of walks ? ["next", "count"] : []) {
+      const spy = vi.spyOn(IndexedRange.prototype, method).mockResolvedValue(null);
+      onTestFinished(() => spy.mockRestore());
+    }
+  });
 
   test("pages come in byte order in both directions, with values and versions", async () => {
     // In UTF-16 the last two would be the other way round.
@@ -84,7 +91,7 @@ describe.each([
   });
 
   test("a namespace lists, maps and clears more keys than one page holds, also if one shard has them all", async () => {
-    for (const name of speaks ? ["spread"] : ["spread", "{together}"]) {
+    for (const name of walks ? ["spread"] : ["spread", "{together}"]) {
       const space = crema.namespace(name);
       const entries = numbered(5_000, { n: 1 });
       await settle(space.setMany(entries));

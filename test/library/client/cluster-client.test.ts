@@ -156,11 +156,11 @@ test("a client may not do what only members may", async () => {
   links.close();
 });
 
-test("a client refuses a cluster below version 8, names the step, and opens no session", async () => {
+test("a client refuses a cluster below version 9, names the step, and opens no session", async () => {
   const cluster = await clusterOf(14, 1);
   const [{ node }] = cluster.members;
   const { callAddress } = Rpc.prototype;
-  const value = encodeMap({ ...node.control.map, clusterVersion: 7 });
+  const value = encodeMap({ ...node.control.map, clusterVersion: 8 });
   const spy = vi.spyOn(Rpc.prototype, "callAddress").mockImplementation(async function (...given) {
     return { ...(await callAddress.apply(this, given)), value };
   });
@@ -169,7 +169,7 @@ test("a client refuses a cluster below version 8, names the step, and opens no s
   await expect(cluster.settle(client.connect(5_000))).rejects.toMatchObject({
     code: "CREMA_PROTOCOL",
     message:
-      "the cluster is at version 7, but this client needs version 8: upgrade all nodes to release 0.8.0, then run 'crema upgrade'",
+      "the cluster is at version 8, but this client needs version 9: upgrade all nodes to release 0.9.0, then run 'crema upgrade'",
   });
   expect([client.map, client.router.sessions()]).toEqual([null, []]);
   await cluster.settle(client.close());

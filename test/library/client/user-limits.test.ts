@@ -150,7 +150,7 @@ async function call(purpose: string, method: string, params: unknown) {
 function helloOf(changes = {}, ids = {}) {
   const address = { host: "0.0.0.0", port: 0 };
   return {
-    ...{ protocolMin: 8, protocolMax: 8, purpose: "client", expected: null, release: "" },
+    ...{ protocolMin: 9, protocolMax: 9, purpose: "client", expected: null, release: "" },
     identity: { ...clientIds("app", TOKEN), clusterId: null, address, ...ids },
     proof: encodeLogin({ user: "app", password: "app's", token: TOKEN }),
     ...changes,

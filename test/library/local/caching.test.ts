@@ -54,15 +54,20 @@ test("a load does not replace the value of another thread", async () => {
   expect([await loading, store.get("key")]).toEqual(["stale", "newer"]);
 });
 
-test("without the newer options, null is a typed value, ttlMs may be 0, and default parameters apply", async () => {
+test("without the newer options, null is a typed value, and ttlMs may be 0", async () => {
   const store = new LocalStore({ defaultTtlMs: 10 });
   expect(await store.typed().getOrSet("null", () => null, { ttlMs: 0 })).toBeNull();
   expect(store.ttl("null")).toBe(Infinity);
-  const load = (page = 1) => `page ${page}`;
-  expect([await store.getOrSet("a", load), await store.typed().getOrSet("b", load)]).toEqual([
-    "page 1",
-    "page 1",
-  ]);
+});
+
+test("a loader gets its context through a wrapper, and in place of a default parameter", async () => {
+  const store = new LocalStore();
+  const wrapped = (...given) => `aborted: ${given[0].signal.aborted}`;
+  const withDefault = (context = null) => `aborted: ${context?.signal.aborted}`;
+  for (const [key, load] of Object.entries({ wrapped, withDefault })) {
+    expect(await store.getOrSet(key, load)).toBe("aborted: false");
+    expect(await store.typed().getOrSet(`typed ${key}`, load)).toBe("aborted: false");
+  }
 });
 
 test("without loadTimeoutMs, others stop waiting for a slow loader, but its result is returned and stored", async () => {

@@ -31,7 +31,7 @@ const REMOTE: Identity = {
 
 const VERSION = new ClusterVersion();
 /** What the last release speaks. */
-const OLD = { min: 8, max: 8 };
+const OLD = { min: 9, max: 9 };
 
 function hello(change: Partial<Hello> = {}, identity: Partial<Identity> = {}): Hello {
   return {
@@ -86,9 +86,9 @@ describe("what the accepting end makes of a hello", () => {
   });
 
   test.each([
-    [1, 7, null],
-    [1, 8, 8],
-    [1, 9, CLUSTER_VERSION_MAX],
+    [1, 8, null],
+    [1, 9, 9],
+    [1, 10, CLUSTER_VERSION_MAX],
     [CLUSTER_VERSION_MAX + 1, CLUSTER_VERSION_MAX + 5, null],
     [0, 0, null],
   ])("versions %i to %i: speak %s", (protocolMin, protocolMax, spoken) => {
@@ -119,21 +119,21 @@ describe("what the accepting end makes of a hello", () => {
       expect(verdict.objection).toEqual({
         code: "CREMA_PROTOCOL",
         message:
-          "this cluster is at version 9, and all its members need release 0.9.0 or newer: " +
-          "10.0.0.2:7946 supports up to version 8 (release 0.8.0)",
+          "this cluster is at version 10, and all its members need release 0.10.0 or newer: " +
+          "10.0.0.2:7946 supports up to version 9 (release 0.9.0)",
       });
   });
 
   test.each([
-    ["link", 9, "welcome"],
-    ["link", 8, "refuse"],
-    ["client", 9, "refuse"],
-    ["call", 8, "welcome"],
+    ["link", 10, "welcome"],
+    ["link", 9, "refuse"],
+    ["client", 10, "refuse"],
+    ["call", 9, "welcome"],
   ] as const)(
     "while the map is below the supported versions: %s at version %i: %s",
     (purpose, protocolMax, outcome) => {
       const outdated = new ClusterVersion();
-      outdated.learn(7);
+      outdated.learn(8);
       expect(judgeHello(hello({ purpose, protocolMax }), LOCAL, outdated).type).toBe(outcome);
     },
   );
@@ -196,7 +196,7 @@ describe("a raised cluster version", () => {
       const call = from.calls.call(to.id, raw("ping"), null, { timeoutMs: 5_000 });
       await world.settled(call).catch((error: Error) => reasons.push(error.message));
     }
-    for (const reason of [...reasons, ...refused]) expect(reason).toContain("need release 0.9.0 or newer");
+    for (const reason of [...reasons, ...refused]) expect(reason).toContain("need release 0.10.0 or newer");
     expect(reasons).toHaveLength(2);
     expect(refused.length).toBeGreaterThan(0);
     expect([a.links.isUp(b.id), b.links.isUp(a.id)]).toEqual([false, false]);
@@ -209,19 +209,19 @@ describe("a raised cluster version", () => {
     b.calls.handle(raw("news"), (params) => heard.push(params));
     const ask = (needs: number) =>
       a.calls.callAddress(b.address, raw("news"), needs, { timeoutMs: 1_000, needs });
-    await expect(world.settled(ask(9))).rejects.toMatchObject({ code: "CREMA_PROTOCOL" });
-    expect(await world.settled(ask(8))).toMatchObject({ speaks: 8 });
-    expect(heard).toEqual([8]);
+    await expect(world.settled(ask(10))).rejects.toMatchObject({ code: "CREMA_PROTOCOL" });
+    expect(await world.settled(ask(9))).toMatchObject({ speaks: 9 });
+    expect(heard).toEqual([9]);
   });
 
   test("a program below the supported versions is served only the calls that every release makes", async () => {
     const world = new LinkWorld();
-    const [a, old] = [world.node(1), world.node(2, { version: new ClusterVersion({ min: 1, max: 7 }) })];
+    const [a, old] = [world.node(1), world.node(2, { version: new ClusterVersion({ min: 1, max: 8 }) })];
     const heard: unknown[] = [];
     a.calls.handle(raw("news"), () => heard.push("news"));
     a.calls.handle(WHO, () => a.id);
     const call = old.calls.call(a.address, { ...raw("news"), since: 1 }, null);
-    await expect(world.settled(call)).rejects.toThrow("upgrade all clients and then all nodes to 0.8.0");
+    await expect(world.settled(call)).rejects.toThrow("upgrade all clients and then all nodes to 0.9.0");
     expect(await world.settled(old.calls.call(a.address, WHO, null))).toBe(a.id);
     expect(heard).toEqual([]);
   });

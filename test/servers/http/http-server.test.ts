@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { openHttpServer } from "../../../src/servers/http/http-server.ts";
-import { SILENT_LOGGER } from "../../../src/servers/redis/logger.ts";
+import { SILENT_LOGGER } from "../../support/silent-logger.ts";
 import { FakeAdmin, FakeDoor } from "../redis/fake-door.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 

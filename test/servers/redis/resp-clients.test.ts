@@ -2,8 +2,8 @@
 import { Redis } from "ioredis";
 import { createClient, WatchError } from "redis";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { SILENT_LOGGER } from "../../../src/servers/redis/logger.ts";
 import { openRespServer } from "../../../src/servers/redis/resp-server.ts";
+import { SILENT_LOGGER } from "../../support/silent-logger.ts";
 import { loneMessages } from "./lone-messages.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 

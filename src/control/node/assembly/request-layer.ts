@@ -108,7 +108,6 @@ export function createRequestLayer({
     new PubSub(
       {
         clock,
-        version,
         peers: () => otherMembers(node),
         whenUp: (peer, waiter) => links.whenUp(peer, waiter),
       },
@@ -216,7 +215,7 @@ export function createRequestLayer({
     meter.recorder("embedded", OWN_PROGRAM),
     clock,
   );
-  const cache = new CacheApi(requests, node.options, clock, version);
+  const cache = new CacheApi(requests, node.options, clock);
   const services = ports.services ?? new ServiceRegistry(clock);
   return {
     forwarding,

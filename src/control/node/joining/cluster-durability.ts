@@ -13,13 +13,13 @@ import { DURABILITY, type Durability, durabilityOf } from "../../../fleet/cluste
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
-import { CLUSTER_VERSION_MIN, SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { IDLE } from "../../../foundation/scheduler/tasks.ts";
 import { defineQuery } from "../../../network/transport/call.ts";
 
 /** Asks a member whether it has a data directory. */
-const HAS_DISK = defineQuery("node.has-disk", { since: SINCE.durability, response: wire.flag });
+const HAS_DISK = defineQuery("node.has-disk", { response: wire.flag });
 
 export class ClusterDurability {
   readonly #node: Member;

@@ -29,8 +29,8 @@ const JOIN_STATE = defineCall("cluster.join-state", {
     followsInvitation: wire.nullable(wire.flag),
     obstacle: wire.nullable(wire.string),
     choices: wire.row({ preset: wire.nullable(wire.string), count: wire.natural }),
-    durability: wire.optional(wire.nullable(wire.oneOf(DURABILITIES))),
-    isMemoryOnly: wire.optional(wire.flag),
+    durability: wire.nullable(wire.oneOf(DURABILITIES)),
+    isMemoryOnly: wire.flag,
   }),
 });
 /** Invites a node to join through the given address. */
@@ -56,10 +56,10 @@ export interface NamedNode {
   readonly obstacle: string | null;
   /** The choices of the node's cluster. */
   readonly choices: FoundingChoices;
-  /** @see ClusterDurability.current. A node of the previous release omits it, and the next field. */
-  readonly durability?: Durability | null | undefined;
+  /** @see ClusterDurability.current */
+  readonly durability: Durability | null;
   /** @see JoinCheck.isMemoryOnly */
-  readonly isMemoryOnly?: boolean | undefined;
+  readonly isMemoryOnly: boolean;
 }
 
 /** An address at which no node could be asked. */

@@ -10,7 +10,7 @@ import { RecentRate } from "../../../requests/traffic/recent-rate.ts";
 import type { RequestMeter } from "../../../requests/traffic/request-meter.ts";
 import type { ServedClientsApi } from "../../../servers/admin/member-clients-api.ts";
 import { type ConnectedClients, ownerOf } from "../../../servers/client-access/connected-clients.ts";
-import { parseTableName } from "../../../storage/shard/locks/key-leases.ts";
+import { parseTableName } from "../../../storage/shard/locks/lock-names.ts";
 import type { LockQueue, Ticket } from "../../../storage/shard/locks/lock-queue.ts";
 import { SHARED } from "../../../storage/shard/locks/lock-records.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";

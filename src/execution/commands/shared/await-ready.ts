@@ -2,7 +2,7 @@
  * `await-ready key command [argument ...]` waits until the blocking `command` would be served from `key`, and takes nothing. Clients cannot send
  * it: a node uses it for blocking commands whose keys are on several shards. Needs `STORED_SINCE.crossShardExecution`.
  *
- * `await-turn` does the same, and its answer also reserves the key. Needs `SINCE.reservedTurns`. @see blocked-clients.ts
+ * `await-turn` does the same, and its answer also reserves the key. @see blocked-clients.ts
  */
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { checkedCommand, type ShardCommands } from "../../../storage/shard/execution/command-table.ts";

@@ -1,5 +1,4 @@
 /** The step limit of scripts, as a shared setting of the kind `config`. Leaders write it into each log entry, so all replicas apply the same limit. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SCRIPT_STEPS_DEFAULT, SCRIPT_STEPS_MAX } from "../../../foundation/base/limits.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 
@@ -17,8 +16,8 @@ export function parseScriptSteps(text: string): number | null {
 /** Returns the step limit that is in force. */
 export function scriptStepsOf(map: ClusterMap | null): number {
   const text = map?.shared?.config.get(SCRIPT_STEPS);
-  const isLong = map !== null && map.clusterVersion >= SINCE.longScripts;
   return (
-    (text === undefined ? null : parseScriptSteps(text)) ?? (isLong ? SCRIPT_STEPS_DEFAULT : SCRIPT_STEPS_MAX)
+    (text === undefined ? null : parseScriptSteps(text)) ??
+    (map === null ? SCRIPT_STEPS_MAX : SCRIPT_STEPS_DEFAULT)
   );
 }

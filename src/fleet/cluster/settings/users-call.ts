@@ -1,5 +1,4 @@
 /** The call with which a read replica fetches the cluster's users. A member responds only with users that it has just confirmed. */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { someRules } from "../../../foundation/base/selectors.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
@@ -22,7 +21,6 @@ export const USER_LIST: wire.Codec<readonly (readonly [name: string, rules: stri
 
 /** The request names the last response. `users` is null if the response would be the same. */
 export const FETCH_USERS = defineQuery("cluster.users", {
-  since: SINCE.replicaUsers,
   request: wire.row({ version: wire.natural, hasRules: wire.boolean }),
   response: wire.row({
     version: wire.natural,

@@ -1,8 +1,6 @@
 /** Fields with values at one key. */
 
 import { numberArgument, objectArgument } from "../../../foundation/base/arguments.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions } from "../../../requests/contracts/call-options.ts";
 import { asSum, type CacheValue, checkedStep } from "../cache-values.ts";
@@ -128,21 +126,15 @@ export class Hash<Value> {
   async increment(field: string, by: number | bigint = 1, given: CallOptions = {}): Promise<number | bigint> {
     const options = checkOptions(given, CALL_OPTIONS);
     const step = checkedStep(by);
-    const { connecting, version } = this.#source().cache;
+    const { connecting } = this.#source().cache;
     if (connecting !== null)
       return connecting.run(options, (timeoutMs) => this.increment(field, by, { ...options, timeoutMs }));
-    const zero = this.#at.codec.zeroForShards(version.allows(SINCE.packedCounters));
-    const args = [field, String(step)];
-    if (zero === null) {
-      // Until the upgrade is finished, programs of 0.8.0 can add only to text, so a new counter of the `packed` codec is text.
-      const sum = this.#at.codec.isPacked
-        ? await this.#at.ask("hincrby", args, options).catch(nullIfWrongType)
-        : null;
-      if (sum !== null) return asSum(sum);
+    const { zeroForShards: zero } = this.#at.codec;
+    if (zero === null)
       return this.#updates.repeat(this.key, options, (deadline) =>
         this.#addIfUnchanged(field, step, () => deadline.remaining()),
       );
-    }
+    const args = [field, String(step)];
     if (zero === "0") return asSum(await this.#at.ask("hincrby", args, options));
     const replies = await this.#at.writeAll(
       [
@@ -210,11 +202,6 @@ limitArguments<Hash<unknown>>(Hash.prototype, {
     increment: 3,
   },
 });
-
-function nullIfWrongType(error: unknown): null {
-  if (error instanceof CremaError && error.code === "CREMA_WRONG_TYPE") return null;
-  throw error;
-}
 
 function ttlText(ttlMs: number): string {
   if (!(numberArgument("ttlMs", ttlMs) > 0 && ttlMs <= TTL_MS_MAX))

@@ -13,7 +13,7 @@ import type { DataSource } from "../data-source.ts";
 import { type Listening, listening } from "../listening.ts";
 import { Lock, type LockOptions, termsOf } from "./lock.ts";
 import { checkedLockTtl } from "./renewal.ts";
-import { demandKeyLeases, leaseOf } from "./ticket-holder.ts";
+import { leaseOf } from "./ticket-holder.ts";
 
 /** Options of {@link CremaCache.elect}. */
 export interface ElectionOptions {
@@ -48,7 +48,7 @@ export interface ElectionEvents {
   /** This candidate has lost the leadership. It remains a candidate unless it has resigned. */
   readonly deposed: Leadership;
   /**
-   * The cluster refuses this candidate. CREMA_NOT_ALLOWED and CREMA_UPGRADE_REQUIRED end the candidacy, and are unhandled
+   * The cluster refuses this candidate. CREMA_NOT_ALLOWED ends the candidacy, and is unhandled
    * rejections without a listener. After CREMA_NOT_AUTHENTICATED or CREMA_CERTIFICATE_INVALID it continues once the client can log in again.
    */
   readonly error: CremaError;
@@ -134,14 +134,13 @@ export class Election {
       const source = this.#source();
       const { locks } = source.router;
       try {
-        if (this.#value !== undefined) await awaitKeyLeases(source, signal);
         const options = { ...this.#lifetime, signal };
         await this.#lead(await Lock.acquire(source, this.#lockName, "exclusive", options, this.#value));
         lastCode = null;
       } catch (error) {
         if (!(error instanceof CremaError)) throw error;
         if (error.code === "CREMA_LEASE_ENDED") return;
-        if (error.code === "CREMA_NOT_ALLOWED" || error.code === "CREMA_UPGRADE_REQUIRED") {
+        if (error.code === "CREMA_NOT_ALLOWED") {
           if (this.#listeners.error.size === 0) throw error;
           return this.#tell("error", error);
         }
@@ -203,7 +202,6 @@ export async function leaderOf(
   if (cache.connecting !== null)
     return cache.connecting.run(options, (timeoutMs) => leaderOf(source, name, { ...options, timeoutMs }));
   const shard = cache.shardOf(query.name);
-  demandKeyLeases(cache, "leader()");
   const { timeoutMs = cache.requestTimeoutMs, signal } = options;
   const reply = await promisedReply(
     (sink) => cache.requests.read(shard, query, "linearizable", timeoutMs, sink),
@@ -225,11 +223,4 @@ function checkedValue(value: string): string {
   throw new RangeError(
     `the value of a candidate may have at most ${ELECTION_VALUE_BYTES_MAX} bytes, got ${binary.length}`,
   );
-}
-
-/** Rejects unless the cluster takes values of candidates. Its version is known once a client has connected or a node has joined. */
-async function awaitKeyLeases({ cache }: DataSource, signal: AbortSignal): Promise<void> {
-  await cache.connecting?.run({ signal }, async () => {});
-  cache.shardOf("lock:");
-  demandKeyLeases(cache, "the value of a candidate");
 }

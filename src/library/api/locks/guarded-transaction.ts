@@ -1,18 +1,17 @@
 /** Sends a transaction whose conditions include leases and locks. The shards check them, because the holder may be paused at any moment. */
-import type { VersionGate } from "../../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
 import { IGNORE_KEYS } from "../../../storage/shard/execution/command-table.ts";
 import { firstKeyOf } from "../../../storage/shard/log-op.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { TransactionCondition } from "../../../storage/shard/shard-api.ts";
-import { demandKeyLeases, LeaseHolder, type TicketHolder } from "./ticket-holder.ts";
+import { LeaseHolder, type TicketHolder } from "./ticket-holder.ts";
 
 /** A lock with its name in the lock table, or a lease with a key that is written with it. The name is binary. */
 export type Guard = readonly [holder: TicketHolder, name: string];
 
 export interface GuardedTransaction {
-  readonly cache: { readonly version: VersionGate; shardOf(key: string): ShardId };
+  readonly cache: { shardOf(key: string): ShardId };
   readonly guards: readonly Guard[];
   /** Returns the time that is left for the call. */
   leftMs(): number;
@@ -23,7 +22,6 @@ export interface GuardedTransaction {
 /** Resolves with the replies of the steps, or with null if a condition does not hold. The first attempt leaves synchronously. */
 export async function runGuarded(transaction: GuardedTransaction): Promise<Reply> {
   const { cache, guards, leftMs } = transaction;
-  demandKeyLeases(cache, "ifHeld");
   const reply = await attempt(transaction);
   if (reply !== null) return reply;
   // The request that opens a lease on a shard may have failed, or a new placement rule may have led the write to another shard.

@@ -14,7 +14,7 @@ import type { TicketName } from "../../../storage/shard/locks/lock-records.ts";
 import type { DataSource } from "../data-source.ts";
 import { LeaseShards } from "./lease-shards.ts";
 import { CERTAIN_SHARE, checkedLockTtl, type Renewable, Renewal } from "./renewal.ts";
-import { demandKeyLeases, LeaseHolder, leaseEnded, leaseOf } from "./ticket-holder.ts";
+import { LeaseHolder, leaseEnded, leaseOf } from "./ticket-holder.ts";
 
 /** Options of {@link CremaCache.lease}. `timeoutMs` and `signal` concern only that call. */
 export interface LeaseOptions extends CallOptions {
@@ -59,7 +59,6 @@ export class HeldLease extends LeaseHolder implements Lease, Renewable {
     if (cache.connecting !== null)
       return cache.connecting.run(options, (timeoutMs) => HeldLease.open(source, { ...options, timeoutMs }));
     const shards = new LeaseShards(source, ttlMs);
-    demandKeyLeases(cache, "a lease");
     shards.add(router.shardOf(shards.name.owner));
     let sentMs = 0;
     // If the first response has waited for a leader, little of the lease is left.

@@ -12,7 +12,7 @@ import { KEY_BYTES_MAX, LOCK_PERMITS_MAX } from "../../../foundation/base/limits
 import { checkOptions } from "../../../requests/contracts/call-options.ts";
 import type { Lease } from "../../../requests/contracts/lease.ts";
 import type { LockUse } from "../../../requests/routing/locks/process-locks.ts";
-import { lockName, semaphoreName } from "../../../storage/shard/locks/key-leases.ts";
+import { lockName, semaphoreName } from "../../../storage/shard/locks/lock-names.ts";
 import { SHARED, type TicketName } from "../../../storage/shard/locks/lock-records.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";

@@ -1,13 +1,10 @@
 /** A lease or a lock as a condition of a transaction. */
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { TicketName } from "../../../storage/shard/locks/lock-records.ts";
 
 /** The data API of one node or client. */
-interface Owner {
-  readonly version: VersionGate;
-}
+type Owner = object;
 
 export abstract class TicketHolder {
   readonly #owner: Owner;
@@ -54,11 +51,4 @@ export function leaseOf({
 export function leaseEnded(cause?: CremaError): CremaError {
   const message = `the lease has ended${cause === undefined ? "" : `: ${cause.message}`}`;
   return new CremaError("CREMA_LEASE_ENDED", message, { cause });
-}
-
-/** Throws CREMA_UPGRADE_REQUIRED if members of the previous release could be sent `what`. */
-export function demandKeyLeases({ version }: Owner, what: string): void {
-  if (version.allows(SINCE.keyLeases)) return;
-  const message = `${what} needs cluster version ${SINCE.keyLeases}: upgrade all nodes, and run 'crema upgrade'`;
-  throw new CremaError("CREMA_UPGRADE_REQUIRED", message);
 }

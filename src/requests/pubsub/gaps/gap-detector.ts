@@ -4,7 +4,6 @@
  * has published since the last message that arrived. Only the listeners of those channels are notified.
  * @see docs/decisions/0075-logged-messages.md
  */
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
@@ -56,7 +55,6 @@ export class GapDetector {
   /** Asks the member behind `channel`, to which all topics were announced. Returns false if the link has no room now. */
   check(channel: Channel): boolean {
     const sender = this.#senderBehind(channel);
-    if (this.#node.version?.allows(SINCE.numberedMessages) !== true) return true;
     const writer = channel.beginFrame(FRAME_MESSAGES, "light");
     if (writer === null) return false;
     writer.u8(OP_CHECK_GAP);

@@ -7,12 +7,11 @@
  * out only when a linearizable check of its keys, begun after its arrival, has found nothing. One check thus serves all these clients.
  */
 
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import { undoing } from "../../../storage/shard/blocking/blocked-clients.ts";
-import { AWAIT_READY, AWAIT_TURN } from "../../../storage/shard/blocking/wait-line.ts";
+import { AWAIT_TURN } from "../../../storage/shard/blocking/wait-line.ts";
 import { waitForStreams } from "../../../storage/shard/cross-shard/stream-waits.ts";
 import { keyPositions } from "../../../storage/shard/execution/command-metadata.ts";
 import type { ShardCommand, Waiting } from "../../../storage/shard/execution/shard-command.ts";
@@ -125,8 +124,7 @@ export class CrossShardWaits {
   }
 
   #groupOf(spec: ShardCommand, args: readonly string[]): CallGroup {
-    const hasTurns = this.#router.version?.allows(SINCE.reservedTurns) === true;
-    const hasOwnPlace = hasTurns && this.#groups.size < OWN_PLACES_MAX && !this.#timeouts.isCrowded;
+    const hasOwnPlace = this.#groups.size < OWN_PLACES_MAX && !this.#timeouts.isCrowded;
     const place = hasOwnPlace ? ++this.#lastPlace : 0;
     const name = JSON.stringify([place, args]);
     const known = this.#groups.get(name);
@@ -134,7 +132,7 @@ export class CrossShardWaits {
     const waits = spec.waits as Waiting;
     const keys = new Set((waits.keys?.(args) ?? keyPositions(spec, args)).map((at) => args[at] as string));
     const queues = [...keys].map((key) =>
-      this.#joinQueue(place, [hasTurns ? AWAIT_TURN : AWAIT_READY, key, ...waits.ofKey(args, key)]),
+      this.#joinQueue(place, [AWAIT_TURN, key, ...waits.ofKey(args, key)]),
     );
     const group: CallGroup = {
       name,

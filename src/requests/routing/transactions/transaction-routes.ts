@@ -1,5 +1,4 @@
 /** Chooses how a transaction is committed: as one log entry, by two-phase commit, or by cross-shard execution. */
-import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -25,8 +24,6 @@ export interface RouteDeps extends Pick<RequestApi, "write">, UploadDeps {
   readonly handover: Pick<Handover, "readdress">;
   readonly crossShard: CrossShardApi | null;
   readonly prefixes: CrossShardPrefixes;
-  /** The cluster version, on a member. */
-  readonly version: VersionGate | undefined;
 }
 
 /** Starts `job`, or returns why it cannot. `isExclusive`: see `HandoverDeps.transact`. */
@@ -95,18 +92,9 @@ export function startTransaction(
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const retrying = retryingSink(router, job, deadlineMs, sink, isExclusive);
     const options = optionsOf(steps, sizes);
-    const sent = router.version?.allows(SINCE.conditionsAtVote) === false ? parts.map(atTimeOfVote) : parts;
-    new TwoPhaseCoordinator(router.writes, steps, sent, deadlineMs, retrying, null, options).begin();
+    new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying, null, options).begin();
   }
   return null;
-}
-
-/** Makes a prepared part run at the time of its vote if a watched key could expire in between. Any replayed step has that effect. */
-function atTimeOfVote(part: ShardPart, at: number): ShardPart {
-  const expiring = part.conditions.find(({ expiresAtMs = 0 }) => expiresAtMs !== 0);
-  if (at === 0 || expiring === undefined || part.steps.length === 0) return part;
-  const command = { type: "hold", keys: [expiring.key], isDeciding: false } as const;
-  return { ...part, steps: [...part.steps, { command, query: null, seed: 0 }] };
 }
 
 function firstLimitError(router: RouteDeps, parts: readonly ShardPart[]): CremaError | null {

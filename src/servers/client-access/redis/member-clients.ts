@@ -7,7 +7,6 @@
 
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineCall, defineQuery } from "../../../network/transport/call.ts";
@@ -35,7 +34,6 @@ const FIND = defineQuery("node.find-client", {
   response: wire.flag,
 });
 const MONITOR = defineCall("node.monitor", {
-  since: SINCE.clusterMonitors,
   request: wire.tuple(wire.string, wire.number),
   response: wire.nullable(wire.row({ from: wire.natural, lines: wire.strings })),
 });

@@ -1,14 +1,12 @@
 /** Asks the leaders of the shards how much of their logs the other replicas have, for `WAIT`. */
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineQuery } from "../../../network/transport/call.ts";
 import type { ShardProgress } from "../../admin/admin-api.ts";
 
 const PROGRESS = defineQuery("node.replica-progress", {
-  since: SINCE.replicaProgress,
   response: wire.list(
     wire.row({
       shard: wire.shardId,

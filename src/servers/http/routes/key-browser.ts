@@ -4,7 +4,6 @@
 
 import { setImmediate } from "node:timers/promises";
 import { replyArray, replyNumber } from "../../../execution/commands/replies/reply-forms.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { Glob, splitGlob } from "../../../foundation/base/glob.ts";
@@ -96,7 +95,7 @@ class KeyBrowser {
     const database = databaseIn(request);
     const { prefix, rest } = splitGlob(binaryFromText(request.query("match") ?? "*"));
     const isSuited = rest === "*" || (prefix !== "" && rest.length <= FILTER.patternBytesMax);
-    if (!isSuited || this.#services.admin.clusterVersion < SINCE.keyRanges) return null;
+    if (!isSuited) return null;
     const reads: ShardReads = {
       router: this.#services.shardApi,
       read: (shard, query) => this.#keys.readShard(shard, query),

@@ -10,7 +10,6 @@ import type { ClientFilter } from "../../admin/member-clients-api.ts";
 import type { Client, ClientServices } from "../client.ts";
 import { workersOfSelf } from "../cluster/served-slots.ts";
 import type { Request } from "../request.ts";
-import { PIPELINE_ORDERS } from "../resp-services.ts";
 import { KILL } from "./client-kill.ts";
 import { PAUSE, UNPAUSE } from "./client-pause.ts";
 import { CACHING, GETREDIR, TRACKING, TRACKINGINFO } from "./client-tracking.ts";
@@ -85,7 +84,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
   },
   order: {
     arity: 3,
-    usage: "ORDER (REDIS|SHARD|STRICT)",
+    usage: "ORDER (REDIS|SHARD)",
     summary: "Not in Redis: choose the order in which pipelined requests take effect.",
     run: setOrder,
   },
@@ -221,8 +220,8 @@ function setNoEvict(request: Request): void {
 }
 
 function setOrder(request: Request): void {
-  const word = PIPELINE_ORDERS.get(request.arg(2).toLowerCase());
-  if (word === undefined) {
+  const word = request.arg(2).toLowerCase();
+  if (word !== "redis" && word !== "shard") {
     request.refuse(SYNTAX_ERROR);
     return;
   }

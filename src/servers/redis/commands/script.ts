@@ -5,7 +5,6 @@ import { defineCommand, NO_KEYS } from "../../../execution/commands/define-comma
 import { bulkForm, plainForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { allShards, gather } from "../../../execution/commands/shared/scatter-gather.ts";
 import { runSubcommand } from "../../../execution/commands/subcommands.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { Request } from "../request.ts";
 import { shareChange } from "../workers/share-change.ts";
@@ -68,8 +67,7 @@ function load(request: Request): void {
     return;
   }
   const name = client.services.scripts.learn(source);
-  const isPinned = client.services.admin.clusterVersion >= SINCE.pinnedScripts;
-  const command = { type: "load-script", name, source, isPinned } as const;
+  const command = { type: "load-script", name, source, isPinned: true } as const;
   gather(
     request,
     allShards(shardApi),

@@ -7,7 +7,6 @@ import { defineCommand, NO_KEYS } from "../../../execution/commands/define-comma
 import { NOT_AN_INTEGER } from "../../../execution/commands/replies/error-text.ts";
 import { plainForm } from "../../../execution/commands/replies/reply-forms.ts";
 import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
-import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { ClusterStatus } from "../../admin/status.ts";
@@ -115,9 +114,5 @@ function awaitReplicas(
   if (wanted <= known || request.steps !== null || client.hasLeft) answer(known);
   else if (timeoutMs === 0 && wanted > existing)
     request.refuse(`ERR this would block for ever: a shard has ${existing} replicas besides its leader`);
-  else if (client.services.admin.clusterVersion < SINCE.replicaProgress)
-    request.refuse(
-      "ERR waiting for more replicas than a majority needs cluster version 9: run 'crema upgrade'",
-    );
   else new ReplicaWait(request, { wanted, known, timeoutMs, answer }).begin();
 }

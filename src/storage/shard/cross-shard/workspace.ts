@@ -25,8 +25,8 @@ import { hasReference, isReference, rangeOf, referencesIn } from "../long-string
 import { DeferredCharges } from "../metering/call-charges.ts";
 import { OUT_OF_MEMORY, TOO_LONG_TO_READ } from "../metering/entry-meter.ts";
 import { LimitExceeded, tooLongToRead } from "../metering/limit-replies.ts";
+import { leaseTakenBy } from "../migration/key-based-locks.ts";
 import type { CallOp } from "../ops/call.ts";
-import { leaseTakenBy } from "../ops/set.ts";
 import { ScanCursors } from "../queries/scan-cursors.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import { NO_COMPONENTS, type ShardComponents, type ShardState } from "../shard-state.ts";
@@ -186,7 +186,7 @@ export class Workspace {
     if (op?.type === "call") return yield* this.#call(op, command !== null, isScripted);
     const keys = namedKeys(step, this.deps);
     if (keys.length === 0) return yield* this.#runOnShard(shard, step);
-    if (command?.type === "set" && leaseTakenBy(command) !== null)
+    if (command?.type === "set" && leaseTakenBy(command, this.deps.version) !== null)
       throw unsupported("taking a lock of Crema");
     yield* this.copies.use(keys);
     if (command?.type === "rename" || query?.type === "object")

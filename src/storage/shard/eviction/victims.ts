@@ -18,7 +18,6 @@ import { isTagRecord } from "../../store/computed-index.ts";
 import { cooled, USES_MAX, usesOf, withoutUses } from "../../store/heat.ts";
 import type { Entry, ExpiryItem, KeyCursor, Keyspace } from "../../store/keyspace.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
-import { isKeyLease } from "../locks/key-leases.ts";
 import type { EvictItem } from "../ops/evict.ts";
 import type { ShardState } from "../shard-state.ts";
 import { MAIN_HAND, PROBATION_HAND } from "./ghosts.ts";
@@ -282,7 +281,7 @@ export class Victims {
  */
 export type Retention = "evictable" | "spared" | "pinned";
 
-/** Leases, rate limits and load guards have shorter values. */
+/** Rate limits and load guards have shorter values. */
 const SPECIAL_VALUE_BYTES_MAX = 80;
 /** What `take-tokens` stores: two or three numbers. */
 const RATE_LIMIT_STATE = /^[\d.e+]{1,24}( [\d.e+]{1,24}){1,2}$/;
@@ -295,7 +294,6 @@ function retentionOf({ locks }: ShardState, key: string, entry: Entry): Retentio
   if (!entry.isString) return isTagRecord(key, entry) ? "pinned" : "evictable";
   if (isCheckpointKey(key) || locks.leases.has(key, entry.version)) return "pinned";
   if (!entry.hasExpiry || entry.valueBytes > SPECIAL_VALUE_BYTES_MAX) return "evictable";
-  if (isKeyLease(key, entry)) return "pinned";
   const value = entry.value as string;
   if (key.startsWith("rate:") && RATE_LIMIT_STATE.test(value)) return "spared";
   return guardedKeyOf(key) !== null && value === LOADING ? "spared" : "evictable";

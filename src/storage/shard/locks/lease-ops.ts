@@ -1,6 +1,6 @@
 /**
  * The commands of leases; every export is one. Like those of locks, they name no keys and do not wait for transactions. A `set` attaches a
- * key. They need `SINCE.keyLeases`.
+ * key.
  */
 
 import { NO_EVENTS } from "../effects/key-events.ts";

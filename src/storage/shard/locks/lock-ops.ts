@@ -221,6 +221,8 @@ function priceOfServing(shard: ShardState, name: string, permits: number): numbe
   const perKey = STEPS_PER_LOOKUP + copySteps(name.length * REFERENCE_BYTES);
   const { entry, keyspace } = shard;
   const isIndexed = !entry.isApplying || entry.allows(STORED_SINCE.indexedPermitKeys);
-  const keys = isIndexed && !keyspace.computed.hasPermitKeys ? Math.min(permits, 1) : permits;
+  const looksUpOne =
+    entry.allows(STORED_SINCE.plainLockKeys) || (isIndexed && !keyspace.computed.hasPermitKeys);
+  const keys = looksUpOne ? Math.min(permits, 1) : permits;
   return keys * perKey + copySteps(shard.locks.waitersOf(name) * REFERENCE_BYTES);
 }

@@ -45,7 +45,7 @@ export interface TicketRecord {
   readonly token: number;
   /** In machine time, the arrival of a waiting ticket, or else the end of its lease. */
   readonly atMs: number;
-  /** What the candidate of an election tells others about itself. Needs `SINCE.keyLeases`. */
+  /** What the candidate of an election tells others about itself. */
   readonly value?: string | undefined;
 }
 

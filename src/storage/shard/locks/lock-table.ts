@@ -7,18 +7,13 @@
  */
 import type { BootNonce } from "../../../foundation/base/ids.ts";
 import { LOCK_TABLE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import type { CurrentEntry } from "../current-entry.ts";
+import { countKeyLeases, lineKeyOf } from "../migration/key-based-locks.ts";
 import { FAULTS, type Reply } from "../reply.ts";
-import { countKeyLeases, lineKeyOf } from "./key-leases.ts";
 import { keyOfAttachment, type LeaseRecord } from "./lease-records.ts";
 import { type LeaseDeps, LeaseTable } from "./lease-table.ts";
 import { LockQueue, type Ticket } from "./lock-queue.ts";
-import {
-  type LockRecord,
-  SHARED,
-  type TicketName,
-  type TicketRecord,
-  type TokensRecord,
-} from "./lock-records.ts";
+import type { LockRecord, TicketName, TicketRecord, TokensRecord } from "./lock-records.ts";
 
 export type LockTableRecord = LeaseRecord | LockRecord | TokensRecord;
 
@@ -77,6 +72,7 @@ export const GRANT_PAUSE_MS = 7_000;
 
 /** The shard state that the lock table reads. */
 export interface LockDeps extends LeaseDeps {
+  readonly entry: CurrentEntry;
   readonly limitScale: number;
   readonly claimed: { reliesOn(lock: string, ticket: Pick<TicketRecord, "owner" | "id">): boolean };
 }
@@ -255,7 +251,7 @@ export class LockTable {
       return this.#nextNumber();
     }
     const permits = Math.max(1, (lock.firstHolder ?? lock.waiters[0])?.permits ?? 1);
-    if (lock.waiters.length === 0 && this.#fits(lock, permits, this.#shard.machineTimeMs))
+    if (lock.waiters.length === 0 && lock.admits(permits, countKeyLeases(this.#shard, name, permits)))
       return this.#nextNumber();
     if (this.#hasKeyWaiters(lock))
       this.#enqueue(name, { owner: null, id: 0, permits, ttlMs: 0, place: this.#nextNumber() });
@@ -274,7 +270,7 @@ export class LockTable {
         }
     }
     for (const lock of this.#isPaused ? [] : this.#contended)
-      if (this.#fits(lock, (lock.waiters[0] as Ticket).permits, nowMs)) due.add(lock);
+      if (lock.admits((lock.waiters[0] as Ticket).permits, 0)) due.add(lock);
     const names: string[] = [];
     let bytes = 0;
     for (const { name } of due) {
@@ -423,7 +419,6 @@ export class LockTable {
 
   /** Serves waiters in order, up to the first that does not fit. */
   #advance(lock: LockQueue): void {
-    const { keyspace, machineTimeMs } = this.#shard;
     let served = 0;
     let counted = { permits: -1, keyLeases: 0 };
     for (const ticket of this.#isPaused ? [] : lock.waiters) {
@@ -431,7 +426,7 @@ export class LockTable {
       if (served === GRANTS_MAX || !lock.admits(permits, 0)) break;
       // A count for more permits is an upper bound for fewer.
       if (permits > counted.permits)
-        counted = { permits, keyLeases: countKeyLeases(keyspace, lock.name, permits, machineTimeMs) };
+        counted = { permits, keyLeases: countKeyLeases(this.#shard, lock.name, permits) };
       if (!lock.admits(permits, counted.keyLeases)) break;
       served++;
       if (ticket.owner === null && !this.#hasKeyWaiters(lock)) this.#forget(ticket);
@@ -469,12 +464,6 @@ export class LockTable {
   #removeIfUnused(lock: LockQueue): void {
     if (lock.waiters.length === 0) this.#contended.delete(lock);
     if (lock.isEmpty && this.#locks.delete(lock.name)) this.#bytes -= LOCK_BYTES + lock.name.length;
-  }
-
-  #fits(lock: LockQueue, permits: number, nowMs: number): boolean {
-    if (!lock.admits(permits, 0)) return false;
-    const slots = permits === SHARED ? 1 : permits;
-    return lock.admits(permits, countKeyLeases(this.#shard.keyspace, lock.name, slots, nowMs));
   }
 
   #hasKeyWaiters({ name }: LockQueue): boolean {

@@ -170,7 +170,6 @@ export class ShardMerger {
       shard.locks.pauseGrants();
     }
     shard.sessions.raiseLastId(child.lastSessionId + RETIRED_ENTRIES_MAX);
-    shard.widelyChangedIndex = shard.appliedIndex;
     shard.lastChanges.replacedAll(shard.revision);
     shard.marksCompleteSinceMs = shard.machineTimeMs;
     const splitRevision = split.past.find((each) => each.shardCount === 2 * shardCount)?.revision ?? null;

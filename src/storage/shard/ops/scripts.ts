@@ -28,7 +28,7 @@ export interface LoadScriptOp {
   /** SHA-1 of the source, in lower case. */
   readonly name: string;
   readonly source: string;
-  /** Whether the script is never evicted. Needs `SINCE.pinnedScripts`. */
+  /** Whether the script is never evicted. */
   readonly isPinned?: boolean;
 }
 

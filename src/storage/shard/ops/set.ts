@@ -10,9 +10,9 @@ import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { growthOfValue } from "../growth.ts";
-import { leasedName } from "../locks/key-leases.ts";
 import { readTicketName, type TicketName, writeTicketName } from "../locks/lock-records.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
+import { leaseTakenBy } from "../migration/key-based-locks.ts";
 import { OpenKey } from "../open-key.ts";
 import { FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -106,7 +106,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     if (isUnreadable(old)) return old;
     if (!conditionHolds(op, key)) return returnOld ? [null, old] : null;
     if (!key.exists && shard.full) return FAULTS["shard-full"];
-    const lock = shard.locks.isActive ? leaseTakenBy(op) : null;
+    const lock = shard.locks.isActive ? leaseTakenBy(op, shard.entry.rules.version) : null;
     // The change stream must see the version of a lease as it is at the end of the operation.
     if (lock !== null) key.resolve();
     const token = lock === null ? null : shard.locks.takeByKey(lock);
@@ -136,13 +136,6 @@ export function encodeSet(
   args.write(1, to);
   args.write(valueIndex, to);
   if (ttlMs !== NO_TTL) to.varint(ttlMs);
-}
-
-/** The lock that a key-based client takes with `command`; null for any other write. */
-export function leaseTakenBy(command: SetOp): string | null {
-  if (command.condition !== "if-absent" || command.ttlMs <= NO_TTL) return null;
-  const { key, value } = command;
-  return typeof value === "string" ? leasedName(key, value) : null;
 }
 
 function conditionHolds(op: SetOp, key: OpenKey): boolean {

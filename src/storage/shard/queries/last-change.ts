@@ -1,7 +1,7 @@
 import { readKeys, writeKeys } from "../../../foundation/base/field-codec.ts";
 import type { QuerySpec } from "../query-spec.ts";
 
-/** Reply: the revision of the shard, and one after which none of `keys` has changed. Needs `SINCE.lastChanges`. @see last-changes.ts */
+/** Reply: the revision of the shard, and one after which none of `keys` has changed. @see last-changes.ts */
 export interface LastChangeQuery {
   readonly type: "last-change";
   readonly keys: readonly string[];

@@ -1,7 +1,7 @@
 import { readKey, writeKey } from "../../../foundation/base/field-codec.ts";
 import type { QuerySpec } from "../query-spec.ts";
 
-/** Reply: `[token, value or null]` of the first holder of a lock, or null if it has none. Needs `SINCE.keyLeases`. */
+/** Reply: `[token, value or null]` of the first holder of a lock, or null if it has none. */
 export interface LockHolderQuery {
   readonly type: "lock-holder";
   /** The lock's name in the lock table. */

@@ -6,9 +6,8 @@ import { existsQuery } from "./key-info.ts";
 import { getManyQuery } from "./strings.ts";
 
 /**
- * A question about `keys` for who asks several shards at one moment. Reply: the entry that was applied last; that one or an earlier one
- * since which no transaction over several shards has changed this shard, which only senders of 0.8.0 use; and the answer. Outside a log
- * entry, the reply of `last-change` follows. Replicas of 0.8.0 omit that.
+ * A question about `keys` for who asks several shards at one moment. Reply: the entry that was applied last; the same again, as a filler;
+ * and the answer. Outside a log entry, the reply of `last-change` follows.
  * @see src/requests/routing/transactions/cross-shard-read.ts
  */
 export interface MarkedQuery<Type extends string> {
@@ -44,10 +43,10 @@ function markedSpec<Type extends string>(
       const found = answer(asked, keys, nowMs);
       if (found instanceof ExpiredFirst) return found;
       const { shard } = asked;
-      const { appliedIndex, widelyChangedIndex, revision, lastChanges } = shard;
+      const { appliedIndex, revision, lastChanges } = shard;
       // Replicas that began with a snapshot know less of the past, and must answer as the others do.
       if (!asked.isAlone) return [appliedIndex, appliedIndex, found];
-      return [appliedIndex, widelyChangedIndex, found, revision, lastChanges.of(shard, keys)];
+      return [appliedIndex, appliedIndex, found, revision, lastChanges.of(shard, keys)];
     },
   };
 }

@@ -17,7 +17,6 @@ export interface StoredScript {
   readonly type: "script";
   readonly name: string;
   readonly source: string;
-  /** Needs `SINCE.pinnedScripts`. */
   readonly isPinned?: true;
 }
 

@@ -113,7 +113,6 @@ export class ShardSnapshotSink {
     shard.place(this.#placement);
     shard.split = this.#split;
     shard.appliedIndex = header.appliedIndex;
-    shard.widelyChangedIndex = header.appliedIndex;
     shard.lastChanges.replacedAll(header.revision);
     shard.marksCompleteSinceMs = header.machineTimeMs;
     shard.waits.restore(this.#waits);

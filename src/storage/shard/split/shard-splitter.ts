@@ -160,7 +160,6 @@ export class ShardSplitter {
     shard.place(placement);
     shard.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, parent.revision);
     shard.appliedIndex = parent.appliedIndex;
-    shard.widelyChangedIndex = parent.appliedIndex;
     shard.lastChanges.replacedAll(parent.revision);
     shard.machineTimeMs = parent.machineTimeMs;
     shard.clockMarks = parent.clockMarks;

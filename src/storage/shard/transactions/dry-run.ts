@@ -6,7 +6,7 @@
 import { STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { exceededLimitIn } from "../metering/limit-replies.ts";
 import { exceededLimitOnCopies } from "../migration/estimated-dry-run.ts";
-import { leaseTakenBy } from "../ops/set.ts";
+import { leaseTakenBy } from "../migration/key-based-locks.ts";
 import type { Reply } from "../reply.ts";
 import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -44,7 +44,7 @@ export function exceededLimitOfPart(
 export function dryRun(shard: ShardState, steps: readonly Step[], index: number): Reply {
   // The journal does not record the lock table.
   const takesLease = ({ command }: Step): boolean =>
-    command?.type === "set" && leaseTakenBy(command) !== null;
+    command?.type === "set" && leaseTakenBy(command, shard.entry.rules.version) !== null;
   const tried = steps.slice(0, undoableCount(shard, steps)).filter((step) => !takesLease(step));
   const { hits, misses, expirations } = shard;
   const journal = new UndoJournal(shard, tried.some(usesScriptCache));

@@ -1,6 +1,6 @@
 import type { Entry } from "../../store/keyspace.ts";
 import { unlimitedRules } from "../current-entry.ts";
-import { leaseTakenBy } from "../ops/set.ts";
+import { leaseTakenBy } from "../migration/key-based-locks.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import { NO_COMPONENTS, ShardState } from "../shard-state.ts";
 import { isPredictable, runSteps, type Step } from "./step.ts";
@@ -32,10 +32,12 @@ export class Prediction {
   /** The replies of `steps`, which concern `keys`, as long as nobody else changes these; null: nobody knows. Changes nothing. */
   replies(steps: readonly Step[], keys: readonly string[], index: number): readonly Reply[] | null {
     if (!steps.every(isPredictable)) return null;
-    const { keyspace, locks } = this.#shard;
+    const { entry, keyspace, locks } = this.#shard;
     if (
       locks.isActive &&
-      steps.some(({ command }) => command?.type === "set" && leaseTakenBy(command) !== null)
+      steps.some(
+        ({ command }) => command?.type === "set" && leaseTakenBy(command, entry.rules.version) !== null,
+      )
     )
       return null;
     const named = keys.length === 1 ? keys : [...new Set(keys)];

@@ -36,7 +36,7 @@ export interface Condition {
   readonly expiresAtMs?: number;
   /** For an absent key, in place of `expiresAtMs`: it has not been created since it got this mark. @see absence-marks.ts */
   readonly mark?: number;
-  /** In place of `version`: this ticket holds the lock `key`, or this lease is live on the shard of `key`. Needs `SINCE.keyLeases`. */
+  /** In place of `version`: this ticket holds the lock `key`, or this lease is live on the shard of `key`. */
   readonly ticket?: TicketName;
 }
 

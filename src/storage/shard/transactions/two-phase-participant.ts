@@ -477,7 +477,6 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   #doPart(part: PrepareOp | CommitOp, index: number): Reply[] {
-    this.#shard.widelyChangedIndex = index;
     const { staged, checksLimits } = part.options ?? NO_PART_OPTIONS;
     const whole = staged === null ? part : { ...part, steps: this.#staged.take(staged, part.steps) };
     const replies = runCommittedPart(this.#shard, whole, index, checksLimits);

@@ -54,9 +54,9 @@ test("one shard after the other, unless the connection asked for something else"
   expect(await rounds(await use.connect(), PIPELINE)).toEqual(SHARD_AFTER_SHARD);
 });
 
-test("CLIENT ORDER STRICT is the default order, and SHARD sends everything at once", async () => {
+test("CLIENT ORDER REDIS is the default order, and SHARD sends everything at once", async () => {
   const client = await use.connect();
-  expect(await client.ask("CLIENT", "ORDER", "strict")).toEqual(OK);
+  expect(await client.ask("CLIENT", "ORDER", "redis")).toEqual(OK);
   expect(await rounds(client, PIPELINE)).toEqual(SHARD_AFTER_SHARD);
   expect(await client.ask("CLIENT", "ORDER", "SHARD")).toEqual(OK);
   expect(await rounds(client, PIPELINE)).toHaveLength(1);

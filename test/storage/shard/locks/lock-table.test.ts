@@ -162,7 +162,7 @@ describe("the lock table", () => {
   });
 });
 
-describe("key-based holders", () => {
+describe("key-based holders in old entries", () => {
   it("exclude and are excluded by the table, with tokens in one order", () => {
     const shard = active();
     const first = shard.set(LOCK, HOLDER, LEASE);
@@ -215,15 +215,17 @@ describe("key-based holders", () => {
     sweep(shard);
     expect(states(shard)).toBe("2 waiting");
   });
+});
 
-  it("are not chosen for eviction", () => {
-    const shard = new ShardDriver();
-    shard.set(LOCK, HOLDER, LEASE);
-    shard.set("lock:user", "data", LEASE);
-    expect(shard.machine.victims.coldest({ bytes: 0, entries: 2 }, 2).map(({ key }) => key)).toEqual([
-      "lock:user",
-    ]);
-  });
+it("a key that looks like a holder of release 0.2.0 is ordinary data in new entries", () => {
+  const shard = active().upgrade();
+  for (const key of [LOCK, `${SEMAPHORE}0`]) shard.set(key, HOLDER, LEASE);
+  for (const id of [1, 2]) shard.run(acquire(id));
+  shard.run(acquire(3, { name: SEMAPHORE }));
+  expect([states(shard), states(shard, SEMAPHORE)]).toEqual(["1 held, 2 waiting", "3 held"]);
+  shard.run({ type: "delete", keys: [LOCK] });
+  expect(shard.set(LOCK, HOLDER, LEASE)).toBe(shard.machine.revision);
+  expect(shard.machine.victims.coldest({ bytes: 0, entries: 2 }, 2)).toHaveLength(2);
 });
 
 it("a replica restored from a snapshot continues like the original, for any commands", async () => {

@@ -1,6 +1,6 @@
 /**
- * The package as users install it: few files, which load several times as fast as hundreds, once as modules and once for programs that
- * `require`. Tests start its programs, too; other tools of development run what `tsc` writes to `dist`.
+ * The package as users install it: few files, which load several times as fast as hundreds, as ES modules. Node.js loads those for
+ * `require` too, by the condition `module-sync`; the copy in CommonJS is for Jest. Tests start its programs, too; other tools of development run what `tsc` writes to `dist`.
  */
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -57,12 +57,7 @@ const PACKAGE: BuildOptions[] = [
     ...INPUT,
     input: { ...LIBRARY, ...ERRORS, ...PROGRAMS },
     output: { ...OUTPUT, dir: "lib", format: "esm", paths: { [DATABASE]: "./level/index.js" } },
-    plugins: [
-      earlyTimers(Object.values(LIBRARY)),
-      inlineLz4(),
-      declarations("lib", "module"),
-      licences("lib"),
-    ],
+    plugins: [earlyTimers(Object.values(LIBRARY)), inlineLz4(), licences("lib")],
   },
   {
     ...INPUT,
@@ -75,7 +70,7 @@ const PACKAGE: BuildOptions[] = [
       dynamicImportInCjs: false,
       paths: { [DATABASE]: "../level/index.js" },
     },
-    plugins: [earlyTimers(Object.values(LIBRARY)), inlineLz4(), declarations("lib/cjs", "commonjs")],
+    plugins: [earlyTimers(Object.values(LIBRARY)), inlineLz4()],
   },
   localBuild("lib", "esm"),
   localBuild("lib/cjs", "cjs"),
@@ -96,6 +91,9 @@ const PACKAGE: BuildOptions[] = [
 // One after the other: the other folders lie in the first.
 for (const each of PACKAGE) await build(each);
 await buildDatabase("lib/level");
+writeDeclarations();
+for (const folder of ["lib/cjs", "lib/types"])
+  writeFileSync(join(folder, "package.json"), '{"type":"commonjs"}\n');
 for (const file of ["index.html", "dashboard.css", "icon.svg"])
   copyFileSync(join("web", file), join("lib/dashboard", file));
 // npm does this when it installs a package, and never again: without it `npx crema` fails here after the next build.
@@ -115,24 +113,26 @@ function localBuild(dir: string, format: "esm" | "cjs"): BuildOptions {
   };
 }
 
-/** Copies the declarations that `tsc` has written, as far as those of the library refer to them. */
-function declarations(folder: string, type: "module" | "commonjs"): Plugin {
-  return {
-    name: "declarations",
-    writeBundle() {
-      if (type === "commonjs") writeFileSync(join(folder, "package.json"), `${JSON.stringify({ type })}\n`);
-      const copied = new Set<string>();
-      const copy = (file: string): void => {
-        if (copied.has(file)) return;
-        copied.add(file);
-        const target = join(folder, "types", relative("dist", file));
-        mkdirSync(dirname(target), { recursive: true });
-        copyFileSync(file, target);
-        for (const [, path = ""] of readFileSync(file, "utf8").matchAll(/(?:from |import\()"(\.[^"]+)\.ts"/g))
-          copy(join(dirname(file), `${path}.d.ts`));
-      };
-      for (const source of Object.values({ ...LIBRARY, ...LOCAL }))
-        copy(join("dist", source.replace(/\.ts$/, ".d.ts")));
-    },
+/**
+ * Copies the declarations that `tsc` has written, as far as those of the library refer to them. They count as CommonJS, which
+ * TypeScript lets every kind of module import. Beside each ES module lies a line that exports them again.
+ */
+function writeDeclarations(): void {
+  const copied = new Set<string>();
+  const copy = (file: string): void => {
+    if (copied.has(file)) return;
+    copied.add(file);
+    const target = join("lib/types", relative("dist", file));
+    mkdirSync(dirname(target), { recursive: true });
+    copyFileSync(file, target);
+    for (const [, path = ""] of readFileSync(file, "utf8").matchAll(/(?:from |import\()"(\.[^"]+)\.ts"/g))
+      copy(join(dirname(file), `${path}.d.ts`));
   };
+  for (const [name, source] of Object.entries({ ...LIBRARY, ...LOCAL })) {
+    copy(join("dist", source.replace(/\.ts$/, ".d.ts")));
+    writeFileSync(
+      join("lib", `${name}.d.ts`),
+      `export * from "./types/${source.replace(/\.ts$/, ".js")}";\n`,
+    );
+  }
 }

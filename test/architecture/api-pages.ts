@@ -7,7 +7,8 @@ import { type Declaration, descendants, Module, type Syntax } from "./declaratio
 import { ROOT, readSource } from "./imports.ts";
 
 interface Target {
-  readonly import?: { readonly types: string; readonly default: string };
+  readonly require?: { readonly types: string };
+  readonly default: string;
 }
 const PACKAGE: { readonly exports: Readonly<Record<string, Target>> } = JSON.parse(
   readSource("package.json"),
@@ -15,13 +16,13 @@ const PACKAGE: { readonly exports: Readonly<Record<string, Target>> } = JSON.par
 
 /** The entry points of package.json, with the file name of each one's page. */
 export const ENTRY_POINTS = Object.entries(PACKAGE.exports).flatMap(([path, target]) =>
-  target.import === undefined
+  target.require === undefined
     ? []
     : {
         specifier: `crema-node${path.slice(1)}`,
         page: `${path === "." ? "crema-node" : path.slice(2)}.md`,
-        types: join(ROOT, target.import.types),
-        code: join(ROOT, target.import.default),
+        types: join(ROOT, target.require.types),
+        code: join(ROOT, target.default),
       },
 );
 type EntryPoint = (typeof ENTRY_POINTS)[number];

@@ -25,7 +25,7 @@ describe("import table", () => {
       `import type { A } from "../../foundation/ports/clock.ts";`,
       "'raft' must not import 'src/foundation/ports/clock.ts'",
     ],
-    ["src/foundation/base/ids.ts", `import "node:crypto";`, "'base' must not import 'node:crypto'"],
+    ["src/foundation/base/ids.ts", `import "node:fs";`, "'base' must not import 'node:fs'"],
     [
       "src/foundation/encoding/lz4.ts",
       `import { x } from "node:fs";`,

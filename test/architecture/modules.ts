@@ -4,7 +4,7 @@
  */
 
 /**
- * - `pure`: compiles with the language alone, without the types of Node.js or the DOM.
+ * - `pure`: compiles with the language and the deterministic functions of Node.js that `purity.test.ts` declares.
  * - `deterministic`: may use Node.js for computation, but takes time, randomness, network and disk from ports.
  * - `system`: talks to the operating system.
  *
@@ -222,12 +222,12 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   scheduler: pure("ports"),
   ports: pure("base"),
   sharding: pure("base", "xxhash-wasm"),
-  // `node:zlib` provides CRC-32.
+  // `node:zlib` provides CRC-32 and CRC-32C.
   encoding: deterministic(
     "base",
     "@exodus/bytes lz4-wasm-nodejs msgpackr node:buffer node:module node:util node:zlib",
   ),
-  base: pure(""),
+  base: pure("", "node:buffer node:crypto"),
 });
 
 export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {

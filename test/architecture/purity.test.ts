@@ -19,11 +19,16 @@ const WORLDLY =
 const WORLDLY_BUT_PROCESS =
   /\b(Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|crypto|Math\.random|console)\b(?!\s*\??:)/;
 
+/** All that pure modules may use of Node.js. Each function depends only on its arguments. */
+const DETERMINISTIC_FUNCTIONS = `
+  declare module "node:buffer" { export const Buffer: { from(text: string, encoding: "latin1"): Uint8Array }; }
+  declare module "node:crypto" { export function hash(algorithm: "sha1", data: Uint8Array): string; }`;
+
 const directory = mkdtempSync(join(tmpdir(), "crema-purity-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 describe("purity", () => {
-  it("compiles the pure modules with the language alone", async () => {
+  it("compiles the pure modules with the language and deterministic functions alone", async () => {
     const folders = modulesThatAre("pure").map((name) => join(ROOT, pathOf(name)));
     await expect(compile(folders)).resolves.toBe("");
   });
@@ -32,10 +37,11 @@ describe("purity", () => {
     "setTimeout(() => {}, 1);",
     "console.log(1);",
     'import { readFileSync } from "node:fs"; readFileSync("x");',
+    'import { randomUUID } from "node:crypto"; randomUUID();',
   ])("does not compile %s in a pure module", async (code) => {
     const planted = join(directory, "planted.mts");
     writeFileSync(planted, `${code}\nexport const planted = 1;\n`);
-    await expect(compile([planted])).resolves.toMatch(/planted\.mts.*error TS(2304|2584|2307|2591)/);
+    await expect(compile([planted])).resolves.toMatch(/planted\.mts.*error TS(2304|2305|2584|2307|2591)/);
   });
 
   it.each(modulesThatAre("pure", "deterministic"))("finds no clock, randomness or process in %s", (name) => {
@@ -65,8 +71,11 @@ function worldlyLines(source: string, worldly: RegExp = WORLDLY): readonly strin
 /** Compiles `include` without the types of Node.js and the DOM. Returns the errors; empty when there are none. */
 async function compile(include: readonly string[]): Promise<string> {
   const config = join(directory, "tsconfig.json");
-  const compilerOptions = { types: [], lib: ["es2025"], paths: {} };
-  writeFileSync(config, JSON.stringify({ extends: join(ROOT, "tsconfig.json"), compilerOptions, include }));
+  const declarations = join(directory, "node.d.ts");
+  writeFileSync(declarations, DETERMINISTIC_FUNCTIONS);
+  const compilerOptions = { types: [], paths: {} };
+  const settings = { extends: join(ROOT, "tsconfig.json"), compilerOptions, include, files: [declarations] };
+  writeFileSync(config, JSON.stringify(settings));
   const tsc = join(ROOT, "node_modules", "typescript", "bin", "tsc");
   try {
     await promisify(execFile)(process.execPath, [tsc, "-p", config, "--noEmit"], { cwd: ROOT });

@@ -94,7 +94,7 @@ function readArguments(args: string[]) {
 }
 
 async function measureRow(nodes: number, shards: Shards): Promise<Row> {
-  const worker = await WorkerProcess.start("the load", "./load/load-main.js");
+  const worker = await WorkerProcess.start("the load", "./load/load-main.ts");
   try {
     const flags = { shards: String(shards), "split-after": SPLIT_AFTER };
     const cluster = await startCrema({

@@ -59,7 +59,7 @@ function resultOf(name: string, size: number): Result {
   const id = `${name}, ${size} keys`;
   if (!results.has(id)) {
     console.error(id);
-    const program = fileURLToPath(new URL("local/row-main.js", import.meta.url));
+    const program = fileURLToPath(new URL("local/row-main.ts", import.meta.url));
     const output = execFileSync(process.execPath, [
       "--expose-gc",
       program,

@@ -4,7 +4,7 @@
  * when that is acknowledged, `done NUMBER` when it has taken effect, and `failed` for an error.
  */
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { freePorts } from "../support/free-ports.ts";
@@ -60,6 +60,7 @@ class Client {
   }
 }
 
+mkdirSync(BUILT, { recursive: true });
 execFileSync("go", ["build", "-buildvcs=false", "-o", `${BUILT}/go-redis`], {
   cwd: `${SOURCES}/go`,
   stdio: "inherit",

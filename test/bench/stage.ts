@@ -95,7 +95,7 @@ export class Stage {
     try {
       const worker =
         cluster.inside ??
-        (await WorkerProcess.start(`the load of ${kind}`, "./load/load-main.js", [], this.#checkout));
+        (await WorkerProcess.start(`the load of ${kind}`, "./load/load-main.ts", [], this.#checkout));
       const closeBoth = async () => {
         worker.close();
         await close();

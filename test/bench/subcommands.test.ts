@@ -2,11 +2,8 @@ import { expect, it } from "vitest";
 import { readSource } from "../architecture/imports.ts";
 import { SUBCOMMANDS, splitSubcommand } from "./subcommands.mjs";
 
-it("every subcommand has a program, which is compiled if Node.js runs it", () => {
-  for (const { file } of SUBCOMMANDS.values()) {
-    expect(readSource(`test/bench/${file}`)).not.toBe("");
-    if (file.endsWith(".ts")) expect(readSource("test/bench/tsconfig.json")).toContain(`"${file}"`);
-  }
+it("every subcommand has a program", () => {
+  for (const { file } of SUBCOMMANDS.values()) expect(readSource(`test/bench/${file}`)).not.toBe("");
 });
 
 it("flags without a subcommand run the comparison", () => {

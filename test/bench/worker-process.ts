@@ -36,7 +36,7 @@ export class WorkerProcess {
     child.on("exit", (code, signal) => this.#onEnd(new Error(`${label} ended, ${signal ?? `code ${code}`}`)));
   }
 
-  /** `program`: compiled, beside this file. It loads Crema from `checkout`. Resolves once it is ready for jobs. */
+  /** `program` is relative to this file. It loads Crema from `checkout`. Resolves once it is ready for jobs. */
   static async start(
     label: string,
     program: string,

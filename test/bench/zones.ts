@@ -121,7 +121,7 @@ async function startPrimary(): Promise<readonly number[]> {
 /** Starts a client process for each port and stores the keys. Returns a function that measures all clients at the same time. */
 async function startClients(ports: readonly number[], work: RespWork) {
   const clients = await Promise.all(
-    ZONES.map((zone) => WorkerProcess.start(`the client in zone ${zone}`, "./load/load-main.js")),
+    ZONES.map((zone) => WorkerProcess.start(`the client in zone ${zone}`, "./load/load-main.ts")),
   );
   opened.push(...clients);
   await clients[0].prefill({ ...WORK, connections: 16, pipeline: 16 }, ports.slice(0, 1));

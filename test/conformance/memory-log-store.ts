@@ -1,7 +1,7 @@
 /**
  * The simplest store that keeps what a log store must keep: the medium is a list in memory, a call is durable when the turn is
- * over, and a life that crashes loses what it had not written by then. To be read by whoever writes another one, and to be used
- * where a test wants a durable node without a disk.
+ * over, and a life that crashes loses what it had not written by then. It serves
+ * tests that want a durable node without a disk.
  */
 
 import type {

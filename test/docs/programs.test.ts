@@ -71,7 +71,7 @@ it("the TypeScript of the documents compiles against the types of the package", 
     noUncheckedIndexedAccess: true,
     exactOptionalPropertyTypes: true,
     module: "nodenext",
-    target: "es2025",
+    target: "es2026",
     types: ["node"],
   };
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions }));

@@ -1,11 +1,11 @@
 /**
- * The store in Keyv itself. Keyv 5 is always tried. `.ci/install` adds Keyv 6 and Keyv's own test suite, whose newest release is
+ * The store in Keyv itself. Keyv 6 is always tried. `.ci/install` adds Keyv 5 and Keyv's own test suite, whose newest release is
  * written for Keyv 5.
  */
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import Keyv5 from "keyv";
+import { Keyv as Keyv6 } from "keyv";
 import * as vitest from "vitest";
 import { CremaNode } from "../../src/index.ts";
 import { KeyvCrema } from "../../src/library/adapters/keyv.ts";
@@ -14,11 +14,11 @@ import { lacks } from "../support/requirements.ts";
 
 const { afterAll, beforeAll, beforeEach, describe, expect, test } = vitest;
 const isAll = !lacks(
-  "Keyv 6 and its test suite",
-  existsSync(join(ROOT, "test/ecosystem/hosts/node_modules/keyv6")),
+  "Keyv 5 and its test suite",
+  existsSync(join(ROOT, "test/ecosystem/hosts/node_modules/keyv")),
 );
 const load = createRequire(join(ROOT, "test/ecosystem/hosts/package.json"));
-const RELEASES = isAll ? { 5: Keyv5, 6: load("keyv6").Keyv } : { 5: Keyv5 };
+const RELEASES = isAll ? { 5: load("keyv").Keyv, 6: Keyv6 } : { 6: Keyv6 };
 
 let node: CremaNode;
 beforeAll(async () => {

@@ -15,7 +15,6 @@ const TESTS = {
   "express-rate-limit": "ecosystem/adapters",
   "express-session": "ecosystem/adapters",
   keyv: "ecosystem/keyv",
-  libsql: "keyspaces/eventual-disk/eventual-storages",
   lmdb: "keyspaces/eventual-disk/eventual-storages",
   next: "ecosystem/next-sites",
   "rate-limiter-flexible": "ecosystem/adapters",
@@ -23,7 +22,7 @@ const TESTS = {
 };
 const HOSTS = "test/ecosystem/hosts";
 /** The releases that are installed in HOSTS, and their names there. */
-const HOSTED = { "next@16": "next", "keyv@6": "keyv6" };
+const HOSTED = { "next@16": "next", "keyv@5": "keyv" };
 
 const { peerDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 const peers = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(peerDependencies);

@@ -8,9 +8,7 @@ import { loadTarget, targetNames } from "./target.ts";
 import { TargetProcess } from "./target-process.ts";
 
 const USAGE = "usage: npm run fuzz -- [--minutes N] [--target NAME] [--seed S] [--seeds COUNT]";
-const COMPILED = fileURLToPath(new URL("targets", import.meta.url));
-/** npm runs scripts in the root of the package. The compiled folder may still hold targets that were removed. */
-const SOURCES = "test/fuzz/targets";
+const TARGETS = fileURLToPath(new URL("targets", import.meta.url));
 const MINUTES = 10;
 /** Longest time that a target runs before the next one is chosen. */
 const SLICE_MS = 20_000;
@@ -31,7 +29,7 @@ function readOptions() {
   const seeds =
     number("seeds", (value) => Number.isInteger(value) && value > 0, "a positive integer") ??
     (isReplay ? 1 : Infinity);
-  const names = targetNames(SOURCES);
+  const names = targetNames(TARGETS);
   if (values.target !== undefined && !names.includes(values.target))
     throw new Error(`--target must be one of ${names.join(", ")}`);
   return {
@@ -43,7 +41,7 @@ function readOptions() {
 }
 
 async function fuzz({ names, firstSeed, seeds, durationMs }: ReturnType<typeof readOptions>) {
-  const targets = await Promise.all(names.map((name) => loadTarget(COMPILED, name)));
+  const targets = await Promise.all(names.map((name) => loadTarget(TARGETS, name)));
   const tallies = targets.map((target) => ({ target, seeds: 0, ms: 0, findings: 0 }));
   const weights = targets.reduce((sum, { weight }) => sum + weight, 0);
   let deadline = performance.now() + durationMs;
@@ -65,7 +63,7 @@ async function fuzz({ names, firstSeed, seeds, durationMs }: ReturnType<typeof r
     const { name, weight } = tally.target;
     const start = performance.now();
     const end = start + Math.min(SLICE_MS, (durationMs * weight) / weights);
-    running = new TargetProcess(COMPILED, tally.target);
+    running = new TargetProcess(TARGETS, tally.target);
     do {
       const seed = (firstSeed + tally.seeds++) % 2 ** 32;
       const finding = await running.run(seed);
@@ -98,6 +96,8 @@ try {
 }
 // Two targets compare replies with the Redis that `.ci/install` has installed.
 process.env.PATH = `${join(TOOL_CACHE, "bin")}${delimiter}${process.env.PATH}`;
+// The many child processes strip the types of each source file only once.
+process.env.NODE_COMPILE_CACHE ??= "node_modules/.cache/crema-tests/compiled";
 // Only the long run checks processor time.
 process.env.CREMA_FUZZ_TIMED = "1";
 process.exitCode = await fuzz(options);

@@ -1,30 +1,24 @@
 /** The quick run: fixed seeds of every target, in child processes as in the long run. */
-import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { lacks } from "../support/requirements.ts";
 import { hasRedis72 } from "./redis-process.ts";
 import { loadTarget, quickSeedsOf, targetNames } from "./target.ts";
 import { TargetProcess } from "./target-process.ts";
 
-const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const COMPILED = `${ROOT}node_modules/.cache/crema-fuzz/test/fuzz`;
-
-beforeAll(() => {
-  execFileSync(process.execPath, [`${ROOT}node_modules/typescript/bin/tsc`, "-p", `${ROOT}test/fuzz`]);
-});
+const FUZZ = fileURLToPath(new URL("./", import.meta.url));
 
 function processOf(folder: string, target: { name: string; heapMb?: number }, hangMs?: number) {
-  const child = new TargetProcess(`${COMPILED}/${folder}`, target, hangMs);
+  const child = new TargetProcess(`${FUZZ}${folder}`, target, hangMs);
   onTestFinished(() => child.close());
   return child;
 }
 
 describe("the fuzzer", () => {
-  it.each(targetNames(`${ROOT}test/fuzz/targets`))("finds nothing in %s", async (name) => {
+  it.each(targetNames(`${FUZZ}targets`))("finds nothing in %s", async (name) => {
     // Without Redis 7.2 these targets still run, but compare nothing with it.
     if (name === "redis-server" || name === "lua") lacks("redis-server 7.2", hasRedis72());
-    const target = await loadTarget(`${COMPILED}/targets`, name);
+    const target = await loadTarget(`${FUZZ}targets`, name);
     const child = processOf("targets", target);
     for (const seed of quickSeedsOf(target)) {
       const finding = await child.run(seed);

@@ -16,7 +16,7 @@ export class TargetProcess {
   #child: ChildProcess | null = null;
   #output = "";
 
-  /** `folder` holds the compiled target. A seed that takes longer than `hangMs` is a hang. */
+  /** `folder` holds the target. A seed that takes longer than `hangMs` is a hang. */
   constructor(folder: string, target: Pick<Target, "name" | "heapMb">, hangMs = HANG_MS) {
     this.#folder = folder;
     this.#target = target;
@@ -63,7 +63,7 @@ export class TargetProcess {
 
   #start(): ChildProcess {
     const { name, heapMb = HEAP_MB } = this.#target;
-    const child = fork(join(this.#folder, "../child.js"), [this.#folder, name], {
+    const child = fork(join(this.#folder, "../child.ts"), [this.#folder, name], {
       execArgv: [`--max-old-space-size=${heapMb}`, "--expose-gc"],
       stdio: ["ignore", "inherit", "pipe", "ipc"],
       detached: HAS_PROCESS_GROUPS,

@@ -26,9 +26,9 @@ export function targetNames(folder: string): string[] {
     .sort();
 }
 
-/** Loads a target from a folder of compiled files. */
+/** Loads a target from a folder of source files. */
 export async function loadTarget(folder: string, name: string): Promise<Target> {
-  const { target } = await import(pathToFileURL(join(folder, `${name}.js`)).href);
+  const { target } = await import(pathToFileURL(join(folder, `${name}.ts`)).href);
   if (target?.name !== name) throw new Error(`${name}.ts must export a target with the name "${name}"`);
   return target;
 }

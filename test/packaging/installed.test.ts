@@ -12,6 +12,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,11 +20,13 @@ import { dirname, join } from "node:path";
 import { build } from "rolldown";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { relativeLinksIn } from "../docs/markdown.ts";
+import { lacks } from "../support/requirements.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 /** Below the project's own packages, which stand for what a registry would install. */
 const PROJECT = join(ROOT, "node_modules/.cache/crema-consumer");
 const INSTALLED = join(PROJECT, "node_modules/crema-node");
+const JEST = join(ROOT, "test/ecosystem/hosts/node_modules/jest/bin/jest.js");
 const OUTSIDE = mkdtempSync(join(tmpdir(), "crema-bundled-"));
 
 const MAIN_JOB = `
@@ -91,6 +94,25 @@ test("a program in CommonJS requires it", () => {
   expect(run([program])).toEqual({ code: 0, output: "Ada\n" });
 });
 
+test.each(["import", "require"])("require and import get the same exports, if %s comes first", (first) => {
+  const { exports } = JSON.parse(readPacked("package.json"));
+  const names = Object.keys(exports).filter((path) => path !== "./package.json");
+  write(
+    "required.cjs",
+    `module.exports = ${JSON.stringify(names)}.map((path) => require("crema-node" + path.slice(1)));`,
+  );
+  const imports = names.map((path, at) => `import * as entry${at} from "crema-node${path.slice(1)}";`);
+  const lines = [imports.join("\n"), 'import required from "./required.cjs";'];
+  const program = write(
+    "both.mjs",
+    `${(first === "import" ? lines : lines.toReversed()).join("\n")}
+     const imported = [${names.map((_, at) => `entry${at}`)}];
+     const differing = imported.flatMap((entry, at) => Object.keys(entry).filter((name) => entry[name] !== required[at][name]));
+     console.log(differing, new Set([...imported, ...required].flatMap(({ CremaError }) => CremaError ?? [])).size);`,
+  );
+  expect(run([program])).toEqual({ code: 0, output: "[] 1\n" });
+});
+
 test.each(["mjs", "cjs"])("the example with a worker pool runs as .%s", async (extension) => {
   const file = join(PROJECT, `worker-pool.${extension}`);
   await build({
@@ -104,7 +126,7 @@ test.each(["mjs", "cjs"])("the example with a worker pool runs as .%s", async (e
   expect(run([file])).toEqual({ code: 0, output });
 });
 
-test("the embedded store loads only its own files, shares the error class, and keeps no process alive", () => {
+test("the embedded store in CommonJS loads only its own files, shares the error class, and keeps no process alive", () => {
   const program = write(
     "local.cjs",
     `const { LocalStore, CremaError } = require("crema-node/local");
@@ -114,7 +136,10 @@ test("the embedded store loads only its own files, shares the error class, and k
        console.log(loaded.sort().join(), CremaError === require("crema-node").CremaError);
      });`,
   );
-  expect(run([program])).toEqual({ code: 0, output: "errors.js,local.cjs,local.js true\n" });
+  expect(run(["--no-require-module", program])).toEqual({
+    code: 0,
+    output: "errors.js,local.cjs,local.js true\n",
+  });
 });
 
 test("its commands run", () => {
@@ -130,11 +155,14 @@ test("npx may execute its commands in the repository, whose build replaces them"
     expect(() => accessSync(join(ROOT, "lib", `${program}.js`), constants.X_OK)).not.toThrow();
 });
 
-test("strict TypeScript finds its types, in modules and in CommonJS", () => {
-  const files = ["mts", "cts"].map((kind) =>
-    write(
-      `typed.${kind}`,
-      `import { CremaNode, type PutOptions } from "crema-node";
+test.each(["node16", "nodenext"])(
+  "strict TypeScript with %s finds one copy of its types, in modules and in CommonJS",
+  (module) => {
+    expect(packedFiles("/errors.d.ts")).toEqual(["lib/types/src/foundation/base/errors.d.ts"]);
+    const files = ["mts", "cts"].map((kind) =>
+      write(
+        `typed.${kind}`,
+        `import { CremaNode, type PutOptions } from "crema-node";
        import { LocalStore } from "crema-node/local";
        export const cached: string | null = new LocalStore({ maxBytes: 1 << 20 }).hash("key").get("field");
        export async function first(options: PutOptions): Promise<string | null> {
@@ -142,18 +170,33 @@ test("strict TypeScript finds its types, in modules and in CommonJS", () => {
          const stored: { version: number } | null = await node.put("key", "value", options);
          return stored === null ? null : node.get("key");
        }`,
-    ),
-  );
-  const compilerOptions = {
-    strict: true,
-    noEmit: true,
-    module: "nodenext",
-    target: "es2022",
-    types: ["node"],
-  };
-  const config = write("tsconfig.json", JSON.stringify({ compilerOptions, files }));
-  expect(run([join(ROOT, "node_modules/typescript/bin/tsc"), "-p", config])).toEqual({ code: 0, output: "" });
-});
+      ),
+    );
+    files.push(
+      write("node.cts", `import { CremaNode } from "crema-node"; export const opened = CremaNode.open({});`),
+      write(
+        "mixed.mts",
+        `import type { CremaNode } from "crema-node";
+       // @ts-expect-error: the package has no default export.
+       import nothing from "crema-node";
+       import { opened } from "./node.cjs";
+       export const node: CremaNode = await opened;`,
+      ),
+    );
+    const compilerOptions = {
+      strict: true,
+      noEmit: true,
+      module,
+      target: "es2022",
+      types: ["node"],
+    };
+    const config = write("tsconfig.json", JSON.stringify({ compilerOptions, files }));
+    expect(run([join(ROOT, "node_modules/typescript/bin/tsc"), "-p", config])).toEqual({
+      code: 0,
+      output: "",
+    });
+  },
+);
 
 test("a bundled program needs no other file in memory mode", async () => {
   const program = write("bundled.mjs", `import { CremaNode } from "crema-node";${MAIN_JOB}`);
@@ -210,20 +253,27 @@ const CLIENT_JOB = `
   }
 `;
 
-test("it works as Jest loads it: without import(), and with another Error than Node.js throws", () => {
-  const program = write(
-    "sandboxed.cjs",
-    `const Module = require("node:module");
-     const { compileFunction, runInNewContext } = require("node:vm");
-     const OtherError = runInNewContext("Error");
-     Module.prototype._compile = function (text, filename) {
-       const body = compileFunction(text, ["exports", "require", "module", "__filename", "__dirname", "Error"], { filename });
-       body(this.exports, Module.createRequire(filename), this, filename, require("node:path").dirname(filename), OtherError);
-     };
-     ${CLIENT_JOB} job();`,
+test.skipIf(lacks("Jest", existsSync(JEST)))("Jest loads it with its default settings", () => {
+  // Jest ignores tests below a folder `node_modules`.
+  const root = join(OUTSIDE, "jest");
+  cpSync(INSTALLED, join(root, "node_modules/crema-node"), { recursive: true });
+  for (const name of Object.keys(JSON.parse(readPacked("package.json")).dependencies))
+    symlinkSync(join(ROOT, "node_modules", name), join(root, "node_modules", name));
+  writeFileSync(join(root, "package.json"), '{ "private": true }');
+  writeFileSync(
+    join(root, "job.test.js"),
+    `${CLIENT_JOB}
+     test("a node and a client", async () => {
+       const log = jest.spyOn(console, "log").mockImplementation(() => {});
+       await job();
+       expect(log.mock.calls).toEqual([["Ada"]]);
+       expect(require("crema-node/local").CremaError).toBe(require("crema-node").CremaError);
+     }, 120000);`,
   );
-  // Jest does not resolve the export condition `module-sync`.
-  expect(run(["--no-require-module", program])).toEqual({ code: 0, output: "Ada\n" });
+  expect(run([JEST, "--no-cache"], root)).toEqual({
+    code: 0,
+    output: expect.stringMatching(/Tests: +1 passed/),
+  });
 });
 
 test("it works while all timers are fake, in the globals and in node:timers", () => {
@@ -249,6 +299,7 @@ test.each(["always", "never"])(
      const refuse = async () => { throw Object.assign(new Error("EPERM"), { code: "EPERM", syscall: "fsync" }); };
      files.open = async (path, flags, ...rest) =>
        Object.assign(await open(path, flags, ...rest), flags === "r" ? { sync: refuse, datasync: refuse } : {});
+     require("node:module").syncBuiltinESMExports();
      Object.defineProperty(process, "platform", { value: "win32" });
      (async () => {
        const options = { port: 0, shards: 1, dataDir: ${JSON.stringify(join(OUTSIDE, `windows-${fsync}`))}, fsync: "${fsync}" };
@@ -297,6 +348,7 @@ test("a runtime that ignores pre-shared keys is named as the cause", () => {
     `const tls = require("node:tls");
      const { connect } = tls;
      tls.connect = ({ pskCallback, ...options }) => connect(options);
+     require("node:module").syncBuiltinESMExports();
      ${CLIENT_JOB} job().catch((error) => console.log(error.code, error.message));`,
   );
   expect(run([program]).output).toMatch(

@@ -3,10 +3,7 @@
  * in better order.
  */
 
-import { execFile } from "node:child_process";
-import type { StatsFs } from "node:fs";
 import { statfs } from "node:fs/promises";
-import { promisify } from "node:util";
 
 const POLL_MS = 1_000;
 /** Space is back when there is so much more than the least. */
@@ -20,7 +17,6 @@ export class FreeSpace {
   #low = false;
   #timer: NodeJS.Timeout | null = null;
   #closed = false;
-  #blockBytes: number | null = null;
   /** Bytes that were free when it was looked last. */
   freeBytes = Number.POSITIVE_INFINITY;
 
@@ -71,9 +67,9 @@ export class FreeSpace {
   }
 
   async #look(): Promise<void> {
-    const found = await statfs(this.#directory);
-    this.#blockBytes ??= await blockBytes(this.#directory, found);
-    this.freeBytes = found.bavail * this.#blockBytes;
+    // Blocks are counted in `frsize`. On folders that containers get from their host, `bsize` is up to 512 times as large.
+    const { bavail, frsize } = await statfs(this.#directory);
+    this.freeBytes = bavail * frsize;
     if (this.#closed) return;
     this.#onLooked();
     const low = this.freeBytes < this.#bytesMin * (this.#low ? RECOVERED_FACTOR : 1);
@@ -90,35 +86,3 @@ export class FreeSpace {
 
 /** What LevelDB needs to open and write at all. */
 const SPARE_BYTES = 4 * 1024 * 1024;
-
-// The unit in which a file system counts its blocks. That is `frsize`, which older releases of Node.js do not tell; `bsize` is the size of
-// a good transfer. Mostly both are the same. On the folders that containers get from their host (virtiofs, gRPC FUSE) `bsize` is up to
-// 2 MiB and a block 4 KiB, so that 8 MiB of free space would look like 2 GiB.
-
-const run = promisify(execFile);
-/** No file system has larger blocks, but for those where `bsize` is something else. */
-const BLOCK_BYTES_MAX = 64 * 1024;
-const ANSWER_TIMEOUT_MS = 5_000;
-
-/** Bytes of a block of the file system of `directory`, which `stats` is about. */
-export async function blockBytes(
-  directory: string,
-  stats: StatsFs & { readonly frsize?: number },
-): Promise<number> {
-  const { frsize, bsize, blocks } = stats;
-  if (frsize !== undefined && frsize > 0) return frsize;
-  if (bsize <= BLOCK_BYTES_MAX || blocks === 0) return bsize;
-  return (await askDf(directory, blocks)) ?? bsize;
-}
-
-/** `df` knows the size in KiB, and so what each of `blocks` has; null without an answer. */
-export async function askDf(directory: string, blocks: number): Promise<number | null> {
-  try {
-    const { stdout } = await run("df", ["-Pk", directory], { timeout: ANSWER_TIMEOUT_MS });
-    const kibibytes = Number(/^\S.*?\s(\d+)\s+\d+\s+\d+\s+\d+%\s/.exec(stdout.split("\n")[1] ?? "")?.[1]);
-    // Some file systems keep a few blocks to themselves.
-    return kibibytes > 0 ? 2 ** Math.round(Math.log2((kibibytes * 1024) / blocks)) : null;
-  } catch {
-    return null;
-  }
-}

@@ -1,4 +1,4 @@
-/** The entry point `crema-node/sqlite`: eventual keyspaces in a SQLite database, through the optional peer dependency `libsql`. */
+/** The entry point `crema-node/sqlite`: eventual keyspaces in a SQLite database. */
 import { writeFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { makePrivateFolder } from "../../consensus/disk/private-folder.ts";
@@ -20,6 +20,10 @@ const SETUP = `
 const PUT = "INSERT OR REPLACE INTO crema_eventual (key, value) VALUES (?, ?)";
 const DELETE = "DELETE FROM crema_eventual WHERE key = ?";
 const PAGE = "SELECT rowid, key, value FROM crema_eventual WHERE rowid > ? ORDER BY rowid LIMIT 500";
+const SQLITE_BUSY = 5;
+const SQLITE_CORRUPT = 11;
+const SQLITE_FULL = 13;
+const SQLITE_NOTADB = 26;
 
 /**
  * Stores a node's eventual keyspaces in one SQLite file. Each batch is a transaction that is synced before it is
@@ -77,14 +81,13 @@ async function openFile(path: string): Promise<SqliteThread> {
 }
 
 function explain(path: string, cause: unknown): Error {
-  // The driver is not installed.
-  if (cause instanceof TypeError) return cause;
-  const code = String(errorCode(cause));
-  if (code.startsWith("SQLITE_BUSY"))
+  // The low byte of an extended result code is the primary one.
+  const code = Number(errorCode(cause)) & 0xff;
+  if (code === SQLITE_BUSY)
     return new CremaError("CREMA_STORE_LOCKED", `${path} is in use: each node needs its own file`, { cause });
-  if (code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB")
+  if (code === SQLITE_CORRUPT || code === SQLITE_NOTADB)
     return new CremaError("CREMA_STORE_DAMAGED", `${path} is damaged or not a SQLite database`, { cause });
-  if (code === "SQLITE_FULL")
+  if (code === SQLITE_FULL)
     return new CremaError("CREMA_DISK_FULL", `the disk of ${path} is full: free some space`, {
       cause,
       retryable: true,

@@ -1,8 +1,7 @@
 /**
  * A SQLite connection in a worker thread. The driver is synchronous, so on the main thread every sync of the disk would delay heartbeats.
- * It also keeps its file open and locked until all statements are garbage collected, which the end of the thread forces.
+ * The end of the thread closes the connection.
  */
-import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
 
 export type SqlValue = Uint8Array | number;
@@ -10,7 +9,7 @@ export type SqlStatement = readonly [sql: string, ...parameters: SqlValue[]];
 
 type Reply =
   | { readonly rows: SqlValue[][]; readonly error?: undefined }
-  | { readonly error: { readonly message: string; readonly code: string } };
+  | { readonly error: { readonly message: string; readonly code: number | undefined } };
 
 /**
  * The thread's program is source text instead of a file, so that it runs unchanged from ES modules and CommonJS. Each message is one
@@ -18,30 +17,30 @@ type Reply =
  */
 const PROGRAM = `
 const { parentPort, workerData } = require("node:worker_threads");
-const Database = require(workerData.driver);
+const { DatabaseSync } = require("node:sqlite");
 const prepared = new Map();
 let database = null;
 
 function execute([sql, ...parameters]) {
   if (!prepared.has(sql)) prepared.set(sql, database.prepare(sql));
   const statement = prepared.get(sql);
-  if (sql.startsWith("SELECT")) return statement.raw().all(parameters);
-  statement.run(parameters);
+  if (sql.startsWith("SELECT")) return statement.all(...parameters);
+  statement.run(...parameters);
   return [];
 }
 
 parentPort.on("message", (statements) => {
   try {
     if (database === null) {
-      database = new Database(workerData.path);
+      database = new DatabaseSync(workerData.path, { returnArrays: true });
       database.exec(workerData.setup);
     }
     database.exec("BEGIN");
     const rows = statements.flatMap(execute);
     database.exec("COMMIT");
     parentPort.postMessage({ rows });
-  } catch ({ message, code }) {
-    parentPort.postMessage({ error: { message, code } });
+  } catch ({ message, errcode }) {
+    parentPort.postMessage({ error: { message, code: errcode } });
   }
 });
 `;
@@ -57,7 +56,7 @@ export class SqliteThread {
     this.#worker = new Worker(PROGRAM, {
       eval: true,
       execArgv: [],
-      workerData: { driver: driverPath(), path, setup },
+      workerData: { path, setup },
     });
     this.#worker.on("message", (reply: Reply) => {
       if (reply.error === undefined) this.#pending?.resolve(reply.rows);
@@ -67,7 +66,7 @@ export class SqliteThread {
     this.#worker.on("exit", () => this.#fail(new Error("the SQLite thread has ended")));
   }
 
-  /** Commits `statements` together, and returns the rows that they select. */
+  /** Commits `statements` together, and returns the rows that they select. The `code` of a failure is SQLite's extended result code. */
   async transaction(statements: readonly SqlStatement[]): Promise<SqlValue[][]> {
     if (this.#failure !== null) throw this.#failure;
     // An idle connection must not keep the process alive.
@@ -90,13 +89,5 @@ export class SqliteThread {
   #fail(error: Error): void {
     this.#failure ??= error;
     this.#pending?.reject(this.#failure);
-  }
-}
-
-function driverPath(): string {
-  try {
-    return createRequire(import.meta.url).resolve("libsql");
-  } catch (cause) {
-    throw new TypeError("crema-node/sqlite needs the package libsql: run 'npm install libsql'", { cause });
   }
 }

@@ -30,9 +30,9 @@ export async function temporaryDirectory(): Promise<string> {
 /** Rejects if the disk for temporary files would have less than `min` free after `bytes` more. */
 export async function expectTemporarySpace(bytes: number, min = FREE_SPACE_MIN): Promise<void> {
   const directory = await temporaryDirectory();
-  const { bavail, blocks, bsize } = await statfs(directory);
-  const keptBytes = Math.max(min.bytes, min.share * blocks * bsize);
-  if (bavail * bsize - bytes < keptBytes)
+  const { bavail, blocks, frsize } = await statfs(directory);
+  const keptBytes = Math.max(min.bytes, min.share * blocks * frsize);
+  if (bavail * frsize - bytes < keptBytes)
     throw new Error(`temporary files must leave ${Math.ceil(keptBytes / MEBIBYTE)} MiB free in ${directory}`);
 }
 

@@ -10,7 +10,7 @@ import { text } from "node:stream/consumers";
 import type { ClusterStatus, RebalanceStatus } from "../../../src/index.ts";
 import { DaemonProcess, type ReadyLine } from "../../support/server-process.ts";
 import { waitUntil } from "../wait-until.ts";
-import { COLLECTED_LINE } from "./collected-line.ts";
+import { COLLECTED_LINE } from "./collected-line.mjs";
 
 const COLLECTED_WITHIN_MS = 60_000;
 const ANSWERED_WITHIN_MS = 30_000;
@@ -71,9 +71,9 @@ export class CremaProcess {
         ? []
         : ["--cpu-prof", `--cpu-prof-dir=${profileDirectory}`, "--trace-gc"]),
       ...(collects
-        ? ["--expose-gc", "--import", new URL("./collect-on-signal.js", import.meta.url).href]
+        ? ["--expose-gc", "--import", new URL("./collect-on-signal.mjs", import.meta.url).href]
         : []),
-      ...(counts === undefined ? [] : ["--import", new URL(`./count-${counts}.js`, import.meta.url).href]),
+      ...(counts === undefined ? [] : ["--import", new URL(`./count-${counts}.ts`, import.meta.url).href]),
       join(checkout, "dist/cli/crema-node.js"),
       ...Object.entries({ ...defaults, ...flags }).flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",

@@ -7,7 +7,7 @@ import type { Shards } from "../command-line.ts";
 import { WorkerProcess } from "../worker-process.ts";
 import type { Cluster } from "./cluster.ts";
 
-const PROGRAM = "./embedded/embedded-main.js";
+const PROGRAM = "./embedded/embedded-main.ts";
 
 /** With the role `near`, the working program has a near cache. With `follower`, the last program does the work. */
 export async function startEmbedded(

@@ -42,7 +42,7 @@ process.on("disconnect", () => process.exit());
 const sender = await SENDERS[order.via](workload, order.nodes);
 if (workload.receivers !== undefined) {
   const workerData = { via: order.via, nodes: order.nodes, receivers: workload.receivers, counts };
-  await once(new Worker(new URL("./receivers.js", import.meta.url), { workerData }), "message");
+  await once(new Worker(new URL("./receivers.ts", import.meta.url), { workerData }), "message");
 }
 /** The callers without a request. The lowest numbers are taken first, so a light load has few connections. */
 const idle = Array.from({ length: sender.callersMax }, (_, at) => sender.callersMax - 1 - at);

@@ -190,7 +190,7 @@ class LimitedCluster {
 
 /** Runs the generator. Resolves when it has gone, with its results and the time at which its last phase began. */
 async function generate(order: Order) {
-  const child = fork(new URL("./generator.js", import.meta.url), [JSON.stringify(order)]);
+  const child = fork(new URL("./generator.ts", import.meta.url), [JSON.stringify(order)]);
   const exited = once(child, "exit");
   void exited.then(([code]) => child.emit("message", { failure: `the load ended with ${code}` }));
   let highestFromMs = 0;

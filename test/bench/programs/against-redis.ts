@@ -22,7 +22,7 @@ async function startCaller(
   port: number,
   signal: AbortSignal,
 ): Promise<(order: Order) => Promise<number>> {
-  const child = fork(new URL("./caller.js", import.meta.url), [side, `${port}`]);
+  const child = fork(new URL("./caller.ts", import.meta.url), [side, `${port}`]);
   child.on(
     "exit",
     (code) => signal.aborted || child.emit("error", new Error(`the program with ${side} ended with ${code}`)),

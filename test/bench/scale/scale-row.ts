@@ -46,7 +46,7 @@ export async function scaleRow(growing: Growing, size: number, options: RowOptio
   };
   const ofMemory = growing === "keys" && size >= KEYS_FOR_MEMORY_MIN;
   const { nodes, shards } = whole;
-  const worker = await WorkerProcess.start("the load", "./load/load-main.js");
+  const worker = await WorkerProcess.start("the load", "./load/load-main.ts");
   try {
     const redis = ofMemory ? await redisMemoryPerKey(options.programs.redis, worker, set) : null;
     const cluster = await startCrema({

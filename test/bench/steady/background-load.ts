@@ -16,7 +16,7 @@ export class BackgroundLoad {
   }
 
   static async start(label: string, work: RespWork, ports: readonly number[]): Promise<BackgroundLoad> {
-    return new BackgroundLoad(await WorkerProcess.start(label, "./load/load-main.js"), work, ports);
+    return new BackgroundLoad(await WorkerProcess.start(label, "./load/load-main.ts"), work, ports);
   }
 
   get pid(): number {

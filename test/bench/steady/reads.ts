@@ -54,7 +54,7 @@ export class Reads {
   static async start(ports: readonly number[], data: Data): Promise<Reads> {
     const workers: WorkerProcess[] = [];
     const start = async (sort: ReadSort) => {
-      const worker = await WorkerProcess.start(`the ${sort} reads`, "./load/load-main.js");
+      const worker = await WorkerProcess.start(`the ${sort} reads`, "./load/load-main.ts");
       workers.push(worker);
       return worker;
     };

@@ -389,6 +389,6 @@ function flipped(file: Buffer, at: number): Buffer {
 function newerFormat(): Buffer {
   const header = Buffer.from(encodeBackupHeader({ clusterId: CLUSTER, shardCount: 1, createdAtMs: 0 }));
   header.writeUInt16BE(9, 8);
-  header.writeUInt32BE(crc32c(header, 0, header.length - 4), header.length - 4);
+  header.writeUInt32BE(crc32c(header.subarray(0, -4)), header.length - 4);
   return header;
 }

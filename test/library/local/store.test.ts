@@ -397,7 +397,7 @@ describe.each([
     await users.set("1", { name: "Ada" }, 60_000);
     await orders.setMany([{ key: "1", value: Buffer.from("bytes") }]);
     expect(await users.get(["1", "2"])).toEqual([{ name: "Ada" }, undefined]);
-    expect(store.ttl("keyv:users:1")).toBeLessThanOrEqual(60_000);
+    expect(store.ttl("keyv:users::1")).toBeLessThanOrEqual(60_000);
     await users.clear();
     const left = [];
     for await (const entry of orders.iterator()) left.push(entry);

@@ -35,7 +35,7 @@ export function encodeFileHeader({ generation, previousLogBytes, salt }: FileHea
   bytes.writeDoubleLE(generation, 8);
   bytes.writeDoubleLE(previousLogBytes, 16);
   bytes.writeUInt32LE(salt, 24);
-  bytes.writeUInt32LE(crc32c(bytes, 0, 28), 28);
+  bytes.writeUInt32LE(crc32c(bytes.subarray(0, 28)), 28);
   return bytes;
 }
 
@@ -44,8 +44,8 @@ export function sealFrame(frame: Buffer, salt: number, syncedBytes: number): voi
   frame.writeUInt32LE(salt, 0);
   frame.writeUInt32LE(frame.length - FRAME_HEADER_BYTES, 4);
   frame.writeDoubleLE(syncedBytes, 8);
-  frame.writeUInt32LE(crc32c(frame, FRAME_HEADER_BYTES), 16);
-  frame.writeUInt32LE(crc32c(frame, 0, 20), 20);
+  frame.writeUInt32LE(crc32c(frame.subarray(FRAME_HEADER_BYTES)), 16);
+  frame.writeUInt32LE(crc32c(frame.subarray(0, 20)), 20);
 }
 
 export function damaged(path: string, problem: string): CremaError {
@@ -73,7 +73,7 @@ export class FrameReader {
     if (
       bytes === null ||
       !bytes.subarray(0, 8).equals(MAGIC) ||
-      bytes.readUInt32LE(28) !== crc32c(bytes, 0, 28)
+      bytes.readUInt32LE(28) !== crc32c(bytes.subarray(0, 28))
     )
       throw damaged(path, "has a damaged header");
     if (bytes.readDoubleLE(8) !== generation) throw damaged(path, "is another file under this name");
@@ -115,7 +115,7 @@ export class FrameReader {
   #frameHeaderAt(position: number): Buffer | null {
     const header = this.#read(position, FRAME_HEADER_BYTES);
     if (header === null || header.readUInt32LE(0) !== this.header.salt) return null;
-    return header.readUInt32LE(20) === crc32c(header, 0, 20) ? header : null;
+    return header.readUInt32LE(20) === crc32c(header.subarray(0, 20)) ? header : null;
   }
 
   /** Reads a range of the file, or returns null if the file ends earlier. Results stay valid, because a window is never reused. */

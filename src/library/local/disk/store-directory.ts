@@ -123,8 +123,8 @@ export class StoreDirectory {
   }
 
   freeBytes(): number {
-    const { bavail, bsize } = statfsSync(this.path);
-    return bavail * bsize;
+    const { bavail, frsize } = statfsSync(this.path);
+    return bavail * frsize;
   }
 
   /** Voids all files in one step, and returns an empty log. It reuses the file of `log`, so it needs no free space. */

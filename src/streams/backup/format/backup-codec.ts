@@ -424,7 +424,7 @@ function frame(type: number, write: (writer: ByteWriter) => void, bytes = 128): 
 function checkCrc(bytes: Uint8Array): void {
   const end = bytes.length - CRC_BYTES;
   const expected = new ByteReader(bytes, end).u32();
-  if (crc32c(bytes, 0, end) !== expected) throw new WireError("checksum does not match", end);
+  if (crc32c(bytes.subarray(0, end)) !== expected) throw new WireError("checksum does not match", end);
 }
 
 function readTime(reader: ByteReader): number {

@@ -128,7 +128,7 @@ describe("reading a backup", () => {
     const header = Buffer.from(encodeBackupHeader({ clusterId: CLUSTER, shardCount: 1, createdAtMs: 0 }));
     header.writeUInt16BE(2, 8);
     expect(faultOf(header).kind).toBe("damaged");
-    header.writeUInt32BE(crc32c(header, 0, header.length - 4), header.length - 4);
+    header.writeUInt32BE(crc32c(header.subarray(0, -4)), header.length - 4);
     expect(faultOf(header)).toMatchObject({
       kind: "newer-format",
       message: expect.stringContaining("format 2"),

@@ -1,7 +1,8 @@
 /**
  * Loaded before a node of ours (`--expose-gc --import`): on SIGUSR2 all garbage is collected, so that what is left can be compared.
+ * It is JavaScript, because stripping types would add to the memory of the node.
  */
-import { COLLECTED_LINE } from "./collected-line.ts";
+import { COLLECTED_LINE } from "./collected-line.mjs";
 
 /** What one collection lets go of may free more for the next. */
 const COLLECTIONS = 3;

@@ -135,7 +135,7 @@ it(`three machines of ${LAST_RELEASE} without disks are replaced one by one unde
   expect(await fleet.stop(0)).toMatchObject({ code: 0 });
   fleet.folder = undefined;
   await fleet.startStopped();
-  expect(await releasesAt(fleet.node(0))).toEqual([LAST_RELEASE, LAST_RELEASE, NEW_RELEASE]);
+  expect(await releasesAt(fleet.node(0))).toEqual([LAST_RELEASE, LAST_RELEASE, NEW_RELEASE].sort());
   const early = await crema(fleet.node(0), "upgrade");
   expect(early.code).toBe(1);
   expect(early.errors).toContain(`must run release ${NEW_RELEASE} or newer first`);

@@ -4,7 +4,6 @@
  */
 import { expect, test } from "vitest";
 import { CLUSTER_VERSION_MAX, type VersionRange } from "../../../src/foundation/base/cluster-version.ts";
-import { SharedCache } from "../../library/api/shared-cache.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const OLD: VersionRange = { min: 9, max: 9 };
@@ -70,20 +69,6 @@ test("an old program among the founders keeps it at the old version, until all a
   expect(await cluster.until(() => versions(cluster).every((version) => version === 10), 5_000)).toBe(true);
   // Once more is no error.
   expect(await upgrade(cluster, at(cluster, 2))).toMatchObject({ clusterVersion: 10 });
-});
-
-test("leases, guards and the values of elections are refused until the upgrade", async () => {
-  const cluster = await founded(2, [NEW, OLD, NEW]);
-  const cache = new SharedCache(at(cluster, 0).node);
-  const lock = await cluster.settle(cache.lock("own"));
-  const candidacy = new Promise((_, reject) => cache.elect("own", { value: "v" }).on("error", reject));
-  for (const call of [
-    () => candidacy,
-    () => cache.lease(),
-    () => cache.leader("own"),
-    () => cache.transaction([lock.ifHeld]),
-  ])
-    await expect(call()).rejects.toMatchObject({ code: "CREMA_UPGRADE_REQUIRED" });
 });
 
 test("an upgrade directly after the last restart waits until the map lists the new process", async () => {

@@ -3,12 +3,12 @@
  * value in a comment. JSON has no comments, so it has a field for the origins if a preset is given.
  */
 
+import { formatDuration } from "../../src/foundation/config/duration.ts";
 import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
 import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";
 import { isPresetName } from "../../src/foundation/config/presets.ts";
 import { misplacedOption } from "../../src/foundation/config/replica-options.ts";
 import { formatByteSize } from "../byte-size.ts";
-import { formatDuration } from "../duration.ts";
 import { ORIGINS_FIELD } from "./config-text.ts";
 import { tomlText } from "./config-toml.ts";
 import { yamlText } from "./config-yaml.ts";

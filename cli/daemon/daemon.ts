@@ -74,7 +74,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
     if (!stop.isSignalled) await Promise.race([node.leave(), stop.signalled]);
     await node.stop();
   } catch (error) {
-    log.error(errorFields(error), "graceful shutdown failed");
+    log.error(errorFields(error), `graceful shutdown failed: ${(error as Error).message}`);
     process.exit(1);
   }
   log.info("stopped");

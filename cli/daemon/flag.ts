@@ -6,6 +6,7 @@
 import { bracketIpv6, parseAddress } from "../../src/foundation/base/address.ts";
 import { unreachable } from "../../src/foundation/base/assert.ts";
 import { parseFsync } from "../../src/foundation/base/fsync-policy.ts";
+import { formatDuration, parseDurationMs } from "../../src/foundation/config/duration.ts";
 import {
   isBinding,
   isNameOrAny,
@@ -14,7 +15,6 @@ import {
 } from "../../src/foundation/config/option-kinds.ts";
 import { isProviderSeed, parseSeedSource, splitSeeds } from "../../src/foundation/config/seed-source.ts";
 import { formatByteSize, parseByteSize } from "../byte-size.ts";
-import { formatDuration, parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
 import { CONFIG_FORMATS, type ConfigFormat } from "./config-text.ts";
 

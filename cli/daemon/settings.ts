@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { checkRestoreTime } from "../../src/foundation/config/backup-options.ts";
+import { checkRestoreTime, impliedRestore } from "../../src/foundation/config/backup-options.ts";
 import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
 import {
   DEFAULT_HTTP_PORT,
@@ -155,6 +155,7 @@ function nodeOptions(values: FlagValues): Partial<NodeOptions> {
     // A drain must end before the machine does, so the daemon limits transfers only by the latency that they cause.
     ...(isReplica ? {} : { snapshotBytesPerSecondMax: 0 }),
     ...options,
+    ...impliedRestore(options),
     respPort: doorPort(values, "no-resp", "resp-port", DEFAULT_RESP_PORT),
     httpPort: doorPort(values, "no-http", "http-port", DEFAULT_HTTP_PORT),
   };

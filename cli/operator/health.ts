@@ -4,9 +4,9 @@
  */
 
 import { setTimeout as delay } from "node:timers/promises";
+import { parseDurationMs } from "../../src/foundation/config/duration.ts";
 import type { StopVerdict } from "../../src/servers/admin/status.ts";
 import { CommandFailed } from "../command-failed.ts";
-import { parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
 import { NodeUnreachable } from "./answer-refused.ts";
 import type { ClusterHttp } from "./cluster-http.ts";

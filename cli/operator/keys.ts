@@ -3,9 +3,9 @@
  */
 import { isUtf8 } from "node:buffer";
 import { buffer } from "node:stream/consumers";
+import { parseDurationMs } from "../../src/foundation/config/duration.ts";
 import { isPacked, packValue } from "../../src/foundation/encoding/packed-values.ts";
 import { packedText } from "../../src/servers/http/packed-text.ts";
-import { parseDurationMs } from "../duration.ts";
 import { escapeControls } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";

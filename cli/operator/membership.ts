@@ -3,6 +3,7 @@
  */
 
 import { machineIdOf, machinesIn } from "../../src/control/status/machine-status.ts";
+import { parseDurationMs } from "../../src/foundation/config/duration.ts";
 import {
   type ClusterStatus,
   DEFAULT_NODE_OPTIONS,
@@ -10,7 +11,6 @@ import {
   type MemberStatus,
   parseAddress,
 } from "../../src/index.ts";
-import { parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
 import { AnswerRefused } from "./answer-refused.ts";
 import { type CommandFlag, JSON_FLAG, type OperatorCommand } from "./command.ts";

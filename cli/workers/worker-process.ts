@@ -95,7 +95,7 @@ async function follow(worker: RunningWorker, order: Order, log: Logger): Promise
   try {
     if ((await worker[order]()) === false) return;
   } catch (error) {
-    log.error(errorFields(error), "graceful shutdown failed");
+    log.error(errorFields(error), `graceful shutdown failed: ${(error as Error).message}`);
     process.exit(1);
   }
   // Exit only after the queued messages have been sent.

@@ -23,6 +23,8 @@ A program gives the same options to \`CremaNode.open\`, under the name in the se
 in milliseconds, sizes in bytes. There the Redis and the HTTP port are closed unless they are named, and
 snapshots are limited to 64 MiB/s.
 
+Some options [belong to the cluster](../guides/cluster-settings.md#options-of-the-cluster): other nodes inherit them from the founder.
+
 <!-- Generated from src/foundation/config/option-table.ts: \`npx vitest run test/architecture --update\` writes this page anew. -->
 `;
 

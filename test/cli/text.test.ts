@@ -3,12 +3,12 @@
  */
 import { describe, expect, it } from "vitest";
 import { parseByteSize } from "../../cli/byte-size.ts";
-import { formatDuration, parseDurationMs } from "../../cli/duration.ts";
 import { editDistance, nearestName } from "../../cli/nearest-name.ts";
 import { ANSI, coloursFor } from "../../cli/terminal/colours.ts";
 import { cutToWidth, Screen } from "../../cli/terminal/screen.ts";
 import { textTable } from "../../cli/terminal/text-table.ts";
 import { NodeLabels } from "../../src/control/status/node-labels.ts";
+import { formatDuration, parseDurationMs } from "../../src/foundation/config/duration.ts";
 
 describe("nearest name", () => {
   it.each([

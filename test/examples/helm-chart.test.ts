@@ -141,11 +141,11 @@ describe.skipIf(lacksPrograms("helm"))("the Helm chart", () => {
     expect(flags({ persistence, settings })).toEqual([undefined, "0", "lfu"]);
   });
 
-  it("keeps a store without volumes and backups in memory", () => {
+  it("keeps a store without volumes in memory", () => {
     const persistence = { enabled: false };
-    expect(render({ persistence }).environment.CREMA_IN_MEMORY).toBe("true");
-    for (const values of [{}, { persistence, backups: { location: "s3://bucket/crema" } }])
-      expect(render(values).environment.CREMA_IN_MEMORY).toBeUndefined();
+    for (const values of [{ persistence }, { persistence, backups: { location: "s3://bucket/crema" } }])
+      expect(render(values).environment.CREMA_IN_MEMORY).toBe("true");
+    expect(render({}).environment.CREMA_IN_MEMORY).toBeUndefined();
   });
 
   it("passes on labels, affinity and the type of the Service, and lets no label change a selector", () => {

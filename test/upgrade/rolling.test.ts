@@ -17,6 +17,7 @@ import { ReadBackLoad } from "./read-back-load.ts";
 
 /** Small and quiet: there are many starts, and two cores for all. */
 const FLAGS = { shards: "4", "log-level": "info" };
+const CLUSTER_OPTIONS = { "dead-grace": "1m", "eventual-keys": "flag:=flags", "idle-ttl": "1h" };
 const LARGE_BYTES = 300_000;
 const NEEDED = `need release ${NEW_RELEASE} or newer`;
 
@@ -99,7 +100,7 @@ async function roll(
 
 it(`three durable machines go from ${LAST_RELEASE} to the new release, back, and there for good, under load`, async (context) => {
   const old = oldRelease(context);
-  const fleet = await DurableFleet.start(3, { ...FLAGS, "dead-grace": "60s" }, old);
+  const fleet = await DurableFleet.start(3, { ...FLAGS, ...CLUSTER_OPTIONS }, old);
   const clients = new Clients(fleet.respPorts);
   const members = [0, 1, 2];
   const ids = (): readonly string[] => members.map((member) => fleet.node(member).ready.nodeId);
@@ -112,6 +113,10 @@ it(`three durable machines go from ${LAST_RELEASE} to the new release, back, and
   expect(ids()).toEqual(before);
   expect(await releasesAt(fleet.node(0))).toEqual([NEW_RELEASE, NEW_RELEASE, NEW_RELEASE]);
   expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
+  const config = JSON.parse((await crema(fleet.node(0), "config", "get", "--json")).output);
+  expect(Object.fromEntries(config.map(({ name, clusterValue }) => [name, clusterValue]))).toMatchObject(
+    CLUSTER_OPTIONS,
+  );
   expect(await crema(fleet.node(1), "check-replicas")).toMatchObject({ code: 0, errors: "" });
   await clients.goOn();
   await expect.poll(() => fleet.payloadFiles(2), { timeout: 20_000 }).not.toEqual([]);

@@ -342,7 +342,7 @@ groups:
           severity: warning
         annotations:
           summary: "A cluster that had automatic backups no longer writes them{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
-          description: "Give all nodes --backup-to. If backups are no longer wanted, run crema config unset backups-expected."
+          description: "Restart a node with --backup-to. If backups are no longer wanted, run crema config unset backups-expected."
 
       - alert: CremaNameShared
         expr: max by (node) (crema_problems{job="crema",kind="name-shared"}) > 0

@@ -34,7 +34,8 @@ persistence:
 
 # Flags of crema-node, without their dashes. See docs/reference/options.md.
 settings:
-  # A full store refuses writes, and a full cache evicts keys. Change the preset of a running cluster with `crema config set preset`.
+  # A full store refuses writes, and a full cache evicts keys.
+  # The preset and some other settings belong to the cluster. Run `crema config set` before you change one here, or the pods do not start.
   preset: store
   # Use one worker for each core that a pod may use. Without a CPU limit, auto would count all cores of the machine.
   workers: 2
@@ -70,7 +71,7 @@ spread:
 backups:
   # s3://bucket/prefix enables automatic backups.
   location: ""
-  # A newly founded cluster first loads the latest backup from that location.
+  # A newly founded cluster first loads the latest backup from that location. A store without persistence always does.
   restore: true
   # The URL of an S3 server other than AWS.
   endpoint: ""

@@ -9,6 +9,7 @@
 import { dirname, join } from "node:path";
 import type { Entry } from "../../consensus/raft/entry.ts";
 import type { Tombstone } from "../../consensus/raft/tombstone.ts";
+import type { FsyncPolicy } from "../../foundation/base/fsync-policy.ts";
 import type { GroupId } from "../../foundation/base/ids.ts";
 import { LogEnd } from "../../storage/log-files/log-end.ts";
 import { mustLast, NewVotes } from "../log-store/lasting-changes.ts";
@@ -66,8 +67,6 @@ export interface LevelLogStoreParts {
   readonly log: (level: "info" | "warn" | "error", message: string) => void;
 }
 
-const NOTHING_LASTING = Object.freeze({ record: false, votes: null });
-
 export class LevelLogStore implements LogStore {
   readonly durable = true;
   #onStall: (reason: string | null, takesWrites?: boolean) => void = () => {};
@@ -81,7 +80,13 @@ export class LevelLogStore implements LogStore {
   readonly #markFile: NodeMarkFile;
   readonly #end: LogEnd<NodeMark>;
   /** null: everything is synced before it is confirmed. */
-  readonly #lateSync: LateSync | null;
+  #lateSync: LateSync | null;
+  /** Whether the log was or will be written with late syncs, since the start before this one. */
+  #syncsLate: boolean;
+  /** Whether the policy has changed to `always`. That holds from the next record on, even while the log is still marked for late syncs. */
+  #wantsEverySync = false;
+  /** The late syncs under earlier policies. */
+  readonly #formerSyncs = { syncs: 0, syncMs: 0 };
   readonly #newVotes = new NewVotes();
   readonly #queue: RecordQueue;
   readonly #space: FreeSpace;
@@ -115,10 +120,14 @@ export class LevelLogStore implements LogStore {
     this.#mark = new SyncMark(parts.logPath, this.#slots);
     this.#markFile = new NodeMarkFile(join(dirname(parts.logPath), LOG_END_FILE));
     this.#end = new LogEnd(this.#markFile, UNREF_CLOCK, (message) => log("warn", message));
-    this.#lateSync = this.#lateSyncOf(parts);
+    this.#lateSync = this.#lateSyncOf(options.fsync);
+    this.#syncsLate = this.#lateSync !== null;
+    const lateSync = (): LateSync | null => this.#lateSync;
     this.#queue = new RecordQueue({
       database: parts.database,
-      lateSync: this.#lateSync,
+      get lateSync() {
+        return lateSync();
+      },
       hasSpace: parts.hasSpace ?? ((bytes) => this.#space.hasSpace(bytes)),
       onFull: (full) => {
         this.#full = full;
@@ -130,7 +139,9 @@ export class LevelLogStore implements LogStore {
       index: () => this.#index,
       database: parts.database,
       queue: this.#queue,
-      lateSync: this.#lateSync,
+      get lateSync() {
+        return lateSync();
+      },
       files: this.#files,
       space: this.#space,
       checkpointsKept: options.checkpointsKept,
@@ -143,7 +154,27 @@ export class LevelLogStore implements LogStore {
   }
 
   get syncsLate(): boolean {
-    return this.#lateSync !== null;
+    return this.#syncsLate;
+  }
+
+  /** Syncs what is written, and then marks the log for `policy` as a start with it would. */
+  changeFsync(policy: FsyncPolicy): void {
+    this.#syncsLate ||= policy.type !== "always";
+    this.#wantsEverySync = policy.type === "always";
+    const change = async (): Promise<boolean> => {
+      await this.#lateSync?.close();
+      await this.#database.sync();
+      this.#formerSyncs.syncs += this.#lateSync?.syncs ?? 0;
+      this.#formerSyncs.syncMs += this.#lateSync?.syncMs ?? 0;
+      this.#lateSync = this.#lateSyncOf(policy);
+      await this.#markOpened();
+      return true;
+    };
+    this.#size
+      .withFixedFront(() => this.#queue.betweenWrites(change))
+      .catch((error: unknown) => {
+        if (this.#closing === null) this.#queue.fail(error);
+      });
   }
 
   /** Told at once when the disk is full already. */
@@ -167,6 +198,7 @@ export class LevelLogStore implements LogStore {
       });
       const replayed = await finishReplay(replay, this.#database, (file) => this.#size.damageOf(file));
       await this.#markFile.verify(replayed.node?.nodeId ?? null, replay.index.lastSequence);
+      this.#syncsLate ||= replay.synced.to !== EVERY_RECORD;
       this.#index = replay.index;
       this.#sequence = replay.index.lastSequence;
       this.#node = replayed.node;
@@ -228,8 +260,8 @@ export class LevelLogStore implements LogStore {
       writes,
       records,
       writtenBytes: bytes,
-      syncs,
-      syncSeconds: syncMs / 1_000,
+      syncs: syncs + this.#formerSyncs.syncs,
+      syncSeconds: (syncMs + this.#formerSyncs.syncMs) / 1_000,
       ...this.#counters,
       ...this.#size.counters,
     };
@@ -242,6 +274,7 @@ export class LevelLogStore implements LogStore {
 
   /** Resolves when nothing is under way. */
   async idle(): Promise<void> {
+    await this.#size.withFixedFront(async () => {});
     await this.#queue.idle();
     await this.#size.idle();
     await this.#files.idle();
@@ -267,10 +300,10 @@ export class LevelLogStore implements LogStore {
     }
   }
 
-  #lateSyncOf({ database, options: { fsync } }: LevelLogStoreParts): LateSync | null {
+  #lateSyncOf(fsync: FsyncPolicy): LateSync | null {
     if (fsync.type === "always") return null;
     return new LateSync({
-      database,
+      database: this.#database,
       mark: { write: (marked) => this.#mark.write(marked).then(() => this.#synced(marked.to)) },
       keepVotes: (votes) => this.#slots.write(voteCells(votes)),
       intervalMs: fsync.type === "interval" ? fsync.intervalMs : null,
@@ -303,10 +336,11 @@ export class LevelLogStore implements LogStore {
     const record = this.#encoder.encode(this.#sequence + 1, changes);
     this.#sequence = record.sequence;
     for (const change of changes) if ("group" in change) this.#newest.set(change.group, record.sequence);
-    const lasting =
-      this.#lateSync === null
-        ? NOTHING_LASTING
-        : { record: mustLast(changes), votes: this.#newVotes.among(changes) };
+    // The policy may change before the record is written.
+    const lasting = {
+      record: this.#wantsEverySync || mustLast(changes),
+      votes: this.#newVotes.among(changes),
+    };
     this.#queue.add(record.sequence, record.bytes, lasting, (error) => {
       if (error === null) {
         this.#index.note(record.sequence, record.bytes.length, record.sections);

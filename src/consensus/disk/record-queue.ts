@@ -116,13 +116,13 @@ export class RecordQueue {
 
   /** Removes the records `from` .. `to - 1`, some at a time, between the writes. */
   remove(from: number, to: number): Promise<void> {
-    const { database, lateSync } = this.#parts;
+    const { database } = this.#parts;
     let next = from;
     return this.betweenWrites(async () => {
       const end = Math.min(next + REMOVED_AT_ONCE, to);
       await database.remove(next, end);
       // Were it not synced before the next write, that one could reach the disk with a hole before it, which looks like damage.
-      if (lateSync === null) await database.sync();
+      if (this.#parts.lateSync === null) await database.sync();
       next = end;
       return end === to;
     });

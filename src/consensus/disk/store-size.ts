@@ -86,6 +86,7 @@ type JobKind = "files" | "records" | "restating" | "fallbacks" | "copies";
 export class StoreSize {
   readonly counters = { recordsDropped: 0 };
   readonly #deps: StoreSizeDeps;
+  #frontWork: Promise<void> = Promise.resolve();
   readonly #named = new NamedCheckpoints();
   #replicas: StoredReplicas | null = null;
   readonly #jobs = new Map<JobKind, { done: Promise<void>; next: (() => Promise<void>) | null }>();
@@ -309,6 +310,12 @@ export class StoreSize {
     return this.#named.fileOf(group, this.#deps.index().groups.get(group)?.checkpoints.at(-1));
   }
 
+  /** Runs `work` while nothing else moves the front of the log or marks where it is. */
+  withFixedFront(work: () => Promise<void>): Promise<void> {
+    this.#frontWork = this.#frontWork.then(work, work);
+    return this.#frontWork;
+  }
+
   async #removeFiles(): Promise<void> {
     const { files, lateSync } = this.#deps;
     const taken = this.#named.takeOutdated(this.#deps.index());
@@ -324,7 +331,7 @@ export class StoreSize {
    * compaction meets its deletion marker, which seldom happens by itself with ascending keys.
    */
   async #dropRecords(): Promise<void> {
-    const { database, queue, lateSync, limits, reopen, space } = this.#deps;
+    const { database, queue, limits, reopen, space } = this.#deps;
     const index = this.#deps.index();
     const [first, from] = [index.firstSequence, index.liveFrom()];
     const bytes = index.totalBytes - index.bytesFrom(from);
@@ -343,9 +350,11 @@ export class StoreSize {
       // The flush keeps the deletion markers out of the table that holds the records. A table that holds both markers and records
       // would be rewritten whole, or in the deepest level not be compacted at all.
       if (compacts) await database.flush();
-      await lateSync?.needOnlyFrom(from);
-      await queue.remove(first, from);
-      index.dropped(from);
+      await this.withFixedFront(async () => {
+        await this.#deps.lateSync?.needOnlyFrom(from);
+        await queue.remove(first, from);
+        index.dropped(from);
+      });
       this.counters.recordsDropped += from - first;
     }
     await database.removePayloads(end);

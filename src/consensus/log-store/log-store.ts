@@ -2,6 +2,7 @@ import type { Configuration } from "../../consensus/raft/configuration.ts";
 import type { Entry } from "../../consensus/raft/entry.ts";
 import type { HardState } from "../../consensus/raft/ready.ts";
 import type { Tombstone } from "../../consensus/raft/tombstone.ts";
+import type { FsyncPolicy } from "../../foundation/base/fsync-policy.ts";
 import type { BootNonce, ClusterId, GroupId, LogIndex, NodeId, Term } from "../../foundation/base/ids.ts";
 
 /** Where a log begins: everything up to `index` lives in the state machine's checkpoint. */
@@ -138,6 +139,8 @@ export interface LogStore {
    * nodes with the same options. Votes, terms and memberships are always synced first. Default false.
    */
   readonly syncsLate?: boolean;
+  /** Confirms later writes by `policy`. A store that does not sync has no such method. */
+  changeFsync?(policy: FsyncPolicy): void;
   /**
    * Returns everything stored. Called once, before any write. Rejects with CREMA_STORE_DAMAGED if confirmed data is
    * unreadable, in which case this store must not vote again.

@@ -82,7 +82,7 @@ export type MachineCheck = (machine: StoredMachine) => string | null;
 export class StoreReplay {
   readonly index: StoreIndex;
   readonly #records = new Map<number, StoreRecord>();
-  readonly #synced: Synced;
+  readonly synced: Synced;
   readonly #keepsEntries: boolean;
   #isEmpty = true;
 
@@ -90,7 +90,7 @@ export class StoreReplay {
   constructor(checkpointsKept: number, synced = ALL_SYNCED, keepsEntries = true) {
     this.#keepsEntries = keepsEntries;
     this.index = new StoreIndex(checkpointsKept);
-    this.#synced = synced;
+    this.synced = synced;
   }
 
   /**
@@ -99,10 +99,10 @@ export class StoreReplay {
    * tell which group the damage concerns.
    */
   add(bytes: Uint8Array): boolean {
-    const due = this.#isEmpty ? this.#synced.from : this.index.lastSequence + 1;
+    const due = this.#isEmpty ? this.synced.from : this.index.lastSequence + 1;
     const record = this.#decode(bytes, due);
     if (due !== null && record.sequence !== due) {
-      if (due > this.#synced.to) return false;
+      if (due > this.synced.to) return false;
       throw damaged(`record ${due} is missing: the next record is ${record.sequence}`);
     }
     this.#isEmpty = false;
@@ -117,7 +117,7 @@ export class StoreReplay {
 
   /** There are no more records. Throws CREMA_STORE_DAMAGED if synced records are missing at the end. */
   end(): void {
-    const { to } = this.#synced;
+    const { to } = this.synced;
     const { lastSequence } = this.index;
     if (to !== EVERY_RECORD && lastSequence < to)
       throw damaged(`record ${lastSequence + 1} is missing, although all records up to ${to} were synced`);

@@ -20,6 +20,7 @@ import { connectLayers } from "./assembly/connect-layers.ts";
 import { createConsensusLayer } from "./assembly/consensus-layer.ts";
 import { createDataLayer } from "./assembly/data-layer.ts";
 import { ListenerSlot } from "./assembly/listener-slot.ts";
+import { LiveOptions } from "./assembly/live-options.ts";
 import { createMembershipLayer } from "./assembly/membership-layer.ts";
 import { createRequestLayer } from "./assembly/request-layer.ts";
 import { createReshardingLayer } from "./assembly/resharding-layer.ts";
@@ -92,7 +93,9 @@ export function createClusterNode(
   resources.add(ports.streams);
   const layerResources = new CloseStack();
   try {
-    const layers = assemble(ports, { options, log, lifecycle: new Lifecycle(resources) }, layerResources);
+    const liveOptions = new LiveOptions(options);
+    const given = { options: liveOptions.values, liveOptions, log, lifecycle: new Lifecycle(resources) };
+    const layers = assemble(ports, given, layerResources);
     // The sockets must close in the same turn as the layers, so that a closed node sends nothing more.
     resources.adopt(layerResources);
     return withOperations(layers, ports);
@@ -106,7 +109,7 @@ export function createClusterNode(
 
 function assemble(
   ports: NodePorts,
-  given: Pick<BaseLayer, "options" | "log" | "lifecycle">,
+  given: Pick<BaseLayer, "options" | "liveOptions" | "log" | "lifecycle">,
   resources: CloseStack,
 ): NodeLayers {
   const nodeId = ports.past?.node?.nodeId ?? randomNodeId(ports.random);

@@ -43,7 +43,7 @@ export interface MeteredNode extends ReadinessView {
   readonly eventual: Eventual;
   readonly capacity: Capacity;
   readonly transit: TransitBudget;
-  readonly shards: Pick<ShardService, "longReads">;
+  readonly shards: Pick<ShardService, "longReads" | "writeHold">;
   readonly bulk: Bulk;
   readonly transfers: SnapshotTransfer;
   readonly backupCounters: { readonly sent: number; readonly failed: number };

@@ -107,17 +107,12 @@ export function differencesIn(reports: ReadonlyMap<NodeId, OwnSettings>): readon
 /** Returns the options that are fixed while a node runs, and that make a cluster behave differently depending on the node. */
 function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): Pairs {
   return [
-    ["--auto-recover", `${options.autoRecoverMs} ms`],
-    ["--dead-grace", `${options.deadGraceMs} ms`],
-    ["--eventual-keys", [...options.eventualKeys].sort().join(",")],
     ...(options.weight === 0
       ? []
       : [["--fsync", options.dataDir === null ? "no disk" : options.fsync.replace(/:.*/, "")] as const]),
     ["--gossip", options.gossip],
-    ["--idle-ttl", `${options.idleTtlMs} ms`],
     ["--pipeline-order", options.pipelineOrder],
     ["--rebalance-moves", String(options.rebalanceMovesMax)],
-    ["--trust-seed-provider", options.trustSeedProvider ? "on" : "off"],
     ...(options.shards === "auto" && shardMode === "auto"
       ? ([
           ["--shards-min", String(options.shardsMin)],

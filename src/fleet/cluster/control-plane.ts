@@ -190,7 +190,7 @@ export class ControlPlane {
       gossip: parts.gossip,
       trends: () => (this.system.isLeader ? this.history.latest : undefined),
     });
-    this.history = new FleetHistory(parts.options.deadGraceMs);
+    this.history = new FleetHistory(parts.options);
     this.#leader = new SystemLeader({
       self,
       clock,

@@ -64,18 +64,26 @@ export class Upgrade {
 
   /**
    * Does it, for good; resolves when this node's own map says so. Answers what was done. CREMA_UPGRADE_REFUSED: members are
-   * too old, nothing was done. CREMA_NO_LEADER, CREMA_TIMEOUT: ask again.
+   * too old, nothing was done. CREMA_NO_LEADER, CREMA_TIMEOUT: ask again. `prepare` runs once no member is too old, and may reject.
    */
-  async run(timeoutMs: number): Promise<UpgradePlan> {
+  async run(timeoutMs: number, prepare?: () => Promise<void>): Promise<UpgradePlan> {
     const { clock, system, version } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
     // A restarted member is ready before the map lists its new process. The other half of the time is for the command.
     await this.#waitFor(() => !this.#awaitsReturn(), deadlineMs - timeoutMs / 2);
+    let preparedFor: string | null = null;
     for (;;) {
       const map = this.#map();
       const plan = this.#planFor(map);
       if (plan.nextVersion === plan.clusterVersion) return plan;
       if (plan.tooOld.length > 0) throw new CremaError("CREMA_UPGRADE_REFUSED", refusalOf(plan));
+      // A map with the same members has the same processes, for which the preparation holds.
+      const lives = map.members.map(({ boot }) => boot).join();
+      if (prepare !== undefined && lives !== preparedFor) {
+        await prepare();
+        preparedFor = lives;
+        continue;
+      }
       const result = await system.propose(
         {
           type: "raise-cluster-version",

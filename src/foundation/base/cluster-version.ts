@@ -14,7 +14,10 @@ export const CLUSTER_VERSION_MAX = 10;
 export const CLUSTER_VERSION_FIRST = 1;
 
 /** The version that each feature of the wire needs. A name goes, with its other branch, when {@link CLUSTER_VERSION_MIN} reaches it. */
-export const SINCE = Object.freeze({});
+export const SINCE = Object.freeze({
+  /** The cluster owns the options whose scope is `cluster`, and leaders refuse writes that a store in memory cannot back up. */
+  clusterOptions: 10,
+});
 
 /** Cluster versions that a program speaks, both ends included. */
 export interface VersionRange {

@@ -8,6 +8,7 @@ function advertisedPort<const Name extends string>(
   return port(0, {
     flag: `advertise-${name}-port`,
     group: "listening",
+    scope: "machine",
     meaning: `mapped port that ${clients} are told`,
     placeholder: "n",
     defaultText: `--${name}-port`,

@@ -8,12 +8,13 @@ const DAY_MS = 24 * HOUR_MS;
 
 export const BACKUP_OPTIONS = Object.freeze({
   /**
-   * `s3://bucket/prefix` or an existing directory, to which the cluster backs itself up. Give all nodes the same value. S3 needs
-   * the package `@aws-sdk/client-s3`.
+   * `s3://bucket/prefix` or an existing directory, to which the cluster backs itself up. Every member with data must be able to
+   * write there. S3 needs the package `@aws-sdk/client-s3`.
    */
   backupTo: text(1_024, {
     flag: "backup-to",
     group: "backup",
+    scope: "cluster",
     meaning: "back the cluster up to s3://bucket/prefix or a directory",
     placeholder: "location",
   }),
@@ -21,6 +22,7 @@ export const BACKUP_OPTIONS = Object.freeze({
   restoreFrom: text(1_024, {
     flag: "restore-from",
     group: "backup",
+    scope: "founding",
     meaning: "a new cluster first loads the latest backup from here",
     placeholder: "location",
   }),
@@ -28,6 +30,7 @@ export const BACKUP_OPTIONS = Object.freeze({
   restoreAt: text(64, {
     flag: "restore-at",
     group: "backup",
+    scope: "founding",
     meaning: "with --restore-from: the moment to restore, with its zone",
     placeholder: "time",
   }),
@@ -35,15 +38,17 @@ export const BACKUP_OPTIONS = Object.freeze({
   restoreGeneration: integer(0, [0, 999_999], {
     flag: "restore-generation",
     group: "backup",
+    scope: "founding",
     meaning: "with --restore-from: the generation; 0 is the latest",
   }),
   /**
    * How long `restoreFrom`, or the refill of a lost shard, waits for enough capacity before it loads only the keys that fit, in
-   * milliseconds; 0 = for ever. The value of the system group's leader applies.
+   * milliseconds; 0 = for ever.
    */
   restorePartialAfterMs: duration(0, [1_000, 7 * DAY_MS], {
     flag: "restore-partial-after",
     group: "backup",
+    scope: "cluster",
     meaning: "after this wait, restore only the keys that fit; 0 = never",
     zeroIsNone: true,
   }),
@@ -51,6 +56,7 @@ export const BACKUP_OPTIONS = Object.freeze({
   backupEndpoint: text(1_024, {
     flag: "backup-endpoint",
     group: "backup",
+    scope: "cluster",
     meaning: "URL of an S3 server other than AWS",
     placeholder: "url",
   }),
@@ -58,24 +64,28 @@ export const BACKUP_OPTIONS = Object.freeze({
   backupKeyFile: file({
     flag: "backup-key-file",
     group: "backup",
+    scope: "machine",
     meaning: "file with the key that encrypts automatic backups",
   }),
   /** How often changes are stored. About this much is lost if the whole fleet dies. */
   backupIntervalMs: duration(1_000, [100, HOUR_MS], {
     flag: "backup-interval",
     group: "backup",
+    scope: "cluster",
     meaning: "time between two uploads of changes",
   }),
   /** How often a full backup is taken. A restore reads one, and all changes after it. */
   backupFullIntervalMs: duration(HOUR_MS, [1_000, 30 * DAY_MS], {
     flag: "backup-full-interval",
     group: "backup",
+    scope: "cluster",
     meaning: "time between two full backups",
   }),
   /** Every moment within this time can be restored. Older backups are deleted, except the latest. */
   backupRetentionMs: duration(DAY_MS, [1_000, 3_650 * DAY_MS], {
     flag: "backup-retention",
     group: "backup",
+    scope: "cluster",
     meaning: "how far back automatic backups can be restored",
   }),
 });
@@ -95,6 +105,17 @@ export function checkBackupOptions(options: BackupChoices): void {
     throw new TypeError("--restore-at and --restore-generation need --restore-from");
   for (const location of [backupTo, restoreFrom])
     if (location !== "") parseBackupLocation(location, backupEndpoint);
+}
+
+/** Returns the option by which a new `store` without a named data directory loads its own backups, so that it does not come back empty. */
+export function impliedRestore(given: {
+  readonly preset?: string | undefined;
+  readonly dataDir?: string | null | undefined;
+  readonly backupTo?: string | undefined;
+  readonly restoreFrom?: string | undefined;
+}): { readonly restoreFrom?: string } {
+  const { preset, dataDir, backupTo, restoreFrom } = given;
+  return preset === "store" && dataDir == null && backupTo && !restoreFrom ? { restoreFrom: backupTo } : {};
 }
 
 /** Throws `TypeError` unless `restoreAt` is empty or a time up to `wallMs`. */

@@ -7,12 +7,14 @@ export const EXPORT_OPTIONS = Object.freeze({
   changesPort: doorPort({
     flag: "changes-port",
     group: "listening",
+    scope: "machine",
     meaning: "port for subscribers of the change stream; 0 = any free port",
   }),
   /** A collector to which one node at a time pushes the change stream: `tcp://host:port` or `tls://host:port`. */
   changesTo: text(300, {
     flag: "changes-to",
     group: "listening",
+    scope: "machine",
     meaning: "push the change stream to tcp://host:port or tls://host:port",
     placeholder: "url",
   }),
@@ -20,6 +22,7 @@ export const EXPORT_OPTIONS = Object.freeze({
   changesToken: text(1_024, {
     flag: "changes-token",
     group: "security",
+    scope: "machine",
     meaning: "token for subscribers of the change stream, and for its collector",
     placeholder: "text",
     isSecret: true,
@@ -28,6 +31,7 @@ export const EXPORT_OPTIONS = Object.freeze({
   changesUser: text(256, {
     flag: "changes-user",
     group: "security",
+    scope: "machine",
     meaning: "user whose rules apply to the collector and to the token",
     placeholder: "name",
   }),
@@ -35,18 +39,21 @@ export const EXPORT_OPTIONS = Object.freeze({
   changesTlsCert: file({
     flag: "changes-tls-cert",
     group: "security",
+    scope: "machine",
     meaning: "certificate that enables TLS for subscribers, and is shown to the collector",
   }),
   /** PEM private key of `changesTlsCert`. */
   changesTlsKey: file({
     flag: "changes-tls-key",
     group: "security",
+    scope: "machine",
     meaning: "private key of that certificate",
   }),
   /** PEM certificates of CAs, which must have signed those of the subscribers and of the collector. Default for the collector: the system's. */
   changesTlsCa: file({
     flag: "changes-tls-ca",
     group: "security",
+    scope: "machine",
     meaning: "require certificates of subscribers and the collector signed by these CAs",
   }),
 });

@@ -20,10 +20,23 @@ export type OptionGroup =
   | "holding"
   | "process";
 
+/**
+ * Who decides an option.
+ *
+ * - `machine`: each node for itself.
+ * - `cluster`: the option decides which keys exist, what they mean or how safe they are. The cluster takes it from its founder, the
+ *   other nodes inherit it, and a node with another value is refused.
+ * - `founding`: the cluster takes it from its founder, and no later start reads it.
+ *
+ * @see docs/guides/cluster-settings.md
+ */
+export type OptionScope = "machine" | "cluster" | "founding";
+
 export interface OptionWords<Flag extends string | null> {
   /** `resp-port` is `--resp-port`, `CREMA_RESP_PORT` and a field of the configuration file. null: for programs only. */
   readonly flag: Flag;
   readonly group: OptionGroup;
+  readonly scope: OptionScope;
   /** One line for people. */
   readonly meaning: string;
   /** The default in words, where its value alone would not say it. */

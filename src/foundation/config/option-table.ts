@@ -59,6 +59,7 @@ export const NODE_OPTIONS = Object.freeze({
   preset: choice(["none", "cache", "store"], {
     flag: "preset",
     group: "cluster",
+    scope: "cluster",
     meaning: "a cache evicts, a store never does; joiners inherit it",
     defaultText: "the cluster's",
     placeholder: "cache|store",
@@ -71,6 +72,7 @@ export const NODE_OPTIONS = Object.freeze({
   seeds: addresses({
     flag: "seed",
     group: "finding",
+    scope: "machine",
     meaning: "node to join, or file:, exec:, aws:, k8s:, mdns:; repeatable",
   }),
   /**
@@ -80,6 +82,7 @@ export const NODE_OPTIONS = Object.freeze({
   bootstrap: choice(["auto", "never", "force"], {
     flag: "bootstrap",
     group: "finding",
+    scope: "machine",
     meaning: "when to create a cluster: once seeds agree, never, or at once",
   }),
   /**
@@ -89,12 +92,14 @@ export const NODE_OPTIONS = Object.freeze({
   bootstrapExpect: integer(0, [0, 1_000], {
     flag: "bootstrap-expect",
     group: "finding",
+    scope: "machine",
     meaning: "seeds that must respond before founding; 0 = a majority",
   }),
   /** How long to wait for unreachable seeds before founding a cluster without them, in milliseconds. */
   foundingDelayMs: duration(3_000, [0, 600_000], {
     flag: null,
     group: "finding",
+    scope: "machine",
     meaning: "time to wait for unreachable seeds before founding without them",
   }),
 
@@ -104,6 +109,7 @@ export const NODE_OPTIONS = Object.freeze({
   host: host("127.0.0.1", {
     flag: "host",
     group: "listening",
+    scope: "machine",
     meaning: "address to listen on, for all ports",
   }),
   /**
@@ -113,6 +119,7 @@ export const NODE_OPTIONS = Object.freeze({
   port: port(DEFAULT_CLUSTER_PORT, {
     flag: "port",
     group: "listening",
+    scope: "machine",
     meaning: "cluster port: UDP gossip and TCP peer links; 0 = any free port",
   }),
   /**
@@ -122,6 +129,7 @@ export const NODE_OPTIONS = Object.freeze({
   advertise: address({
     flag: "advertise",
     group: "listening",
+    scope: "machine",
     meaning: "address for other nodes",
     placeholder: "host[:port]",
     defaultText: "the bound address; for 0.0.0.0 the only one",
@@ -130,6 +138,7 @@ export const NODE_OPTIONS = Object.freeze({
   respPort: doorPort({
     flag: "resp-port",
     group: "listening",
+    scope: "machine",
     meaning: "port for Redis clients; 0 = any free port",
   }),
   ...SENTINEL_OPTIONS,
@@ -137,6 +146,7 @@ export const NODE_OPTIONS = Object.freeze({
   httpPort: doorPort({
     flag: "http-port",
     group: "listening",
+    scope: "machine",
     meaning: "port for the HTTP API, health and metrics; 0 = any free port",
   }),
   ...ADVERTISED_PORT_OPTIONS,
@@ -148,6 +158,7 @@ export const NODE_OPTIONS = Object.freeze({
   httpNames: names({
     flag: "http-name",
     group: "listening",
+    scope: "machine",
     meaning: "extra HTTP host names, such as a proxy's; * = any",
     placeholder: "name",
     defaultText: "the node's own",
@@ -156,6 +167,7 @@ export const NODE_OPTIONS = Object.freeze({
   insecure: toggle({
     flag: "insecure",
     group: "listening",
+    scope: "machine",
     meaning: "allow a non-loopback --host without a secret",
   }),
 
@@ -166,12 +178,14 @@ export const NODE_OPTIONS = Object.freeze({
   secretFile: file({
     flag: "secret-file",
     group: "security",
+    scope: "machine",
     meaning: "file with the cluster secret, which encrypts traffic between nodes",
   }),
   /** The contents of `secretFile` as a string. */
   secret: text(4_096, {
     flag: "secret",
     group: "security",
+    scope: "machine",
     meaning: "the cluster secret as a string, instead of a file",
     placeholder: "text",
     isSecret: true,
@@ -183,24 +197,28 @@ export const NODE_OPTIONS = Object.freeze({
   tlsCert: file({
     flag: "tls-cert",
     group: "security",
+    scope: "machine",
     meaning: "TLS certificate for links between nodes; also needs a secret",
   }),
   /** PEM private key of `tlsCert`. */
   tlsKey: file({
     flag: "tls-key",
     group: "security",
+    scope: "machine",
     meaning: "private key of that certificate",
   }),
   /** PEM certificate of the CA that signed the certificates of all nodes. */
   tlsCa: file({
     flag: "tls-ca",
     group: "security",
+    scope: "machine",
     meaning: "CA that signed the certificates of all nodes, and no others",
   }),
   /** Password of the default user on the Redis and HTTP ports. If empty, none is required unless an ACL file or a secret is set. */
   password: text(1_024, {
     flag: "password",
     group: "security",
+    scope: "machine",
     meaning: "password for clients",
     placeholder: "text",
     isSecret: true,
@@ -209,12 +227,14 @@ export const NODE_OPTIONS = Object.freeze({
   passwordFile: file({
     flag: "password-file",
     group: "security",
+    scope: "machine",
     meaning: "file with client passwords, one per line; each is accepted",
   }),
   /** File with users and their permissions, one per line, in Redis ACL syntax. */
   aclFile: file({
     flag: "acl-file",
     group: "security",
+    scope: "machine",
     meaning: "users and permissions in Redis ACL syntax: user app on >secret ~app:* +@read",
   }),
   /**
@@ -224,30 +244,35 @@ export const NODE_OPTIONS = Object.freeze({
   serverCert: file({
     flag: "server-cert",
     group: "security",
+    scope: "machine",
     meaning: "certificate that enables HTTPS, and user logins of CremaClient",
   }),
   /** PEM private key of `serverCert`. */
   serverKey: file({
     flag: "server-key",
     group: "security",
+    scope: "machine",
     meaning: "private key of that certificate",
   }),
   /** PEM certificate chain of the Redis port. If set, all connections to that port use TLS. */
   respTlsCert: file({
     flag: "resp-tls-cert",
     group: "security",
+    scope: "machine",
     meaning: "certificate that enables TLS on the Redis port (rediss://)",
   }),
   /** PEM private key of `respTlsCert`. */
   respTlsKey: file({
     flag: "resp-tls-key",
     group: "security",
+    scope: "machine",
     meaning: "private key of that certificate",
   }),
   /** PEM certificates of CAs. Redis clients must present a certificate signed by one of them. */
   respTlsCa: file({
     flag: "resp-tls-ca",
     group: "security",
+    scope: "machine",
     meaning: "require Redis client certificates signed by these CAs",
   }),
   ...EXPORT_OPTIONS,
@@ -257,18 +282,21 @@ export const NODE_OPTIONS = Object.freeze({
   keyHash: choice(["xxhash64", "crc16"], {
     flag: "key-hash",
     group: "cluster",
+    scope: "founding",
     meaning: "key hash, crc16 as in Redis Cluster; fixed at founding",
   }),
   /** Voters per shard once there are enough members. Applies when the cluster is founded; `reshard` changes it later. */
   replicationFactor: integer(3, [1, REPLICATION_FACTOR_MAX], {
     flag: "replication-factor",
     group: "cluster",
+    scope: "founding",
     meaning: "replicas per shard at founding; see crema reshard",
   }),
   /** Failure domain of this node. Replicas of a shard are placed in different zones where possible. */
   zone: label({
     flag: "zone",
     group: "cluster",
+    scope: "machine",
     meaning: "failure domain, such as a rack; replicas are spread over zones",
     placeholder: "zone",
   }),
@@ -277,6 +305,7 @@ export const NODE_OPTIONS = Object.freeze({
     {
       flag: "machine",
       group: "cluster",
+      scope: "machine",
       meaning: "machine of this node; replicas are spread over machines",
       placeholder: "name",
       defaultText: "its host",
@@ -287,6 +316,7 @@ export const NODE_OPTIONS = Object.freeze({
   name: label({
     flag: "name",
     group: "cluster",
+    scope: "machine",
     meaning: "display name of this node",
     placeholder: "name",
     defaultText: "its address",
@@ -295,6 +325,7 @@ export const NODE_OPTIONS = Object.freeze({
   replaceNamesake: toggle({
     flag: "replace-namesake",
     group: "cluster",
+    scope: "machine",
     meaning: "replace a dead member with the same --name at once",
   }),
   /** This node's share of replicas relative to other nodes. With 0 it serves all requests, but holds no data and has no vote. */
@@ -302,18 +333,21 @@ export const NODE_OPTIONS = Object.freeze({
     zeroIsNone: true,
     flag: "weight",
     group: "cluster",
+    scope: "machine",
     meaning: "share of replicas relative to other nodes; 0: no data and no vote",
   }),
   /** The node holds replicas and votes, but leads a group only while no other voter can. */
   avoidLeadership: toggle({
     flag: "avoid-leadership",
     group: "cluster",
+    scope: "machine",
     meaning: "hold replicas and vote, but lead only where no other voter can",
   }),
   /** How long a member must be dead before its replicas are replaced, in milliseconds. */
   deadGraceMs: duration(10_000, [0, DAY_MS], {
     flag: "dead-grace",
     group: "cluster",
+    scope: "cluster",
     meaning: "time a member must be dead before its replicas are replaced",
   }),
   ...RECOVERY_OPTIONS,
@@ -324,6 +358,7 @@ export const NODE_OPTIONS = Object.freeze({
   snapshotBytesPerSecondMax: bytes(64 * MIB, [65_536, 2 ** 40], {
     flag: "snapshot-bandwidth",
     group: "cluster",
+    scope: "machine",
     meaning: "bytes per second for sending snapshots; 0 = no limit",
     zeroIsNone: true,
   }),
@@ -335,24 +370,28 @@ export const NODE_OPTIONS = Object.freeze({
   rebalanceMovesMax: integer(16, [1, SHARDS_MAX], {
     flag: "rebalance-moves",
     group: "cluster",
+    scope: "machine",
     meaning: "maximum concurrent shard moves; use the same value on all nodes",
   }),
   /** Timing preset for failure detection. */
   gossip: choice(["lan", "wan", "local"], {
     flag: "gossip",
     group: "cluster",
+    scope: "machine",
     meaning: "failure detection preset for the network between nodes",
   }),
   /** Duration of one Raft tick, in milliseconds. */
   tickMs: duration(100, [10, 10_000], {
     flag: null,
     group: "cluster",
+    scope: "machine",
     meaning: "duration of a Raft tick",
   }),
   /** Ticks without a leader before an election; randomized in [n, 2n). */
   electionTimeoutTicks: integer(10, [3, 1_000], {
     flag: null,
     group: "cluster",
+    scope: "machine",
     meaning: "ticks without a leader before an election; randomized from n to 2n",
   }),
 
@@ -364,12 +403,17 @@ export const NODE_OPTIONS = Object.freeze({
   dataDir: folder({
     flag: "data-dir",
     group: "disk",
+    scope: "machine",
     meaning: "data directory; a store or a durable cluster takes a default one",
   }),
-  /** The node never uses a data directory, even with the preset `store`. It cannot hold data in a cluster that keeps its data on disk. */
+  /**
+   * The node never uses a data directory, even with the preset `store`. It cannot hold data in a cluster that keeps its data on disk.
+   * With `backupTo`, such a store takes writes only while its backups can be written.
+   */
   inMemory: toggle({
     flag: "in-memory",
     group: "holding",
+    scope: "machine",
     meaning: "use no data directory, even for a store; a restart loses the data",
   }),
   /**
@@ -379,30 +423,35 @@ export const NODE_OPTIONS = Object.freeze({
   fsync: fsync("always", {
     flag: "fsync",
     group: "disk",
+    scope: "cluster",
     meaning: "when to sync; always = before a write is acknowledged",
   }),
   /** A shard is checkpointed when its log has grown by this many bytes, and by at least the size of its last checkpoint; earlier if the disk use requires it. */
   checkpointLogBytes: bytes(16 * MIB, [64 * 1024, 2 ** 40], {
     flag: "checkpoint-log-bytes",
     group: "disk",
+    scope: "machine",
     meaning: "checkpoint a shard when its log has grown by this much",
   }),
   /** A shard is checkpointed when its last checkpoint is this old and its log has newer entries, in milliseconds. */
   checkpointIntervalMs: duration(300_000, [1_000, 7 * DAY_MS], {
     flag: "checkpoint-interval",
     group: "disk",
+    scope: "machine",
     meaning: "checkpoint a shard when its last one is this old",
   }),
   /** Checkpoints kept per shard. The log is kept from the oldest of them. */
   checkpointsKept: integer(2, [1, 10], {
     flag: "checkpoints-kept",
     group: "disk",
+    scope: "machine",
     meaning: "checkpoints kept per shard, with the log since the oldest",
   }),
   /** The node becomes read-only when the disk of `dataDir` has fewer free bytes than this. 0: only when the disk is full. */
   minFreeDiskBytes: bytes(64 * MIB, [0, Number.MAX_SAFE_INTEGER], {
     flag: "min-free-disk",
     group: "disk",
+    scope: "machine",
     meaning: "become read-only below this much free disk space",
   }),
 
@@ -415,6 +464,7 @@ export const NODE_OPTIONS = Object.freeze({
   maxMemoryBytes: bytes(0, [MEMORY_BYTES_MIN, Number.MAX_SAFE_INTEGER], {
     flag: "max-memory",
     group: "holding",
+    scope: "machine",
     meaning: "limit for all local replicas; 0 = none",
     defaultText: "available memory, no eviction",
     zeroIsNone: true,
@@ -426,38 +476,43 @@ export const NODE_OPTIONS = Object.freeze({
   changeBacklogBytes: bytes(64 * MIB, [64 * 1024, 2 ** 40], {
     flag: "change-backlog",
     group: "holding",
+    scope: "machine",
     meaning: "recent changes kept for consumers of the change stream",
   }),
   /** How long changes are still recorded after the last consumer of the change stream has gone, in milliseconds. */
   changeRetentionMs: duration(3_600_000, [10_000, 30 * DAY_MS], {
     flag: "change-retention",
     group: "holding",
+    scope: "cluster",
     meaning: "keep recording changes this long after the last consumer",
   }),
   /** Maximum number of keys in all replicas on this node. 0 = no limit. */
   maxEntries: integer(0, [0, Number.MAX_SAFE_INTEGER], {
     flag: "max-entries",
     group: "holding",
+    scope: "machine",
     meaning: "key limit for all replicas on this node; 0 = no limit",
   }),
   /**
    * What happens at the memory or key limit. `lru` evicts the least recently used keys, `lfu` the least frequently used.
    * `none` evicts nothing, and refuses writes that add data with CREMA_CAPACITY. The `volatile-` policies evict only keys with a
-   * time-to-live, and refuse such writes when none is left. The policy belongs to the cluster, which takes it from a founder.
+   * time-to-live, and refuse such writes when none is left.
    */
   evictionPolicy: choice(
     ["none", "lru", "lfu", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"],
     {
       flag: "eviction",
       group: "holding",
+      scope: "cluster",
       placeholder: "policy",
-      meaning: "for a new cluster: lru, lfu, volatile-{lru,lfu,random,ttl}",
+      meaning: "at the limit: lru, lfu, volatile-{lru,lfu,random,ttl}",
     },
   ),
   /** Keys that are not read or written for this long are evicted, in milliseconds; 0 = never. */
   idleTtlMs: duration(0, [IDLE_TTL_MS_MIN, IDLE_TTL_MS_MAX], {
     flag: "idle-ttl",
     group: "holding",
+    scope: "cluster",
     meaning: "evict keys that were unused for this long; 0 = never",
     zeroIsNone: true,
   }),
@@ -465,6 +520,7 @@ export const NODE_OPTIONS = Object.freeze({
   defaultTtlMs: duration(0, [0, Number.MAX_SAFE_INTEGER], {
     flag: null,
     group: "holding",
+    scope: "machine",
     meaning: "default time to live for `put`; 0 = none",
   }),
 
@@ -472,6 +528,7 @@ export const NODE_OPTIONS = Object.freeze({
   requestTimeoutMs: duration(5_000, [1, HOUR_MS], {
     flag: null,
     group: "process",
+    scope: "machine",
     meaning: "request timeout, including forwarding and retries",
   }),
   /**
@@ -481,17 +538,18 @@ export const NODE_OPTIONS = Object.freeze({
   pipelineOrder: choice(["redis", "shard"], {
     flag: "pipeline-order",
     group: "process",
+    scope: "machine",
     placeholder: "order",
     meaning: "of pipelines: redis (as sent) or shard (per shard)",
   }),
   /**
-   * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks. The cluster setting `read-leases`
-   * overrides it.
+   * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks.
    * @see docs/guides/read-leases.md
    */
   readLeases: toggle({
     flag: "read-leases",
     group: "cluster",
+    scope: "cluster",
     meaning: "linearizable reads without a round trip; relies on clock rates",
   }),
   /**
@@ -501,6 +559,7 @@ export const NODE_OPTIONS = Object.freeze({
   clusterEnabled: choice(["no", "yes"], {
     flag: "cluster-enabled",
     group: "process",
+    scope: "machine",
     meaning: "appear as a Redis Cluster, not as one server",
     defaultText: "no; yes with crc16",
   }),
@@ -508,6 +567,7 @@ export const NODE_OPTIONS = Object.freeze({
   longTurnMs: duration(50, [1, HOUR_MS], {
     flag: "long-turn",
     group: "process",
+    scope: "machine",
     meaning: "log event loop turns longer than this; 0 = never",
     zeroIsNone: true,
   }),
@@ -518,6 +578,7 @@ export const NODE_OPTIONS = Object.freeze({
   slowRequestMs: duration(100, [1, HOUR_MS], {
     flag: "slow-request",
     group: "process",
+    scope: "machine",
     meaning: "record slower requests in the log and SLOWLOG; 0 = never",
     zeroIsNone: true,
   }),
@@ -525,12 +586,14 @@ export const NODE_OPTIONS = Object.freeze({
   slowRequestsKept: integer(128, [0, SLOW_REQUESTS_KEPT_MAX], {
     flag: "slow-requests-kept",
     group: "process",
+    scope: "machine",
     meaning: "maximum number of SLOWLOG entries",
   }),
   /** Keyspace notifications for clients of this node, as flags of Redis' `notify-keyspace-events`. Empty: none. */
   keyspaceEvents: eventClasses({
     flag: "keyspace-events",
     group: "process",
+    scope: "machine",
     meaning: "keyspace notifications to publish, such as KEA",
   }),
   /**
@@ -540,6 +603,7 @@ export const NODE_OPTIONS = Object.freeze({
   eventualKeys: bindings({
     flag: "eventual-keys",
     group: "process",
+    scope: "cluster",
     meaning: "store Redis keys with this prefix in an eventual keyspace",
     placeholder: "prefix=ks",
     defaultText: "none",
@@ -548,12 +612,14 @@ export const NODE_OPTIONS = Object.freeze({
   drainTimeoutMs: duration(25_000, [0, HOUR_MS], {
     flag: "drain-timeout",
     group: "process",
+    scope: "machine",
     meaning: "time limit for draining after SIGTERM; 0 = stop immediately",
   }),
   /** Makes every stop of a node with `dataDir` a leave, as in memory mode. For machines that never return, such as spot instances. */
   leaveOnStop: toggle({
     flag: "leave-on-stop",
     group: "process",
+    scope: "machine",
     meaning: "with --data-dir: leave the cluster on SIGTERM, as in memory mode",
   }),
   /**
@@ -563,6 +629,7 @@ export const NODE_OPTIONS = Object.freeze({
   keepMajority: toggle({
     flag: "keep-majority",
     group: "process",
+    scope: "machine",
     meaning: "with --data-dir: on SIGTERM, wait while a majority needs this node",
   }),
 });

@@ -1,6 +1,7 @@
 /**
  * What a node was told: the options of `option-table.ts` as one checked value.
  */
+// @public
 
 import {
   type Address,
@@ -9,7 +10,7 @@ import {
   isWildcardHost,
   parseAddress,
 } from "../../foundation/base/address.ts";
-import { checkBackupOptions } from "./backup-options.ts";
+import { checkBackupOptions, impliedRestore } from "./backup-options.ts";
 import { checkExportOptions } from "./export-options.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
@@ -66,10 +67,7 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   if (Array.isArray(given.seeds)) defined.seeds = given.seeds.map(seedText);
   if (Array.isArray(defined.replicaOf)) defined.replicaOf = defined.replicaOf.map(seedText);
   if (typeof given.advertise === "string") defined.advertise = bracketIpv6(given.advertise);
-  // A store that relies on its backups must not come back empty.
-  if (given.preset === "store" && given.dataDir == null && given.inMemory !== true && given.backupTo)
-    defined.restoreFrom ||= given.backupTo;
-  const options: NodeOptions = { ...DEFAULT_NODE_OPTIONS, ...defined };
+  const options: NodeOptions = { ...DEFAULT_NODE_OPTIONS, ...defined, ...impliedRestore(given) };
   for (const name of Object.keys(NODE_OPTIONS) as OptionName[]) checkOption(name, options[name]);
   if (options.shardsMin > options.shardsMax)
     throw new RangeError(`option shardsMin (${options.shardsMin}) exceeds shardsMax (${options.shardsMax})`);

@@ -24,7 +24,6 @@ export function storeNeedsDisk(options: {
   readonly preset?: string;
   readonly weight?: number;
   readonly inMemory?: boolean;
-  readonly backupTo?: string;
 }): boolean {
-  return options.preset === "store" && options.weight !== 0 && options.inMemory !== true && !options.backupTo;
+  return options.preset === "store" && options.weight !== 0 && options.inMemory !== true;
 }

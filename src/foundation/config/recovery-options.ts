@@ -7,12 +7,13 @@ const DAY_MS = 86_400_000;
 export const RECOVERY_OPTIONS = Object.freeze({
   /**
    * How long a shard may lack a majority before it is rebuilt from its best surviving replica, or empty, in milliseconds; 0 = never.
-   * This can lose acknowledged writes, so it is meant for caches. The value of the system group's leader applies.
+   * This can lose acknowledged writes, so it is meant for caches.
    * @see docs/guides/recovery.md
    */
   autoRecoverMs: duration(0, [1_000, 7 * DAY_MS], {
     flag: "auto-recover",
     group: "cluster",
+    scope: "cluster",
     meaning: "rebuild shards that lost their majority, losing writes; 0 = never",
     zeroIsNone: true,
   }),
@@ -24,6 +25,7 @@ export const RECOVERY_OPTIONS = Object.freeze({
   trustSeedProvider: toggle({
     flag: "trust-seed-provider",
     group: "cluster",
+    scope: "cluster",
     meaning: "with --auto-recover: unlisted machines are gone, even a majority",
   }),
 });

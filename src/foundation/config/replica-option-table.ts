@@ -9,12 +9,14 @@ export const REPLICA_OPTIONS = Object.freeze({
   replicaOf: addresses({
     flag: "replica-of",
     group: "replica",
+    scope: "machine",
     meaning: "run as a read replica of this node's cluster; as --seed",
   }),
   /** A read replica holds only keys that begin with one of these, in all databases. Empty: all keys. */
   replicaPrefixes: prefixes({
     flag: "replica-prefix",
     group: "replica",
+    scope: "machine",
     meaning: "hold only keys with this prefix; repeatable",
     defaultText: "all keys",
   }),
@@ -22,6 +24,7 @@ export const REPLICA_OPTIONS = Object.freeze({
   replicaMaxLagMs: duration(30_000, [100, 30 * 86_400_000], {
     flag: "replica-max-lag",
     group: "replica",
+    scope: "machine",
     meaning: "refuse reads while the replica is further behind; 0 = never",
     zeroIsNone: true,
   }),
@@ -29,6 +32,7 @@ export const REPLICA_OPTIONS = Object.freeze({
   replicaUser: text(256, {
     flag: "replica-user",
     group: "replica",
+    scope: "machine",
     meaning: "log in to the source as this user",
     placeholder: "name",
     defaultText: "default",
@@ -37,6 +41,7 @@ export const REPLICA_OPTIONS = Object.freeze({
   replicaPassword: text(1_024, {
     flag: "replica-password",
     group: "replica",
+    scope: "machine",
     meaning: "password of that user; without it the secret is used",
     placeholder: "text",
     isSecret: true,
@@ -45,12 +50,14 @@ export const REPLICA_OPTIONS = Object.freeze({
   replicaServerCa: file({
     flag: "replica-server-ca",
     group: "replica",
+    scope: "machine",
     meaning: "CAs that signed the source's --server-cert",
   }),
   /** The name that the certificates of the source's nodes must have. If empty, their addresses. */
   replicaServerName: text(255, {
     flag: "replica-server-name",
     group: "replica",
+    scope: "machine",
     meaning: "name that those certificates must have",
     placeholder: "name",
     defaultText: "each node's address",

@@ -7,6 +7,7 @@ const sentinelName: OptionSpec<string, "sentinel-name"> = {
   ...text(NAME_CHARACTERS_MAX, {
     flag: "sentinel-name",
     group: "listening",
+    scope: "machine",
     meaning: "name of the primary that Sentinel clients ask for",
     placeholder: "name",
   }),
@@ -28,6 +29,7 @@ export const SENTINEL_OPTIONS = {
   sentinelPort: doorPort({
     flag: "sentinel-port",
     group: "listening",
+    scope: "machine",
     meaning: "port for Redis Sentinel clients; 0 = any free port",
   }),
   /** Name of the primary that Sentinel clients ask for. All members should have the same. */

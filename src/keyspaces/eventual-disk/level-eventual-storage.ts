@@ -20,7 +20,7 @@ const [FIRST_KEY, LAST_KEY] = [Uint8Array.of(0), new Uint8Array(8).fill(0xff)];
 /** Makes its folder when something is to be stored: most nodes have nothing. */
 export class LevelEventualStorage implements EventualStorage {
   readonly #path: string;
-  readonly #syncs: boolean;
+  readonly #syncs: () => boolean;
   #level: Promise<Opened> | null = null;
   #dataBytes = 0;
   /** The bytes that were written or deleted since the tables were last measured. */
@@ -31,8 +31,8 @@ export class LevelEventualStorage implements EventualStorage {
   /** The failure of a compaction, which the next call of `trim` reports. */
   #failure: Error | null = null;
 
-  /** With `syncs`, each write is synced before it resolves. */
-  constructor(path: string, syncs = true) {
+  /** While `syncs` returns true, each write is synced before it resolves. */
+  constructor(path: string, syncs = (): boolean => true) {
     this.#path = path;
     this.#syncs = syncs;
   }
@@ -54,7 +54,7 @@ export class LevelEventualStorage implements EventualStorage {
         changes.map(({ key, value }) =>
           value === null ? ({ type: "del", key } as const) : ({ type: "put", key, value } as const),
         ),
-        { sync: this.#syncs },
+        { sync: this.#syncs() },
       );
       for (const { key, value } of changes) this.#changedBytes += key.length + (value?.length ?? 0);
     } catch (error) {

@@ -1,4 +1,5 @@
 /** The eventual keyspaces as a member has them: answers everything with its own replica and those of the others. */
+
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import { EVENTUAL_BYTES_MAX, KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
@@ -16,6 +17,7 @@ import type { Eventual } from "../../keyspaces/eventual/eventual.ts";
 import { type KeyedRecord, recordBytes } from "../../keyspaces/eventual/replica.ts";
 import { type KeyspaceSettings, resolveSettings } from "../../keyspaces/eventual/settings.ts";
 import type { Findings } from "../../keyspaces/eventual/stamp-inquiries.ts";
+import { unprotectedError, type WriteHold } from "../../requests/replica/write-hold.ts";
 import { changeCounter, countOf } from "./counters.ts";
 import type { EntriesPage, KeyspaceApi, KeyspaceStatus, Wait } from "./keyspace-api.ts";
 import { KeyspaceWatch } from "./keyspace-watch.ts";
@@ -34,6 +36,7 @@ export interface EventualSource {
   readonly clock: Clock;
   readonly transit: { readonly unread: Backlogs };
   readonly router?: { readonly refusal: string | null };
+  readonly shards?: { readonly writeHold: WriteHold | null };
   readonly options: { readonly requestTimeoutMs: number };
   /** Default true. False on a member without data. */
   holdsKeyspaces?(): boolean;
@@ -260,6 +263,7 @@ export class LocalKeyspaces implements KeyspaceApi {
     if (isSealed && !replica.isClosed)
       throw new CremaError("CREMA_CLOSED", "this node is closing", { retryable: true });
     const source = this.#open();
+    if (source.shards?.writeHold === "unprotected") throw unprotectedError();
     return source;
   }
 

@@ -12,6 +12,8 @@ export type AttemptFailure =
   | "out-of-order"
   /** The write was not appended, because a source of credit has none for it. It should be resent gradually. */
   | "paced"
+  /** The write was not appended, because the cluster is a store in memory that cannot write its backups. */
+  | "unprotected"
   /** The request was executed, but its reply is too large to send. */
   | "too-large";
 

@@ -51,6 +51,7 @@ import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
 import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
 import { DECODED_BYTES_PER_MS, ShardMachine } from "./shard-machine.ts";
 import { Write } from "./write.ts";
+import { needsBackup, type WriteHold } from "./write-hold.ts";
 
 /** What requests need of the replicas on their way. A client has none. */
 export type Replicas = Pick<
@@ -94,6 +95,8 @@ export class ShardService {
   readonly #admissions = new WeakMap<RaftGroup<Reply>, Admission>();
   /** Who says whether a shard may grow. */
   gate: GrowthGate | null = null;
+  /** Why the shards that are led here take no writes, or null if they do. */
+  writeHold: WriteHold | null = null;
   /** The highest layout version that a replica here has, or is about to; after a merge also that of the cluster map. 0 before any change. */
   newestLayout = 0;
   /** Hears of the requests that the replicas here serve, while their distribution is being measured. */
@@ -162,6 +165,10 @@ export class ShardService {
       return;
     }
     const write = new Write(shard, machine.cache, command, group.heldBytes);
+    if (this.writeHold !== null && needsBackup(write.op)) {
+      sink.dropped(this.writeHold === "unknown" ? "not-leader" : "unprotected");
+      return;
+    }
     const admitted = this.#admissionOf(group).admit(write, this.gate, sink);
     if (admitted === "capacity") this.#proposeWithoutRoom(shard, command, sink);
     else if (typeof admitted === "string") sink.dropped(admitted);
@@ -219,6 +226,7 @@ export class ShardService {
     if (
       group?.takesMany(bytes.length) === true &&
       lastBytes < COUNTED_BYTES_MIN &&
+      this.writeHold === null &&
       machine instanceof ShardMachine &&
       !this.#awaitsEra(group) &&
       !isClosed(machine)

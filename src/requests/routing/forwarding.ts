@@ -76,6 +76,7 @@ const FAILURES: readonly AttemptFailure[] = [
   "quarantined",
   "out-of-order",
   "paced",
+  "unprotected",
 ];
 
 /** Writes what a request asks, behind the header that is written here. */

@@ -29,6 +29,7 @@ import { keysReadBy } from "../replica/leases/written-keys.ts";
 import { commandBytes, replySizeError } from "../replica/request-limits.ts";
 import type { AppliedEntry } from "../replica/shard-machine.ts";
 import type { Replicas } from "../replica/shard-service.ts";
+import { unprotectedError } from "../replica/write-hold.ts";
 import { takeAppliedReplies } from "./applied-replies.ts";
 import { BatchQueue } from "./batches/batch-queue.ts";
 import { type BatchLane, OpenBatches } from "./batches/open-batches.ts";
@@ -496,6 +497,10 @@ export class ShardLane implements BatchLane, RequestEncoder {
     // An attempt before this one may have been applied: that must be found out, room or not.
     if (why === "capacity" && request.uncertain === 0 && request !== this.#opening) {
       this.#finish(request, null, capacityError(this.shard));
+      return;
+    }
+    if (why === "unprotected" && request.uncertain === 0) {
+      this.#finish(request, null, unprotectedError());
       return;
     }
     if (why === "paced") {

@@ -1,10 +1,11 @@
 /**
  * Applies the cluster's configuration values to this node, and validates new ones. The parameters are those of `CONFIG SET`. A value of
- * the cluster overrides a flag of the node, a flag overrides the preset, and the preset overrides the default. The eviction policy comes
- * from the cluster alone, because a node that evicts deletes the keys on all replicas.
+ * the cluster overrides a flag of the node, a flag overrides the preset, and the preset overrides the default. The options whose scope is
+ * `cluster` come from the cluster alone.
  */
 
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
+import { BACKUP_LOCATION, BACKUP_TO, optionsIn } from "../../fleet/cluster/settings/cluster-options.ts";
 import { DURABILITIES, DURABILITY } from "../../fleet/cluster/settings/durability.ts";
 import { POLICY, PRESET, type Preset, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
@@ -16,10 +17,11 @@ import {
 import { SCRIPT_STEPS_DEFAULT } from "../../foundation/base/limits.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import { isPresetName, type PresetName } from "../../foundation/config/presets.ts";
+import { optionText, optionValue, STORED_OPTIONS } from "../../foundation/config/stored-options.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
 import { currentName } from "../../servers/redis/encoding-settings.ts";
 import type { ServerSettings } from "../../servers/redis/server-settings.ts";
-import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.ts";
+import { type GivenFlag, isClusterOption, markOverrides, overrideTexts } from "./flags/flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
 import { defaultClusterEnabled, type NodePreset, policyOfPreset } from "./node-preset.ts";
 
@@ -41,7 +43,6 @@ const SWITCH: ClusterParameter = {
 
 /** Parameters that can be changed only in the cluster. */
 const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
-  [READ_LEASES, SWITCH],
   [BACKUPS_EXPECTED, SWITCH],
   [
     DURABILITY,
@@ -84,6 +85,8 @@ export class ClusterConfig {
   readonly #flags: ReadonlyMap<string, GivenFlag>;
   #loggedOverrides: readonly string[] = [];
   #hasCluster = false;
+  /** Whether the cluster has taken its options over from the flags of its nodes. */
+  #ownsOptions = false;
 
   constructor(
     settings: ServerSettings,
@@ -105,13 +108,15 @@ export class ClusterConfig {
   }
 
   list(): readonly ConfigValue[] {
+    const options = this.#storedOptions();
     const currentValue = (name: string): string =>
+      options.get(name) ??
       this.#settings.get(name) ??
       this.#applied.get(name) ??
       this.#flags.get(name)?.value ??
       CLUSTER_PARAMETERS.get(name)?.defaultValue ??
       "";
-    const values = [...this.#settings.changeableNames, ...CLUSTER_PARAMETERS.keys()]
+    const values = [...this.#settings.changeableNames, ...CLUSTER_PARAMETERS.keys(), ...options.keys()]
       .sort()
       .map((name): ConfigValue => {
         const value = currentValue(name);
@@ -120,6 +125,19 @@ export class ClusterConfig {
         return { name, value, clusterValue, ...(origin === undefined ? {} : { origin }) };
       });
     return markOverrides(values, this.#flags);
+  }
+
+  /** Returns the text of each stored option that is in force. A cluster of any version decides on read leases, if it has a value. */
+  #storedOptions(): ReadonlyMap<string, string> {
+    const ofCluster = optionsIn(this.#ownsOptions ? this.#applied : new Map());
+    const own = (setting: string): string | undefined =>
+      (setting === READ_LEASES ? this.#applied.get(setting) : undefined) ?? this.#flags.get(setting)?.value;
+    return new Map(
+      [...STORED_OPTIONS].map(([setting, name]) => [
+        setting,
+        (this.#ownsOptions ? undefined : own(setting)) ?? optionText(name, ofCluster[name]),
+      ]),
+    );
   }
 
   /** Names the flag or preset that a value comes from. Returns undefined for a default, and for a value of `CONFIG SET`. */
@@ -136,8 +154,11 @@ export class ClusterConfig {
     if (!this.#hasCluster) return [];
     const ownPolicy = policyOfPreset(this.#nodePreset.own);
     const isUnasked = ![PRESET, POLICY].some((name) => this.#values.has(name)) && !this.#flags.has(POLICY);
+    // A start with a location gives it to a cluster that has none.
+    const addsBackups = (name: string): boolean => name.startsWith("backup-") && !this.#values.has(BACKUP_TO);
+    const isBinding = (name: string): boolean => isClusterOption(name) && !addsBackups(name);
     return [
-      ...overrideTexts(this.list(), this.#flags),
+      ...overrideTexts(this.list(), this.#flags, isBinding),
       ...(isUnasked && ownPolicy !== policyOfPreset(null) ? [CACHE_WITHOUT_EVICTION] : []),
     ];
   }
@@ -152,7 +173,12 @@ export class ClusterConfig {
    * Applies what has changed. A value that was set on this node alone therefore lasts until the cluster changes that parameter.
    * `config` is null while the node has no cluster.
    */
-  apply(config: ReadonlyMap<string, string> | null, keyHash: NodeOptions["keyHash"]): void {
+  apply(
+    config: ReadonlyMap<string, string> | null,
+    keyHash: NodeOptions["keyHash"],
+    ownsOptions = false,
+  ): void {
+    this.#ownsOptions = ownsOptions;
     const before = this.#applied;
     const ofCluster = config ?? new Map<string, string>();
     const clusterPreset = presetIn(ofCluster);
@@ -165,7 +191,10 @@ export class ClusterConfig {
     );
     const defaults = new Map([["cluster-enabled", defaultClusterEnabled(keyHash)], ...this.#ofPreset]);
     const values = new Map([
-      ...[...defaults].map(([name, value]) => [name, this.#flags.get(name)?.value ?? value] as const),
+      ...[...defaults].map(
+        ([name, value]) =>
+          [name, (isClusterOption(name) ? value : this.#flags.get(name)?.value) ?? value] as const,
+      ),
       [POLICY, policyOfPreset(clusterPreset)],
       ...this.#values,
     ]);
@@ -189,6 +218,17 @@ export class ClusterConfig {
   /** Returns the name and value as they are stored. Throws `RangeError` if either is invalid. */
   normalize(given: string, value: string | null): readonly [name: string, value: string | null] {
     const name = currentName(given);
+    const option = STORED_OPTIONS.get(name);
+    if (option !== undefined) {
+      if (!this.#ownsOptions && name !== READ_LEASES)
+        throw new RangeError(`${name} is each node's flag --${name} until 'crema upgrade' has run`);
+      // A client must not be able to send the data, or requests, to a place of its choice.
+      if (BACKUP_LOCATION.includes(name) && (value !== null || name !== BACKUP_TO))
+        throw new RangeError(
+          `${name} cannot be changed by a command: unset ${BACKUP_TO}, and start a node with the new flags`,
+        );
+      return [name, value === null ? null : optionText(option, optionValue(option, value))];
+    }
     const parameter = CLUSTER_PARAMETERS.get(name);
     if (parameter !== undefined) {
       const parsed = value === null ? null : parameter.parse(value);

@@ -10,26 +10,23 @@ import { changedRules, DELETED, deletionOf, hasAdministrator } from "../../execu
 import { hashPassword } from "../../execution/access/passwords.ts";
 import { DEFAULT_USER } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
-import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
+import { ownsOptions } from "../../fleet/cluster/settings/cluster-options.ts";
 import { durabilityOf } from "../../fleet/cluster/settings/durability.ts";
 import { POLICY, PRESET, presetIn } from "../../fleet/cluster/settings/preset.ts";
-import {
-  awaitsRestoredSettings,
-  isRestoring,
-  RESTORING,
-} from "../../fleet/cluster/settings/restore-state.ts";
+import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
+import { awaitsRestoredSettings, RESTORING } from "../../fleet/cluster/settings/restore-state.ts";
 import { restoredShardLimits } from "../../fleet/cluster/settings/shard-mode.ts";
 import {
   NO_SHARED_SETTINGS,
   type SettingChange,
   type SharedSettings,
 } from "../../fleet/cluster/settings/shared-settings.ts";
-import { RETRY_MS } from "../../foundation/base/backoff.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import { storeNeedsDisk } from "../../foundation/config/presets.ts";
-import { sleep } from "../../foundation/ports/clock.ts";
+import { STORED_OPTIONS } from "../../foundation/config/stored-options.ts";
 import {
   BY_PROGRAM,
   type ClusterUser,
@@ -45,9 +42,11 @@ import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { RestoredSettings, SettingsRestoreOptions } from "../../streams/backup/backup-api.ts";
 import { ClusterConfig } from "./cluster-config.ts";
 import { clusterUserDefinitions } from "./cluster-user-definitions.ts";
-import type { GivenFlag } from "./flag-overrides.ts";
+import { ClusterFlags } from "./flags/cluster-flags.ts";
+import { isFlagInUse } from "./flags/flag-adoption.ts";
+import type { GivenFlag } from "./flags/flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
-import { founderSetting, type NodePreset } from "./node-preset.ts";
+import type { NodePreset } from "./node-preset.ts";
 import type { OrderLog } from "./order-log.ts";
 
 /** The parameters that have an effect without a Redis port. */
@@ -83,14 +82,7 @@ export class ClusterSettings implements SettingsApi {
   readonly sharesUsers = true;
   /** Resolves when the node has the cluster's settings, or has waited {@link HOLD_MS} for a cluster or its backup. */
   readonly known: Promise<void>;
-  /** Resolves when a founder's first attempt to store its preset or eviction policy in the cluster has ended. */
-  presetStored: Promise<void> = Promise.resolve();
-  /** The cluster in which this process has stored its preset, or found one. */
-  #presetClusterId: ClusterId | null = null;
-  /** The founder's setting until the cluster has it. It applies on this node meanwhile. */
-  #unstored: readonly [name: string, value: string] | null = null;
-  /** The cluster in which this process has recorded its `--backup-to`. */
-  #backupsClusterId: ClusterId | null = null;
+  readonly flags: ClusterFlags;
   #becomeKnown = (): void => {};
   readonly #deps: ClusterSettingsDeps;
   #config: ClusterConfig;
@@ -108,6 +100,7 @@ export class ClusterSettings implements SettingsApi {
     const { tuning, keyspaceEvents, slowLog, flags, log } = deps;
     const owners = { ...unusedOwners(), tuning, keyspaceEvents, slowLog };
     this.#deps = deps;
+    this.flags = new ClusterFlags(flags ?? new Map(), deps.preset?.own ?? null);
     this.known = new Promise((resolve) => {
       this.#becomeKnown = resolve;
     });
@@ -154,12 +147,12 @@ export class ClusterSettings implements SettingsApi {
     const before = map.clusterId === this.#clusterId ? this.#applied : null;
     this.#clusterId = map.clusterId;
     this.#applied = shared;
-    this.#becomeKnown();
-    this.#storeFounderSetting(map, shared);
-    if (this.#unstored !== null && shared.config.has(this.#unstored[0])) this.#unstored = null;
-    const config = this.#unstored === null ? shared.config : new Map([this.#unstored, ...shared.config]);
-    this.#config.apply(config, map.keyHash ?? "xxhash64");
-    this.#expectBackups();
+    const { flags } = this;
+    if (ownsOptions(map) || map.clusterVersion < SINCE.clusterOptions) this.#becomeKnown();
+    flags.mapChanged(this.#deps.current(), map);
+    if (flags.unstored !== null && shared.config.has(flags.unstored[0])) flags.unstored = null;
+    const config = flags.unstored === null ? shared.config : new Map([flags.unstored, ...shared.config]);
+    this.#config.apply(config, map.keyHash ?? "xxhash64", ownsOptions(map));
     if (before === null || !sameEntries(before.user, shared.user)) this.#applyUsers(shared, before);
     this.#confirmUsers(shared);
   }
@@ -184,54 +177,6 @@ export class ClusterSettings implements SettingsApi {
     };
     const isNeeded = users !== null && shared.user.size > 0;
     this.#deps.current().control.confirmation.maintain(isNeeded ? onLapse : null);
-  }
-
-  /**
-   * Makes a founder's preset or eviction policy the cluster's. A node that has only joined never does so, because its flag must not turn
-   * the data of a running cluster into a cache.
-   */
-  #storeFounderSetting(map: ClusterMap, { config }: SharedSettings): void {
-    if (map.clusterId === this.#presetClusterId) return;
-    const { preset, flags, current } = this.#deps;
-    const isFounder = findMember(map, current().nodeId)?.joinedAtVersion === 1;
-    this.#presetClusterId = map.clusterId;
-    this.#unstored = isFounder
-      ? founderSetting(preset?.own ?? null, flags?.get(POLICY)?.value, config)
-      : null;
-    if (this.#unstored !== null) this.presetStored = this.#storeUnlessSet(...this.#unstored);
-  }
-
-  /** Records in the cluster that one of its nodes has `--backup-to`. */
-  #expectBackups(): void {
-    const { control, options } = this.#deps.current();
-    const { map } = control;
-    if (!options.backupTo || map === null || map.clusterId === this.#backupsClusterId) return;
-    if (isRestoring(map)) return;
-    this.#backupsClusterId = map.clusterId;
-    void this.#storeUnlessSet(BACKUPS_EXPECTED, "yes");
-  }
-
-  /** Sets a parameter that the cluster lacks. Resolves after the first attempt, and retries until this instance of the node closes. */
-  async #storeUnlessSet(name: string, value: string): Promise<void> {
-    const { control, options, clock, lifecycle } = this.#deps.current();
-    if (control.map?.shared?.config.has(name) === true) return;
-    // The node is still handling the map, and may not have started its system group.
-    await sleep(clock, 0);
-    try {
-      await control.settings.change(
-        ({ config }) => (config.has(name) ? [] : [{ kind: "config", name, value }]),
-        options.requestTimeoutMs,
-      );
-    } catch (error) {
-      if (lifecycle.isClosed) return;
-      this.#deps.log(
-        "info",
-        `the setting ${name} is not yet stored in the cluster, retrying: ${String(error)}`,
-      );
-      clock.setTimer(RETRY_MS.map, () => {
-        if (!lifecycle.isClosed) void this.#storeUnlessSet(name, value);
-      });
-    }
   }
 
   /** Whether a client without a password lacks any right. A process without users assumes that if the cluster defines the default user. */
@@ -266,9 +211,14 @@ export class ClusterSettings implements SettingsApi {
   /** Returns the settings that members compare. A memory limit that a preset has derived is meant to differ. */
   own(): OwnSettings {
     const users = this.#users;
+    const { options } = this.#deps.current();
     return {
       values: this.config()
-        .filter(({ name }) => this.#hasRedisServer || NODE_PARAMETERS.includes(name))
+        .filter(({ name }) =>
+          STORED_OPTIONS.has(name)
+            ? isFlagInUse(name, options)
+            : this.#hasRedisServer || NODE_PARAMETERS.includes(name),
+        )
         .filter(({ name, origin }) => name !== "maxmemory" || origin?.startsWith(PRESET) !== true)
         .map(({ name, value }) => [name, value]),
       localUsers:
@@ -356,6 +306,8 @@ export class ClusterSettings implements SettingsApi {
       different = entries.filter(({ kind, name, value }) => {
         const present = settings[kind].get(name);
         if (kind === "user" && present !== undefined && [present, value].includes(DELETED)) return false;
+        // The options of a running cluster stay. Another cluster's idle time, for example, would delete its keys.
+        if (kind === "config" && STORED_OPTIONS.has(name) && name !== READ_LEASES) return false;
         if (kind === "config" && name === PRESET && present !== undefined) return false;
         if (kind === "config" && name === POLICY && presetIn(settings.config)?.name === "store") return false;
         return (

@@ -1,7 +1,6 @@
 /** Converts presets and a founder's options to the parameters of `CONFIG SET`. */
 
 import { POLICY, PRESET, type Preset, presetIn, presetText } from "../../fleet/cluster/settings/preset.ts";
-import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import type { GivenNodeOptions } from "../../foundation/config/options.ts";
 import { isPresetName, PRESETS } from "../../foundation/config/presets.ts";
 import { POLICY_NAMES } from "../../servers/redis/server-settings.ts";
@@ -16,14 +15,13 @@ export interface NodePreset {
 
 /** Returns the preset in `given`, with the changes by those options that should be equal on all nodes. */
 export function givenPreset(given: GivenNodeOptions): Preset | null {
-  const { preset: name, evictionPolicy, clusterEnabled, keyHash, readLeases } = given;
+  const { preset: name, evictionPolicy, clusterEnabled, keyHash } = given;
   if (!isPresetName(name)) return null;
   const changes = new Map<string, string>();
   if (evictionPolicy !== undefined && evictionPolicy !== PRESETS[name].evictionPolicy)
     changes.set(POLICY, POLICY_NAMES[evictionPolicy]);
   if (clusterEnabled !== undefined && clusterEnabled !== defaultClusterEnabled(keyHash))
     changes.set("cluster-enabled", clusterEnabled);
-  if (readLeases === true) changes.set(READ_LEASES, "yes");
   return { name, changes };
 }
 

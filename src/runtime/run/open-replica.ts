@@ -29,9 +29,9 @@ export async function storeReplica(
 
 export async function storageIn(
   directory: DataDirectory | null,
-  { fsync }: Pick<NodeOptions, "fsync">,
+  fsync: () => NodeOptions["fsync"],
 ): Promise<EventualStorage | null> {
   if (directory === null) return null;
   const { LevelEventualStorage } = await import("../../keyspaces/eventual-disk/level-eventual-storage.ts");
-  return new LevelEventualStorage(join(directory.path, "eventual"), fsync === "always");
+  return new LevelEventualStorage(join(directory.path, "eventual"), () => fsync() === "always");
 }

@@ -36,6 +36,7 @@ import { misplacedOption } from "../../foundation/config/replica-options.ts";
 import type { MemoryClaim } from "../../foundation/ports/machine.ts";
 import { shardsOf } from "../../foundation/sharding/shard-map.ts";
 import { Lock } from "../../library/api/locks/lock.ts";
+import { BoundKeys, bindingOf } from "../../library/eventual-api/bound-keys.ts";
 import type { KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
 import { meteredKeyspaces } from "../../library/eventual-api/metered-keyspaces.ts";
 import type { ServiceRegistry } from "../../library/services/service-registry.ts";
@@ -60,7 +61,8 @@ import { backupApi, openFeed } from "./backup-api.ts";
 import { guardClusterPort } from "./cluster-port-guard.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
 import { EventHistory } from "./event-history.ts";
-import { givenFlags } from "./flag-overrides.ts";
+import { adoptFlags } from "./flags/flag-adoption.ts";
+import { givenFlags } from "./flags/flag-overrides.ts";
 import { givenPreset } from "./node-preset.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { ORDERS, OrderLog } from "./order-log.ts";
@@ -98,6 +100,8 @@ export class RunningNode {
   readonly #orders: OrderLog;
   readonly #world: World;
   readonly #shardApi: CurrentRequestApi;
+  /** The same for the Redis server, with the keys of eventual keyspaces. */
+  readonly #redisApi: CurrentRequestApi;
   readonly #messages: CurrentPubSub;
   readonly #changes: ChangeTap;
   readonly #keyspaceEvents: KeyspaceEvents;
@@ -179,6 +183,7 @@ export class RunningNode {
     this.#world = world;
     this.#orders = new OrderLog(world.log);
     this.#shardApi = new CurrentRequestApi(first.router);
+    this.#redisApi = new CurrentRequestApi(first.router);
     this.#messages = new CurrentPubSub(first.messages);
     this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes, SHARD_COMMANDS);
     this.#keyspaceEvents.flags = keyspaceFlags(first.options.keyspaceEvents) ?? "";
@@ -216,7 +221,7 @@ export class RunningNode {
     if (options.dataDir === null && storeNeedsDisk(options))
       throw new CremaError(
         "CREMA_DATA_DIR_REQUIRED",
-        "the preset store keeps its data on disk: set dataDir, or backupTo, or inMemory to accept that a restart loses the data",
+        "the preset store keeps its data on disk: set dataDir, or inMemory to accept that a restart loses what backupTo has not stored",
       );
     const { promotion, signal } = hooks;
     return openOrClose(async (onFailure) => {
@@ -241,7 +246,6 @@ export class RunningNode {
       resources.defer(running.settings.start());
       running.node.start();
       await running.#membership(hooks);
-      await running.settings.presetStored;
       if (promotion === undefined) return running;
       await promotion.commit(running.node, () => {
         running.#isPromoting = false;
@@ -321,8 +325,10 @@ export class RunningNode {
 
   /** @see CremaNode.upgrade */
   upgrade(by = BY_PROGRAM): Promise<UpgradePlan> {
-    const { control, options } = this.node;
-    return this.#orders.follow(by, ORDERS.upgrade(), () => control.upgrade.run(options.requestTimeoutMs));
+    const { node } = this;
+    const run = (): Promise<UpgradePlan> =>
+      node.control.upgrade.run(node.options.requestTimeoutMs, () => adoptFlags(node));
+    return this.#orders.follow(by, ORDERS.upgrade(), run);
   }
 
   /** @see CremaNode.reshard */
@@ -389,6 +395,9 @@ export class RunningNode {
       memoryClaim: () =>
         this.settings.hasDerivedLimit && node.options.weight > 0 ? this.#memoryClaim : undefined,
     };
+    this.settings.flags.listen(node);
+    this.#bindKeys(node);
+    node.liveOptions.watch(["eventualKeys"], () => this.#bindKeys(node));
     node.settings.ofProcess = () => this.settings.own();
     node.hooks.onMap = () => {
       node.clients.mapChanged();
@@ -403,6 +412,13 @@ export class RunningNode {
     });
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
     node.hooks.onRefused = (error) => void this.#fail(error);
+  }
+
+  /** Sends the Redis keys that `eventualKeys` names to their keyspaces. */
+  #bindKeys({ options, router }: ClusterNode): void {
+    const bindings = options.eventualKeys.map(bindingOf);
+    this.#redisApi.current =
+      bindings.length === 0 ? router : new BoundKeys(router, this.#keyspaces, bindings);
   }
 
   #notInOrder(error: unknown): void {
@@ -445,6 +461,8 @@ export class RunningNode {
       world: this.#world,
       options,
       shardApi: this.#shardApi,
+      redisApi: this.#redisApi,
+      fsync: () => this.node.options.fsync,
       messages: this.#messages,
       changes: this.#changes,
       keyspaceEvents: this.#keyspaceEvents,
@@ -461,6 +479,12 @@ export class RunningNode {
       isClusterStopping: () => this.node.shutdown.isClusterStopping,
     });
     this.#advertisePorts(node);
+  }
+
+  #unsettledReason(): string | null {
+    return this.settings.flags.isAccepted(this.node)
+      ? null
+      : "this node is comparing its flags with the cluster's options";
   }
 
   #named(reason: string | null): string | null {
@@ -482,6 +506,8 @@ export class RunningNode {
     const listed = (): boolean =>
       this.node.control.isListed &&
       !isRestoring(this.node.control.map) &&
+      this.settings.flags.isAccepted(this.node) &&
+      this.node.shards.writeHold !== "unknown" &&
       !this.node.version.isOutdated &&
       !this.node.otherClusters.isChecking;
     const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
@@ -536,9 +562,19 @@ export class RunningNode {
       position: (timeoutMs) => this.node.changes.position({ timeoutMs }),
       backups: backupApi(() => this.#restored(), this.settings),
       notServingReason: () =>
-        this.#named(this.node.notServingReason() ?? worker?.machineState.notServingReason ?? null),
+        this.#named(
+          this.node.notServingReason() ??
+            this.#unsettledReason() ??
+            worker?.machineState.notServingReason ??
+            null,
+        ),
       notReadyReason: () =>
-        this.#named(this.node.notReadyReason() ?? worker?.machineState.notReadyReason ?? null),
+        this.#named(
+          this.node.notReadyReason() ??
+            this.#unsettledReason() ??
+            worker?.machineState.notReadyReason ??
+            null,
+        ),
       problems: () => this.node.ownProblems.list(),
       clusterProblems: () => this.node.view.recentProblems(),
       safeToStop: async () => {

@@ -7,7 +7,6 @@ import { hostname } from "node:os";
 import { type Address, parseAddress } from "../../foundation/base/address.ts";
 import { CloseStack } from "../../foundation/base/close-stack.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
-import { BoundKeys, bindingOf } from "../../library/eventual-api/bound-keys.ts";
 import type { KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
@@ -35,6 +34,10 @@ export interface ServersDeps {
   readonly world: World;
   readonly options: NodeOptions;
   readonly shardApi: RequestApi;
+  /** The requests of the Redis server. Default: `shardApi`. */
+  readonly redisApi?: RequestApi;
+  /** Returns the sync policy in force. Default: that of `options`. */
+  readonly fsync?: () => string;
   readonly messages: PubSubApi;
   readonly changes: ChangeApi;
   readonly keyspaceEvents: KeyspaceEvents;
@@ -91,6 +94,8 @@ export class Servers {
     world,
     options,
     shardApi,
+    redisApi = shardApi,
+    fsync = () => options.fsync,
     messages,
     changes,
     keyspaceEvents,
@@ -132,21 +137,20 @@ export class Servers {
       ...(world.worker === undefined ? {} : { workers: world.worker, listen: world.worker.listen }),
     };
     if (respPort !== null) {
-      const { pipelineOrder, fsync, sentinelPort, sentinelName } = options;
+      const { pipelineOrder, sentinelPort, sentinelName } = options;
       const { openRespServer } = await import("../../servers/redis/resp-server.ts");
       const certificate = await CertificateFiles.open(
         { cert: options.respTlsCert, key: options.respTlsKey, ca: options.respTlsCa },
         log,
       );
       this.#resources.add(certificate);
-      const bindings = options.eventualKeys.map(bindingOf);
       const forSentinel =
         sentinelPort === null
           ? 0
           : Math.ceil(Math.min(DEFAULT_RESP_LIMITS.clientsMax, connections.redis * SENTINEL_SHARE));
       const common = {
         ...shared,
-        shardApi: bindings.length === 0 ? shardApi : new BoundKeys(shardApi, keyspaces, bindings),
+        shardApi: redisApi,
         ...(certificate === null ? {} : { certificate: certificate.current }),
         messages,
         changes,
@@ -157,7 +161,9 @@ export class Servers {
           get durable() {
             return dataDir() !== null;
           },
-          fsync: fsyncPolicy(fsync).type,
+          get fsync() {
+            return fsyncPolicy(fsync()).type;
+          },
           clusterEnabled: options.clusterEnabled,
         },
         pipelineOrder,

@@ -15,7 +15,6 @@ import { type LogEntry, type LogLevel, type NodeEvent, NodeEvents } from "../../
 import { formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
 import type { CloseStack } from "../../foundation/base/close-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { checkRestoreTime } from "../../foundation/config/backup-options.ts";
 import {
   DEFAULT_CLUSTER_PORT,
   fixedSeeds,
@@ -49,6 +48,7 @@ import { RequestMeter } from "../../requests/traffic/request-meter.ts";
 import { DEFAULT_RESP_LIMITS } from "../../servers/redis/resp-options.ts";
 import type { BackupStores } from "../../streams/backup/object-store.ts";
 import { loadAtStart } from "./accepted-files.ts";
+import { BackupLocations } from "./backup-locations.ts";
 import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
 import { FormerClusterFile } from "./former-cluster-file.ts";
@@ -177,16 +177,20 @@ export async function openWorld(
   else if (directory !== null) await refuseStoredWorkers(directory.path);
   const bounds = boundsOfData(undefined, worker?.count);
   const replica = newReplica();
+  const fsync = (): string => (names.node?.options ?? options).fsync;
   resources.defer(() => replica.keeping?.close());
-  await storeReplica(replica, hooks.eventualStorage ?? (await storageIn(directory, options)), clock, log);
+  await storeReplica(replica, hooks.eventualStorage ?? (await storageIn(directory, fsync)), clock, log);
   const world: World = {
     clock,
     resolver,
     seedProviders,
-    backupStores: {
-      ...(await openBackupStores(options, log, resources)),
-      refusesEviction: (given.evictionPolicy ?? (given.preset === "store" ? "none" : null)) === "none",
-    },
+    backupStores: resources.add(
+      await BackupLocations.open(
+        options,
+        options.backupKeyFile === null ? [] : await readKeys(options.backupKeyFile, log),
+        (given.evictionPolicy ?? (given.preset === "store" ? "none" : null)) === "none",
+      ),
+    ),
     hasDefaultShards: given.shards === undefined && options.preset === "none",
     providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
     whereabouts,
@@ -212,7 +216,7 @@ export async function openWorld(
       world.directory = directory;
       world.notes = directory?.notes ?? world.notes;
       if (replica.keeping === null)
-        await storeReplica(replica, await storageIn(directory, options), clock, log);
+        await storeReplica(replica, await storageIn(directory, fsync), clock, log);
     },
     secret,
     serverCertificate,
@@ -294,7 +298,7 @@ function watchTurns(clock: SystemClock, limitMs: number, log: World["log"]): Wat
 /** Puts the names of members in place of their ids, in everything that a running node writes for people. */
 class MemberNames {
   /** The present instance of the node; null before the first. */
-  node: Pick<Member, "control" | "gossip"> | null = null;
+  node: Pick<Member, "control" | "gossip" | "options"> | null = null;
 
   within(text: string): NamedText {
     if (this.node === null || !mentionsId(text)) return { message: text, nodes: {} };
@@ -308,31 +312,6 @@ class MemberNames {
       members.set(member.nodeId, { ...member, address: formatAddress(member.address) });
     return new NodeLabels(members.keys(), [...members.values()]).within(text);
   }
-}
-
-/**
- * Opens the locations of `--backup-to` and `--restore-from`. Their code is loaded only if one is set.
- *
- * Rejects with `TypeError` for an unusable key file, a missing SDK or a time in the future.
- */
-async function openBackupStores(
-  options: NodeOptions,
-  log: NodeLog,
-  resources: CloseStack,
-): Promise<BackupStores> {
-  const { backupTo, restoreFrom, backupEndpoint, backupKeyFile } = options;
-  checkRestoreTime(options, Date.now());
-  if (backupTo === "" && restoreFrom === "") return { backupTo: null, restoreFrom: null };
-  const { openLocation } = await import("../../streams/buckets/open-location.ts");
-  const keys = backupKeyFile === null ? [] : await readKeys(backupKeyFile, log);
-  const open = (location: string) =>
-    location === "" ? null : resources.add(openLocation(location, backupEndpoint, keys));
-  const { HistorySpool } = await import("../../streams/buckets/history-spool.ts");
-  const target = open(backupTo);
-  return {
-    backupTo: target && { ...target, openSpool: () => new HistorySpool() },
-    restoreFrom: open(restoreFrom),
-  };
 }
 
 async function readKeys(path: string, log: NodeLog): Promise<readonly Buffer[]> {

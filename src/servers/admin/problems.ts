@@ -309,7 +309,7 @@ const DEFINITIONS = {
     alertAfter: "5m",
     meaning: "A cluster that had automatic backups no longer writes them",
     remedy:
-      "Give all nodes --backup-to. If backups are no longer wanted, run crema config unset backups-expected.",
+      "Restart a node with --backup-to. If backups are no longer wanted, run crema config unset backups-expected.",
   },
   "name-shared": {
     severity: "warning",

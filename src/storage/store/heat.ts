@@ -31,13 +31,18 @@ export const USES_MAX = Object.freeze({
 export class HeatMeter {
   /** May change: what was counted beyond it fades as the hand passes. */
   usesMax: number;
-  readonly #nowMs: (() => number) | null;
-  readonly #tickMs: number;
+  #nowMs: (() => number) | null = null;
+  #tickMs = TICK_MS_MIN;
 
   /** `nowMs` returns monotonic milliseconds and is called at every use; null if idle times are not needed. */
   constructor(usesMax: number, nowMs: (() => number) | null, idleTtlMs = 0) {
-    this.#tickMs = Math.max(TICK_MS_MIN, Math.ceil((IDLE_TIMES_SPANNED * idleTtlMs) / TICK_MASK));
     this.usesMax = usesMax;
+    this.measureIdle(nowMs, idleTtlMs);
+  }
+
+  /** Changes how idle times are measured. They are then meaningless for each key until its next use. */
+  measureIdle(nowMs: (() => number) | null, idleTtlMs: number): void {
+    this.#tickMs = Math.max(TICK_MS_MIN, Math.ceil((IDLE_TIMES_SPANNED * idleTtlMs) / TICK_MASK));
     this.#nowMs = nowMs;
   }
 

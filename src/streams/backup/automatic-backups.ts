@@ -3,22 +3,28 @@
  * other nodes only ask it for the state of the backup, and for a flush before they stop. @see docs/decisions/0013-backups.md
  */
 
+import { encryptsBackups } from "../../fleet/cluster/settings/cluster-options.ts";
 import { isRestoring, RESTORING } from "../../fleet/cluster/settings/restore-state.ts";
 import { Backoff } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
+import type { WriteHold } from "../../requests/replica/write-hold.ts";
 import { quorumLoss } from "../../requests/routing/group-quorum.ts";
 import { Archiver } from "./archive/archiver.ts";
 import type { BackupHealth } from "./archive/backup-health.ts";
 import type { BackupStatus } from "./backup-api.ts";
+import { BackupProtection } from "./backup-protection.ts";
 import { type FoundingNode, FoundingRestore } from "./founding-restore.ts";
 import type { BackupStores } from "./object-store.ts";
 import { WriterCalls, type WriterRequest, type WriterResponse } from "./writer-calls.ts";
 
 const TICK_MS = 100;
-const POLL_MS = 5_000;
+/** How often the writer is asked for its state: usually, while the writes of a store depend on it, and while they are held. */
+const POLL_MS = Object.freeze({ usual: 5_000, needed: 1_000, held: 200 });
+/** A writer whose failure holds the writes of a store lets another member try, at most this often. */
+const HAND_OVER_EVERY_MS = 60_000;
 const BACKUP_BACKOFF = Object.freeze({ firstMs: 500, maxMs: 30_000 });
 const STATUS_CALL_MS = 800;
 const FULL_CALL_MS = 3_600_000;
@@ -31,6 +37,11 @@ export class AutomaticBackups {
   readonly #node: FoundingNode;
   readonly #writer: WriterCalls;
   readonly #stores: BackupStores;
+  readonly #shards: { writeHold: WriteHold | null };
+  readonly #protection: BackupProtection;
+  #handedOverAtMs = Number.NEGATIVE_INFINITY;
+  /** The options with which the writer runs, as text. */
+  #followed = "";
   #timer: Timer | null = null;
   #task: { readonly term: number; readonly work: Archiver | FoundingRestore } | null = null;
   /** The writer's last report, on this node's monotonic clock. */
@@ -44,8 +55,10 @@ export class AutomaticBackups {
   readonly #backoff = new Backoff(BACKUP_BACKOFF);
   #restoreFailure: string | null = null;
 
-  constructor(node: FoundingNode, calls: Rpc, stores: BackupStores) {
+  constructor(node: FoundingNode, calls: Rpc, stores: BackupStores, shards: { writeHold: WriteHold | null }) {
     this.#node = node;
+    this.#shards = shards;
+    this.#protection = new BackupProtection(node);
     this.#writer = new WriterCalls(node, calls, () => this.#archiver);
     this.#stores = stores;
     this.#startedAtMs = node.clock.nowMs();
@@ -68,8 +81,15 @@ export class AutomaticBackups {
         ? "no restorable backup is known"
         : `the latest backup is ${Math.round(ageMs / 1_000)} s old`;
     const lateMs = ageMs === null ? clock.nowMs() - this.#servesSinceMs : ageMs - options.backupIntervalMs;
-    if (failure !== null) return { ageMs, problem: `${state}; ${failure}` };
-    return { ageMs, problem: lateMs > STALE_MS ? state : null };
+    const isHeld = this.#shards.writeHold === "unprotected";
+    const text = [state, failure, isHeld ? "the store is in memory, and takes no writes" : null];
+    const isProblem = failure !== null || isHeld || lateMs > STALE_MS;
+    return { ageMs, problem: isProblem ? text.filter((part) => part !== null).join("; ") : null };
+  }
+
+  /** @see BackupProtection.isNeeded */
+  get isOnlyProtection(): boolean {
+    return this.#protection.isNeeded;
   }
 
   /** Returns {@link lastStatus} after asking the writer. If that does not respond, the age goes on rising. */
@@ -96,7 +116,9 @@ export class AutomaticBackups {
     if (!restores) this.#servesSinceMs ??= this.#node.clock.nowMs();
     if (restores || router.refusal?.startsWith(RESTORING))
       router.refusal = restores ? this.#restoreStatus : null;
-    if (restores || this.#stores.backupTo !== null)
+    this.#shards.writeHold = this.#protection.hold();
+    void this.#followOptions();
+    if (restores || this.#stores.backupTo !== null || this.#protection.isNeeded)
       this.#timer ??= this.#node.clock.setTimer(0, () => this.#tick());
   }
 
@@ -140,6 +162,26 @@ export class AutomaticBackups {
 
   close(): void {
     this.#timer?.cancel();
+    this.#endTask();
+  }
+
+  /** If the cluster's options for backups have changed, opens the location that they name, and starts the writer again. */
+  async #followOptions(): Promise<void> {
+    const { control, lifecycle, options } = this.#node;
+    const { backupTo, backupEndpoint, backupFullIntervalMs, backupRetentionMs } = options;
+    const choice = { backupTo, backupEndpoint, isEncrypted: encryptsBackups(control.map) };
+    const followed = JSON.stringify([choice, backupFullIntervalMs, backupRetentionMs]);
+    if (followed === this.#followed || this.#stores.moveTo === undefined) return;
+    this.#followed = followed;
+    const before = this.#stores.backupTo;
+    await this.#stores.moveTo(choice);
+    if (lifecycle.isClosed) return;
+    if (this.#archiver !== null) this.#endTask();
+    if (this.#stores.backupTo !== before) this.#known = { asOfMs: null, failure: null };
+    this.mapChanged();
+  }
+
+  #endTask(): void {
     this.#task?.work.close();
     this.#task = null;
   }
@@ -156,17 +198,36 @@ export class AutomaticBackups {
     this.#timer = clock.setTimer(TICK_MS, () => this.#tick());
     const system = groups.get(SYSTEM_GROUP);
     const term = system?.isReadyLeader === true ? system.raft.term : null;
-    if (this.#task !== null && this.#task.term !== term) {
-      this.#task.work.close();
-      this.#task = null;
-    }
+    if (this.#task?.term !== term) this.#endTask();
     const health = this.#archiver?.health();
     if (health !== undefined) this.#known = { asOfMs: health.asOfMs, failure: health.failure };
+    if (health !== undefined) this.#protection.reported(this.#archiver?.isWriting === true, health.failure);
+    this.#holdWrites(this.#archiver?.isWriting === false && health?.failure != null);
     if (term !== null && this.#task === null && clock.nowMs() >= this.#dueAtMs) this.#start(term);
     if (term !== null || this.#stores.backupTo === null || isRestoring(control.map)) return;
-    if (clock.nowMs() - this.#polledAtMs < POLL_MS) return;
+    const pace = this.#shards.writeHold !== null ? "held" : this.#protection.isNeeded ? "needed" : "usual";
+    if (clock.nowMs() - this.#polledAtMs < POLL_MS[pace]) return;
     this.#polledAtMs = clock.nowMs();
     void this.status();
+  }
+
+  /** Updates the hold of writes. A writer that causes it passes its leadership on, because the fault may be its machine's. */
+  #holdWrites(isFailingWriter: boolean): void {
+    const { clock, groups, nodeId: self, tasks } = this.#node;
+    const hold = this.#protection.hold();
+    if (hold !== this.#shards.writeHold) tasks.wake();
+    this.#shards.writeHold = hold;
+    const system = groups.get(SYSTEM_GROUP);
+    if (system === undefined || !isFailingWriter || hold !== "unprotected") return;
+    if (clock.nowMs() - this.#handedOverAtMs < HAND_OVER_EVERY_MS) return;
+    const others = system.raft.configuration.voters
+      .filter((voter) => voter !== self && this.#node.gossip.member(voter)?.state === "alive")
+      .sort();
+    const next = others.find((voter) => voter > self) ?? others[0];
+    if (next === undefined) return;
+    this.#handedOverAtMs = clock.nowMs();
+    system.raft.transferLeader(next);
+    groups.markDirty(SYSTEM_GROUP);
   }
 
   #start(term: number): void {
@@ -248,11 +309,13 @@ export class AutomaticBackups {
         .then(() => unavailable(`the system leader ${leader} did not confirm the backup`)),
     ]);
     isOver = true;
-    if (request === "status" && !(response instanceof Error))
+    if (request === "status" && !(response instanceof Error)) {
       this.#known = {
         asOfMs: response.ageMs === null ? null : sentAtMs - response.ageMs,
         failure: response.failure,
       };
+      this.#protection.reported(response.isWriting === true, response.failure);
+    }
     return response;
   }
 }

@@ -2,6 +2,7 @@
 
 import { replyArray } from "../../execution/commands/replies/reply-forms.ts";
 import { BACKUPS_EXPECTED } from "../../fleet/cluster/settings/backups-expected.ts";
+import { BACKUP_LOCATION } from "../../fleet/cluster/settings/cluster-options.ts";
 import { DURABILITY } from "../../fleet/cluster/settings/durability.ts";
 import { isShardSetting } from "../../fleet/cluster/settings/shard-mode.ts";
 import {
@@ -95,13 +96,16 @@ export async function nextBatch({ clock }: BackupNode, stream: ChangeStream): Pr
   return batch;
 }
 
+/** The settings that describe where and how the machines of one cluster store its data. A restored cluster has its own. */
+const OF_THE_MACHINES = [BACKUPS_EXPECTED, ...BACKUP_LOCATION, DURABILITY, "fsync"];
+
 /** Returns the settings of `kinds` that a backup keeps. Of the kind `restore`, those are the shard mode and its limits. */
 export function settingsOf({ control }: BackupNode, kinds: readonly SettingKind[]): SettingsItem {
   const entries = entriesOf(control.map?.shared ?? NO_SHARED_SETTINGS);
   const isKept = (entry: SettingChange): boolean =>
     entry.kind === "restore"
       ? isShardSetting(entry)
-      : entry.kind !== "config" || (entry.name !== BACKUPS_EXPECTED && entry.name !== DURABILITY);
+      : entry.kind !== "config" || !OF_THE_MACHINES.includes(entry.name);
   return {
     type: "settings",
     entries: entries.filter((entry) => kinds.includes(entry.kind) && isKept(entry)),

@@ -40,9 +40,19 @@ export interface BackupTarget extends ObjectStore {
   openSpool(): Spool;
 }
 
+/** Where a cluster writes its automatic backups, and whether they must be encrypted. */
+export interface BackupChoice {
+  /** Empty: nowhere. */
+  readonly backupTo: string;
+  readonly backupEndpoint: string;
+  readonly isEncrypted: boolean;
+}
+
 /** The locations of `--backup-to` and `--restore-from`; null where the option is not set. */
 export interface BackupStores {
   readonly backupTo: BackupTarget | null;
+  /** Makes {@link backupTo} the location that the cluster has chosen. A location that cannot be opened fails its requests. */
+  moveTo?(location: BackupChoice): Promise<void>;
   readonly restoreFrom: ObjectStore | null;
   /** Whether the node was started with `--eviction none` or `--preset store`, so that a backup's eviction policy is not restored. */
   readonly refusesEviction?: boolean;

@@ -16,6 +16,7 @@ const BACKUP = defineCall("node.backup", {
   response: wire.record({
     ageMs: wire.nullable(wire.number),
     failure: wire.nullable(wire.string),
+    isWriting: wire.optional(wire.flag),
     outcome: wire.oneOf(["done", "failed", "refused"]),
   }),
 });
@@ -27,6 +28,8 @@ export interface WriterResponse {
   /** The age of the backup, or null if no restorable state is known. */
   readonly ageMs: number | null;
   readonly failure: string | null;
+  /** @see Archiver.isWriting */
+  readonly isWriting?: boolean;
   /** The outcome is `refused` if repeating the request cannot help. */
   readonly outcome: "done" | "failed" | "refused";
 }
@@ -64,7 +67,7 @@ export class WriterCalls {
     const hasFailed = (request === "flush" || request === "final") && !(await archiver.flush(records));
     const { asOfMs, failure } = archiver.health();
     const ageMs = asOfMs === null ? null : clock.nowMs() - asOfMs;
-    if (!hasFailed) return { ageMs, failure, outcome: "done" };
+    if (!hasFailed) return { ageMs, failure, isWriting: archiver.isWriting, outcome: "done" };
     return { ageMs, failure, outcome: archiver.isRefused ? "refused" : "failed" };
   }
 

@@ -118,6 +118,41 @@ describe.each([
   });
 });
 
+it("a store whose policy changes under load loses at a power cut only what the last policy allows", async () => {
+  const random = new Random(SEED, 13);
+  const policies = ["always", "interval:5", "never"].map((text) => parseFsync(text) as FsyncPolicy);
+  for (let round = 0; round < 12; round++) {
+    const subject = await subjectOf(policies[round % 3], false);
+    const model = new StoreModel();
+    const store = subject.open();
+    await store.load();
+    if (round % 2 === 1) store.limitSizeTo(WITHOUT_DATA);
+    model.saveNode(store);
+    const states = [withoutVotes(model.state)];
+    const calls = async (count: number): Promise<void> => {
+      for (let left = count; left > 0; left--) {
+        await model.call(store, random);
+        states.push(withoutVotes(model.state));
+        if (random.nextBelow(4) === 0) await new Promise(setImmediate);
+      }
+    };
+    for (let change = 0; change < 6; change++) {
+      store.changeFsync(policies[random.nextBelow(3)]);
+      await calls(30);
+    }
+    await store.idle();
+    const last = policies[Math.floor(round / 4)];
+    store.changeFsync(last);
+    await store.idle();
+    const changedAt = states.length - 1;
+    await calls(30);
+    await store.idle();
+    await subject.cutPower(random);
+    const least = last.type === "always" ? states.length - 1 : changedAt;
+    expect(states.lastIndexOf(await load(subject)), `round ${round}`).toBeGreaterThanOrEqual(least);
+  }
+});
+
 function written(store: LogStore, write: GroupWrite): Promise<void> {
   return new Promise((resolve, reject) =>
     store.write([write], (error) => (error === null ? resolve() : reject(error))),

@@ -48,7 +48,7 @@ export class ModelFleet {
   /** The policy that the machines report. The model itself never removes data. */
   evicts = false;
   onMove = (_move) => {};
-  readonly #history = new FleetHistory(DEFAULT_CONTROL_OPTIONS.deadGraceMs);
+  readonly #history = new FleetHistory(DEFAULT_CONTROL_OPTIONS);
   readonly #timer = new ReshardTimer();
   readonly #random;
   readonly #options;

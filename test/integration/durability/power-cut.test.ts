@@ -16,13 +16,14 @@ const VALUE = "v".repeat(PAGE_BYTES);
 const LATE = { fsync: "interval:60000" };
 
 it("a fleet that lost unsynced pages serves all that was synced", async () => {
-  const fleet = await DurableFleet.start(3);
+  const fleet = await DurableFleet.start(3, LATE);
   const members = [0, 1, 2];
   const ids = members.map((member) => fleet.node(member).ready.nodeId);
   await writeKeys(fleet, "synced");
   await fleet.kill(members);
 
-  await Promise.all(members.map((member) => fleet.launch(member, LATE).untilReady()));
+  // A start syncs what the log holds.
+  await Promise.all(members.map((member) => fleet.launch(member).untilReady()));
   await fleet.cluster.untilSettled();
   let before: readonly number[];
   let syncs: string;
@@ -40,7 +41,7 @@ it("a fleet that lost unsynced pages serves all that was synced", async () => {
     fleet.overwriteLog(member, Math.floor(middle / PAGE_BYTES) * PAGE_BYTES, new Uint8Array(PAGE_BYTES));
   }
 
-  const back = members.map((member) => fleet.launch(member, LATE));
+  const back = members.map((member) => fleet.launch(member));
   await Promise.all(back.map((node) => node.untilReady()));
   await fleet.cluster.untilSettled();
   expect(members.map((member) => fleet.node(member).ready.nodeId)).toEqual(ids);

@@ -80,10 +80,10 @@ describe("drain", () => {
   });
 
   it("of a node that cannot reach a majority is an error, and the node goes on", async () => {
-    const first = await open({ requestTimeoutMs: 1_500 });
+    const first = await open({ requestTimeoutMs: 1_500, deadGraceMs: 600_000 });
     const seeds = [formatAddress(first.clusterAddress)];
-    const second = await open({ seeds, deadGraceMs: 600_000 });
-    const third = await open({ seeds, deadGraceMs: 600_000 });
+    const second = await open({ seeds });
+    const third = await open({ seeds });
     await waitUntil("the system group has three voters", 30_000, async () =>
       (await first.status()).system.voters.length === 3 ? true : null,
     );

@@ -283,9 +283,8 @@ it("a dead worker is removed without its machine", async () => {
   const flags = { ...TWO, "dead-grace": "1h", "data-dir": await testFolder() };
   const machine = cluster.launch(flags);
   await machine.untilReady();
-  // Any of the nodes may lead the system group, and would remove the worker after its own grace period.
-  await cluster.add({ ...QUIET, "dead-grace": "1h" });
-  await cluster.add({ ...QUIET, "dead-grace": "1h" });
+  await cluster.add(QUIET);
+  await cluster.add(QUIET);
   const { members } = await untilSpread(machine, 4);
   const dead = members.find(({ worker }) => worker?.number === 2)?.nodeId ?? "";
   writeFileSync(join(flags["data-dir"], "workers/2/crema.json"), "{}");

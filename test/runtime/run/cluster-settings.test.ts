@@ -434,7 +434,6 @@ describe("a confirmed setting", () => {
         respPort: null,
         httpPort: null,
         maxMemoryBytes: 8_000_000,
-        evictionPolicy: "none",
         slowRequestMs: 7,
         slowRequestsKept: 3,
       },
@@ -444,18 +443,16 @@ describe("a confirmed setting", () => {
       expect.stringMatching(
         /^--max-memory 8000000 .* cluster setting maxmemory is 67108864, which raises the limit/,
       ),
-      expect.stringMatching(/^--eviction none .* allkeys-lfu, so keys are evicted/),
     ]);
     expect(await overrides()).toEqual(warnings.map((line) => `node ${small.nodeId}: ${line}`));
     expect(small.config.list().flatMap((each) => each.overriddenFlag ?? [])).toEqual([
       "--max-memory 8000000",
-      "--eviction none",
     ]);
 
     await first.config.set({ maxmemory: null, "maxmemory-policy": null });
     await (await connect(first)).send("CONFIG", "SET", "notify-keyspace-events", "");
     expect(await overrides()).toEqual([
-      expect.stringMatching(/--eviction lfu .* noeviction. 'crema config set maxmemory-policy allkeys-lfu'/),
+      expect.stringMatching(/--eviction lfu .* noeviction. Remove or change the flag/),
       expect.stringMatching(/--keyspace-events AKE .* cluster setting/),
     ]);
   });

@@ -99,10 +99,10 @@ describe("a cluster in memory", () => {
 });
 
 describe("the preset store", () => {
-  it("needs a data directory, backups or inMemory", async () => {
+  it("needs a data directory or inMemory", async () => {
     await expect(open({ preset: "store" })).rejects.toMatchObject(REQUIRED);
     await expect(open({ inMemory: true, dataDir: await testFolder() })).rejects.toThrow("mutually exclusive");
-    for (const options of [{ inMemory: true }, { backupTo: await testFolder() }]) {
+    for (const options of [{ inMemory: true }, { inMemory: true, backupTo: await testFolder() }]) {
       const founder = await open({ preset: "store", ...options });
       await open(seedOf(founder));
       await open({ ...seedOf(founder), preset: "store", weight: 0 });
@@ -110,12 +110,11 @@ describe("the preset store", () => {
     }
   });
 
-  it("comes back from its backups if it has no directory, unless inMemory accepts the loss", async () => {
-    const options = { preset: "store", backupTo: await testFolder() };
+  it("comes back from its backups if it has no directory", async () => {
+    const options = { preset: "store", inMemory: true, backupTo: await testFolder() };
     const first = await open(options);
     await first.put("key", "value");
     await first.stop();
-    expect(await (await open({ ...options, inMemory: true })).consistentGet("key")).toBeNull();
     expect(await (await open(options)).consistentGet("key")).toBe("value");
   });
 });

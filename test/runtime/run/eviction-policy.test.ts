@@ -40,9 +40,7 @@ test("a limit alone refuses writes", async () => {
 
 test.each([
   [{}, {}],
-  [{}, { evictionPolicy: "lru" }],
   [{}, { preset: "cache" }],
-  [{ preset: "store" }, { evictionPolicy: "lfu" }],
 ])("in a cluster founded with %j, a joiner with a limit and %j evicts nothing", async (ofFounder, given) => {
   const { node, seeds } = await open(ofFounder);
   const joiner = await open({ seeds, ...LIMIT, ...given });
@@ -63,15 +61,20 @@ test("the founder's policy applies on a joiner, until an operator changes it", a
   expect([node, joiner.node].map(policyOf)).toEqual(["noeviction", "noeviction"]);
 });
 
-test.each([
-  [{ preset: "store" }, "noeviction"],
-  [{ preset: "cache" }, "allkeys-lru"],
-  [{}, "allkeys-lru"],
-])("a founder with %j that restarts with --eviction lru has the policy %s", async (first, policy) => {
-  const dataDir = await testFolder();
-  await (await open({ dataDir, ...first })).node.close();
-  expect(policyOf((await open({ dataDir, evictionPolicy: "lru" })).node)).toBe(policy);
-});
+test.each([{ preset: "store" }, { preset: "cache" }, {}])(
+  "a founder with %j cannot restart with --eviction lru, until that is the cluster's policy",
+  async (first) => {
+    const dataDir = await testFolder();
+    await (await open({ dataDir, ...first })).node.close();
+    await expect(open({ dataDir, evictionPolicy: "lru" })).rejects.toThrow(
+      "'crema config set maxmemory-policy allkeys-lru'",
+    );
+    const { node } = await open({ dataDir });
+    await node.config.set({ "maxmemory-policy": "allkeys-lru" });
+    await node.close();
+    expect(policyOf((await open({ dataDir, evictionPolicy: "lru" })).node)).toBe("allkeys-lru");
+  },
+);
 
 test.each([
   [{ preset: "cache" }, { evictionPolicy: "none" }, "noeviction"],

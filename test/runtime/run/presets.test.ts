@@ -48,7 +48,7 @@ describe("a preset", () => {
       maxmemory: `${limit(false)} (preset cache)`,
       "maxmemory-policy": "allkeys-lfu (preset cache)",
       "cluster-enabled": "no (default)",
-      "read-leases": "yes (preset cache, as its founder changed it)",
+      "read-leases": "yes (cluster)",
     });
     expect((await parameters(second)).maxmemory).toBe(`${limit(true)} (preset cache)`);
     const client = await RespClient.open(third.respAddress.port);
@@ -72,9 +72,9 @@ describe("a preset", () => {
     expect(values.maxclients).not.toMatch(/^77 /);
   });
 
-  it("yields to a flag other than --eviction, and both yield to a cluster setting", async () => {
+  it("yields to a flag of a machine, and both yield to a cluster setting", async () => {
     const founder = await open({ preset: "cache", shards: 2 });
-    const other = await joinTo(founder, { evictionPolicy: "lru", maxMemoryBytes: 64 * MIB });
+    const other = await joinTo(founder, { maxMemoryBytes: 64 * MIB });
     expect((await founder.status()).shardCount).toBe(2);
     const before = {
       maxmemory: `${64 * MIB} (--max-memory ${64 * MIB})`,
@@ -94,22 +94,11 @@ describe("a preset", () => {
     await expect(founder.config.set({ preset: "fast" })).rejects.toThrow("'cache' or 'store'");
   });
 
-  it("of the cluster keeps a store from evicting through a node that names another one", async () => {
-    const founder = await open({ preset: "store", inMemory: true, maxEntries: 20 });
-    const other = await joinTo(founder, { preset: "cache", maxEntries: 20 });
-    const stored = [];
-    for (let at = 0; at < 40; at++)
-      await other.put(`key:${at}`, "x").then(
-        () => stored.push(`key:${at}`),
-        (error) => expect(error.code).toBe("CREMA_CAPACITY"),
-      );
-    expect(stored.length).toBeLessThan(40);
-    for (const key of stored) expect(await other.consistentGet(key)).toBe("x");
-    expect(await problems(founder, "flag-overridden")).toMatchObject([
-      {
-        text: expect.stringContaining("--preset cache is not in force: the cluster setting preset is store"),
-      },
-    ]);
+  it("of the cluster refuses a node that names another one", async () => {
+    const founder = await open({ preset: "store", inMemory: true });
+    await expect(joinTo(founder, { preset: "cache" })).rejects.toThrow(
+      "--preset cache conflicts with the cluster, whose setting preset is store",
+    );
   });
 
   it("of a node that joins does not become the cluster's", async () => {
@@ -170,6 +159,8 @@ describe("the founder's choices", () => {
     const founder = await open({ shards: 1, backupTo: await testFolder() });
     const other = await joinTo(founder);
     await founder.leave();
+    expect(await problems(other, "backups-stopped")).toEqual([]);
+    await other.config.set({ "backup-to": null });
     expect(await problems(other, "backups-stopped")).toMatchObject([{ failsCheck: true }]);
     await other.config.set({ "backups-expected": null });
     expect(await problems(other, "backups-stopped")).toEqual([]);

@@ -62,8 +62,8 @@ server-name: {{ include "crema.serverName" . | quote }}
 {{- if include "crema.hasLegacyNames" . }}
 {{- include "crema.keepLegacySettings" $settings }}
 {{- end }}
-{{- /* A store without a volume would take a directory on the pod's read-only file system, or restore its backups. */}}
-{{- if and (not .Values.persistence.enabled) (eq (get $settings "preset") "store") (not (and .Values.backups.location .Values.backups.restore)) }}
+{{- /* A store without a volume would take a directory on the pod's read-only file system. */}}
+{{- if and (not .Values.persistence.enabled) (eq (get $settings "preset") "store") }}
 {{- $_ := set $settings "in-memory" true }}
 {{- end }}
 {{- if not (hasKey $settings "host") }}

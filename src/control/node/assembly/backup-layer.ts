@@ -6,6 +6,7 @@ import { AutomaticBackups } from "../../../streams/backup/automatic-backups.ts";
 import { Repairs } from "../../../streams/backup/restore/repairs.ts";
 import type { SplitFor } from "../../../streams/backup/restore/state-load.ts";
 import type { NodePorts } from "../node-ports.ts";
+import type { ConsensusLayer } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
 import { memberOf } from "./member-of.ts";
@@ -22,6 +23,7 @@ export interface BackupLayer {
 
 export interface BackupLayerDeps {
   readonly node: Member &
+    Pick<ConsensusLayer, "shards"> &
     Pick<DataLayer, "eventual" | "holdsKeyspaces" | "capacity"> &
     Pick<RequestLayer, "router" | "changes">;
   readonly ports: Pick<NodePorts, "backupStores">;
@@ -35,8 +37,9 @@ export function createBackupLayer({ node, ports, resources, above }: BackupLayer
   const usages: ReshardingListener["usages"] = () => above.listener.usages();
   const splitFor: SplitFor = (sizes) => above.listener.splitFor(sizes);
   const restoring = { ...memberOf(node), eventual, holdsKeyspaces, capacity, router, changes, usages };
+  const automaticBackups = new AutomaticBackups({ ...restoring, splitFor }, calls, stores, node.shards);
   return {
-    automaticBackups: resources.add(new AutomaticBackups({ ...restoring, splitFor }, calls, stores)),
+    automaticBackups: resources.add(automaticBackups),
     backupCounters: { sent: 0, failed: 0 },
     repairs: resources.add(new Repairs(restoring, stores)),
     usages,

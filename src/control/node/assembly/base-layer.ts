@@ -10,6 +10,7 @@ import { formatAddress } from "../../../foundation/base/address.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
 import { ClusterVersion } from "../../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
+import { type FsyncPolicy, parseFsync } from "../../../foundation/base/fsync-policy.ts";
 import type { BootNonce, ClusterId, NodeId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { NodeOptions } from "../../../foundation/config/options.ts";
@@ -28,6 +29,7 @@ import { advertisedAddress, OwnAddress } from "../membership/own-address.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { waitFor } from "../wait-for.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
+import type { LiveOptions } from "./live-options.ts";
 
 /** Callbacks that the code which runs the node sets. */
 export interface NodeHooks {
@@ -43,6 +45,8 @@ export interface NodeHooks {
   onNeedsDisk: (member: Address, seeds: readonly Address[]) => void;
   /** The node must not join the cluster that it has found, and must found none. It should end with `error`. */
   onRefused: (error: CremaError) => void;
+  /** Rejects if the node's flags conflict with the cluster at `address`, which it is about to join. null: it has no such flags. */
+  checkFlags: ((address: Address) => Promise<void>) | null;
   /** The cluster map marks the node as draining, and the node has not begun to drain. */
   onDrainAsked: () => void;
   /** The node has a new cluster map, and has served no request under it yet. */
@@ -53,6 +57,7 @@ export interface BaseLayer {
   readonly nodeId: NodeId;
   readonly boot: BootNonce;
   readonly options: NodeOptions;
+  readonly liveOptions: LiveOptions;
   readonly clock: Clock;
   readonly log: (level: LogLevel, message: string) => void;
   readonly events: NodeEvents;
@@ -90,7 +95,8 @@ export interface BaseListener {
   standingChanged(standing: Standing): void;
 }
 
-export interface BaseLayerDeps extends Pick<BaseLayer, "nodeId" | "boot" | "options" | "log" | "lifecycle"> {
+export interface BaseLayerDeps
+  extends Pick<BaseLayer, "nodeId" | "boot" | "options" | "liveOptions" | "log" | "lifecycle"> {
   readonly ports: NodePorts;
   readonly random: Random;
   readonly resources: CloseStack;
@@ -115,6 +121,9 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     standing.storeFailure = error;
     log("error", `log store failed; writes are refused until restart: ${error.message}`);
   };
+  given.liveOptions.watch(["fsync"], () =>
+    ports.store.changeFsync?.(parseFsync(options.fsync) as FsyncPolicy),
+  );
   const version = new ClusterVersion(ports.speaks);
   const storeVersion = resources.add(
     new StoreVersion(ports.format ?? null, clock, (message) => log("warn", message)),
@@ -164,6 +173,7 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
       onDisplaced: () => {},
       onNeedsDisk: () => {},
       onRefused: () => {},
+      checkFlags: null,
       onDrainAsked: () => {},
       onMap: () => {},
     },

@@ -133,6 +133,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     formerBoots: () => membership.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
+      node.liveOptions.follow(map);
       node.otherClusters.oldVersionFound(node.version.isOutdated ? NOT_RAISED_YET.message : null);
       node.tasks.wake();
       followRepairs(node);

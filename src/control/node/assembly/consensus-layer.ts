@@ -117,7 +117,9 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       gossip,
       options: {
         ...DEFAULT_CONTROL_OPTIONS,
-        deadGraceMs: options.deadGraceMs,
+        get deadGraceMs() {
+          return options.deadGraceMs;
+        },
         movesMax: options.rebalanceMovesMax,
       },
       version,
@@ -137,18 +139,21 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       lostMajority: () => above.listener.control.lostMajority(),
     }),
   );
-  if (options.autoRecoverMs > 0)
-    resources.add(
-      new AutoRecovery({
-        afterMs: options.autoRecoverMs,
-        clock,
-        gossip,
-        system: control.system,
-        recovery: control.recovery,
-        map: () => control.map,
-        warn: (text) => base.log("warn", text),
-      }),
-    );
+  resources.add(
+    base.liveOptions.keep(["autoRecoverMs"], () =>
+      options.autoRecoverMs === 0
+        ? null
+        : new AutoRecovery({
+            afterMs: options.autoRecoverMs,
+            clock,
+            gossip,
+            system: control.system,
+            recovery: control.recovery,
+            map: () => control.map,
+            warn: (text) => base.log("warn", text),
+          }),
+    ),
+  );
   const routeChanged = (group: GroupId): void => above.listener.routeChanged(group);
   const leaders = new LeaderTable((group) => {
     routeChanged(group);

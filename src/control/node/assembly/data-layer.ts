@@ -49,7 +49,7 @@ export interface DataLayer {
 
 export interface DataLayerDeps {
   readonly node: Member &
-    Pick<BaseLayer, "version" | "calls" | "bulk" | "background" | "turns"> &
+    Pick<BaseLayer, "version" | "calls" | "liveOptions" | "bulk" | "background" | "turns"> &
     Pick<ConsensusLayer, "shards">;
   readonly ports: Pick<NodePorts, "keyHash" | "replica" | "memory" | "processMemory" | "store" | "transit">;
   readonly resources: CloseStack;
@@ -77,6 +77,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
     emit: (event) => node.events.emit(event),
   });
+  node.liveOptions.watch(["idleTtlMs"], () => capacity.followIdleTtl());
   const transit = ports.transit ?? new TransitBudget(clock);
   transit.dataBytesMax = () => capacity.ofMachine.limit.bytes;
   shards.longReads.hasReplyRoom = () => transit.hasReplyRoom;

@@ -140,19 +140,24 @@ export function createMembershipLayer({
     durability,
     joinCheck,
   });
-  if (options.trustSeedProvider)
-    resources.add(
-      new SystemRecovery({
-        self: nodeId,
-        periodMs: options.autoRecoverMs,
-        clock,
-        gossip,
-        control,
-        witness: membership.witness,
-        lacksMajority: () => !lifecycle.isEnding && quorumLoss(member, SYSTEM_GROUP) !== null,
-        warn: (text) => log("warn", text),
-      }),
-    );
+  const trust = ["trustSeedProvider", "autoRecoverMs"] as const;
+  node.liveOptions.watch(trust, () => membership.followTrust());
+  resources.add(
+    node.liveOptions.keep(trust, () =>
+      !options.trustSeedProvider
+        ? null
+        : new SystemRecovery({
+            self: nodeId,
+            periodMs: options.autoRecoverMs,
+            clock,
+            gossip,
+            control,
+            witness: membership.witness,
+            lacksMajority: () => !lifecycle.isEnding && quorumLoss(member, SYSTEM_GROUP) !== null,
+            warn: (text) => log("warn", text),
+          }),
+    ),
+  );
   return {
     membership,
     memberAddresses,

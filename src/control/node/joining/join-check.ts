@@ -17,7 +17,7 @@ import type { FormerCluster } from "./former-cluster.ts";
 import type { Invitations, NamedNode } from "./invitations.ts";
 
 export interface JoinCheckDeps extends Pick<Member, "durable" | "lifecycle" | "options" | "worker"> {
-  readonly hooks: Pick<NodeHooks, "onNeedsDisk" | "onRefused">;
+  readonly hooks: Pick<NodeHooks, "checkFlags" | "onNeedsDisk" | "onRefused">;
   readonly formerCluster: Pick<FormerCluster, "wasMemberOf">;
   /** Whether the next instance of the node can have a data directory. */
   readonly canGetDisk: boolean;
@@ -44,11 +44,13 @@ export class JoinCheck {
 
   /** Rejects if this instance must not join through `address`. `isUnasked` says that neither a seed nor an order names that cluster. */
   async beforeJoin(address: Address, isUnasked: boolean): Promise<void> {
-    if (!this.lacksDisk && !isUnasked) return;
+    const { checkFlags } = this.#node.hooks;
+    if (!this.lacksDisk && !isUnasked) return checkFlags?.(address);
     const { canGetDisk, options } = this.#node;
     const named = await this.#ask(address);
     const refusal = isUnasked ? this.#presetRefusal(named) : null;
     if (refusal !== null) throw this.#refuse(refusal);
+    if (checkFlags !== null) await checkFlags(address);
     if (!this.lacksDisk) return;
     const isUnprotectedStore =
       named.durability === null &&

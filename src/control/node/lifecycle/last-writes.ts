@@ -93,7 +93,8 @@ export class LastWrites {
   async backUp(handOver?: () => Promise<boolean>): Promise<string | null> {
     const { automaticBackups, control, durable, eventual, log, options } = this.#node;
     const isNeeded = options.backupTo !== "" && options.drainTimeoutMs > 0 && !holdsNothing(this.#node);
-    let failure: string | null = null;
+    const isSkipped = this.isClusterStopping && automaticBackups.isOnlyProtection && options.backupTo === "";
+    let failure = isSkipped ? "the cluster has no location for backups" : null;
     if (isNeeded && control.isListed) {
       eventual.seal();
       failure = await automaticBackups.flush(durable && !this.#isFinal ? "flush" : "final", this.#deadlineMs);

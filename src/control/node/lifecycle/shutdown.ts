@@ -53,7 +53,7 @@ export interface ShutdownDeps extends DrainingMember {
 }
 
 export class Shutdown {
-  readonly #node: ShutdownDeps;
+  readonly #node: ShutdownDeps & Pick<LastWritesDeps, "automaticBackups">;
   readonly #stopNotice: StopNotice;
   readonly #lastWrites: LastWrites;
   /** Why the final backup failed. */
@@ -75,6 +75,8 @@ export class Shutdown {
   async leave(closeServers: CloseServers, { policy = "until-timeout" }: DrainOptions = {}): Promise<void> {
     const node = this.#node;
     if (!node.lifecycle.enter("draining")) return;
+    if (node.options.drainTimeoutMs === 0 && node.automaticBackups.isOnlyProtection && !holdsNothing(node))
+      this.#backupFailure = "--drain-timeout 0 leaves no time for it";
     this.#drain = new Drain(node, shorterPolicy(this.#policyLimit, policy));
     node.background.hurry();
     node.membership.leaves();

@@ -51,6 +51,7 @@ export class ListedMembers {
 
   close(): void {
     this.#timer?.cancel();
+    this.#timer = null;
   }
 
   #schedule(): void {
@@ -58,7 +59,7 @@ export class ListedMembers {
     this.#timer = clock.setTimer(CHECK_MS, () => {
       const checked =
         control.map === null || this.#deps.poller.isFailing ? Promise.resolve() : this.#check(control.map);
-      void checked.then(() => lifecycle.isClosed || this.#schedule());
+      void checked.then(() => lifecycle.isClosed || this.#timer === null || this.#schedule());
     });
   }
 

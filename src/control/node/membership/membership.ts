@@ -75,7 +75,7 @@ export class Membership {
   readonly timelines: Timelines;
   readonly startingNodes: StartingNodes;
   /** null: this node trusts no seed provider. */
-  readonly #listed: ListedMembers | null;
+  #listed: ListedMembers | null = null;
   readonly #parts: MembershipDeps;
   readonly #memory: NodeMemory;
   readonly #notes: MemberNotes;
@@ -130,19 +130,21 @@ export class Membership {
       onRefusedForEver: (address) => this.outcast([address]),
     });
     this.startingNodes = new StartingNodes(node, this.#joining);
-    const poller = options.trustSeedProvider ? this.#joining.poller : null;
-    this.#listed = poller && new ListedMembers({ node, poller, resolver: ports.resolver, notes });
+    const { poller } = this.#joining;
+    this.followTrust();
     this.witness = new LossWitness({
       self: node.nodeId,
-      periodMs: options.autoRecoverMs,
-      poller,
+      get periodMs() {
+        return options.autoRecoverMs;
+      },
+      get poller() {
+        return options.trustSeedProvider ? poller : null;
+      },
       hasListed: (member) => this.#listed?.has(member) === true,
       resolver: ports.resolver,
       calls,
       map: () => control.map,
     });
-    if (options.trustSeedProvider && this.#joining.poller === null && (node.worker?.number ?? 1) === 1)
-      node.log("warn", "--trust-seed-provider has no effect on this node, which has no seed provider");
     this.#seedWatch = new SeedWatch({
       node,
       calls,
@@ -160,6 +162,19 @@ export class Membership {
       onRemoved: (address) => void this.#refusedAt(address),
       onReport: (level, message) => node.log(level, message),
     });
+  }
+
+  /** Begins or ends tracking the members that the seed provider lists, as the option `trustSeedProvider` says. */
+  followTrust(): void {
+    const { node, ports } = this.#parts;
+    const { poller } = this.#joining;
+    if (!node.options.trustSeedProvider) {
+      this.#listed?.close();
+      this.#listed = null;
+    } else if (poller !== null)
+      this.#listed ??= new ListedMembers({ node, poller, resolver: ports.resolver, notes: this.#notes });
+    else if ((node.worker?.number ?? 1) === 1)
+      node.log("warn", "--trust-seed-provider has no effect on this node, which has no seed provider");
   }
 
   /** What stands between this node and a cluster, for people. */

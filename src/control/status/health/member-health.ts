@@ -9,6 +9,7 @@ import type { Member, StandingView } from "../../../fleet/member/member.ts";
 import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { defineQuery, noResponse } from "../../../network/transport/call.ts";
+import type { ShardService } from "../../../requests/replica/shard-service.ts";
 import {
   MEMBER_TROUBLES,
   type MemberTrouble,
@@ -18,6 +19,7 @@ import { missingDataMembers } from "./data-members.ts";
 
 /** A member, and what may keep it from serving. */
 export interface ServingMember extends Member {
+  readonly shards?: Pick<ShardService, "writeHold">;
   readonly standing: StandingView;
   readonly membership: { readonly waitingFor: string };
   readonly otherClusters: { readonly refusal: string | null };
@@ -71,6 +73,8 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
       `${diskFull}: read-only${takesRemovals ? ", except for deletions," : ""} until space is freed`,
     );
   if (total !== null || node.control.map === null) return total;
+  if (node.shards?.writeHold === "unknown")
+    return trouble("waiting", "the store's backups have not begun yet");
   const { size } = repairStateOf(node.control.map.shared).closed;
   if (size > 0)
     return trouble("waiting", withObstacle(`${size} recovered shards are being refilled`, node.control.map));

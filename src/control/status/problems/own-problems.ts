@@ -36,7 +36,7 @@ export interface ExaminedMember extends ServingMember {
   readonly abandonedImport: { readonly problem: string | null };
   readonly connectedClients: ConnectedClients;
   readonly router: Router;
-  readonly shards: Pick<ShardService, "delayCause">;
+  readonly shards: Pick<ShardService, "delayCause" | "writeHold">;
   readonly meter: RequestMeter;
   readonly capacity: Capacity;
   readonly cacheCounters: CacheCounters;

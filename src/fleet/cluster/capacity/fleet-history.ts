@@ -37,7 +37,7 @@ interface Incarnation {
 
 /** Derives the {@link FleetTrends} from successive observations. */
 export class FleetHistory {
-  readonly #probationMs: number;
+  readonly #options: { readonly deadGraceMs: number };
   /** The incarnations of the members, by node id and boot nonce. null before the first observation. */
   #incarnations: Map<string, Incarnation> | null = null;
   #deaths: readonly { readonly atMs: number; readonly livedMs: number }[] = [];
@@ -47,8 +47,12 @@ export class FleetHistory {
   #smallest = NO_USAGE;
   #latest: FleetTrends | undefined;
 
-  constructor(deadGraceMs: number) {
-    this.#probationMs = Math.min(PROBATION_MS.max, Math.max(PROBATION_MS.min, deadGraceMs));
+  constructor(options: { readonly deadGraceMs: number }) {
+    this.#options = options;
+  }
+
+  get #probationMs(): number {
+    return Math.min(PROBATION_MS.max, Math.max(PROBATION_MS.min, this.#options.deadGraceMs));
   }
 
   /** The result of the latest observation in this leadership. */

@@ -6,10 +6,14 @@ import { type ClusterMap, findMember } from "../cluster-map.ts";
 import { holdersIn, placementState } from "../holders.ts";
 import { leaderOrder, leaderRank } from "../leader-order.ts";
 import { machineCount, machineOfNode } from "../machine-members.ts";
+import { reliesOnBackups } from "../settings/backups-expected.ts";
 import { withoutLost } from "./electorate.ts";
 import type { ShardMemberState, ShardSituation } from "./shard-situation.ts";
 
-export type GroupGoal = Pick<ShardSituation, "wanted" | "memberStates" | "machineOf" | "leaderRank">;
+export type GroupGoal = Pick<ShardSituation, "wanted" | "memberStates" | "machineOf" | "leaderRank"> & {
+  /** Whether a fit leader stays although the map prefers another voter. */
+  readonly keepsLeader?: boolean;
+};
 
 /** Returns the goal of `group`, or null if the map has no such group. */
 export function groupGoal(
@@ -28,6 +32,8 @@ export function groupGoal(
     leaderRank: (node) => leaderRank(map, node),
     memberStates: { get: (node) => memberState(map, gossip, node) },
     machineOf: (node) => machineOfNode(map, node),
+    // The preferred voter may be one that cannot write the backups, and has handed over for that reason.
+    keepsLeader: group === SYSTEM_GROUP && wanted.length > 2 && reliesOnBackups(map, isDurable),
   };
 }
 

@@ -129,6 +129,7 @@ export class ReplicaDriver {
       case "transfer": {
         const isFit = wish.memberStates.get(self) === "alive" && !wish.leaderRank?.(self);
         const isForBalance = wish.wanted.includes(self) && isFit;
+        if (isForBalance && wish.keepsLeader === true && step.to === wish.wanted[0]) return true;
         if (isForBalance && this.#ramp.delays(group.id, step.to, clock.nowMs(), this.#isLoading(step.to)))
           return false;
         const offer = this.#nextOffer(group.id, step.to, status.term);

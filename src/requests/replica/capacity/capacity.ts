@@ -98,7 +98,7 @@ export class Capacity {
   readonly meter: HeatMeter;
   readonly #node: CapacityDeps;
   readonly #evictions: ShardEvictions;
-  readonly #idle: IdleRemoval;
+  #idle: IdleRemoval;
   readonly #hints: UseHints;
   readonly #pace = new GrowthPace();
   /** Set while pacing would begin at a higher fill, which a burst can pass between two sweeps. */
@@ -211,13 +211,27 @@ export class Capacity {
     isDerived = false,
   ): Promise<void> {
     this.#memory.isHeapOnly = isDerived && changed.evictionPolicy !== "none";
-    this.#options = { ...this.#node.options, ...changed };
-    this.#limits = new CapacityLimits(this.#options, false, this.#share);
+    this.#setLimits({ ...this.#node.options, ...changed });
+    await Promise.all([...this.#requests(false)].map(([leader, request]) => this.#ask(leader, request)));
+  }
+
+  /** Follows a change of the option `idleTtlMs`. Every key counts as used now. */
+  followIdleTtl(): void {
+    const { clock, options } = this.#node;
+    const { idleTtlMs } = options;
+    const nowMs = (): number => clock.nowMs();
+    this.meter.measureIdle(idleTtlMs > 0 ? nowMs : null, idleTtlMs);
+    this.#idle = new IdleRemoval(idleTtlMs, this.#evictions, nowMs);
+    this.#setLimits({ ...this.#options, idleTtlMs });
+  }
+
+  #setLimits(options: CapacityDeps["options"]): void {
+    this.#options = options;
+    this.#limits = new CapacityLimits(options, false, this.#share);
     this.meter.usesMax = this.#limits.usesMax;
     this.gate.limits = this.#limits;
     this.#recount();
     this.#node.tasks.wake();
-    await Promise.all([...this.#requests(false)].map(([leader, request]) => this.#ask(leader, request)));
   }
 
   /** It matters how much is held. */

@@ -59,6 +59,7 @@ export interface BytePathOwner {
 }
 
 export class BytePath implements ByteRequestOwner {
+  requests: ByteRequests | null = null;
   readonly #client: Client;
   readonly queue: RequestQueue;
   readonly #writer: RespWriter;
@@ -102,6 +103,7 @@ export class BytePath implements ByteRequestOwner {
     if (size === 0) this.#mayHaveReads = false;
     else if (client.services.transit.delaysPipelined(bytes)) return "deferred";
     this.#map = shardApi.shardMap;
+    this.requests = requests;
     if (entry.bytes !== null) return this.#takeCommand(requests, entry, entry.bytes, args);
     if (entry.name === "evalsha") return this.#takeScript(requests, entry, args);
     if (entry.name !== "multi") return "declined";

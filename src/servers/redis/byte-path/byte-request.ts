@@ -45,6 +45,8 @@ const NOT_DECODED: readonly string[] = [];
 export type ByteRequestKind = "read" | "following-read" | "logged-read" | "write" | "script";
 
 export interface ByteRequestOwner {
+  /** What has taken the latest request. The server may have no such path any more when the reply arrives. */
+  readonly requests: ByteRequests | null;
   readonly queue: RequestQueue;
   /** Copies the reply of `request` to the output, if all earlier replies are there. Returns its size, or 0 if it was not copied. */
   copyReply(request: ByteRequest, source: StringSource, shard: ShardId): number;
@@ -177,15 +179,16 @@ export class ByteRequest extends Request implements EncodedRequest {
   /** Returns the sink that the general path would have given to the shard. */
   #generalSink(): ReplySink {
     const { client, entry, kind, transaction } = this;
+    const requests = this.#path.requests as ByteRequests;
     this.state = "general";
     this.#path.queue.decode();
     if (transaction !== null) {
       const execution = new Execution(this, this.#commandsOf(transaction));
       execution.awaitSent(transaction.steps.map(({ form }) => form));
-      return withLongStrings(client, execution, null);
+      return withLongStrings(client, requests, execution, null);
     }
-    if (kind === "script") return withLongStrings(client, awaitSentScript(this, this.shard), null);
-    const completing = withLongStrings(client, this, this.isUnordered ? () => this.repeat() : null);
+    if (kind === "script") return withLongStrings(client, requests, awaitSentScript(this, this.shard), null);
+    const completing = withLongStrings(client, requests, this, this.isUnordered ? () => this.repeat() : null);
     const reply = (value: Reply): void => {
       const refusal = entry.bytes?.refusalOf?.(value) ?? null;
       if (refusal === null) completing.reply(value);
@@ -213,12 +216,16 @@ function packedForm(form: ReplyForm, { count, page }: PackedReply): ReplyForm {
 }
 
 /** Returns a sink that fetches the long strings to which a reply refers before it passes the reply to `sink`. */
-function withLongStrings({ services }: Client, sink: ReplySink, repeat: (() => void) | null): ReplySink {
+function withLongStrings(
+  { services }: Client,
+  requests: ByteRequests,
+  sink: ReplySink,
+  repeat: (() => void) | null,
+): ReplySink {
   return {
     reply(value) {
       if (!hasReference(value)) sink.reply(value);
-      else
-        (services.shardApi.byBytes as ByteRequests).complete(value, services.requestTimeoutMs, sink, repeat);
+      else requests.complete(value, services.requestTimeoutMs, sink, repeat);
     },
     fail: (error) => sink.fail(error),
   };

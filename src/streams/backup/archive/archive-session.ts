@@ -54,6 +54,8 @@ const READ_BACK_MS = Object.freeze({ periodic: 10_000, urgent: 1_000 });
 const FULL_RETRY_MS = 60_000;
 
 export class ArchiveSession {
+  /** Whether the session has written its claim, and so has shown that it can write to the location. */
+  hasClaimed = false;
   readonly #deps: SessionDeps;
   /** The chain that a restore would use; null while there is none, or it is being replaced. */
   #current: { readonly writer: ChainWriter; readonly head: Head } | null = null;
@@ -71,6 +73,7 @@ export class ArchiveSession {
   async run(): Promise<never> {
     const { node, ownership, fulls } = this.#deps;
     const claim = await this.#claim();
+    this.hasClaimed = true;
     this.#keepRenewing();
     this.#keepChecking();
     this.#keepMeasuring();

@@ -81,6 +81,11 @@ export class Archiver {
     return this.#deps.health;
   }
 
+  /** Whether the archiver holds the location, and its latest attempt to store there has not failed. */
+  get isWriting(): boolean {
+    return this.#session?.hasClaimed === true && !this.#deps.health.isFailing;
+  }
+
   /** Writes and prunes backups. Resolves after {@link close}. */
   async run(): Promise<void> {
     await Promise.all([this.#keepWriting(), this.#keepPruning()]);

@@ -22,6 +22,11 @@ export class BackupHealth {
     this.#onFailure = onFailure;
   }
 
+  /** Whether changes have failed to be stored, and none was stored since. */
+  get isFailing(): boolean {
+    return this.#failing.has("the backup");
+  }
+
   /** Describes the most important task that is failing. */
   get failure(): string | null {
     const [what = ""] = this.#failing.has("the backup") ? ["the backup"] : this.#failing.keys();

@@ -3,13 +3,17 @@
  * outlasts restarts and arrives with a restored backup, so the operator who wrote the flag may not know of it.
  */
 
-import { POLICY, PRESET } from "../../fleet/cluster/settings/preset.ts";
-import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
-import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
-import { NODE_OPTIONS } from "../../foundation/config/option-table.ts";
-import type { GivenNodeOptions } from "../../foundation/config/options.ts";
-import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
-import { POLICY_NAMES } from "../../servers/redis/server-settings.ts";
+import { BACKUP_LOCATION } from "../../../fleet/cluster/settings/cluster-options.ts";
+import { POLICY, PRESET } from "../../../fleet/cluster/settings/preset.ts";
+import { keyspaceFlags } from "../../../foundation/config/keyspace-flags.ts";
+import { NODE_OPTIONS } from "../../../foundation/config/option-table.ts";
+import type { GivenNodeOptions } from "../../../foundation/config/options.ts";
+import { optionText, STORED_OPTIONS } from "../../../foundation/config/stored-options.ts";
+import type { ConfigValue } from "../../../requests/contracts/settings-api.ts";
+import { POLICY_NAMES } from "../../../servers/redis/server-settings.ts";
+
+/** Ends the note on a flag that conflicts with an option of the cluster. */
+export const FAILS_A_START = "Remove or change the flag, because a start with it is refused";
 
 /** An option that a node was started with, and that a parameter of `CONFIG SET` can replace. */
 export interface GivenFlag {
@@ -42,8 +46,19 @@ export function givenFlags(given: GivenNodeOptions): ReadonlyMap<string, GivenFl
   add("slowlog-log-slower-than", "slowRequestMs", (ms) => String(ms === 0 ? -1 : ms * 1_000));
   add("slowlog-max-len", "slowRequestsKept");
   if (given.respPort != null) add("cluster-enabled", "clusterEnabled");
-  if (given.readLeases === true) flags.set(READ_LEASES, { text: "--read-leases", value: "yes" });
+  for (const [setting, option] of STORED_OPTIONS) {
+    const own = given[option as keyof GivenNodeOptions];
+    // An endpoint without a location serves only `restoreFrom`.
+    if (own === undefined || own === "" || (BACKUP_LOCATION.includes(setting) && !given.backupTo)) continue;
+    const value = optionText(option, own);
+    flags.set(setting, { text: own === true ? `--${setting}` : `--${setting} ${value || '""'}`, value });
+  }
   return flags;
+}
+
+/** Whether `parameter` is the setting of an option whose scope is `cluster`. */
+export function isClusterOption(parameter: string): boolean {
+  return parameter === PRESET || parameter === POLICY || STORED_OPTIONS.has(parameter);
 }
 
 /** Adds `overriddenFlag` to those of `values` that differ from their flag. */
@@ -57,16 +72,18 @@ export function markOverrides(
   });
 }
 
-/** Returns one sentence for each overridden flag among the results of {@link markOverrides}. */
+/** Returns one sentence for each overridden flag among the results of {@link markOverrides}. A flag that `isBinding` would fail a start. */
 export function overrideTexts(
   values: readonly ConfigValue[],
   flags: ReadonlyMap<string, GivenFlag>,
+  isBinding: (name: string) => boolean,
 ): readonly string[] {
   return values.flatMap(({ name, value, clusterValue, overriddenFlag }) => {
     if (overriddenFlag === undefined) return [];
     const own = flags.get(name)?.value ?? "";
-    const source = value === clusterValue || name === POLICY ? "the cluster setting" : "the node's parameter";
-    const remedy = name === POLICY ? `. 'crema config set ${name} ${own}' changes it` : "";
+    const source =
+      value === clusterValue || isClusterOption(name) ? "the cluster setting" : "the node's parameter";
+    const remedy = isBinding(name) ? `. ${FAILS_A_START}` : "";
     return `${overriddenFlag} is not in force: ${source} ${name} is ${value || "empty"}${riskOf(name, own, value)}${remedy}`;
   });
 }

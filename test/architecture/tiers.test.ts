@@ -1,10 +1,12 @@
 /** No test is hidden: vitest runs every test file in exactly one project, and the npm scripts run every project. */
 // @tier main-compute
+
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
+import { STEPS } from "../long/steps.ts";
 import { LONGEST } from "../support/longest-first.ts";
 import { filesOf, matches, projectOf, TIER_FOLDERS } from "../support/tiers.ts";
 import { ROOT, readSource } from "./imports.ts";
@@ -30,8 +32,8 @@ it("every test file is in exactly one project, and CI or the long check runs eac
 
   const { scripts } = JSON.parse(readSource("package.json"));
   expect(scripts["test:all"]).toBe("vitest run");
-  const steps = readSource(".ci/run").replace(/^step npm test$/m, scripts.test) + readSource(".ci/long");
-  const selected = [...steps.matchAll(/(?<!failed.*)--project '?\*?([a-z-]+)/g)].map(([, ending]) => ending);
+  const steps = readSource(".ci/run").replace(/^step npm test$/m, scripts.test) + STEPS.chaos(0);
+  const selected = [...steps.matchAll(/--project '?\*?([a-z-]+)/g)].map(([, ending]) => ending);
   for (const project of new Set(listed.map(({ projectName }) => projectName)))
     expect(
       selected.filter((ending) => project.endsWith(ending)),
@@ -77,6 +79,7 @@ it("a test lies in the folder of its module, or in one of the suites that span m
     "ecosystem",
     "fuzz",
     "integration",
+    "long",
     "support",
     "upgrade",
   ];

@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- release` compares this build with an earlier release over every interface. Both run the same load in turn. The
- * result is processor time per operation, which depends less on the machine's other work than a rate does. It exits with 1 if a row
- * fails or is below the floor, or if the mean of the rows is below its own. The verdict needs an otherwise idle machine.
+ * `npm run bench -- release` compares this build with an earlier release. It exits with 1 if an operation needs more calls, copies,
+ * messages or log entries, or gets a wrong reply. It also prints the processor time per operation over every interface, which varies too
+ * much between starts to decide the result.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -9,25 +9,21 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { TOOL_CACHE } from "../support/tool-cache.ts";
 import { exitInOrder, expectBuilt, secondsOf, shardsOf, understood, wholeNumber } from "./command-line.ts";
+import { copiesOf, countCopies, SIZES } from "./counts/copies.ts";
+import { callsOf, countOperations, WORKLOADS } from "./counts/operations.ts";
 import { type Measurement, measure } from "./measuring.ts";
-import { type Pair, runPairs } from "./pairing.ts";
+import { geometricMean, type Pair, runPairs } from "./pairing.ts";
 import { findPrograms } from "./programs.ts";
-import {
-  type Comparison,
-  compareCosts,
-  compareMean,
-  compareOverStarts,
-  EXEMPT_ROWS,
-  MEAN_RATIO_MIN,
-  RATIO_MIN,
-} from "./release-costs.ts";
+import { type Comparison, compareCosts } from "./release-costs.ts";
+import { type BuildCounts, compareCounts } from "./release-counts.ts";
 import { RELEASE_ROWS, type Side } from "./rows.ts";
 import { Stage } from "./stage.ts";
 import { table } from "./table.ts";
 
 const USAGE = `npm run bench -- release [options]
-  --against WHAT  a release such as 0.8.0, or the folder of a built checkout; default the last release
+  --against WHAT  a release such as 0.9.0, or the folder of a built checkout; default the last release
   --only PATTERN  rows whose name matches this regular expression, whatever the case
+  --no-time       only the counts; the options below concern only the times
   --pairs N       pairs of measurements for each row; default 5
   --seconds S     length of one measurement; default 1, and five times as long with a disk
   --warm-up S     load on each build before a row; default 20
@@ -45,7 +41,8 @@ const given = understood(readArguments, USAGE);
 expectBuilt();
 exitInOrder();
 const programs = findPrograms();
-const stages = Object.entries({ ours: ".", other: checkoutOf(given.against) }).map(
+const otherCheckout = checkoutOf(given.against);
+const stages = Object.entries({ ours: ".", other: otherCheckout }).map(
   ([name, checkout]) =>
     new Stage(
       programs,
@@ -54,46 +51,73 @@ const stages = Object.entries({ ours: ".", other: checkoutOf(given.against) }).m
       checkout,
     ),
 );
-const lines: string[][] = [];
-const ratios: number[] = [];
-for (const [name, side] of given.rows) {
-  console.error(name);
-  try {
-    const ownFloor = EXEMPT_ROWS.get(name);
-    const { oursUs, otherUs, ratio, isSlower } = await compare(side, ownFloor ?? RATIO_MIN);
-    const verdict = `${isSlower ? "SLOWER" : "ok"}${ownFloor === undefined ? "" : ` (exempt, floor ${ownFloor})`}`;
-    lines.push([name, ...[oursUs, otherUs, ratio].map((each) => each.toFixed(2)), verdict]);
-    if (isSlower) process.exitCode = 1;
-    if (ownFloor === undefined) ratios.push(ratio);
-  } catch (error) {
-    console.error(error);
-    lines.push([name, "", "", "", "FAILED"]);
-    process.exitCode = 1;
-    await closeStages();
-  }
-}
-await closeStages();
-// The mean of a few chosen rows is as noisy as they are.
-if (given.only === "") {
-  const { ratio, isSlower } = compareMean(ratios);
-  lines.push([
-    `geometric mean, floor ${MEAN_RATIO_MIN}`,
-    "",
-    "",
-    ratio.toFixed(2),
-    isSlower ? "SLOWER" : "ok",
+if (given.operations.length > 0) await reportCounts();
+if (given.rows.length > 0) await reportTimes();
+
+async function reportCounts(): Promise<void> {
+  const results = await compareCounts(given.operations, async (operations) => {
+    console.error(`counting ${operations.join(", ")}`);
+    return { ours: await count(".", operations), peer: await count(otherCheckout, operations) };
+  });
+  const lines = results.map(({ operation, measure, ours, other, verdict }) => [
+    `${operation}: ${measure}`,
+    ...[ours, other].map((each) => each.toFixed(measure === "calls" ? 0 : 1)),
+    verdict,
   ]);
-  if (isSlower) process.exitCode = 1;
+  console.log(`${table(["count per operation", "this build", given.against, ""], lines)}\n`);
+  if (results.some(({ verdict }) => verdict !== "ok")) process.exitCode = 1;
 }
-console.log(
-  table(["processor µs per operation", "this build", given.against, "speed", `floor ${RATIO_MIN}`], lines),
-);
+
+async function count(checkout: string, operations: readonly string[]): Promise<BuildCounts> {
+  const work = await countOperations(
+    checkout,
+    WORKLOADS.filter(({ name }) => operations.includes(name)),
+  );
+  const copies = await countCopies(
+    checkout,
+    operations.filter((name) => name in SIZES),
+  );
+  return new Map([
+    ...work
+      .entries()
+      .map(
+        ([name, counts]) =>
+          [
+            name,
+            { calls: callsOf(counts), messages: counts.messages, "log entries": counts.entries },
+          ] as const,
+      ),
+    ...copies.entries().map(([name, sites]) => [name, { copies: copiesOf(sites) }] as const),
+  ]);
+}
+
+async function reportTimes(): Promise<void> {
+  const lines: string[][] = [];
+  const ratios: number[] = [];
+  for (const [name, side] of given.rows) {
+    console.error(name);
+    try {
+      const { oursUs, otherUs, ratio } = await compareTimes(side);
+      lines.push([name, ...[oursUs, otherUs, ratio].map((each) => each.toFixed(2))]);
+      ratios.push(ratio);
+    } catch (error) {
+      console.error(error);
+      lines.push([name, "", "", "FAILED"]);
+      process.exitCode = 1;
+      await closeStages();
+    }
+  }
+  await closeStages();
+  if (ratios.length > 1) lines.push(["geometric mean", "", "", geometricMean(ratios).toFixed(2)]);
+  console.log(table(["processor µs per operation", "this build", given.against, "speed"], lines));
+}
 
 function readArguments() {
   const { values } = parseArgs({
     options: {
       against: { type: "string", default: RELEASES.at(-1) },
       only: { type: "string", default: "" },
+      "no-time": { type: "boolean", default: false },
       pairs: { type: "string", default: "5" },
       seconds: { type: "string", default: "1" },
       "warm-up": { type: "string", default: "20" },
@@ -104,12 +128,18 @@ function readArguments() {
   const { against, only, profile } = values;
   if (!RELEASES.includes(against) && !existsSync(join(against, "dist/cli/crema-node.js")))
     throw new RangeError(`${against} is neither a release nor a built checkout`);
-  const rows = Object.entries(RELEASE_ROWS).filter(([name]) => new RegExp(only, "i").test(name));
-  if (rows.length === 0)
-    throw new RangeError(`no row matches ${only}. The rows are:\n${Object.keys(RELEASE_ROWS).join("\n")}`);
+  const counted = [...WORKLOADS.map(({ name }) => name), ...Object.keys(SIZES)];
+  const timed = values["no-time"] ? [] : Object.entries(RELEASE_ROWS);
+  const pattern = new RegExp(only, "i");
+  const operations = counted.filter((name) => pattern.test(name));
+  const rows = timed.filter(([name]) => pattern.test(name));
+  if (operations.length + rows.length === 0) {
+    const names = [...counted, ...timed.map(([name]) => name)];
+    throw new RangeError(`no row matches ${only}. The rows are:\n${names.join("\n")}`);
+  }
   return {
     against,
-    only,
+    operations,
     rows,
     profile,
     pairs: wholeNumber("--pairs", values.pairs),
@@ -126,18 +156,16 @@ function checkoutOf(against: string): string {
   return join(TOOL_CACHE, `release-${against}`);
 }
 
-function compare(side: Side, ratioMin: number): Promise<Comparison> {
+async function compareTimes(side: Side): Promise<Comparison> {
   const onPair = (title: string, pair: Pair<Measurement>): void =>
     console.error(`  ${title}: speed ${compareCosts(side.work, [pair]).ratio.toFixed(2)}`);
-  return compareOverStarts(side.work, ratioMin, async (isRestart) => {
-    if (isRestart) await closeStages();
-    const runs = [await start(stages[0], side), await start(stages[1], side)];
-    for (let left = given.warmUpSeconds; left > 0; left -= WARM_UP_TURN_SECONDS)
-      for (const run of runs) await run(Math.min(left, WARM_UP_TURN_SECONDS));
-    const seconds = given.seconds * (side.cluster === "crema-durable" ? DURABLE_LENGTH_FACTOR : 1);
-    const [ours, peer] = runs.map((run) => () => run(seconds));
-    return (await runPairs({ pairs: given.pairs, runAgainMax: 0, ours, peer, onPair })).pairs;
-  });
+  const runs = [await start(stages[0], side), await start(stages[1], side)];
+  for (let left = given.warmUpSeconds; left > 0; left -= WARM_UP_TURN_SECONDS)
+    for (const run of runs) await run(Math.min(left, WARM_UP_TURN_SECONDS));
+  const seconds = given.seconds * (side.cluster === "crema-durable" ? DURABLE_LENGTH_FACTOR : 1);
+  const [ours, peer] = runs.map((run) => () => run(seconds));
+  const { pairs } = await runPairs({ pairs: given.pairs, runAgainMax: 0, ours, peer, onPair });
+  return compareCosts(side.work, pairs);
 }
 
 /** Starts the cluster of `side`. Returns the function that takes a measurement of some seconds. */

@@ -5,7 +5,7 @@
 export const SUBCOMMANDS = new Map(
   Object.entries({
     compare: { file: "main.ts", summary: "throughput and latency against Redis and etcd (the default)" },
-    calls: { file: "calls.ts", summary: "function calls per operation" },
+    calls: { file: "calls.ts", summary: "function calls, messages and log entries per operation" },
     clients: { file: "clients.ts", summary: "memory per connected client" },
     copies: { file: "copies.ts", summary: "copies of a written value" },
     failover: { file: "failover.ts", summary: "the pause of writes when a leader dies or is slow" },
@@ -23,7 +23,10 @@ export const SUBCOMMANDS = new Map(
     profile: { file: "profile-summary.ts", summary: "a summary of a .cpuprofile" },
     programs: { file: "programs/main.ts", summary: "the typed API against ioredis and etcd" },
     queue: { file: "queue.ts", summary: "BullMQ jobs per second" },
-    release: { file: "release.ts", summary: "processor time per operation against an earlier release" },
+    release: {
+      file: "release.ts",
+      summary: "counts and processor time per operation against an earlier release",
+    },
     replace: { file: "replace.ts", summary: "the time to replace a node" },
     replica: { file: "replica.ts", summary: "first sync and lag of a read replica" },
     restore: { file: "restore.ts", summary: "restoring a fleet from a backup" },

@@ -46,7 +46,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npx crema local/, "test/integration/local-command.test.ts runs it"],
   [/^npx crema sim/, "test/cli/sim-*.test.ts run it, with fewer seeds"],
   [/^npm run example/, "test/examples/examples.test.ts runs each"],
-  [/^npm run (bench|drill|fuzz|sim:mutants)/, "takes minutes"],
+  [/^npm run (bench|check:long|drill|fuzz|sim:mutants)/, "takes minutes"],
   [/^npx vitest run /, "runs a part of this suite"],
   [/^npm ci($| && npm)/, "whoever runs this test has done it"],
   [/^npm pack$/, "test/packaging/installed.test.ts runs it"],

@@ -17,6 +17,7 @@ import { readArguments as readBenchArguments } from "../bench/arguments.ts";
 import { ROWS } from "../bench/rows.ts";
 import { SUBCOMMANDS, splitSubcommand } from "../bench/subcommands.mjs";
 import { targetNames } from "../fuzz/target.ts";
+import { STEPS } from "../long/steps.ts";
 import { ALL_MUTANTS } from "../sim/mutants/all-mutants.ts";
 import { readCurl } from "./curl.ts";
 import { TUTORIAL_PROGRAMS } from "./markdown.ts";
@@ -116,6 +117,9 @@ function checkNpm([verb = "", ...argv]: readonly string[]): void {
   if (name === "fuzz")
     for (const target of valuesOf("--target", options).filter((word) => word !== "NAME"))
       expectThat(targetNames(`${ROOT}test/fuzz/targets`).includes(target), `there is no target ${target}`);
+  if (name === "check:long")
+    for (const step of options.filter((word) => /^[a-z]/.test(word)))
+      expectThat(step in STEPS, `there is no step ${step}`);
   if (name === "bench") checkBench(options);
 }
 

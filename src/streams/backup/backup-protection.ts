@@ -12,19 +12,19 @@ import type { WriteHold } from "../../requests/replica/write-hold.ts";
 const GRACE_MS = Object.freeze({ failed: 2_000, silent: 15_000 });
 
 export class BackupProtection {
-  readonly #node: Pick<Member, "clock" | "control" | "durable">;
+  readonly #node: Pick<Member, "clock" | "control">;
   #neededSinceMs: number | null = null;
   #confirmedAtMs: number | null = null;
   #hasFailed = false;
 
-  constructor(node: Pick<Member, "clock" | "control" | "durable">) {
+  constructor(node: Pick<Member, "clock" | "control">) {
     this.#node = node;
   }
 
   /** Whether the backups are all that outlasts the processes of the store. */
   get isNeeded(): boolean {
-    const { control, durable } = this.#node;
-    return reliesOnBackups(control.map, durable) && !isRestoring(control.map);
+    const { map } = this.#node.control;
+    return reliesOnBackups(map) && !isRestoring(map);
   }
 
   /** Records a report of the writer. One that is neither writing nor failing is still taking the location over. */

@@ -121,12 +121,21 @@ it("a stop without time for the final backup fails", async () => {
   await expect(node.stop()).rejects.toThrow("the final backup failed");
 });
 
-it("crema-node exits with 1, and says why, if the last backup of a store in memory fails", async () => {
-  const backups = await location();
-  const flags = { preset: "store", "in-memory": "true", "backup-to": backups.path, "drain-timeout": "2s" };
-  const node = new TestCluster().launch(flags);
-  await node.untilReady();
-  backups.lose();
-  expect(await node.terminate()).toMatchObject({ code: 1 });
-  expect(node.lines.join("\n")).toContain("the final backup failed");
-});
+it.each(["1", "2"])(
+  "crema-node with %s workers exits with 1, and says why, if the last backup of a store in memory fails",
+  async (workers) => {
+    const backups = await location();
+    const flags = {
+      preset: "store",
+      "in-memory": "true",
+      "backup-to": backups.path,
+      "drain-timeout": "2s",
+      workers,
+    };
+    const node = new TestCluster().launch(flags);
+    await node.untilReady();
+    backups.lose();
+    expect(await node.terminate()).toMatchObject({ code: 1 });
+    expect(node.lines.join("\n")).toContain("the final backup failed");
+  },
+);

@@ -8,7 +8,6 @@
 
 import { type ClusterMap, findMember, type MapMember } from "../../../fleet/cluster/cluster-map.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
-import { BACKUPS_EXPECTED } from "../../../fleet/cluster/settings/backups-expected.ts";
 import { DURABILITY, type Durability, durabilityOf } from "../../../fleet/cluster/settings/durability.ts";
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
@@ -46,8 +45,7 @@ export class ClusterDurability {
     const holdsInMemory = !durable && options.weight > 0;
     const disks = map === null || holdsInMemory ? [] : await this.#disksOf(runningHolders(map));
     if (disks.length > 0 && !disks.includes(false)) return "disk";
-    const hasBackups = options.backupTo !== "" || map?.shared?.config.get(BACKUPS_EXPECTED) === "yes";
-    return options.inMemory || hasBackups ? "memory" : null;
+    return options.inMemory ? "memory" : null;
   }
 
   #reconcile(): number {

@@ -33,7 +33,7 @@ export function groupGoal(
     memberStates: { get: (node) => memberState(map, gossip, node) },
     machineOf: (node) => machineOfNode(map, node),
     // The preferred voter may be one that cannot write the backups, and has handed over for that reason.
-    keepsLeader: group === SYSTEM_GROUP && wanted.length > 2 && reliesOnBackups(map, isDurable),
+    keepsLeader: group === SYSTEM_GROUP && wanted.length > 2 && reliesOnBackups(map),
   };
 }
 

@@ -9,10 +9,9 @@ import { presetIn } from "./preset.ts";
  */
 export const BACKUPS_EXPECTED = "backups-expected";
 
-/** Whether the cluster is a store whose data outlasts its processes only in its backups. `isDurable` says that this node has a disk. */
-export function reliesOnBackups(map: ClusterMap | null, isDurable: boolean): boolean {
+/** Whether the cluster is a store that is not on disk, and has backups instead. */
+export function reliesOnBackups(map: ClusterMap | null): boolean {
   const config = map?.shared?.config;
   if (config?.get(BACKUPS_EXPECTED) !== "yes" || !ownsOptions(map)) return false;
-  const isOnDisk = (durabilityOf(map) ?? (isDurable ? "disk" : "memory")) === "disk";
-  return !isOnDisk && presetIn(config)?.name === "store";
+  return durabilityOf(map) !== "disk" && presetIn(config)?.name === "store";
 }

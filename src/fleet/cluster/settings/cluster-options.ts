@@ -7,7 +7,7 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../foundation/config/options.ts";
 import { optionValue, STORED_OPTIONS } from "../../../foundation/config/stored-options.ts";
 import type { ClusterMap } from "../cluster-map.ts";
-import { presetIn } from "./preset.ts";
+import { READ_LEASES, readLeasesIn } from "./read-leases.ts";
 import { restoreSetting } from "./restore-state.ts";
 
 const OWNED = "options-owned";
@@ -29,10 +29,10 @@ export function ownsOptions(map: Pick<ClusterMap, "shared" | "clusterVersion"> |
 
 /** Returns the value of every stored option under the settings `config`. */
 export function optionsIn(config: ReadonlyMap<string, string>): Partial<NodeOptions> {
-  const ofPreset = presetIn(config)?.changes;
   return Object.fromEntries(
     [...STORED_OPTIONS].map(([setting, name]) => {
-      const text = config.get(setting) ?? ofPreset?.get(setting);
+      if (setting === READ_LEASES) return [name, readLeasesIn(config, false)];
+      const text = config.get(setting);
       return [name, text === undefined ? DEFAULT_NODE_OPTIONS[name] : optionValue(name, text)];
     }),
   );

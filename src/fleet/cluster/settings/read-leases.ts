@@ -11,7 +11,11 @@ export const READ_LEASES = "read-leases";
 
 /** Whether leases are on for a node whose own option is `option`. */
 export function readLeasesOf(map: ClusterMap | null, option: boolean): boolean {
-  const config = map?.shared?.config;
+  return readLeasesIn(map?.shared?.config, option);
+}
+
+/** As {@link readLeasesOf}, for the configuration values of a cluster. */
+export function readLeasesIn(config: ReadonlyMap<string, string> | undefined, option: boolean): boolean {
   const value = config?.get(READ_LEASES);
   if (value !== undefined) return value === "yes";
   return option || presetIn(config)?.changes.get(READ_LEASES) === "yes";

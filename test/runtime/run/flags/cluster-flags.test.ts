@@ -12,6 +12,7 @@ import { CremaNode } from "../../../../src/index.ts";
 import { RunningNode } from "../../../../src/runtime/run/running-node.ts";
 import { ROOT } from "../../../architecture/imports.ts";
 import { testFolder } from "../../../integration/durability/backup-process.ts";
+import { TestCluster } from "../../../integration/harness.ts";
 import { freePorts } from "../../../support/free-ports.ts";
 import { RespClient } from "../../../support/resp-client.ts";
 
@@ -145,6 +146,14 @@ describe("a flag that the founder lacks", () => {
   });
 });
 
+it("a machine with workers exits with 2 for a conflicting flag", async () => {
+  const founder = await open();
+  const seed = `127.0.0.1:${founder.clusterAddress.port}`;
+  const machine = new TestCluster().launch({ seed, workers: "2", "idle-ttl": "1s" });
+  expect(await machine.exited).toMatchObject({ code: 2 });
+  expect(machine.lines.join("\n")).toContain("--idle-ttl 1s conflicts with the cluster");
+});
+
 describe("an operator", () => {
   it("begins and ends the removal of idle keys on running nodes", async () => {
     const node = await open();
@@ -254,6 +263,20 @@ describe("backups", () => {
     );
     expect(settings).toEqual(["0", "flag:=flags", "always", ""]);
   });
+});
+
+it("a restore into a running cluster brings it no option that could delete or hide its keys", async () => {
+  const running = await RunningNode.open(BASE, {});
+  onTestFinished(() => running.shutdown.terminate());
+  const values = {
+    "idle-ttl": "1s",
+    "eventual-keys": "a=b",
+    "read-leases": "?",
+    preset: "store idle-ttl=1s",
+  };
+  const entries = Object.entries(values).map(([name, value]) => ({ kind: "config", name, value }) as const);
+  await running.settings.restore(entries, { overwrites: true, keptUser: null }, "by a test");
+  expect(running.node.options).toMatchObject({ idleTtlMs: 0, eventualKeys: [], readLeases: false });
 });
 
 it("bindings that mean the same have one text, in which longer prefixes come first", () => {

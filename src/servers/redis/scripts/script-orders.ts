@@ -80,8 +80,6 @@ function orderOn(
   const { database, shardApi, client } = request;
   const firstArgument = FIRST_KEY + Number(args[2]);
   const { seed, atMs, rights, isShortOfMemory } = runOptionsOf(client, shardApi, shard, database);
-  // In Node.js 20, a property that is added behind a leading spread creates a hidden class with each call. The spread therefore comes last,
-  // and `after` is present for the copy that `send` makes.
   return {
     database,
     seed,

@@ -58,17 +58,19 @@ export interface OpenHooks {
   readonly ownsMachine?: boolean;
 }
 
-/** The daemon also passes `spareDataDir`. */
-export const OPEN_HOOKS: Readonly<Record<keyof OpenHooks | "spareDataDir", true>> = Object.freeze({
-  onEvent: true,
-  onLog: true,
-  onLogEntry: true,
-  onFatal: true,
-  signal: true,
-  eventualStorage: true,
-  ownsMachine: true,
-  spareDataDir: true,
-});
+/** The daemon also passes `spareDataDir` and `formerDirectories`. */
+export const OPEN_HOOKS: Readonly<Record<keyof OpenHooks | "spareDataDir" | "formerDirectories", true>> =
+  Object.freeze({
+    onEvent: true,
+    onLog: true,
+    onLogEntry: true,
+    onFatal: true,
+    signal: true,
+    eventualStorage: true,
+    ownsMachine: true,
+    spareDataDir: true,
+    formerDirectories: true,
+  });
 /** `leave` of another node by command waits this long. */
 const REMOTE_LEAVE_TIMEOUT_MS = 60_000;
 const READY_TIMEOUT_MS = 30_000;

@@ -7,7 +7,7 @@ import { replicaGaugesOf } from "../../src/crema-node.ts";
 import { withoutArguments } from "../../src/foundation/config/seed-source.ts";
 import { CremaNode, formatAddress, type LogEntry, type NodeEvent } from "../../src/index.ts";
 import { eventLevel } from "../event-level.ts";
-import { spareDirectory } from "./default-directory.ts";
+import { formerDirectories, noteDirectory, spareDirectory } from "./default-directory.ts";
 import { errorFields, exitOnFailures, startFailed } from "./failures.ts";
 import { HeapGrowth } from "./heap-growth.ts";
 import { entryFields, type Logger, openLog } from "./log.ts";
@@ -56,18 +56,21 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
       return dataDir;
     });
   const hooks = { onEvent, onLogEntry, onFatal, ownsMachine: true, spareDataDir };
+  const ofMember = { ...hooks, formerDirectories: formerDirectories(settings.node) };
   const opening =
     replicaOf.length > 0
       ? runReplica({ ...settings.node, replicaOf }, hooks, log, stop.requested)
-      : Promise.race([CremaNode.open(settings.node, hooks), stop.requested]);
+      : Promise.race([CremaNode.open(settings.node, ofMember), stop.requested]);
   const node = await opening.catch((error: unknown) => startFailed(log, error));
   if (node === undefined) {
     log.info(replicaOf.length > 0 ? "stopped" : "stopped before joining a cluster");
     process.exit(0);
   }
   new MemoryWatch(growth).watch(() => replicaGaugesOf(node));
-  if (await Promise.race([untilReady(node), stop.requested.then(() => false)]))
+  if (await Promise.race([untilReady(node), stop.requested.then(() => false)])) {
+    await noteDirectory(settings.node, log);
     announce(log, node, settings.node.serverCert != null);
+  }
   await stop.requested;
   try {
     // Ordered to leave it takes the time that it needs. A signal ends it, within its budget.

@@ -4,6 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
+import { dirname } from "node:path";
 import { checkRestoreTime, impliedRestore } from "../../src/foundation/config/backup-options.ts";
 import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
 import {
@@ -22,6 +23,7 @@ import { readConfigFile } from "./config-file.ts";
 import type { ConfigFormat } from "./config-text.ts";
 import { readEnvironment } from "./environment.ts";
 import { environmentName, type FlagName, type FlagValues } from "./flags.ts";
+import { withResolvedPaths } from "./setting-paths.ts";
 
 export type LogLevel = NonNullable<FlagValues["log-level"]>;
 export type LogFormat = NonNullable<FlagValues["log-format"]>;
@@ -51,11 +53,26 @@ export interface SettingSources {
 
 /** Throws `UsageError` for whatever a person typed wrong. */
 export function resolveDaemonSettings(sources: SettingSources): DaemonSettings {
-  const commandLine = readCommandLine(sources.argv);
+  const commandLine = withResolvedPaths(readCommandLine(sources.argv), {
+    base: "command-line",
+    nameOf: (flag) => `--${flag}`,
+  });
   const environment = readEnvironment(sources.environment);
-  const configPath = commandLine.config ?? environment.values.config;
-  const file = configPath === undefined ? {} : readConfigFile(configPath);
-  const values: FlagValues = { ...file, ...environment.values, ...commandLine };
+  const variables = withResolvedPaths(environment.values, { base: "environment", nameOf: environmentName });
+  const configPath = commandLine.config ?? variables.config;
+  const file =
+    configPath === undefined
+      ? {}
+      : withResolvedPaths(readConfigFile(configPath), {
+          base: { folder: dirname(configPath) },
+          nameOf: (flag) => `${configPath}: "${flag}"`,
+        });
+  const all: FlagValues = { ...file, ...variables, ...commandLine };
+  // Printed settings may be saved in any folder.
+  const values =
+    all["print-config"] === undefined
+      ? all
+      : withResolvedPaths(all, { base: { folder: "." }, nameOf: String });
   const given = nodeOptions(values);
   const mayUseDefault =
     given.dataDir === undefined && given.inMemory !== true && given.replicaOf === undefined;

@@ -3,7 +3,7 @@ import cluster from "node:cluster";
 import { formatAddress } from "../../src/foundation/base/address.ts";
 import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";
 import { Supervisor } from "../../src/runtime/run/workers/supervisor.ts";
-import { spareDirectory } from "../daemon/default-directory.ts";
+import { noteDirectory, spareDirectory } from "../daemon/default-directory.ts";
 import { exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { openLog } from "../daemon/log.ts";
 import { announceReady } from "../daemon/ready-line.ts";
@@ -57,6 +57,7 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
     start: (launch, listener) => forkWorker({ launch, logFormat, logLevel }, listener, log, machineLog),
     log: (level, message) => log[level](message),
     onReady: ({ nodeId, clusterId, address }, workers) => {
+      void noteDirectory(settings.node, log);
       const https = serverCert !== null && httpPort !== null ? { https: true } : {};
       const sentinel = sentinelPort === null ? {} : { sentinel: at(sentinelPort) };
       announceReady(log, {

@@ -5,6 +5,7 @@ import type { LogEntry } from "../../src/index.ts";
 import { NEEDS_DATA_DIR, type ToWorker } from "../../src/runtime/run/workers/messages.ts";
 import { RunningWorker } from "../../src/runtime/run/workers/running-worker.ts";
 import { type Order, WorkerLink } from "../../src/runtime/run/workers/worker-link.ts";
+import { formerDirectories } from "../daemon/default-directory.ts";
 import { errorFields, exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { HeapGrowth } from "../daemon/heap-growth.ts";
 import { entryFields, type Logger, openLog } from "../daemon/log.ts";
@@ -49,6 +50,7 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
     onEvent: (event) => stop.follow(event),
     onLogEntry: entryLogger(log, link.number),
     onFatal,
+    formerDirectories: link.joinsSiblings ? [] : formerDirectories(link.launch.options),
     spareDataDir: link.launch.canGetDisk ? () => process.exit(NEEDS_DATA_DIR) : undefined,
   }).catch((error: unknown) => startFailed(log, error));
   new MemoryWatch(growth).watch(() => worker.replicaGauges());

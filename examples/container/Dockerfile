@@ -30,7 +30,7 @@ ENV NODE_ENV=production
 ENV MALLOC_MMAP_THRESHOLD_=2097152
 # The first setting would otherwise make glibc shrink and regrow its heap all the time.
 ENV MALLOC_TRIM_THRESHOLD_=16777216
-# Mount a volume here. Without --data-dir, a store keeps its data below this directory.
+# Without --data-dir, a store keeps its data below this directory.
 ENV STATE_DIRECTORY=/var/lib/crema
 WORKDIR /opt/crema-node
 COPY --from=build /build/package.json ./package.json
@@ -40,6 +40,9 @@ RUN chmod 755 lib/crema-node.js lib/crema.js \
  && ln -s /opt/crema-node/lib/crema-node.js /usr/local/bin/crema-node \
  && ln -s /opt/crema-node/lib/crema.js /usr/local/bin/crema \
  && install -d -o 1000 -g 1000 -m 700 /var/lib/crema
+
+# Declared after its owner is set. Mount a named volume here, because a new container gets a new anonymous one.
+VOLUME /var/lib/crema
 
 # The image's user `node`, by number: so Kubernetes can see that it is not root.
 USER 1000:1000

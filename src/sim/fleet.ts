@@ -273,6 +273,8 @@ export class Fleet {
         ...memory,
         notes: machine.notes,
         ...(machine.formerCluster === undefined ? {} : { formerCluster: machine.formerCluster }),
+        machineId: machine.machineId,
+        unusedDirectories: machine.unusedDirectories && (async () => machine.unusedDirectories ?? []),
         canGetDisk: machine.hasNoDirectory === true,
         ...releaseOn(machine),
         ...(this.replicaFor === null ? {} : { replica: this.replicaFor(machine, isSuccessor) }),

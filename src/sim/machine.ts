@@ -54,6 +54,10 @@ export interface Machine {
   hasNoDirectory?: boolean;
   /** Where a process without a data directory remembers its cluster. Absent: it forgets it. */
   formerCluster?: NoteFile;
+  /** @see NodePorts.machineId */
+  machineId?: string;
+  /** The data directories that its nodes would leave behind by founding a cluster. */
+  unusedDirectories?: readonly string[];
   /** How its clocks go; obeyed by lives that begin afterwards. */
   clocks: ProcessClockOptions;
 }

@@ -64,7 +64,7 @@ describe.each(Object.entries(TEXTS))("%s", (format, text) => {
     );
     await fc.assert(
       fc.property(names, (name) => {
-        fc.pre(name.trim() !== "");
+        fc.pre(name.trim() !== "" && !name.trim().startsWith("~"));
         const given = settings(
           ["--print-config", format, "--seed", "[::1]:1,b:2", "--weight", "2.5", "--no-http"],
           {

@@ -163,6 +163,12 @@ describe("the Dockerfile", () => {
     expect(parseDurationMs(given.flags.timeout ?? "")).toBeLessThan(parseDurationMs(allowed) ?? 0);
   });
 
+  it("declares its state folder as a volume, after the step that gives it to the node's user", () => {
+    const at = image.findIndex(({ word }) => word === "VOLUME");
+    expect(image.map(({ rest }) => rest)).toContain(`STATE_DIRECTORY=${image[at].rest}`);
+    expect(at).toBeGreaterThan(image.findLastIndex(({ word }) => word === "RUN"));
+  });
+
   it("runs as nobody special, on the Node.js that the package asks for, and opens the ports of crema-node", () => {
     const engine = JSON.parse(readSource("package.json")).engines.node;
     const least = Number(/\d+/.exec(engine)?.[0]);

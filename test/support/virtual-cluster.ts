@@ -71,7 +71,10 @@ export class VirtualCluster {
     {
       disk = this.disk(machine),
       ...extras
-    }: { disk?: VirtualDisk } & Pick<NodePorts, "host" | "probe" | "events" | "speaks"> = {},
+    }: { disk?: VirtualDisk } & Pick<
+      NodePorts,
+      "host" | "probe" | "events" | "speaks" | "notes" | "machineId"
+    > = {},
   ): Promise<VirtualMember> {
     const store = new VirtualLogStore(disk, this.clock, { rewriteBytesMin: REWRITE_BYTES });
     const past = await store.load();

@@ -18,7 +18,7 @@
  */
 
 import { access, constants, mkdir, open, readdir, readFile, rename, rm } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { Level } from "level";
 import {
   CLUSTER_VERSION_FIRST,
@@ -26,7 +26,11 @@ import {
   firstRelease,
 } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { FORMER_CLUSTER_PREFIX, isIncidentalFile } from "../../foundation/base/incidental-files.ts";
+import {
+  FORMER_CLUSTER_PREFIX,
+  isIncidentalFile,
+  MEMBER_NOTES,
+} from "../../foundation/base/incidental-files.ts";
 import { errorCode } from "../../foundation/base/system-error.ts";
 import type { StoreFormat } from "../log-store/log-store.ts";
 import { syncFolder } from "./checkpoint-files.ts";
@@ -42,9 +46,15 @@ const PRODUCTS: Readonly<Record<DirectoryRole, string>> = {
   member: "crema-node",
   replica: "crema-read-replica",
 };
-const NOTES = "members.json";
 /** What a member keeps. In a replica's directory it is left over from a promotion that was not committed. */
-const MEMBER_DATA: readonly string[] = ["log", LOG_END_FILE, NOTES, "checkpoints", "eventual", "archive"];
+const MEMBER_DATA: readonly string[] = [
+  "log",
+  LOG_END_FILE,
+  MEMBER_NOTES,
+  "checkpoints",
+  "eventual",
+  "archive",
+];
 const DESCRIPTION = "crema.json";
 /** What may lie in a folder that is not described yet: what a crash of the first start left. */
 const MAY_BE_THERE: readonly string[] = ["lock", `${DESCRIPTION}.tmp`];
@@ -62,7 +72,7 @@ export class DataDirectory implements StoreFormat {
   private constructor(path: string, lock: Level, version: number, role: DirectoryRole) {
     this.#role = role;
     this.path = path;
-    this.notes = new DiskNoteFile(join(path, NOTES));
+    this.notes = new DiskNoteFile(join(path, MEMBER_NOTES));
     this.#lock = lock;
     this.#version = version;
   }
@@ -74,7 +84,14 @@ export class DataDirectory implements StoreFormat {
   static async open(path: string, role: DirectoryRole = "member"): Promise<DataDirectory> {
     const absolute = resolve(path);
     try {
-      await makePrivateFolder(absolute);
+      const created = await makePrivateFolder(absolute);
+      // A power loss must not remove the entry of a directory in which the node has voted.
+      for (
+        let folder = absolute;
+        created !== undefined && folder.length >= created.length;
+        folder = dirname(folder)
+      )
+        await syncFolder(dirname(folder));
       await access(absolute, constants.W_OK);
       const version = await formatOf(absolute, role);
       const lock = new Level(join(absolute, "lock"));
@@ -94,6 +111,20 @@ export class DataDirectory implements StoreFormat {
       return directory;
     } catch (error) {
       throw storeError(absolute, error);
+    }
+  }
+
+  /** Whether a process holds the data directory at `path`. Rejects with `CremaError` if its lock cannot be opened. */
+  static async isInUse(path: string): Promise<boolean> {
+    const lock = new Level(join(path, "lock"));
+    try {
+      await lock.open();
+      await lock.close();
+      return false;
+    } catch (cause) {
+      const error = storeError(path, cause);
+      if (error.code !== "CREMA_STORE_LOCKED") throw error;
+      return true;
     }
   }
 

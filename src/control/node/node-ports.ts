@@ -74,6 +74,10 @@ export interface NodePorts {
   readonly notes?: NoteFile;
   /** Where a node without a disk remembers its cluster across restarts. Absent: it forgets it. */
   readonly formerCluster?: NoteFile;
+  /** Identifies the machine, if the store is in a default data directory. */
+  readonly machineId?: string | undefined;
+  /** Returns the data directories that a new cluster would leave behind. Rejects with `CremaError`. Absent: there are none. */
+  readonly unusedDirectories?: (() => Promise<readonly string[]>) | undefined;
   /** Whether the next instance of a node without a disk can have one. Default: false. */
   readonly canGetDisk?: boolean;
   /** What `store.load()` answered: this node is the one it tells of. Absent, or without a node in it: a new node. */

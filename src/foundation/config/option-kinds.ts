@@ -289,6 +289,8 @@ export function folder<const Flag extends string | null>(
   const check = (name: string, value: string | null): void => {
     if (value !== null && (typeof value !== "string" || value === ""))
       throw new TypeError(`option ${name} must be a directory path or null`);
+    if (value?.startsWith("~/"))
+      throw new TypeError(`option ${name} must not begin with ~: use os.homedir()`);
   };
   const type = { kind: "text", charactersMax: PATH_CHARACTERS_MAX } as const;
   return { placeholder: "dir", ...words, type, default: null, check };

@@ -21,6 +21,8 @@ export interface WorkerContext {
   readonly count: number;
   /** Whether the worker was started to join other workers of its machine, which are members already. Default: false. */
   readonly joinsSiblings?: boolean;
+  /** The number of earlier processes of this worker under the same parent. Default: 0. */
+  readonly restarts?: number;
   /** Absent if no parent process coordinates the workers. */
   readonly stopConsent?: StopConsent;
   /** Resolves when every worker that is shutting down has reached `step`. Until then they need each other's shards. */

@@ -23,13 +23,13 @@ export class FormerClusterFile implements NoteFile {
   }
 
   /**
-   * Returns null for a node that needs no note. That is one with a data directory, without a fixed port, or that founds no cluster. A node
-   * with a single seed joins it, and a seed provider itself says which machines exist.
+   * Returns null for a node that needs no note. That is one without a fixed port, or that founds no cluster. A seed provider itself says
+   * which machines exist, unless the node may found a cluster alone. A node that has just got a data directory still reads its note.
    */
   static async open(options: NodeOptions): Promise<FormerClusterFile | null> {
-    const { dataDir, port, weight, bootstrap, seeds } = options;
-    if (dataDir !== null || port === 0 || weight === 0 || bootstrap === "never") return null;
-    if (seeds.length === 1 || fixedSeeds(options).length < seeds.length) return null;
+    const { port, weight, bootstrap, bootstrapExpect, seeds } = options;
+    if (port === 0 || weight === 0 || bootstrap === "never") return null;
+    if (fixedSeeds(options).length < seeds.length && bootstrapExpect !== 1) return null;
     const path = formerClusterPath(options, process.env);
     if (path === null) return null;
     const file = new DiskNoteFile(path);

@@ -27,6 +27,7 @@ import { fsyncPolicy } from "./fsync-policy.ts";
 import { type WaitHooks, waitForOldFleet } from "./old-fleet-wait.ts";
 import { processorShareMeter } from "./processor-share.ts";
 import type { Promotion } from "./promotion.ts";
+import { isDefaultDataDir, machineIdAt } from "./state-folder.ts";
 import { VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 
@@ -127,6 +128,9 @@ async function open(
       notes: world.notes,
       ...(world.formerCluster === null ? {} : { formerCluster: world.formerCluster }),
       canGetDisk: world.canGetDisk,
+      machineId:
+        directory && isDefaultDataDir(directory.path, process.env) ? machineIdAt(directory.path) : undefined,
+      unusedDirectories: world.unusedDirectories,
       leaseClock: UNCORRECTED_CLOCK,
       keyHash,
       events,

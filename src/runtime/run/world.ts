@@ -72,6 +72,8 @@ export interface WorldHooks {
   readonly worker?: WorkerLink;
   /** Returns a data directory for a node that has none, when its cluster needs one. Absent: the node cannot join such a cluster. */
   readonly spareDataDir?: (() => string) | undefined;
+  /** The data directories that the node may have used under other options. It founds no cluster beside one that is not in use. */
+  readonly formerDirectories?: readonly string[];
 }
 
 /** What a node keeps when it comes back under a new id. */
@@ -112,6 +114,8 @@ export interface World {
   readonly formerCluster: NoteFile | null;
   /** Whether a node in memory mode gets a data directory when its cluster needs one. */
   readonly canGetDisk: boolean;
+  /** @see NodePorts.unusedDirectories */
+  readonly unusedDirectories: (() => Promise<readonly string[]>) | undefined;
   /** Leaves memory mode between two instances of the node. */
   useDirectory(path: string): Promise<void>;
   /** null: the cluster has none. */
@@ -172,7 +176,7 @@ export async function openWorld(
   const formerCluster = resources.add(
     options.replicaOf.length > 0 ? null : await FormerClusterFile.open(options),
   );
-  const { worker } = hooks;
+  const { worker, formerDirectories = [] } = hooks;
   if (worker !== undefined) await worker.identifyMachine(directory?.path ?? null);
   else if (directory !== null) await refuseStoredWorkers(directory.path);
   const bounds = boundsOfData(undefined, worker?.count);
@@ -211,6 +215,7 @@ export async function openWorld(
     notes: directory?.notes ?? new VolatileNoteFile(),
     formerCluster,
     canGetDisk: hooks.spareDataDir !== undefined,
+    unusedDirectories: formerDirectories.length === 0 ? undefined : () => unusedAmong(formerDirectories),
     async useDirectory(path) {
       directory = await openDirectory(path);
       world.directory = directory;
@@ -264,6 +269,12 @@ async function openDirectory(path: string | null): Promise<DataDirectory | null>
   if (path === null) return null;
   const { DataDirectory } = await import("../../consensus/disk/data-directory.ts");
   return DataDirectory.open(path);
+}
+
+async function unusedAmong(paths: readonly string[]): Promise<readonly string[]> {
+  const { DataDirectory } = await import("../../consensus/disk/data-directory.ts");
+  const areInUse = await Promise.all(paths.map((path) => DataDirectory.isInUse(path)));
+  return paths.filter((_, at) => !areInUse[at]);
 }
 
 /** Without the further workers, a part of the machine's replicas would be missing. */

@@ -12,6 +12,7 @@ import { staggeredStop } from "./backups/staggered-stop.ts";
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clientOutlivesCluster } from "./client-outlives.ts";
 import { clonedDisk } from "./cloned-disk.ts";
+import { changedOptions } from "./defaults/changed-options.ts";
 import { defaultDirectories } from "./defaults/default-directories.ts";
 import { eventualDefault } from "./defaults/eventual-default.ts";
 import { downtime } from "./downtime.ts";
@@ -82,6 +83,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   overlappingLists,
   founderReturns,
   founderRemembers,
+  changedOptions,
   foreignDisk,
   wholeFleetMoves,
   wholeFleetForgets,

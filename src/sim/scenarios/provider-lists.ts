@@ -83,7 +83,7 @@ export const overlappingLists: Scenario = {
     await world.pass(STARTS_WITHIN_MS);
     await platform.recover("a fleet whose first machines are gone");
     await world.until("no member warns of its seeds", RELISTED_LIMIT_MS, () => {
-      return fleet.lives.find(({ node }) => node.membership.seedFindings.length > 0)?.name ?? null;
+      return fleet.lives.find(({ node }) => node.membership.startCheck.seedFindings.length > 0)?.name ?? null;
     });
   },
 };

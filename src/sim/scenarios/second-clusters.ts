@@ -99,8 +99,9 @@ export const founderRemembers: Scenario = {
     // Two seeds of three could found a cluster. With five machines, the other three keep the old one running.
     const hasSeedList = machines.length === 5;
     const seeds = machines.slice(0, hasSeedList ? 3 : 1).map(({ name }) => name);
+    const namesItself = hasSeedList || random.nextBelow(2) === 0;
     const boot = (machine: Machine): FleetLife =>
-      fleet.boot(machine, !hasSeedList && machine === machines[0] ? [] : seeds, { replicationFactor: 5 });
+      fleet.boot(machine, !namesItself && machine === machines[0] ? [] : seeds, { replicationFactor: 5 });
     for (const machine of machines) boot(machine);
     await world.whole("the nodes form a healthy cluster", WHOLE_LIMIT_MS);
     const restarted = fleet.lives.slice(0, hasSeedList ? 2 : 1);

@@ -35,6 +35,8 @@ describe("a data directory", () => {
   it.skipIf(process.platform === "win32")("keeps its data from other users of the machine", async () => {
     const mode = (...path: readonly string[]): string => (statSync(join(...path)).mode & 0o777).toString(8);
     const made = join(root, "a", "b");
+    await (await DataDirectory.open(join(root, "state", "crema", "node-1"))).close();
+    expect([mode(root, "state"), mode(root, "state", "crema")]).toEqual(["700", "700"]);
     // As a supervisor makes it.
     const given = join(root, "given");
     mkdirSync(given, { mode: 0o755 });

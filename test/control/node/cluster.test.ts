@@ -41,16 +41,13 @@ describe("a cluster in virtual time", () => {
     }
   });
 
-  test.each([
-    ["crema.example:7946", true],
-    ["localhost:7946", false],
-    ["10.0.0.1:7946", false],
-  ])("a node that %s leads to alone founds, and warns of what that may mean: %s", async (seed, warns) => {
-    const cluster = new VirtualCluster(3);
-    const resolver = { resolve: async () => [cluster.address(1)] };
-    const only = cluster.start(1, [], { seeds: [seed] }, { store: new VolatileLogStore(), resolver });
-    expect(await cluster.until(() => cluster.ready, 5_000)).toBe(true);
-    const warnings = only.log.filter((line) => line.includes("--bootstrap-expect"));
-    expect(warnings).toHaveLength(warns ? 1 : 0);
-  });
+  test.each(["localhost:7946", "10.0.0.1:7946"])(
+    "a node founds alone if its only seed %s leads to it",
+    async (seed) => {
+      const cluster = new VirtualCluster(3);
+      const resolver = { resolve: async () => [cluster.address(1)] };
+      cluster.start(1, [], { seeds: [seed] }, { store: new VolatileLogStore(), resolver });
+      expect(await cluster.until(() => cluster.ready, 5_000)).toBe(true);
+    },
+  );
 });

@@ -133,6 +133,7 @@ export class FoundingWorld {
       speaks: CLUSTER_VERSION_MAX,
       ...changes,
     };
+    let hasListened = false;
     const founding = new Founding({
       self: identity,
       seeds,
@@ -140,7 +141,7 @@ export class FoundingWorld {
       random: this.random.fork(),
       nowMs: this.nowMs,
       acceptor,
-      listens: listenMs > 0,
+      ...(listenMs > 0 ? { mayFound: () => hasListened } : {}),
     });
     const process: Process = {
       slot,
@@ -158,7 +159,8 @@ export class FoundingWorld {
     this.drive(process);
     if (listenMs > 0) {
       this.after(listenMs, () => {
-        process.founding.listened(this.nowMs);
+        hasListened = true;
+        process.founding.advance(this.nowMs);
         this.drive(process);
       });
     }

@@ -1,5 +1,5 @@
 /** Daemons that are given no data directory, although their cluster needs one. */
-import { writeFileSync } from "node:fs";
+import { cpSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { freePorts, TestCluster } from "../harness.ts";
@@ -11,23 +11,84 @@ const SAYS_WHERE = "keeping the data in the default directory";
 
 const fixedPort = async () => ({ port: String((await freePorts(1))[0]) });
 
-it("a store keeps its keys over a restart, and a cache at its port does not resume it", async () => {
+/** One machine, whose nodes share a state folder. `cwd` is the working directory of a node. */
+async function newMachine() {
   const cluster = new TestCluster();
+  const folder = await testFolder();
+  const launch = (flags, { extra = [], cwd = "." } = {}) =>
+    cluster.launch(flags, extra, ["env", "-C", cwd, `STATE_DIRECTORY=${folder}`]);
+  return { folder, launch };
+}
+
+/** Writes the keys to `node`, and stops it. */
+async function leaveData(node) {
+  await node.untilReady();
+  await fill(await connect(node), KEYS);
+  await node.terminate();
+  return node;
+}
+
+async function expectResumed(node) {
+  await node.untilReady();
+  expect(await kept(await connect(node), KEYS)).toBe(KEYS);
+  await node.kill();
+}
+
+async function expectRefused(node, directory) {
+  expect(await node.exited).toMatchObject({ code: 2 });
+  await untilLogged(node, `Resume that with --data-dir ${directory}`);
+}
+
+it("a store keeps its keys over a restart, also in the directory that release 0.9.0 named after a cache", async () => {
+  const { folder, launch } = await newMachine();
   const port = await fixedPort();
-  const [first] = await cluster.start(1, { ...port, preset: "store", fsync: "interval:50" });
+  const first = await leaveData(launch({ ...port, preset: "store", fsync: "interval:50" }));
   expect(first.lines.join("\n")).toContain(SAYS_WHERE);
-  await fill(await connect(first), KEYS);
-  await first.terminate();
-  for (const [flags, keys] of [
-    [{ preset: "cache" }, 0],
-    [{ preset: "store" }, KEYS],
-    [{}, KEYS],
-  ]) {
-    const again = cluster.launch({ ...port, ...flags });
-    await again.untilReady();
-    expect(await kept(await connect(again), KEYS)).toBe(keys);
-    await again.kill();
-  }
+  await expectResumed(launch(port));
+  renameSync(join(folder, `node-${port.port}`), join(folder, `cache-${port.port}`));
+  await expectResumed(launch({ ...port, preset: "store" }));
+});
+
+it("a founder refuses options that would leave its default directory behind", async () => {
+  const { folder, launch } = await newMachine();
+  const store = { ...(await fixedPort()), preset: "store" };
+  await leaveData(launch(store));
+  const directory = join(folder, `node-${store.port}`);
+  const elsewhere = { ...store, ...(await fixedPort()) };
+  await expectRefused(launch(elsewhere), directory);
+  await expectRefused(launch({ ...elsewhere, workers: "2" }), directory);
+  await expectRefused(launch({ ...store, "data-dir": await testFolder() }), directory);
+  await expectRefused(launch(store, { extra: ["--in-memory"] }), directory);
+  await launch({ ...(await fixedPort()), preset: "cache" }).untilReady();
+
+  const moved = launch({ ...elsewhere, "data-dir": directory });
+  await moved.untilReady();
+  // The directory is in use now, so a further store hides nothing.
+  await launch({ ...store, ...(await fixedPort()) }).untilReady();
+  await expectResumed(moved);
+});
+
+it("a founder refuses to overlook the --data-dir that it had, also from another working directory", async () => {
+  const { launch } = await newMachine();
+  const port = await fixedPort();
+  const [here, there] = [await testFolder(), await testFolder()];
+  const relative = { ...port, "data-dir": "data" };
+  await leaveData(launch(relative, { cwd: here }));
+  await expectRefused(launch(relative, { cwd: there }), join(here, "data"));
+  await expectRefused(launch(port), join(here, "data"));
+  await expectResumed(launch(relative, { cwd: here }));
+});
+
+it("a copy of a default directory waits for its seed, and resumes without one", async () => {
+  const { folder, launch } = await newMachine();
+  const store = { ...(await fixedPort()), preset: "store" };
+  await leaveData(launch(store));
+  const clone = await newMachine();
+  cpSync(folder, clone.folder, { recursive: true });
+  const seeded = clone.launch({ ...store, seed: `127.0.0.1:${(await fixedPort()).port}` });
+  await untilLogged(seeded, "comes from another machine");
+  expect(await seeded.terminate()).toMatchObject({ code: 0 });
+  await expectResumed(clone.launch(store));
 });
 
 it("nodes with a seed alone, or a join, take directories and survive a kill of all", async () => {

@@ -40,10 +40,10 @@ it("a founder that is started again answers nobody before it has joined its old 
 });
 
 /** A founder at a fixed port with two further members, and one key. */
-async function threeNodes(flags = {}) {
+async function threeNodes(isOwnSeed = false) {
   const cluster = new TestCluster();
   const [port, httpPort] = (await freePorts(2)).map(String);
-  const fixed = { port, "http-port": httpPort, ...flags };
+  const fixed = { port, "http-port": httpPort, ...(isOwnSeed ? { seed: `127.0.0.1:${port}` } : {}) };
   const [founder] = await cluster.start(1, fixed);
   const others = await Promise.all([cluster.add(), cluster.add()]);
   await cluster.untilSettled();
@@ -51,20 +51,23 @@ async function threeNodes(flags = {}) {
   return { cluster, fixed, founder, others };
 }
 
-it("a founder waits for silent members, and founds a new cluster once they are gone", async () => {
-  const { cluster, fixed, founder, others } = await threeNodes();
-  await founder.kill();
-  for (const other of others) other.signal("SIGSTOP");
-  const again = cluster.launch(fixed);
-  await untilLogged(again, "--bootstrap force");
-  expect((await fetch(`http://127.0.0.1:${fixed["http-port"]}/kv/kept`)).status).toBe(503);
-  for (const other of others) other.signal("SIGCONT");
-  await again.untilReady();
-  expect(await again.httpText("/kv/kept")).toBe("value");
+it.each([false, true])(
+  "a founder waits for silent members, and founds anew once they are gone (its own seed: %s)",
+  async (isOwnSeed) => {
+    const { cluster, fixed, founder, others } = await threeNodes(isOwnSeed);
+    await founder.kill();
+    for (const other of others) other.signal("SIGSTOP");
+    const again = cluster.launch(fixed);
+    await untilLogged(again, "--bootstrap force");
+    expect((await fetch(`http://127.0.0.1:${fixed["http-port"]}/kv/kept`)).status).toBe(503);
+    for (const other of others) other.signal("SIGCONT");
+    await again.untilReady();
+    expect(await again.httpText("/kv/kept")).toBe("value");
 
-  await Promise.all(cluster.running.map((node) => node.kill()));
-  expect((await cluster.launch(fixed).untilReady()).clusterId).not.toBe(founder.ready.clusterId);
-});
+    await Promise.all(cluster.running.map((node) => node.kill()));
+    expect((await cluster.launch(fixed).untilReady()).clusterId).not.toBe(founder.ready.clusterId);
+  },
+);
 
 it("a node with another preset at a dead member's address does not join, but the member itself does", async () => {
   const { cluster, fixed, founder, others } = await threeNodes();

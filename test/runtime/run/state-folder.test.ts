@@ -1,8 +1,9 @@
 // @tier unit
+import { cpSync, mkdirSync, renameSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { expect, it } from "vitest";
-import { defaultDataDir } from "../../../src/runtime/run/state-folder.ts";
+import { defaultDataDir, machineIdAt, stateFolder } from "../../../src/runtime/run/state-folder.ts";
 
 it.each([
   [
@@ -16,9 +17,26 @@ it.each([
   expect(defaultDataDir({}, environment)).toBe(path);
 });
 
-it("each port has its own directory, and a cache does not share that of a store", () => {
-  const given = [{}, { preset: "store" }, { preset: "cache" }, { port: 7947 }];
-  expect(given.map((options) => defaultDataDir(options, { STATE_DIRECTORY: "/s" }))).toEqual(
-    ["node-7946", "node-7946", "cache-7946", "node-7947"].map((name) => `/s/${name}`),
-  );
+it.each([
+  [[], ["node-7946", "node-7946", "node-7946"]],
+  [["node-7946"], ["node-7946", "node-7946", "node-7946"]],
+  [["cache-7946"], ["cache-7946", "cache-7946", "cache-7946"]],
+  [["cache-7947"], ["node-7946", "node-7946", "node-7946"]],
+  [
+    ["cache-7946", "node-7946"],
+    ["node-7946", "node-7946", "cache-7946"],
+  ],
+])("beside %j, no preset, a store and a cache use %j", (existing, names) => {
+  for (const name of existing) mkdirSync(join(stateFolder(process.env), name), { recursive: true });
+  const given = [{}, { preset: "store" }, { preset: "cache" }];
+  expect(given.map((options) => basename(defaultDataDir(options, process.env)))).toEqual(names);
+});
+
+it("a copy of a directory has another machine id, and a renamed one keeps it", () => {
+  const [original, copy, renamed] = ["a", "b", "c"].map((name) => join(stateFolder(process.env), name));
+  mkdirSync(original, { recursive: true });
+  const id = machineIdAt(original);
+  cpSync(original, copy, { recursive: true });
+  renameSync(original, renamed);
+  expect([copy, renamed].map((path) => machineIdAt(path) === id)).toEqual([false, true]);
 });

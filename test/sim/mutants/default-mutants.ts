@@ -53,12 +53,51 @@ export const DEFAULT_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A restarted founder takes unreachable members for gone, and serves an empty second cluster.",
     edits: [
       {
-        file: `${JOINING}/former-cluster.ts`,
-        find: 'if (states.every((state) => state === "gone")) break;',
-        replace: 'if (states.every((state) => state !== "member")) break;',
+        file: `${JOINING}/start-decision.ts`,
+        find: 'if (silent !== "")',
+        replace: 'if (silent === "-")',
       },
     ],
     world: "founder-remembers",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "founds-beside-an-unused-directory",
+    what: "A store that is started at another port founds an empty cluster beside its data.",
+    edits: [
+      {
+        file: `${JOINING}/start-decision.ts`,
+        find: "if (unused.length === 0) return",
+        replace: "if (unused.length >= 0) return",
+      },
+    ],
+    world: "changed-options",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "clone-votes-as-the-original",
+    what: "The clone of a default directory opens its state before it has met a seed.",
+    edits: [
+      {
+        file: `${JOINING}/start-decision.ts`,
+        find: "if (!own.hasMoved) return null;",
+        replace: "if (!own.isOpen) return null;",
+      },
+    ],
+    world: "changed-options",
+    caughtBy: ["election-safety"],
+  },
+  {
+    name: "members-ignore-a-foreign-seed",
+    what: "Nodes that resume their old directories together serve beside the cluster of their seed.",
+    edits: [
+      {
+        file: `${JOINING}/start-decision.ts`,
+        find: "if (foreign !== undefined && isInDoubt)",
+        replace: 'if (foreign !== undefined && isInDoubt && own.size === "alone")',
+      },
+    ],
+    world: "changed-options",
     caughtBy: ["scenario"],
   },
   {

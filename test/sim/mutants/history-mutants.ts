@@ -19,9 +19,9 @@ export const HISTORY_MUTANTS: readonly Mutant[] = Object.freeze([
     "returning-node-ignores-its-successor",
     "A node opens the state on its disk although a recovery has superseded it: a stopped majority returns as a second cluster.",
     "recoveries",
-    TIMELINES,
-    "if (successor === null) start();",
-    "if (successor !== undefined) start();",
+    "src/control/node/recovery/successor-check.ts",
+    'latest)) return "superseded";',
+    'latest)) return "current";',
   ),
   mutant(
     "concurrent-recoveries-are-not-ordered",

@@ -194,9 +194,9 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A process without seeds founds a cluster as soon as it starts, though members of its old one reach its address.",
     edits: [
       {
-        file: "src/fleet/cluster/founding/founding.ts",
-        find: 'this.#listens = start.listens === true && start.options.bootstrap !== "force";',
-        replace: "this.#listens = false;",
+        file: "src/fleet/cluster/founding/joining.ts",
+        find: "listening.isOver && mayFound()",
+        replace: "mayFound()",
       },
     ],
     world: "founders",

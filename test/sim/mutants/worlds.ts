@@ -484,6 +484,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "bulk-pipelines": { patience: 1, scenario: "bulk-pipelines", options: {} },
   "default-directories": { patience: 1, scenario: "default-directories", options: {} },
   "founder-remembers": { patience: 1, scenario: "founder-remembers", options: {} },
+  "changed-options": { patience: 1, scenario: "changed-options", options: {} },
   "eventual-default": { patience: 1, scenario: "eventual-default", options: {} },
   "eventual-clocks": { patience: 1, scenario: "eventual-clocks", options: {} },
   "eventual-keyspaces": { patience: 1, scenario: "eventual-keyspaces", options: {} },

@@ -134,7 +134,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
       node.liveOptions.follow(map);
-      node.otherClusters.oldVersionFound(node.version.isOutdated ? NOT_RAISED_YET.message : null);
+      node.otherClusters.bar("version", node.version.isOutdated ? NOT_RAISED_YET.message : null);
       node.tasks.wake();
       followRepairs(node);
       if (map.halvings !== undefined)

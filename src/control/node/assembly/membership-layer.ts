@@ -2,9 +2,11 @@
 
 import { Listening } from "../../../fleet/cluster/founding/listening.ts";
 import { SystemRecovery } from "../../../fleet/cluster/recovery/system-recovery.ts";
+import { AddressSurvey } from "../../../fleet/cluster/seeds/address-survey.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
 import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import { DEFAULT_CLUSTER_PORT, fixedSeeds } from "../../../foundation/config/options.ts";
 import { Relays } from "../../../network/transport/relay/relays.ts";
 import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
 import { MemberEvents } from "../../status/events/member-events.ts";
@@ -20,7 +22,7 @@ import { OtherClusters } from "../joining/other-clusters.ts";
 import { ownStart, SeedlessStarts } from "../joining/seedless-starts.ts";
 import { MemberAddresses } from "../membership/member-addresses.ts";
 import { Membership } from "../membership/membership.ts";
-import type { NodePorts } from "../node-ports.ts";
+import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
 import { LostWorkers } from "../recovery/lost-workers.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
@@ -86,7 +88,7 @@ export function createMembershipLayer({
       clusterId: () => control.clusterId,
     }),
   );
-  const formerCluster = new FormerCluster(member, ports.formerCluster ?? null);
+  const formerCluster = new FormerCluster(member, ports.formerCluster);
   const durability = new ClusterDurability(member);
   const joinCheck: JoinCheck = new JoinCheck({
     ...member,
@@ -95,17 +97,27 @@ export function createMembershipLayer({
     canGetDisk: ports.canGetDisk === true,
     ask: (address) => invitations.ask(address),
   });
-  const listening = resources.add(
-    new Listening(clock, listenMs(options.port, options.gossip), formerCluster.delaysFounding),
+  const listening = resources.add(new Listening(clock, listenMs(options.port, options.gossip)));
+  const survey = resources.add(
+    new AddressSurvey({
+      ...member,
+      fixedSeeds: fixedSeeds(options),
+      providers: ports.seedProviders ?? [],
+      port: ports.providedPort ?? DEFAULT_CLUSTER_PORT,
+      random: random.membership,
+      resolver: ports.resolver,
+      machine: ports.machine ?? NO_MACHINE,
+      bound: ports.streams.local,
+      advertised: () => ownAddress.value,
+    }),
   );
+  const onRefusal = (reason: string | null): void => {
+    router.bar(reason);
+    node.watches.bar(reason);
+  };
   const otherClusters = new OtherClusters(
-    { ...member, hooks, joinCheck },
-    listening,
+    { ...member, hooks, joinCheck, survey, onRefusal },
     random.otherClusters,
-    (reason) => {
-      router.bar(reason);
-      node.watches.bar(reason);
-    },
   );
   const loneStarts = new SeedlessStarts({
     gossip,
@@ -123,6 +135,7 @@ export function createMembershipLayer({
       ports,
       calls,
       places: memberAddresses,
+      survey,
       listening,
       formerCluster,
       joinCheck,

@@ -5,6 +5,7 @@
  * The calls are anonymous, so they pass between clusters and change nothing by themselves. @see join.ts
  */
 
+import { PROBE } from "../../../fleet/cluster/seeds/address-probe.ts";
 import { DURABILITIES, type Durability } from "../../../fleet/cluster/settings/durability.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
@@ -38,7 +39,6 @@ const INVITE = defineCall("cluster.invite", {
   request: wire.string,
   response: wire.flag,
 });
-const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
 /** A held node keeps its cluster for this long, in which the holder has given up its own. */
 const HOLD_MS = 2_000;
 /** Errors that show a node, or another program, at the address. */
@@ -149,7 +149,7 @@ export class Invitations {
   async invite({ address }: NamedNode): Promise<void> {
     const { calls, log, ownAddress } = this.#node;
     try {
-      await calls.callAddress(address, INVITE, formatAddress(ownAddress.value), CALL);
+      await calls.callAddress(address, INVITE, formatAddress(ownAddress.value), PROBE);
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
       log("debug", `failed to invite ${formatAddress(address)}: ${error.message}`);
@@ -166,7 +166,7 @@ export class Invitations {
   async #ask(address: Address, hold: boolean): Promise<NamedNode | SilentAddress> {
     const { calls } = this.#node;
     try {
-      const { remote, speaks, value } = await calls.callAddress(address, JOIN_STATE, hold, CALL);
+      const { remote, speaks, value } = await calls.callAddress(address, JOIN_STATE, hold, PROBE);
       if (speaks < CLUSTER_VERSION_MAX) await refuseOldCluster(calls, address);
       return { address, nodeId: remote.node, clusterId: remote.clusterId, ...value };
     } catch (error) {

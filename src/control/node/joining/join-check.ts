@@ -18,7 +18,7 @@ import type { Invitations, NamedNode } from "./invitations.ts";
 
 export interface JoinCheckDeps extends Pick<Member, "durable" | "lifecycle" | "options" | "worker"> {
   readonly hooks: Pick<NodeHooks, "checkFlags" | "onNeedsDisk" | "onRefused">;
-  readonly formerCluster: Pick<FormerCluster, "wasMemberOf">;
+  readonly formerCluster: Pick<FormerCluster, "clusterId" | "hasSamePreset">;
   /** Whether the next instance of the node can have a data directory. */
   readonly canGetDisk: boolean;
   readonly ask: Invitations["ask"];
@@ -84,7 +84,8 @@ export class JoinCheck {
   #presetRefusal({ address, clusterId, choices }: NamedNode): CremaError | null {
     const { formerCluster, options } = this.#node;
     const own = isPresetName(options.preset) ? options.preset : null;
-    if (clusterId === null || choices.preset === own || formerCluster.wasMemberOf(clusterId)) return null;
+    const wasMember = formerCluster.clusterId === clusterId && formerCluster.hasSamePreset;
+    if (clusterId === null || choices.preset === own || wasMember) return null;
     const where = formatAddress(address);
     return new CremaError(
       "CREMA_CLUSTER_MISMATCH",

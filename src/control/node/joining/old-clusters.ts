@@ -6,6 +6,7 @@
  * @see docs/decisions/0028-cluster-version.md
  */
 
+import { PROBE } from "../../../fleet/cluster/seeds/address-probe.ts";
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import {
   CLUSTER_VERSION_MAX,
@@ -18,8 +19,6 @@ import { noResponse } from "../../../network/transport/call.ts";
 import { unsupportedRelease } from "../../../network/transport/handshake.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { askHistory } from "../recovery/history-calls.ts";
-
-const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
 
 /** The cluster and release of a node that has responded. */
 interface FoundCluster {
@@ -57,14 +56,15 @@ export async function obstacleToStart(
 }
 
 async function askCluster(calls: Rpc, address: Address): Promise<FoundCluster> {
-  const { remote, speaks } = await calls.greet(address, CALL);
+  const { remote, speaks } = await calls.greet(address, PROBE);
   const { clusterId } = remote;
   const found = { clusterId, isSameRelease: speaks === CLUSTER_VERSION_MAX, obstacle: null };
   if (speaks < CLUSTER_VERSION_MIN)
     return { ...found, obstacle: unsupportedRelease(address, speaks).message };
   if (found.isSameRelease || clusterId === null) return found;
-  const map = (await askHistory(calls, address, { clusterId, version: 0 }))?.map;
-  if (map == null)
+  const history = await askHistory(calls, address, { clusterId, version: 0 });
+  const map = history.type === "node" ? history.value.map : null;
+  if (map === null)
     throw new CremaError("CREMA_UNREACHABLE", `${formatAddress(address)} did not send its cluster map`, {
       retryable: true,
     });

@@ -9,15 +9,15 @@
 
 import { findMember, type MapMember } from "../../../fleet/cluster/cluster-map.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
+import { findingOf, probe } from "../../../fleet/cluster/seeds/address-probe.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import type { Address } from "../../../foundation/base/address.ts";
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
 import { sleep } from "../../../foundation/ports/clock.ts";
 import { type Member as GossipMember, isLiving } from "../../../network/swim/member.ts";
-import { defineQuery, mayRepeat, WHO } from "../../../network/transport/call.ts";
+import { defineQuery } from "../../../network/transport/call.ts";
 import { holdsNothing } from "../lifecycle/without-data.ts";
 
 const ORPHANED = defineQuery("cluster.orphaned", {
@@ -26,7 +26,6 @@ const ORPHANED = defineQuery("cluster.orphaned", {
 });
 const ASK_ATTEMPTS = 3;
 const CHECK_MS = 500;
-const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
 /** How long members with data must be silent, if their addresses do not show that they are gone. */
 export const ORPHAN_SILENCE_MS = 120_000;
 /** A possible replacement is remembered for this long after it was seen. */
@@ -105,13 +104,10 @@ export class OrphanWatch {
 
   async #isGone({ nodeId, address }: MapMember): Promise<boolean> {
     const { calls, clock, control, links } = this.#node;
-    try {
-      const { remote } = await calls.callAddress(links.addressOf(nodeId) ?? address, WHO, null, CALL);
-      return remote.node !== nodeId && remote.clusterId !== control.clusterId;
-    } catch (error) {
-      if (!(error instanceof CremaError)) throw error;
-      return isRefused(error) || clock.nowMs() - this.#connectedAtMs >= ORPHAN_SILENCE_MS;
-    }
+    const found = await probe(calls, links.addressOf(nodeId) ?? address);
+    if (found.type === "node")
+      return found.remote.node !== nodeId && found.remote.clusterId !== control.clusterId;
+    return found.type === "refused" || clock.nowMs() - this.#connectedAtMs >= ORPHAN_SILENCE_MS;
   }
 }
 
@@ -122,20 +118,10 @@ export async function isOrphanedMember(
   clusterId: ClusterId,
 ): Promise<boolean> {
   for (let attempt = 1; ; attempt++) {
-    try {
-      const { value, remote } = await calls.callAddress(address, ORPHANED, null, { isAnonymous: true });
-      return value || remote.clusterId !== clusterId;
-    } catch (error) {
-      if (!mayRepeat(ORPHANED, error)) throw error;
-      // The call is repeated if the node is unreachable. A node that gives up its cluster closes its connections, and opens its
-      // port again.
-      if (error.code !== "CREMA_UNREACHABLE" || attempt === ASK_ATTEMPTS) return false;
-      await sleep(clock, RETRY_MS.link);
-    }
+    const found = await findingOf(calls.callAddress(address, ORPHANED, null, { isAnonymous: true }));
+    if (found.type === "node") return found.value || found.remote.clusterId !== clusterId;
+    // The call is repeated if the node is unreachable. A node that gives up its cluster closes its connections, and opens its port again.
+    if (found.error.code !== "CREMA_UNREACHABLE" || attempt === ASK_ATTEMPTS) return false;
+    await sleep(clock, RETRY_MS.link);
   }
-}
-
-/** Whether the machine was reached, and nothing listens at the port. */
-export function isRefused({ message }: CremaError): boolean {
-  return message.includes("ECONNREFUSED");
 }

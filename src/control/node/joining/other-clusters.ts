@@ -1,19 +1,11 @@
 /**
- * What a node does about other clusters that it meets. Clusters never merge, and a fleet must be answered by one, so one of two has to
- * give way, and never a healthy one of several members: a node gives way only
- *
- * - whose cluster never had another member, to a cluster that looks for a member of its own at this node's address. That one had a
- *   second member, so it never gives way itself. This is the founder that was cut off when it was started again.
- * - that has met nobody of its own cluster since it started, when a seed it was given belongs to another one. This is a disk, or a
- *   command line, of another cluster.
- *
- * It stops answering at once, and says once what to do. An empty cluster is given up instead, and the node joins the other one,
- * unless it has no seeds and another preset (`join-check.ts`).
- * `bootstrap: force` gives way to nobody. @see docs/decisions/0006-cluster-founding.md
+ * Collects what a node learns from members of other clusters, for `start-decision.ts`, and stops the node's service while that decision
+ * says so. A node that is alone in an empty cluster gives it up instead, and joins the other one, unless it has no seeds and another
+ * preset (`join-check.ts`). @see docs/decisions/0006-cluster-founding.md
  */
 
-import type { Listening } from "../../../fleet/cluster/founding/listening.ts";
 import { workersWith } from "../../../fleet/cluster/machine-members.ts";
+import type { AddressSurvey } from "../../../fleet/cluster/seeds/address-survey.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import type { ClusterId, NodeId } from "../../../foundation/base/ids.ts";
@@ -23,6 +15,7 @@ import { noResponse } from "../../../network/transport/call.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone, wasAlwaysOneMachine } from "./cluster-switch.ts";
 import type { JoinCheck } from "./join-check.ts";
 import { isOrphanedMember } from "./orphan-watch.ts";
+import type { OwnCluster, StartDecision } from "./start-decision.ts";
 
 /**
  * Two lone founders that meet must not both give up: each does so only at a later meeting, after a pause drawn at random, and
@@ -33,8 +26,6 @@ const PAUSE_MAX_MS = 3_000;
 /** A cluster that was not met for so long is news again. */
 const FORGET_MS = 600_000;
 const CLUSTERS_MAX = 64;
-/** A seed that belongs to another cluster is dialled again after this. */
-const FOREIGN_SEED_MS = 60_000;
 
 export interface Encounter {
   readonly clusterId: ClusterId;
@@ -49,132 +40,107 @@ export interface Encounter {
 export interface OtherClustersDeps extends Member {
   readonly hooks: { onGiveUp(successor: Address): void };
   readonly joinCheck: Pick<JoinCheck, "mayFollow">;
+  readonly survey: AddressSurvey;
+  /** Clients must be refused for this reason from now on, or served again (null). */
+  readonly onRefusal: (reason: string | null) => void;
 }
 
 export class OtherClusters {
+  /** Why nobody may be answered from this node's cluster, for people; null when it may serve. */
+  refusal: string | null = null;
+  /** A member of the own cluster was met in this life. */
+  hasCompany = false;
+  /** Called when the facts for the decision have changed. */
+  onEvidence: () => void = () => {};
   readonly #node: OtherClustersDeps;
-  readonly #listening: Listening;
   readonly #pauseMs: number;
-  readonly #onRefusal: (reason: string | null) => void;
   /** When each was met last, the longest ago first. */
   readonly #metAtMs = new Map<ClusterId, number>();
-  readonly #foreignSeeds = new Map<string, number>();
   #firstMeetingMs: number | null = null;
-  /** Addresses behind the seeds. */
-  #seeds: readonly Address[] = [];
-  /** This node came back from its disk, and nothing tells yet that its cluster lives. */
-  #returns = false;
-  /** A member of the own cluster was met in this life. */
-  #hasCompany = false;
   /** Who owns the address of this node. */
   #owner: Encounter | null = null;
   #isCheckingOwner = false;
-  /** Who has the seed of this node. */
-  #atSeed: Encounter | null = null;
-  #ofOtherWorker: string | null = null;
-  #ofClone: string | null = null;
-  #ofOldVersion: string | null = null;
-  #refusal: string | null = null;
+  #decision: Extract<StartDecision, { reason: string }> | null = null;
+  /** Further reasons to refuse requests. */
+  readonly #bars = new Map<string, string | null>();
   /** People were told what to do about it. */
   #told = false;
   #isCheckingPreset = false;
   /** A cluster that this node has met has another preset, so the node keeps its own even if that is empty. */
   #hasOtherPreset = false;
 
-  /** `onRefusal`: clients must be refused for this reason from now on, or served again (null). */
-  constructor(
-    node: OtherClustersDeps,
-    listening: Listening,
-    random: Random,
-    onRefusal: (reason: string | null) => void,
-  ) {
+  constructor(node: OtherClustersDeps, random: Random) {
     this.#node = node;
-    this.#listening = listening;
     this.#pauseMs = random.nextBetween(PAUSE_MIN_MS, PAUSE_MAX_MS);
-    this.#onRefusal = onRefusal;
     node.tasks.add(() => {
       const successor = this.#successor();
       if (successor !== null) this.#giveUp(successor);
       return this.givesWay && !this.#told ? SOON : IDLE;
     });
-    void listening.over.then(() => this.#look());
   }
 
-  /** Why nobody may be answered from this node's cluster, for people; null when it may serve. */
-  get refusal(): string | null {
-    return this.#refusal;
+  /** @see OwnCluster.claim */
+  get claim(): OwnCluster["claim"] {
+    return this.#owner && { clusterId: this.#owner.clusterId, address: formatAddress(this.#owner.from) };
   }
 
-  /** Whether the node refuses requests for the moment after its restart, in which another cluster could claim its address. */
+  /** Whether the node refuses requests only for the moment after its restart, in which it surveys its address and its seeds. */
   get isChecking(): boolean {
-    return this.#returns && !this.#hasCompany && !this.#listening.isOver;
+    return this.#decision?.isBrief === true;
   }
 
-  /** The addresses behind the seeds of this node. */
-  get seeds(): readonly Address[] {
-    return this.#seeds;
-  }
-
-  /** This node belongs to a cluster since an earlier life. */
-  returns(): void {
-    this.#returns = true;
-    this.#look();
-  }
-
-  /** Another worker of this machine has given way for `reason`, or no longer does (null). */
-  workerGaveWay(reason: string | null): void {
-    this.#ofOtherWorker = reason;
-    this.#look();
-  }
-
-  /** A clone of this node runs, as `reason` says, or none does (null). @see clone-watch.ts */
-  cloneFound(reason: string | null): void {
-    this.#ofClone = reason;
-    this.#look();
-  }
-
-  /** The cluster map is below the supported versions, as `reason` says, or has reached them (null). */
-  oldVersionFound(reason: string | null): void {
-    if (reason === this.#ofOldVersion) return;
-    this.#ofOldVersion = reason;
-    this.#look();
+  /** Another cluster answers for this node's fleet, and this node has stopped. */
+  get givesWay(): boolean {
+    return this.#decision?.type === "refuse" && !this.#isCheckingOwner;
   }
 
   /** Why the other workers of this machine must refuse requests too; null if they may serve. */
   get machineRefusal(): string | null {
-    return this.givesWay ? this.#refusal : this.#ofClone;
+    // The other workers go on serving while the first one restarts.
+    const isRestart = this.isChecking && (this.#node.worker?.restarts ?? 0) > 0;
+    return this.#isCheckingOwner || isRestart ? null : (this.#decision?.reason ?? null);
+  }
+
+  decided(decision: StartDecision): void {
+    this.#decision = "reason" in decision ? decision : null;
+    this.#told &&= decision.type === "refuse";
+    this.#look();
+  }
+
+  /** The first worker of this machine refuses requests, or the cluster map is below the supported versions. null ends that. */
+  bar(cause: "worker" | "version", reason: string | null): void {
+    if (reason === (this.#bars.get(cause) ?? null)) return;
+    this.#bars.set(cause, reason);
+    this.#look();
   }
 
   /** A living member of the own cluster is heard. The workers of one machine come back together, and so prove nothing to each other. */
   companyMet(member?: NodeId): void {
     const { control, nodeId } = this.#node;
-    if (this.#hasCompany) return;
+    if (this.hasCompany) return;
     if (member !== undefined && member !== nodeId && control.map !== null)
       if (workersWith(control.map, nodeId).includes(member)) return;
-    this.#hasCompany = true;
-    this.#look();
+    this.hasCompany = true;
+    this.onEvidence();
   }
 
-  /** The seeds lead to these addresses. Answers those worth dialling: not where another cluster answered a moment ago. */
-  seedsResolved(addresses: readonly Address[]): readonly Address[] {
-    this.#seeds = addresses;
-    const nowMs = this.#node.clock.nowMs();
-    for (const [text, atMs] of this.#foreignSeeds)
-      if (nowMs - atMs >= FOREIGN_SEED_MS) this.#foreignSeeds.delete(text);
-    return addresses.filter((address) => !this.#foreignSeeds.has(formatAddress(address)));
+  /** Whether gossip should still dial `seed`. After a refusal for good, only the survey asks a foreign seed. */
+  mayDial(seed: Address): boolean {
+    const { survey, control } = this.#node;
+    if (!this.#told || (isLoneAndEmpty(this.#node) && !this.#hasOtherPreset)) return true;
+    return (survey.at(seed).clusterId ?? control.clusterId) === control.clusterId;
   }
 
   /** A member of another cluster was met. This node may give up its own cluster for that one. */
   met(encounter: Encounter): void {
     const { clusterId, from, seeks, dialled } = encounter;
+    const { options, survey } = this.#node;
     this.#announce(clusterId, from);
-    if (this.#node.options.bootstrap === "force") return;
-    const isSeed = this.#seeds.some((seed) => sameAddress(seed, dialled ?? from));
-    if (dialled !== null && isSeed && this.#told)
-      this.#foreignSeeds.set(formatAddress(dialled), this.#node.clock.nowMs());
+    if (options.bootstrap === "force") return;
+    const isSeed = survey.addresses.some((seed) => sameAddress(seed, dialled ?? from));
+    if (isSeed) survey.at(dialled ?? from).clusterId = clusterId;
     if (seeks !== null && this.#owner === null && wasAlwaysOneMachine(this.#node)) this.#claimedBy(encounter);
-    if (isSeed) this.#atSeed ??= encounter;
-    this.#look();
+    this.onEvidence();
     if (this.#mayJoin(isSeed)) this.#giveUp(from);
   }
 
@@ -204,10 +170,10 @@ export class OtherClusters {
   #successor(): Address | null {
     if (this.#told || !this.givesWay) return null;
     const written = wasAlwaysAlone(this.#node) && !this.#hasOtherPreset ? isWritten(this.#node) : true;
-    if (written === false) return this.#owner?.from ?? null;
-    if (written === true && this.#refusal !== null) {
+    if (written === false && this.#owner !== null) return this.#owner.from;
+    if (written !== null && this.refusal !== null) {
       this.#told = true;
-      this.#node.log("error", this.#refusal);
+      this.#node.log("error", this.refusal);
     }
     return null;
   }
@@ -223,7 +189,8 @@ export class OtherClusters {
       .catch((error: unknown) => this.#node.log("error", `failed to check a claim: ${String(error)}`))
       .finally(() => {
         this.#isCheckingOwner = false;
-        this.#look();
+        this.onEvidence();
+        this.#node.tasks.wake();
       });
   }
 
@@ -249,42 +216,11 @@ export class OtherClusters {
 
   #look(): void {
     this.#node.tasks.wake();
-    const reason = this.#reason() ?? this.#ofClone ?? this.#ofOtherWorker ?? this.#ofOldVersion;
-    if (reason === this.#refusal) return;
-    this.#refusal = reason;
-    this.#onRefusal(reason);
+    // Requests wait for a node that is about to open its state.
+    const own = this.isChecking && this.#decision?.staysClosed ? null : this.#decision?.reason;
+    const reason = own ?? this.#bars.get("worker") ?? this.#bars.get("version") ?? null;
+    if (reason === this.refusal) return;
+    this.refusal = reason;
+    this.#node.onRefusal(reason);
   }
-
-  /** Another cluster answers for this node's fleet, and this node has stopped. */
-  get givesWay(): boolean {
-    return (this.#owner !== null && !this.#isCheckingOwner) || (this.#atSeed !== null && !this.#hasCompany);
-  }
-
-  #reason(): string | null {
-    const { durable } = this.#node;
-    const { clusterId } = this.#node.control;
-    if (this.#owner !== null) {
-      const { clusterId: theirs, from } = this.#owner;
-      const found =
-        `this node founded cluster ${clusterId} while cluster ${theirs}, which had a member at ` +
-        `this address, still exists (${formatAddress(from)} is trying to reach that member)`;
-      return `${found}. The node refuses requests and keeps its data: ${wayOut(theirs, durable)}`;
-    }
-    if (this.#hasCompany) return null;
-    if (this.#atSeed !== null) {
-      const { clusterId: theirs, from, dialled } = this.#atSeed;
-      const found =
-        `this node's data belongs to cluster ${clusterId}, whose other members are unreachable, ` +
-        `but its seed ${formatAddress(dialled ?? from)} belongs to cluster ${theirs}`;
-      return `${found}. The node refuses requests and keeps its data: start it with the --seed of its own cluster, or ${wayOut(theirs, durable)}`;
-    }
-    if (this.isChecking)
-      return "this node is checking whether its address or its seeds now belong to another cluster";
-    return null;
-  }
-}
-
-function wayOut(clusterId: ClusterId, durable: boolean): string {
-  const start = durable ? "start it with an empty --data-dir" : "restart it";
-  return `save the data with 'crema backup' if you need it, then ${start} to join cluster ${clusterId}`;
 }

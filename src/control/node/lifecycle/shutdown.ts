@@ -82,7 +82,7 @@ export class Shutdown {
     node.membership.leaves();
     node.events.emit({ type: "leaving" });
     // A node that has not opened its state yet does not know that it is a member.
-    const hasOpened = (): boolean => node.membership.timelines.waitingFor === null || node.standing.isRemoved;
+    const hasOpened = (): boolean => node.membership.timelines.stored === null || node.standing.isRemoved;
     if (!hasOpened()) await node.waitFor(hasOpened, node.options.drainTimeoutMs);
     await this.#drain.run((untilMs, handOver) => this.#releaseClients(closeServers, untilMs, handOver));
     await this.#close();

@@ -21,9 +21,9 @@ export interface StartupDeps extends Member {
   readonly portWatch: PortWatch;
 }
 
-/** Starts `node`, unless another process runs under its id, or its cluster has gone on without it. */
+/** Starts `node` once it may open its stored state. @see joining/start-decision.ts */
 export function startNode(node: StartupDeps, ports: Pick<NodePorts, "past" | "store">): void {
-  node.membership.checkFormerSelf(() => node.membership.timelines.checkAtStart(() => restore(node, ports)));
+  node.membership.startCheck.start(() => restore(node, ports));
 }
 
 /** Restores the stored state, and starts Raft ticks, gossip and the tasks. */
@@ -43,7 +43,6 @@ function restore(node: StartupDeps, ports: Pick<NodePorts, "past" | "store">): v
   for (const { group, what } of past?.damaged ?? [])
     node.events.emit({ type: "store-damaged", group, reason: what });
   const isReturning = control.clusterId !== null;
-  if (isReturning) node.otherClusters.returns();
   // Gossip does not repeat what it has reported before the node knew its cluster.
   for (const member of node.gossip.members())
     if (member.id !== node.nodeId && member.state === "alive") hearFrom(node, member);

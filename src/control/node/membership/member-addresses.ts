@@ -33,9 +33,13 @@ export class MemberAddresses {
 
   /** Gossip looks for members behind the seeds; a node with a past also where the map knows them. */
   seedsResolved(addresses: readonly Address[]): void {
-    this.#seeds = this.#node.otherClusters.seedsResolved(addresses);
+    this.#seeds = addresses;
     this.watch();
-    this.#node.gossip.join(!this.#node.isBack ? this.#seeds : this.all());
+    this.#node.gossip.join(!this.#node.isBack ? this.#dialledSeeds : this.all());
+  }
+
+  get #dialledSeeds(): readonly Address[] {
+    return this.#seeds.filter((seed) => this.#node.otherClusters.mayDial(seed));
   }
 
   mapChanged(map: ClusterMap): void {
@@ -47,11 +51,7 @@ export class MemberAddresses {
 
   /** Where a node may be started that does not know of this cluster, or of its latest recovery. */
   watch(): void {
-    this.#node.lookout.watch([
-      ...this.#node.otherClusters.seeds,
-      ...this.#node.loneStarts.addresses,
-      ...this.#lost,
-    ]);
+    this.#node.lookout.watch([...this.#seeds, ...this.#node.loneStarts.addresses, ...this.#lost]);
   }
 
   /** Whom gossip has met alive, and who belongs to a cluster. */
@@ -68,7 +68,7 @@ export class MemberAddresses {
   all(): readonly Address[] {
     const found = new Map<string, Address>();
     const add = (address: Address): void => void found.set(formatAddress(address), address);
-    for (const address of this.#seeds) add(address);
+    for (const address of this.#dialledSeeds) add(address);
     for (const { id, state, address } of this.#node.gossip.members())
       if (id !== this.#node.nodeId && state === "alive") add(address);
     for (const { nodeId, address } of this.#node.control.map?.members ?? [])

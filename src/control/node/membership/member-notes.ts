@@ -6,6 +6,7 @@
 
 import type { DiscardedWrites } from "../../../fleet/cluster/settings/discard-reports.ts";
 import { type Address, parseAddress } from "../../../foundation/base/address.ts";
+import type { ClusterId } from "../../../foundation/base/ids.ts";
 import type { NoteFile } from "../../../foundation/ports/note-file.ts";
 import type { Timeline } from "../../../network/transport/format/handshake-codec.ts";
 
@@ -31,6 +32,12 @@ export interface Notes {
   readonly listed?: readonly string[];
   /** The id under which the node has joined, until it is ready for the first time. */
   readonly newMember?: string | undefined;
+  /** The machine on which a default directory has served last. @see NodePorts.machineId */
+  readonly machineId?: string;
+  /** The option `preset` of the last node, in a default directory and in the note of a node without a directory. */
+  readonly preset?: string;
+  /** The cluster of `peers`, in the note of a node without a directory. */
+  readonly clusterId?: ClusterId;
 }
 
 export class MemberNotes {

@@ -10,20 +10,20 @@ import { NodeMemory } from "../../../fleet/cluster/node-memory.ts";
 import { LossWitness } from "../../../fleet/cluster/recovery/loss-witness.ts";
 import { Relocation } from "../../../fleet/cluster/relocation.ts";
 import { Returning } from "../../../fleet/cluster/returning.ts";
+import type { AddressSurvey } from "../../../fleet/cluster/seeds/address-survey.ts";
 import type { StoreVersion } from "../../../fleet/cluster/store-version.ts";
 import type { LogLevel, NodeEvent } from "../../../fleet/member/node-events.ts";
-import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
+import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { NODE_OPTIONS } from "../../../foundation/config/option-table.ts";
-import { DEFAULT_CLUSTER_PORT, fixedSeeds, type NodeOptions } from "../../../foundation/config/options.ts";
+import type { NodeOptions } from "../../../foundation/config/options.ts";
 import { VolatileNoteFile } from "../../../foundation/ports/note-file.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { PubSub } from "../../../requests/pubsub/pubsub.ts";
 import type { Router } from "../../../requests/routing/router.ts";
-import type { Finding } from "../../../servers/admin/problems.ts";
 import type { OutageWatch } from "../../status/outage-watch.ts";
 import type { ShardMoves } from "../../status/shard-moves.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
@@ -31,14 +31,12 @@ import type { FormerCluster } from "../joining/former-cluster.ts";
 import type { JoinCheck } from "../joining/join-check.ts";
 import { refuseOldCluster } from "../joining/old-clusters.ts";
 import type { Encounter } from "../joining/other-clusters.ts";
-import { SeedWatch } from "../joining/seed-watch.ts";
+import { StartCheck } from "../joining/start-check.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
 import { holdsNothing } from "../lifecycle/without-data.ts";
-import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
+import type { NodePorts } from "../node-ports.ts";
 import { Timelines } from "../recovery/timelines.ts";
-import { CloneWatch } from "./clone-watch.ts";
-import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
 import { ListedMembers } from "./listed-members.ts";
 import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
 import { MemberNotes } from "./member-notes.ts";
@@ -62,6 +60,7 @@ export interface MembershipDeps {
   readonly ports: NodePorts;
   readonly calls: Rpc;
   readonly places: MemberAddresses;
+  readonly survey: AddressSurvey;
   readonly listening: Listening;
   readonly formerCluster: FormerCluster;
   readonly joinCheck: JoinCheck;
@@ -74,21 +73,20 @@ export class Membership {
   readonly witness: LossWitness;
   readonly timelines: Timelines;
   readonly startingNodes: StartingNodes;
+  readonly startCheck: StartCheck;
   /** null: this node trusts no seed provider. */
   #listed: ListedMembers | null = null;
   readonly #parts: MembershipDeps;
   readonly #memory: NodeMemory;
   readonly #notes: MemberNotes;
   readonly #joining: Joining;
-  readonly #seedWatch: SeedWatch;
-  readonly #cloneWatch: CloneWatch;
   readonly #relocation: Relocation;
   readonly #returning: Returning;
   /** Its next life will know of this one: it may tell others of itself. */
   #entered = false;
 
   constructor(parts: MembershipDeps) {
-    const { node, ports, calls, places, listening, joinCheck, storeVersion, speaks, random } = parts;
+    const { node, ports, calls, places, survey, listening, joinCheck, storeVersion, speaks, random } = parts;
     const { options, clock, control } = node;
     const past = ports.past?.node ?? null;
     const identity = (): MemberIdentity => node.identity();
@@ -96,41 +94,34 @@ export class Membership {
     this.#memory = new NodeMemory(ports.store, node, past, storeVersion);
     const notes = new MemberNotes(ports.notes ?? new VolatileNoteFile(), (text) => node.log("warn", text));
     this.#notes = notes;
-    this.timelines = new Timelines({ ...parts, notes, onRemoved: (members) => this.outcast(members) });
+    const onRemoved = (members: readonly Address[]): void => this.outcast(members);
+    this.timelines = new Timelines({ ...parts, notes, onRemoved });
     this.#joining = new Joining({
       identity,
-      seeds: fixedSeeds(options),
-      providers: ports.seedProviders ?? [],
-      providedPort: ports.providedPort ?? DEFAULT_CLUSTER_PORT,
+      survey,
       options: { ...options, shards: options.shards === "auto" ? options.shardsMin : options.shards },
       speaks,
       clock,
       listening,
+      mayFound: () => this.startCheck.mayFound(),
       random: random.fork(),
-      resolver: ports.resolver,
-      machine: ports.machine ?? NO_MACHINE,
-      bound: ports.streams.local,
       calls,
       control,
       acceptor: past?.founding == null ? null : decodeAcceptorState(past.founding),
       keepPromise: ports.store.durable ? (state) => this.#memory.promised(state) : null,
       members: () => places.met(),
-      onSeedsResolved: (addresses, initial) => {
-        places.seedsResolved(addresses);
-        this.startingNodes.seedsResolved(addresses, initial);
-      },
       onReport: (report) => this.#reported(report),
       checkCluster: async (address) => {
         await refuseOldCluster(calls, address);
         await this.timelines.refuseSuperseded(address);
-        await joinCheck.beforeJoin(address, !this.#joining.hasSeeds);
+        await joinCheck.beforeJoin(address, !survey.hasSeeds);
       },
       checkMap: (map, address) => joinCheck.beforeEntering(map, address),
       checkFounder: joinCheck.lacksDisk ? (address) => joinCheck.beforeFounding(address) : null,
       onRefusedForEver: (address) => this.outcast([address]),
     });
-    this.startingNodes = new StartingNodes(node, this.#joining);
-    const { poller } = this.#joining;
+    this.startingNodes = new StartingNodes(node, survey);
+    const { poller } = survey;
     this.followTrust();
     this.witness = new LossWitness({
       self: node.nodeId,
@@ -145,13 +136,21 @@ export class Membership {
       calls,
       map: () => control.map,
     });
-    this.#seedWatch = new SeedWatch({
-      node,
-      calls,
-      addresses: () => node.otherClusters.seeds,
-      providerProblems: () => this.#joining.providerProblems,
+    this.startCheck = new StartCheck({
+      ...parts,
+      timelines: this.timelines,
+      notes,
+      onChange: () => this.#joining.drive(),
+      onMember: (address, clusterId) => this.spokenTo(address, clusterId),
+      onRemoved,
+      onClone: (description) => this.#displaced(description),
     });
-    this.#cloneWatch = new CloneWatch(parts);
+    survey.onAllResolved = (addresses, initial) => {
+      this.startCheck.seedsResolved();
+      if (!this.#entered) return;
+      places.seedsResolved(addresses);
+      this.startingNodes.seedsResolved(addresses, initial);
+    };
     this.#relocation = new Relocation({ control, clock });
     this.#returning = new Returning({
       identity,
@@ -167,7 +166,7 @@ export class Membership {
   /** Begins or ends tracking the members that the seed provider lists, as the option `trustSeedProvider` says. */
   followTrust(): void {
     const { node, ports } = this.#parts;
-    const { poller } = this.#joining;
+    const { poller } = this.#parts.survey;
     if (!node.options.trustSeedProvider) {
       this.#listed?.close();
       this.#listed = null;
@@ -179,17 +178,13 @@ export class Membership {
 
   /** What stands between this node and a cluster, for people. */
   get waitingFor(): string {
-    return this.timelines.waitingFor ?? this.#parts.formerCluster.waitingFor ?? this.#joining.waitingFor;
+    const isJoining = this.#entered && !this.#joining.isSeeking;
+    return (isJoining ? null : this.startCheck.waitingFor) ?? this.#joining.waitingFor;
   }
 
   /** @see ListedMembers.omitted */
   get omittedMembers(): readonly string[] {
     return this.#listed?.omitted ?? [];
-  }
-
-  /** Why new nodes with this node's seeds could not join its cluster; empty if they could. */
-  get seedFindings(): readonly Finding[] {
-    return this.#seedWatch.findings;
   }
 
   /** Whether this node has joined, and has not been ready since. A restart does not change that. */
@@ -206,24 +201,6 @@ export class Membership {
     return this.#memory.formerBoots;
   }
 
-  /** Calls `begin` unless this node lives elsewhere already. @see duplicate-id-check.ts */
-  checkFormerSelf(begin: () => void): void {
-    const { node, ports, calls } = this.#parts;
-    const former = formerAddress(ports.past, node.nodeId);
-    if (former === null || sameAddress(former, node.ownAddress.value)) {
-      begin();
-      return;
-    }
-    void Promise.all([formerSelfAt(former, calls), this.#cloneWatch.findAtStart()]).then(
-      ([original, clone]) => {
-        const conflict = original ?? clone;
-        if (node.lifecycle.isClosed) return;
-        if (conflict === null) begin();
-        else this.#displaced(conflict);
-      },
-    );
-  }
-
   /** Writes this life down; resolves when the next one will know of it. */
   born(): Promise<void> {
     return this.#memory.born();
@@ -238,26 +215,19 @@ export class Membership {
   enter(isBack: boolean): void {
     this.#entered = true;
     this.#joining.start();
-    const { formerCluster, listening, ports } = this.#parts;
-    if (formerCluster.delaysFounding)
-      void formerCluster
-        .untilGone(ports.resolver, (member, clusterId) => this.spokenTo(member, clusterId))
-        .then(() => listening.release());
-    if (!isBack) return;
-    this.#returning.start();
-    this.#cloneWatch.start();
+    if (isBack) this.#returning.start();
   }
 
-  /** @see Joining.addSeeds */
+  /** @see AddressSurvey.addSeeds */
   addSeeds(seeds: readonly Address[]): () => void {
-    return this.#joining.addSeeds(seeds);
+    return this.#parts.survey.addSeeds(seeds);
   }
 
   /** The member at `address` invites this node. Returns false if the node has a cluster, or has found one. */
   invited(address: Address): boolean {
     if (!this.#joining.isSeeking) return false;
     this.#parts.node.log("info", `invited to the cluster of ${formatAddress(address)}`);
-    this.#joining.addSeeds([address]);
+    this.addSeeds([address]);
     return true;
   }
 
@@ -290,8 +260,7 @@ export class Membership {
     node.links.identityChanged();
     node.gossip.updateMeta({ clusterId });
     node.lookout.look();
-    this.#joining.entered();
-    this.#seedWatch.start();
+    this.startCheck.entered();
     node.loneStarts.tell();
     // Somebody took it in.
     if (!founded && ports.past?.node?.clusterId !== clusterId) {
@@ -300,7 +269,7 @@ export class Membership {
     }
     node.events.emit({ type: founded ? "founded" : "joined", clusterId });
     // A restore reports it if it finds no backup.
-    if (founded && this.#joining.hasSeeds && !node.options.restoreFrom)
+    if (founded && this.#parts.survey.hasSeeds && !node.options.restoreFrom)
       node.events.emit({ type: "cold-start", clusterId });
   }
 
@@ -356,8 +325,7 @@ export class Membership {
   close(): void {
     this.#joining.close();
     this.#listed?.close();
-    this.#seedWatch.close();
-    this.#cloneWatch.close();
+    this.startCheck.close();
     this.#returning.close();
     this.#relocation.close();
   }

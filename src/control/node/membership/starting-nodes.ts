@@ -6,12 +6,13 @@
  */
 
 import { type ClusterMap, findMember } from "../../../fleet/cluster/cluster-map.ts";
-import type { Joining } from "../../../fleet/cluster/founding/joining.ts";
+import { probe } from "../../../fleet/cluster/seeds/address-probe.ts";
+import type { AddressSurvey } from "../../../fleet/cluster/seeds/address-survey.ts";
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
-import { defineQuery, noResponse, WHO } from "../../../network/transport/call.ts";
+import { defineQuery } from "../../../network/transport/call.ts";
 
 /** The result is the member's own evidence as text, null if it has none, or false while it is looking. */
 const EVIDENCE_CALL = defineQuery("node.starting-nodes", {
@@ -24,13 +25,13 @@ const START_MS_MAX = 300_000;
 const LOOKUP_PAUSE_MS = 1_000;
 /** A seed provider or DNS server that does not respond delays a stop by this time. */
 const LOOKUP_WAIT_MS = 2_000;
-const PROBE = Object.freeze({ timeoutMs: 500, isAnonymous: true });
+const PROBE_TIMEOUT_MS = 500;
 const PROBED_MAX = 32;
 const ASK_AGAIN_MS = 20;
 
 export class StartingNodes {
   readonly #node: Member;
-  readonly #joining: Joining;
+  readonly #survey: AddressSurvey;
   /** The addresses behind the seeds, and until when each counts as starting. null before the first complete list. */
   #listed: ReadonlyMap<string, { readonly address: Address; readonly untilMs: number }> | null = null;
   /** The addresses of recent members, and when each was last seen in the cluster map. */
@@ -38,9 +39,9 @@ export class StartingNodes {
   #lookup = { evidence: null as string | null, beganAtMs: 0, endedAtMs: Number.NEGATIVE_INFINITY };
   #isLooking = false;
 
-  constructor(node: Member, joining: Joining) {
+  constructor(node: Member, survey: AddressSurvey) {
     this.#node = node;
-    this.#joining = joining;
+    this.#survey = survey;
     node.calls.handle(EVIDENCE_CALL, () => this.#ownEvidence());
   }
 
@@ -49,7 +50,7 @@ export class StartingNodes {
    * addresses of a seed that `join` or an invitation adds later: they may have been dead for long.
    */
   seedsResolved(addresses: readonly Address[], initial: readonly Address[]): void {
-    if (this.#joining.poller?.isComplete === false) return;
+    if (this.#survey.poller?.isComplete === false) return;
     const before = this.#listed;
     const baseline = new Set((before === null ? addresses : initial).map(formatAddress));
     const nowMs = this.#node.clock.nowMs();
@@ -102,7 +103,7 @@ export class StartingNodes {
           !control.isRemoved(id),
       );
     if (isJoining || control.isAdmitting) return "a node is joining";
-    if (!this.#joining.hasSeeds) return null;
+    if (!this.#survey.hasSeeds) return null;
     if (!this.#isLooking && clock.nowMs() - this.#lookup.endedAtMs >= LOOKUP_PAUSE_MS) this.#lookUp();
     const { evidence, beganAtMs } = this.#lookup;
     return evidence ?? (this.#isLooking && clock.nowMs() - beganAtMs < LOOKUP_WAIT_MS ? false : null);
@@ -125,23 +126,19 @@ export class StartingNodes {
 
   async #askSeeds(): Promise<string | null> {
     // Pending nodes are requested first, so that one which begins to run between the two requests is not missed.
-    if (await this.#joining.poller?.hasPending()) return "a seed provider reports a pending node";
-    await this.#joining.refreshSeeds();
-    const { clock, control } = this.#node;
+    if (await this.#survey.poller?.hasPending()) return "a seed provider reports a pending node";
+    await this.#survey.refresh();
+    const { calls, clock, control } = this.#node;
     const members = new Set(control.map?.members.map(({ address }) => formatAddress(address)));
     const added = [...(this.#listed ?? [])]
       .filter(
         ([text, { untilMs }]) => clock.nowMs() < untilMs && !members.has(text) && !this.#usedAtMs.has(text),
       )
       .slice(0, PROBED_MAX);
-    const hasCluster = await Promise.all(added.map(([, { address }]) => this.#hasCluster(address)));
-    const [text] = added[hasCluster.indexOf(false)] ?? [];
+    const found = await Promise.all(added.map(([, { address }]) => probe(calls, address, PROBE_TIMEOUT_MS)));
+    // The seeds may list a member under an address that it does not advertise, or a member of another cluster.
+    const [text] =
+      added[found.findIndex((each) => each.type !== "node" || each.remote.clusterId === null)] ?? [];
     return text === undefined ? null : `${text} has been added to the seeds`;
-  }
-
-  /** The seeds may list a member under an address that it does not advertise, or a member of another cluster. */
-  async #hasCluster(address: Address): Promise<boolean> {
-    const found = await this.#node.calls.callAddress(address, WHO, null, PROBE).catch(noResponse);
-    return found !== undefined && found.remote.clusterId !== null;
   }
 }

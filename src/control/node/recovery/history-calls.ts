@@ -7,10 +7,11 @@
 import { decodeMap, encodeMap } from "../../../fleet/cluster/cluster-codec.ts";
 import { type ClusterMap, findMember } from "../../../fleet/cluster/cluster-map.ts";
 import { compareTimelines, timelineOf } from "../../../fleet/cluster/recovery/timeline.ts";
+import { type AddressFinding, findingOf, PROBE } from "../../../fleet/cluster/seeds/address-probe.ts";
 import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import * as wire from "../../../foundation/encoding/wire.ts";
-import { defineCall, noResponse } from "../../../network/transport/call.ts";
+import { defineCall } from "../../../network/transport/call.ts";
 import type { Identity } from "../../../network/transport/format/handshake-codec.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 
@@ -35,14 +36,6 @@ const HISTORY = defineCall("cluster.history", {
   response: wire.row({ state: wire.oneOf(STATES, "running"), map: MAP }),
   isRepeatable: true,
 });
-
-/** The response of one node. */
-export interface HistoryAnswer {
-  readonly remote: Identity;
-  readonly state: HistoryState;
-  /** The responding node's map, if it belongs to the caller's cluster and is later than the caller's. */
-  readonly map: ClusterMap | null;
-}
 
 export interface HistoryServer {
   /** The node's map, or the stored one while it starts. */
@@ -74,23 +67,18 @@ export interface KnownHistory extends Pick<Identity, "timeline"> {
 }
 
 /**
- * Requests the history of the node at `address`, and returns null if it does not respond. `referrals` tells that node where to
- * find members of the caller's timeline.
+ * Requests the history of the node at `address`, which returns its map only if that is a later one of the same cluster. `referrals`
+ * tells that node where to find members of the caller's timeline.
  */
-export async function askHistory(
+export function askHistory(
   calls: Rpc,
   address: Address,
   { clusterId, version, timeline }: KnownHistory,
   referrals: readonly Address[] = [],
-): Promise<HistoryAnswer | null> {
+): Promise<AddressFinding<{ readonly state: HistoryState; readonly map: ClusterMap | null }>> {
   const { beganAtMs = 0, id = null } = timeline ?? {};
   const request = { clusterId, version, beganAtMs, id, referrals: referrals.map(formatAddress) };
-  // The call is anonymous, because a seed may belong to another cluster, which must not treat the call as a contact between two
-  // clusters.
-  const found = await calls.callAddress(address, HISTORY, request, { isAnonymous: true }).catch(noResponse);
-  if (found === undefined) return null;
-  const { state, map } = found.value;
-  return { remote: found.remote, state, map: map?.clusterId === clusterId ? map : null };
+  return findingOf(calls.callAddress(address, HISTORY, request, PROBE));
 }
 
 export function knownHistory(map: ClusterMap): KnownHistory {

@@ -28,6 +28,7 @@ import {
   shardsIn,
 } from "../../../fleet/cluster/settings/discard-reports.ts";
 import type { SharedSettings } from "../../../fleet/cluster/settings/shared-settings.ts";
+import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -35,10 +36,12 @@ import { type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/ba
 import { holdersOf } from "../../../foundation/sharding/shard-tree.ts";
 import type { Identity, Purpose } from "../../../network/transport/format/handshake-codec.ts";
 import type { Objection } from "../../../network/transport/handshake.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { MemberNotes } from "../membership/member-notes.ts";
+import type { OwnAddress } from "../membership/own-address.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { askHistory, type HistoryState, knownHistory, serveHistory } from "./history-calls.ts";
-import { SuccessorCheck, type SuccessorCheckDeps } from "./successor-check.ts";
+import { SuccessorCheck } from "./successor-check.ts";
 
 /** The shortest time between two comparisons with the same address. */
 const COMPARE_EVERY_MS = 1_000;
@@ -46,8 +49,10 @@ const COMPARED_MAX = 256;
 const PEERS_NOTED_MAX = 8;
 const REPORT_TIMEOUT_MS = 5_000;
 
-export interface TimelinesDeps extends SuccessorCheckDeps {
-  readonly ports: SuccessorCheckDeps["ports"] & Pick<NodePorts, "past">;
+export interface TimelinesDeps {
+  readonly node: Member & { readonly ownAddress: OwnAddress };
+  readonly ports: Pick<NodePorts, "past">;
+  readonly calls: Rpc;
   readonly notes: MemberNotes;
   /** Called when the cluster has continued without this node. `members` holds addresses at which the node can join again. */
   readonly onRemoved: (members: readonly Address[]) => void;
@@ -56,15 +61,19 @@ export interface TimelinesDeps extends SuccessorCheckDeps {
 export class Timelines {
   readonly #deps: TimelinesDeps;
   /** The map on the disk, until the node has opened its state. */
-  #stored: ClusterMap | null;
-  #check: SuccessorCheck | null = null;
+  stored: ClusterMap | null;
+  /** The check for a successor. It is null after the start, and for a cluster of one that never had a recovery. */
+  check: SuccessorCheck | null = null;
   readonly #comparedAtMs = new Map<string, number>();
   #isReporting = false;
 
   constructor(deps: TimelinesDeps) {
     const stored = deps.ports.past?.node?.map;
     this.#deps = deps;
-    this.#stored = stored == null ? null : decodeMap(stored);
+    const { nodeId: self } = deps.node;
+    this.stored = stored == null ? null : decodeMap(stored);
+    if (this.stored?.recoveries !== undefined || this.stored?.members.some(({ nodeId }) => nodeId !== self))
+      this.check = new SuccessorCheck(self, deps.calls, this.stored);
     deps.node.links.objection = (remote, purpose) => this.#judge(remote, purpose);
     serveHistory(deps.calls, {
       map: () => this.#map,
@@ -73,34 +82,10 @@ export class Timelines {
     });
   }
 
-  /** Describes what the startup check for a successor is waiting for. It is null while no check is running. */
-  get waitingFor(): string | null {
-    return this.#check?.waitingFor ?? null;
-  }
-
-  /** Calls `begin` unless the cluster has gone on without the stored state. */
-  checkAtStart(begin: () => void): void {
-    const { node, notes, onRemoved } = this.#deps;
-    const stored = this.#stored;
-    const start = (): void => {
-      this.#check = null;
-      this.#stored = null;
-      begin();
-    };
-    if (notes.value.removal?.nodeId === node.nodeId) onRemoved(notes.peers);
-    else if (
-      stored === null ||
-      (stored.recoveries === undefined && stored.members.every(({ nodeId }) => nodeId === node.nodeId))
-    )
-      start();
-    else {
-      this.#check = new SuccessorCheck(this.#deps, stored);
-      void this.#check.run().then((successor) => {
-        if (node.lifecycle.isClosed) return;
-        if (successor === null) start();
-        else this.superseded(successor);
-      });
-    }
+  /** The node opens its stored state. */
+  opened(): void {
+    this.check = null;
+    this.stored = null;
   }
 
   /** Gives up this node's state for the cluster of `successor`. */
@@ -119,9 +104,11 @@ export class Timelines {
   async compare(address: Address): Promise<void> {
     const { node, calls } = this.#deps;
     const asked = node.control.map;
-    const later = asked && (await askHistory(calls, address, knownHistory(asked)))?.map;
+    const found = asked && (await askHistory(calls, address, knownHistory(asked)));
+    const later = found?.type === "node" ? found.value.map : null;
     const own = node.control.map;
-    if (later == null || own === null || node.lifecycle.isClosed || !isLater(later, own)) return;
+    if (own === null || later?.clusterId !== own.clusterId || node.lifecycle.isClosed || !isLater(later, own))
+      return;
     // A removal on the same timeline is ignored here, because a leaving node expects it. Any map of a later timeline goes to the
     // control plane, which handles it.
     if (compareTimelines(timelineOf(later), timelineOf(own)) > 0 || !isSuperseded(node.nodeId, own, later))
@@ -134,10 +121,9 @@ export class Timelines {
     const { clusterId, timeline } = notes.value.removal ?? {};
     if (clusterId === undefined || timeline === undefined) return;
     const known = { clusterId, timeline, version: Number.MAX_SAFE_INTEGER };
-    const remote = (await askHistory(calls, address, known, notes.peers))?.remote;
-    if (remote === undefined)
-      throw new CremaError("CREMA_UNREACHABLE", "it does not respond", { retryable: true });
-    if (remote.clusterId === clusterId && compareTimelines(remote.timeline, timeline) < 0)
+    const found = await askHistory(calls, address, known, notes.peers);
+    if (found.type !== "node") throw found.error;
+    if (found.remote.clusterId === clusterId && compareTimelines(found.remote.timeline, timeline) < 0)
       throw new CremaError(
         "CREMA_CLUSTER_MISMATCH",
         `recovery ${timeline.id} has superseded its history; if all members of that recovery are gone, start this node with an empty --data-dir`,
@@ -155,7 +141,7 @@ export class Timelines {
   }
 
   get #map(): ClusterMap | null {
-    return this.#deps.node.control.map ?? this.#stored;
+    return this.#deps.node.control.map ?? this.stored;
   }
 
   get #state(): HistoryState {
@@ -167,7 +153,7 @@ export class Timelines {
   #judge(remote: Identity, purpose: Purpose): Objection | null {
     const map = this.#map;
     if (map === null || remote.clusterId !== map.clusterId) return null;
-    if (this.#check !== null || compareTimelines(remote.timeline, timelineOf(map)) > 0)
+    if (this.check !== null || compareTimelines(remote.timeline, timelineOf(map)) > 0)
       this.#compareSoon(remote.address);
     if (purpose === "call" || acceptsState(map, remote.node, remote.timeline)) return null;
     // A refusal does not carry this node's timeline. The handshake of a call does, so a call tells the peer that it is
@@ -177,7 +163,7 @@ export class Timelines {
   }
 
   #compareSoon(address: Address): void {
-    if (this.#check !== null) this.#check.add(address);
+    if (this.check !== null) this.check.add(address);
     else if (this.#isDue(address)) this.#deps.node.clock.defer(() => void this.compare(address));
   }
 

@@ -29,7 +29,9 @@ const START_MS_MAX = 60_000;
 
 /** The parts of a member that can have a problem. */
 export interface ExaminedMember extends ServingMember {
-  readonly membership: ServingMember["membership"] & { readonly seedFindings: readonly Finding[] };
+  readonly membership: ServingMember["membership"] & {
+    readonly startCheck: { readonly seedFindings: readonly Finding[] };
+  };
   readonly ownAddress: { readonly problem: string | null };
   readonly clockSkew: { readonly problem: string | null };
   readonly digests: { readonly problem: string | null };
@@ -78,7 +80,7 @@ export class OwnProblems {
     const memory = this.#memoryFinding(counted.some(({ kind }) => kind === "writes-refused"));
     return [
       ...findings("misconfigured", [ownAddress.problem, weightProblem(this.#node)]),
-      ...membership.seedFindings,
+      ...membership.startCheck.seedFindings,
       ...findings("client-stalled", this.#node.connectedClients.stallProblems()),
       ...findings("port-blocked", portWatch.problems()),
       ...findings("link-relayed", relays.problems()),

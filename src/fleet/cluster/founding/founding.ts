@@ -59,8 +59,8 @@ export interface FoundingStart {
   readonly onPersist?: (state: AcceptorState) => void;
   /** This node belongs to a cluster since an earlier life: it founds nothing, joins nothing, and only answers. */
   readonly settled?: boolean;
-  /** Nothing is founded before {@link Founding.listened}, unless by force. Default: this node has listened. @see Listening */
-  readonly listens?: boolean;
+  /** Asked before this node founds a cluster or votes for one, unless by force. Absent: it may, and a lone node founds at once. */
+  readonly mayFound?: () => boolean;
 }
 
 /** `probing` asks the seeds; `joining` waits for the driver's attempt; `settled` belongs to a cluster. */
@@ -92,7 +92,7 @@ export class Founding {
   #joinsTried = 0;
   /** A decided value without this node among its voters: worth one attempt, after which the seeds are asked again. */
   #announced: FoundingValue | null = null;
-  #listens: boolean;
+  readonly #mayFound: () => boolean;
   /** Every provider has answered. */
   #isListed: boolean;
 
@@ -105,7 +105,7 @@ export class Founding {
     this.#probes = new FoundingProbes(start.random, start.nowMs);
     this.#met = new FoundingProbes(start.random, start.nowMs);
     this.#acceptor = new FoundingAcceptor(start.acceptor, start.onPersist);
-    this.#listens = start.listens === true && start.options.bootstrap !== "force";
+    this.#mayFound = (start.options.bootstrap === "force" ? undefined : start.mayFound) ?? (() => true);
     this.#reports = new FoundingReports(start.nowMs, (report) => this.#actions.push(report));
     this.#proposer = new FoundingProposer({
       self: start.self,
@@ -120,7 +120,7 @@ export class Founding {
     });
     if (start.settled === true) {
       this.#settle();
-    } else if (this.#isAlone && !this.#listens) {
+    } else if (this.#isAlone && this.#mayFound !== start.mayFound) {
       this.#foundAlone();
     } else {
       this.#probes.setAddresses(this.#seeds.addresses, start.nowMs);
@@ -198,12 +198,6 @@ export class Founding {
       each.heard = clusterId;
       this.#reports.owned(from, clusterId);
     }
-    this.#step(nowMs);
-  }
-
-  /** This node has listened long enough: whoever looks for a member at its address has spoken. */
-  listened(nowMs: number): void {
-    this.#listens = false;
     this.#step(nowMs);
   }
 
@@ -325,7 +319,7 @@ export class Founding {
     if (!sameSeeds(message.from.seeds, this.#seeds.texts)) {
       return { type: "refused", from, reason: "seeds", promised };
     }
-    if (this.#phase !== "probing" || this.#clusterKnown()) {
+    if (this.#phase !== "probing" || this.#clusterKnown() || !this.#mayFound()) {
       return { type: "refused", from, reason: "heard", promised };
     }
     if (message.type === "prepare" && accepted !== null && readableBy(speaks, accepted.value) === null) {
@@ -352,7 +346,11 @@ export class Founding {
       this.#enter(nowMs);
       return;
     }
-    if (this.#listens || this.#met.isWaiting) return;
+    if (this.#met.isWaiting) return;
+    if ((this.#isAlone || this.#mayPropose) && !this.#mayFound()) {
+      this.#proposer.stop();
+      return;
+    }
     if (this.#isAlone) {
       this.#foundAlone();
       return;

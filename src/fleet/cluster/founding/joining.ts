@@ -1,23 +1,20 @@
 /**
- * The way of this node into a cluster: drives the pure founding protocol with calls, a resolver and a timer until this
- * node has founded or joined. After that it keeps answering others, and keeps gossip supplied with the seeds.
+ * The way of this node into a cluster: drives the pure founding protocol with calls and a timer until this
+ * node has founded or joined. After that it keeps answering others.
  */
 
-import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
+import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import { CLUSTER_VERSION_FIRST } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { KeyHashName } from "../../../foundation/base/slots.ts";
-import type { SeedProvider } from "../../../foundation/config/seed-provider.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
-import type { Machine } from "../../../foundation/ports/machine.ts";
 import { defineCall } from "../../../network/transport/call.ts";
-import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { ClusterMap, MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
-import { SeedPoller } from "../seeds/seed-poller.ts";
+import type { AddressSurvey } from "../seeds/address-survey.ts";
 import { FOUNDING_ANSWER, FOUNDING_MESSAGE } from "./codec.ts";
 import {
   type AcceptorState,
@@ -29,8 +26,7 @@ import {
 import type { Listening } from "./listening.ts";
 import type { FoundingAnswer, FoundingSender } from "./messages.ts";
 import { NO_DATA_MEMBER } from "./reports.ts";
-import { isIpAddress, sameSeeds } from "./seed-list.ts";
-import { SeedResolver } from "./seed-resolver.ts";
+import { sameSeeds } from "./seed-list.ts";
 
 /** Every release is answered, because a node takes a seed that refuses for a silent one, and would found a second cluster. */
 const FOUNDING = defineCall("cluster.founding", {
@@ -39,8 +35,6 @@ const FOUNDING = defineCall("cluster.founding", {
   response: FOUNDING_ANSWER,
   isRepeatable: true,
 });
-/** Names behind the seeds are resolved anew this often, for ever. */
-const RESOLVE_MS = 10_000;
 
 export type JoiningReport =
   | { readonly type: "seed-unreachable" | "seed-reachable"; readonly seed: Address; readonly reason: string }
@@ -48,10 +42,7 @@ export type JoiningReport =
 
 export interface JoiningParts {
   readonly identity: () => MemberIdentity;
-  readonly seeds: readonly Address[];
-  readonly providers: readonly SeedProvider[];
-  /** The port of provided addresses that name none. */
-  readonly providedPort: number;
+  readonly survey: AddressSurvey;
   readonly options: {
     readonly bootstrap: FoundingOptions["bootstrap"];
     readonly bootstrapExpect: number;
@@ -66,11 +57,9 @@ export interface JoiningParts {
   readonly clock: Clock;
   /** Nothing is founded before it is over. */
   readonly listening: Listening;
+  /** @see FoundingStart.mayFound */
+  readonly mayFound: () => boolean;
   readonly random: Random;
-  readonly resolver: Resolver;
-  readonly machine: Machine;
-  /** Where this node listens. */
-  readonly bound: Address;
   readonly calls: Rpc;
   readonly control: ControlPlane;
   /** What an earlier life of this node promised; null: nothing. */
@@ -79,8 +68,6 @@ export interface JoiningParts {
   readonly keepPromise: ((state: AcceptorState) => Promise<void>) | null;
   /** Members of some cluster that gossip has met, alive: the way in when no seed is of use any more. Asked again each time. */
   readonly members: () => readonly Address[];
-  /** Addresses behind the seeds, for gossip. `initial` are those of the fixed seeds that the previous call did not cover. */
-  readonly onSeedsResolved: (addresses: readonly Address[], initial: readonly Address[]) => void;
   readonly onReport: (report: JoiningReport) => void;
   /** Rejects if this node must not join through `address`. */
   readonly checkCluster: (address: Address) => Promise<void>;
@@ -106,22 +93,11 @@ const SPEAKERS_MAX = 8;
 
 export class Joining {
   readonly #parts: JoiningParts;
-  readonly #resolver: SeedResolver;
   /** By address, the first ones. */
   readonly #speakers = new Map<string, Speaker>();
   /** null before the start: until then this node does not know what it will say of itself. */
   #founding: Founding | null = null;
-  /** null: this node has no providers. */
-  readonly #poller: SeedPoller | null;
-  #fixedSeeds: readonly Address[];
-  /** The fixed seeds, and those that the providers list. */
-  #seeds: readonly Address[];
-  /** Counts changes of `#seeds`, so that a slow lookup cannot bring back an older list. */
-  #listings = 0;
-  /** The seeds that the latest call of `onSeedsResolved` covered. */
-  #resolvedSeeds: readonly Address[] = [];
   #timer: Timer | null = null;
-  #resolveTimer: Timer | null = null;
   #joining = false;
   #membersTried = 0;
   /** The processes that have passed `checkFounder`. */
@@ -133,28 +109,15 @@ export class Joining {
 
   constructor(parts: JoiningParts) {
     this.#parts = parts;
-    this.#fixedSeeds = parts.seeds;
-    this.#seeds = parts.seeds;
-    this.#poller =
-      parts.providers.length === 0
-        ? null
-        : new SeedPoller({
-            providers: parts.providers,
-            port: parts.providedPort,
-            clock: parts.clock,
-            random: parts.random.fork(),
-            onChange: () => this.#listed(),
-            log: (level, message) => parts.onReport({ type: "log", level, message }),
-          });
-    this.#resolver = new SeedResolver({
-      ...parts,
-      advertised: () => parts.identity().address,
-      seeds: () => this.#seeds,
-    });
+    parts.survey.onSeeds = (isByProviders) => (isByProviders ? this.#listed() : this.#renew());
+    parts.survey.onResolved = (seed, addresses) => {
+      this.#founding?.seedsResolved(seed, addresses, parts.clock.nowMs());
+      this.drive();
+    };
     parts.calls.handle(FOUNDING, (message, from, _timeoutMs, _login, speaks) => {
       const { listening } = parts;
       const isStranger = parts.control.clusterId === null && message.from.boot !== parts.identity().boot;
-      if (isStranger && this.#resolver.askedBy(message.from.seeds)) this.#resolveForEver();
+      if (isStranger) parts.survey.askedBy(message.from.seeds);
       const isBallot = message.type === "prepare" || message.type === "accept";
       const checked = message.type === "prepare" ? this.#checkFounder(from.address, message.from) : null;
       // Whoever has a say in a founding has listened, too.
@@ -162,41 +125,20 @@ export class Joining {
         ? Promise.all([checked, listening.over]).then(() => this.#answer(message, speaks))
         : this.#answer(message, speaks);
     });
-    void parts.listening.over.then(() => {
-      this.#founding?.listened(parts.clock.nowMs());
-      this.#drive();
-    });
+    void parts.listening.over.then(() => this.drive());
   }
 
   /** What stands between this node and a cluster, for people. */
   get waitingFor(): string {
     const isFirst =
       this.isSeeking && this.#parts.identity().weight === 0 && !this.#waitingFor.includes(NO_DATA_MEMBER);
-    return [
-      ...(isFirst ? [NO_DATA_MEMBER] : []),
-      this.#waitingFor,
-      ...this.providerProblems,
-      ...(this.#poller?.advice ?? []),
-    ].join("; ");
-  }
-
-  /** null: this node has no seed providers. */
-  get poller(): SeedPoller | null {
-    return this.#poller;
-  }
-
-  get providerProblems(): readonly string[] {
-    return this.#poller?.problems ?? [];
+    const { problems = [], advice = [] } = this.#parts.survey.poller ?? {};
+    return [...(isFirst ? [NO_DATA_MEMBER] : []), this.#waitingFor, ...problems, ...advice].join("; ");
   }
 
   /** This node runs, and knows of no cluster. */
   get isSeeking(): boolean {
     return !this.#closed && this.#parts.control.clusterId === null && this.#founding?.isSeeking === true;
-  }
-
-  /** Somebody has told this node of others. */
-  get hasSeeds(): boolean {
-    return this.#seeds.length > 0 || this.#poller !== null;
   }
 
   /** A member of `clusterId` speaks to this address, though this node has no cluster. @see Founding.spokenTo */
@@ -206,72 +148,39 @@ export class Joining {
     if (this.#speakers.has(key) || this.#speakers.size >= SPEAKERS_MAX) return;
     this.#speakers.set(key, { from, clusterId });
     this.#founding?.spokenTo(from, clusterId, this.#parts.clock.nowMs());
-    this.#drive();
+    this.drive();
   }
 
   start(): void {
     this.#waitingFor = "this node is checking whether an existing cluster expects a member at its address";
     this.#founding = this.#newFounding();
-    this.#poller?.announce(this.#parts.identity().address);
-    this.#poller?.setPace(this.#parts.control.clusterId === null ? "fast" : "slow");
-    this.#resolveForEver();
-    this.#drive();
-  }
-
-  /** This node has entered a cluster. */
-  entered(): void {
-    if (this.#founding !== null) this.#poller?.setPace("slow");
-  }
-
-  /** More seeds, given while running: tried at once, unless this node belongs to a cluster already. Returns a function that withdraws them. */
-  addSeeds(seeds: readonly Address[]): () => void {
-    const news = seeds.filter((seed) => !this.#seeds.some((known) => sameAddress(known, seed)));
-    if (news.length === 0) return () => {};
-    this.#setFixedSeeds([...this.#fixedSeeds, ...news]);
-    return () => this.#setFixedSeeds(this.#fixedSeeds.filter((seed) => !news.includes(seed)));
-  }
-
-  /** Asks the providers and resolves the names now, and resolves when `onSeedsResolved` has had the result. */
-  async refreshSeeds(): Promise<void> {
-    await this.#poller?.refresh();
-    if (!this.#closed) await this.#resolveAll(this.#seeds);
-  }
-
-  #setFixedSeeds(seeds: readonly Address[]): void {
-    if (this.#closed) return;
-    this.#fixedSeeds = seeds;
-    this.#seeds = [...seeds, ...(this.#poller?.addresses ?? [])];
-    this.#listings++;
-    this.#resolveForEver();
-    if (this.#parts.control.clusterId !== null || this.#founding === null) return;
-    this.#founding = this.#newFounding();
-    this.#drive();
+    this.#parts.survey.start(this.#parts.control.clusterId === null ? "fast" : "slow");
+    this.drive();
   }
 
   /** This node has another address: it says so to whoever asks, and the names of the seeds are looked up now. */
   moved(): void {
     if (this.#founding === null || this.#closed) return;
-    this.#poller?.announce(this.#parts.identity().address);
-    if (this.#parts.control.clusterId === null) this.#founding = this.#newFounding();
-    this.#resolveForEver();
-    this.#drive();
+    this.#parts.survey.start(this.#parts.control.clusterId === null ? "fast" : "slow");
+    this.#renew();
   }
 
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
-    this.#resolveTimer?.cancel();
-    this.#poller?.close();
+  }
+
+  /** Begins again with the present seeds and address, unless this node belongs to a cluster already. */
+  #renew(): void {
+    if (this.#parts.control.clusterId !== null || this.#founding === null) return;
+    this.#founding = this.#newFounding();
+    this.drive();
   }
 
   #listed(): void {
-    const { addresses = [], isComplete = true } = this.#poller ?? {};
-    this.#seeds = [...this.#fixedSeeds, ...addresses];
-    this.#listings++;
-    this.#resolver.prune();
-    this.#founding?.seedsListed(this.#seeds, isComplete, this.#parts.clock.nowMs());
-    this.#resolveForEver();
-    this.#drive();
+    const { survey, clock } = this.#parts;
+    this.#founding?.seedsListed(survey.seeds, survey.poller?.isComplete !== false, clock.nowMs());
+    this.drive();
   }
 
   #answer(message: FoundingMessage, speaks: number): FoundingAnswer | Promise<FoundingAnswer> {
@@ -279,20 +188,21 @@ export class Joining {
     if (this.#founding === null || this.#closed)
       throw new CremaError("CREMA_NOT_READY", "this node is starting or closed", { retryable: true });
     const answer = this.#founding.handle(message, control.clusterId, clock.nowMs(), speaks);
-    this.#drive();
+    this.drive();
     return this.#keeping === null ? answer : this.#keeping.then(() => answer);
   }
 
   #newFounding(): Founding {
-    const { identity, options, speaks, random, clock } = this.#parts;
+    const { identity, options, speaks, random, clock, survey, listening, mayFound } = this.#parts;
     const { bootstrap, bootstrapExpect, foundingDelayMs, shards, replicationFactor, keyHash } = options;
-    const isProvided = this.#poller !== null;
+    const isProvided = survey.poller !== null;
     // All founders must build the same map, so this node leaves out the fields that founding messages do not carry.
     const { nodeId, boot, address, name, zone, weight, respPort, httpPort } = identity();
     const onlyJoins = weight === 0 || (isProvided && bootstrap === "auto" && bootstrapExpect === 0);
+    const acceptor = this.#founding?.acceptorState ?? this.#parts.acceptor;
     const founding = new Founding({
       self: { nodeId, boot, address, name, zone, weight, respPort, httpPort },
-      seeds: this.#seeds,
+      seeds: survey.seeds,
       isProvided,
       options: {
         bootstrap: onlyJoins ? "never" : bootstrap,
@@ -307,22 +217,15 @@ export class Joining {
       random: random.fork(),
       nowMs: clock.nowMs(),
       settled: this.#parts.control.clusterId !== null,
-      // Even if the period is over: it must not found a cluster before it has been told who spoke.
-      listens: true,
+      mayFound: () => listening.isOver && mayFound(),
       onPersist: (state) => this.#keep(state),
       // What was promised under the old list of seeds, or in an earlier life, still binds.
-      ...this.#promised(),
+      ...(acceptor === null ? {} : { acceptor }),
     });
-    if (this.#poller?.isComplete === true) founding.seedsListed(this.#seeds, true, clock.nowMs());
+    if (survey.poller?.isComplete === true) founding.seedsListed(survey.seeds, true, clock.nowMs());
     for (const { from, clusterId } of this.#speakers.values())
       founding.spokenTo(from, clusterId, clock.nowMs());
-    if (this.#parts.listening.isOver) founding.listened(clock.nowMs());
     return founding;
-  }
-
-  #promised(): { readonly acceptor?: AcceptorState } {
-    const acceptor = this.#founding?.acceptorState ?? this.#parts.acceptor;
-    return acceptor === null ? {} : { acceptor };
   }
 
   #keep(state: AcceptorState): void {
@@ -335,7 +238,8 @@ export class Joining {
     });
   }
 
-  #drive(): void {
+  /** Takes the next steps. It must be called when the result of `mayFound` may have changed. */
+  drive(): void {
     const founding = this.#founding;
     if (this.#closed || founding === null) return;
     if (!founding.done) founding.membersMet(this.#parts.members(), this.#parts.clock.nowMs());
@@ -358,7 +262,7 @@ export class Joining {
     const atMs = this.#founding?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY;
     if (this.#closed || !Number.isFinite(atMs)) return;
     const delayMs = Math.max(1, atMs - this.#parts.clock.nowMs());
-    this.#timer = this.#parts.clock.setTimer(delayMs, () => this.#drive());
+    this.#timer = this.#parts.clock.setTimer(delayMs, () => this.drive());
   }
 
   #act(founding: Founding, action: FoundingAction): void {
@@ -381,12 +285,12 @@ export class Joining {
     const { calls, clock } = this.#parts;
     const failed = (error: unknown): void => {
       founding.onFailure(id, error instanceof Error ? error.message : String(error), clock.nowMs());
-      this.#drive();
+      this.drive();
     };
     calls.callAddress(to, FOUNDING, message, { needs }).then(({ value, self, speaks }) => {
       const answered = (): void => {
         founding.onAnswer(id, value, self, clock.nowMs(), speaks);
-        this.#drive();
+        this.drive();
       };
       const { identity, seeds, mayFound } = value.from;
       const checked =
@@ -421,14 +325,6 @@ export class Joining {
       level: "info",
       message: `founding cluster ${value.clusterId} with ${alone ? "this node alone" : `${value.voters.length} nodes`}`,
     });
-    const { bootstrap } = this.#parts.options;
-    const name = this.#seeds.find(({ host }) => !isIpAddress(host) && host !== "localhost");
-    if (alone && bootstrap === "auto" && name !== undefined) {
-      const message =
-        `${formatAddress(name)} resolves only to this node: if several nodes share this name, each may ` +
-        "have founded its own cluster; set --bootstrap-expect to the number of nodes on all of them";
-      this.#parts.onReport({ type: "log", level: "warn", message });
-    }
     this.#parts.control.found(value);
   }
 
@@ -447,7 +343,7 @@ export class Joining {
         this.#founding?.joinFailed(reason, this.#parts.clock.nowMs());
     } finally {
       this.#joining = false;
-      this.#drive();
+      this.drive();
     }
   }
 
@@ -480,34 +376,5 @@ export class Joining {
       this.#parts.onReport({ type: code, seed, reason: message });
     }
     this.#parts.onReport({ type: "log", level, message });
-  }
-
-  #resolveForEver(): void {
-    this.#resolveTimer?.cancel();
-    if (this.#closed || !this.hasSeeds) return;
-    this.#resolveTimer = this.#parts.clock.setTimer(RESOLVE_MS, () => this.#resolveForEver());
-    void this.#resolveAll(this.#seeds);
-  }
-
-  /** Each name on its own: a slow one keeps nobody waiting. */
-  async #resolveAll(seeds: readonly Address[]): Promise<void> {
-    const { clock } = this.#parts;
-    const listing = this.#listings;
-    const found = await Promise.all(
-      seeds.map(async (seed) => {
-        // A provider may list hundreds of addresses, which stand for themselves.
-        if (this.#poller !== null && isIpAddress(seed.host)) return [seed];
-        const addresses = await this.#resolver.resolve(seed);
-        if (!this.#closed) this.#founding?.seedsResolved(seed, addresses, clock.nowMs());
-        this.#drive();
-        return addresses;
-      }),
-    );
-    if (this.#closed || listing !== this.#listings) return;
-    const initial = this.#fixedSeeds
-      .filter((seed) => !this.#resolvedSeeds.includes(seed))
-      .flatMap((seed) => found[seeds.indexOf(seed)] ?? []);
-    this.#resolvedSeeds = seeds;
-    this.#parts.onSeedsResolved(found.flat(), initial);
   }
 }

@@ -15,14 +15,12 @@ export class Listening {
   readonly #clock: Clock;
   readonly #turnMs: number;
   #turnsLeft: number;
-  #isHeld: boolean;
   #timer: Timer | null = null;
   #resolve: () => void = () => {};
 
-  /** Begins at once. 0: there is nothing to listen for. With `isHeld`, the moment also lasts until {@link release}. */
-  constructor(clock: Clock, durationMs: number, isHeld = false) {
+  /** Begins at once. 0: there is nothing to listen for. */
+  constructor(clock: Clock, durationMs: number) {
     this.#clock = clock;
-    this.#isHeld = isHeld;
     this.#turnMs = durationMs / TURNS;
     this.#turnsLeft = durationMs > 0 ? TURNS : 0;
     this.over = new Promise((resolve) => {
@@ -32,12 +30,7 @@ export class Listening {
   }
 
   get isOver(): boolean {
-    return this.#turnsLeft === 0 && !this.#isHeld;
-  }
-
-  release(): void {
-    this.#isHeld = false;
-    if (this.isOver) this.#resolve();
+    return this.#turnsLeft === 0;
   }
 
   close(): void {
@@ -46,7 +39,7 @@ export class Listening {
 
   #next(): void {
     if (this.#turnsLeft === 0) {
-      if (this.isOver) this.#resolve();
+      this.#resolve();
       return;
     }
     this.#timer = this.#clock.setTimer(this.#turnMs, () => {

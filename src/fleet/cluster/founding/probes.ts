@@ -6,6 +6,7 @@ import type { Address } from "../../../foundation/base/address.ts";
 import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import { isRefusal } from "../seeds/address-probe.ts";
 import type { FoundingAnswer, FoundingResponder } from "./messages.ts";
 
 const PROBE_INTERVAL_MIN_MS = 200;
@@ -177,7 +178,7 @@ export function isUnheard({ from, failure }: ProbedAddress): boolean {
 
 /** Whether the machine refused the last connection, which shows that no node runs there. Silence could be a partition. */
 export function isVacant(each: ProbedAddress | null): boolean {
-  return each?.failure?.includes("ECONNREFUSED") === true;
+  return isRefusal(each?.failure ?? "");
 }
 
 function isFresh(each: ProbedAddress, nowMs: number): boolean {

@@ -84,8 +84,7 @@ export class SeedList {
     known.resolved = true;
     if (addresses.length === 0) return;
     known.addresses = new Map(addresses.map((address) => [formatAddress(address), address]));
-    const familySix = addresses.filter(({ host }) => host.includes(":")).length;
-    known.slots = Math.max(known.slots, familySix, known.addresses.size - familySix);
+    known.slots = Math.max(known.slots, machinesAmong([...known.addresses.values()]));
   }
 
   /** The seeds that `address` stands for. */
@@ -111,6 +110,12 @@ export class SeedList {
     }
     return open;
   }
+}
+
+/** Counts the machines behind the distinct addresses of one name. An IPv4 and an IPv6 address may be one machine. */
+export function machinesAmong(addresses: readonly Address[]): number {
+  const familySix = addresses.filter(({ host }) => host.includes(":")).length;
+  return Math.max(familySix, addresses.length - familySix);
 }
 
 /** Whether two normalised lists are equal. */

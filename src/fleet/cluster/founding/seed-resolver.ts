@@ -13,11 +13,10 @@ import {
   isWildcardHost,
   sameAddress,
 } from "../../../foundation/base/address.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Machine } from "../../../foundation/ports/machine.ts";
-import { WHO } from "../../../network/transport/call.ts";
 import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
+import { probe } from "../seeds/address-probe.ts";
 import { isIpAddress, SeedList, sameSeeds } from "./seed-list.ts";
 
 /** On the machine itself an answer takes no time. */
@@ -119,18 +118,10 @@ export class SeedResolver implements Resolver {
   }
 
   async #isDeserted(addresses: readonly Address[]): Promise<boolean> {
-    const deserted = await Promise.all(addresses.map((address) => this.#refuses(address)));
-    return deserted.every((each) => each);
-  }
-
-  async #refuses(address: Address): Promise<boolean> {
-    try {
-      await this.#parts.calls.callAddress(address, WHO, null, { timeoutMs: ANSWER_WITHIN_MS });
-      return false;
-    } catch (error) {
-      if (!(error instanceof CremaError)) throw error;
-      return error.code === "CREMA_UNREACHABLE";
-    }
+    const found = await Promise.all(
+      addresses.map((each) => probe(this.#parts.calls, each, ANSWER_WITHIN_MS)),
+    );
+    return found.every(({ type }) => type === "refused");
   }
 
   /** No other name of the list leads to a place of this machine where nobody answers. */

@@ -94,7 +94,7 @@ export class RunningWorker {
   #followMachine(): void {
     const { node } = this.#running;
     const { gaveWay, lost } = this.#link.machineState;
-    if (this.#link.number > 1) node.otherClusters.workerGaveWay(gaveWay);
+    if (this.#link.number > 1) node.otherClusters.bar("worker", gaveWay);
     node.lostWorkers.follow(lost);
   }
 

@@ -153,9 +153,7 @@ describe("a node that starts with the disk of another cluster", () => {
       expect(again.node.notReadyReason()).not.toBeNull();
       expect(await refusal(cluster, again.node.cache.get("key"))).toMatchObject({ code: "CREMA_NOT_READY" });
     }
-    expect(again.node.notReadyReason()).toMatch(
-      /belongs to cluster .*, whose other members are unreachable, but its seed/,
-    );
+    expect(again.node.notReadyReason()).toMatch(/belongs to cluster .*, but its seed/);
     const saidByThen = again.log.length;
     await cluster.run(LONG_MS);
     expect(again.log.slice(saidByThen)).toEqual([]);
@@ -166,7 +164,7 @@ describe("a node that starts with the disk of another cluster", () => {
     }
   });
 
-  test("of several members does not show its old copies either, until one of them answers", async () => {
+  test("of several members does not show its old copies either, even when it meets another of them", async () => {
     const cluster = new VirtualCluster(6);
     const machines = [1, 2, 3];
     for (const machine of machines) await cluster.startDurable(machine, machines, OPTIONS);
@@ -180,8 +178,9 @@ describe("a node that starts with the disk of another cluster", () => {
     await cluster.run(5_000);
     expect(await refusal(cluster, again.node.cache.get("key"))).toMatchObject({ code: "CREMA_NOT_READY" });
     const fellow = await cluster.startDurable(2, [9], OPTIONS);
-    expect(await cluster.until(areReady([again, fellow]), 20_000)).toBe(true);
-    expect(await cluster.settle(again.node.cache.consistentGet("key"))).toBe("of another cluster");
+    await cluster.run(20_000);
+    for (const { node } of [again, fellow])
+      expect(await refusal(cluster, node.cache.get("key"))).toMatchObject({ code: "CREMA_NOT_READY" });
     expect(other.node.notReadyReason()).toBeNull();
   });
 

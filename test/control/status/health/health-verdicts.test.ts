@@ -16,9 +16,9 @@ async function threeNodes() {
 
 test("the status of one node names another that is not ready", async () => {
   const { asked, other, result } = await threeNodes();
-  other.otherClusters.cloneFound("a clone runs");
+  other.otherClusters.bar("worker", "a clone runs");
   expect((await result(asked.view.status())).problems).toEqual(["10.0.0.2:7946 is not ready: a clone runs"]);
-  other.otherClusters.cloneFound(null);
+  other.otherClusters.bar("worker", null);
   expect((await result(asked.view.status())).problems).toBeUndefined();
 });
 

@@ -62,7 +62,7 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
   "not-ready": ({ troubled }) => {
     troubled.standing.isRemoved = true;
   },
-  "cluster-conflict": ({ troubled }) => troubled.otherClusters.cloneFound("a clone runs"),
+  "cluster-conflict": ({ troubled }) => troubled.otherClusters.bar("worker", "a clone runs"),
   "store-failed": ({ troubled }) => {
     troubled.standing.storeFailure = new Error("I/O error");
   },

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { Joining } from "../../../../src/fleet/cluster/founding/joining.ts";
 import { Listening } from "../../../../src/fleet/cluster/founding/listening.ts";
+import { AddressSurvey } from "../../../../src/fleet/cluster/seeds/address-survey.ts";
 import { CLUSTER_VERSION_MAX } from "../../../../src/foundation/base/cluster-version.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
 import { VirtualClock } from "../../../../src/sim/virtual-clock.ts";
@@ -8,7 +9,7 @@ import { identity } from "../virtual-cluster.ts";
 
 test.each([
   ["its address changes", (joining) => joining.moved()],
-  ["it gets a seed", (joining) => joining.addSeeds([{ host: "10.0.0.9", port: 7946 }])],
+  ["it gets a seed", (_, survey) => survey.addSeeds([{ host: "10.0.0.9", port: 7946 }])],
 ])("a node founds once if %s while the decision is written to disk", async (_, interrupt) => {
   const clock = new VirtualClock();
   const self = identity(1);
@@ -21,31 +22,35 @@ test.each([
       control.clusterId = value.clusterId;
     },
   };
+  const survey = new AddressSurvey({
+    fixedSeeds: [],
+    providers: [],
+    clock,
+    resolver: { resolve: async (address) => [address] },
+    advertised: () => self.address,
+    bound: self.address,
+  });
   const joining = new Joining({
     identity: () => self,
-    seeds: [],
-    providers: [],
+    survey,
+    mayFound: () => true,
     options: { bootstrap: "auto", bootstrapExpect: 0, foundingDelayMs: 0, shards: 1, replicationFactor: 3 },
     speaks: CLUSTER_VERSION_MAX,
     clock,
     listening: new Listening(clock, 100),
     random: new Random(1, 0),
-    resolver: { resolve: async (address) => [address] },
-    machine: { names: [], addresses: () => [] },
-    bound: self.address,
     calls: { handle() {}, callAddress: () => new Promise(() => {}) },
     control,
     acceptor: null,
     keepPromise: () => new Promise((resolve) => writes.push(resolve)),
     members: () => [],
-    onSeedsResolved() {},
     onReport() {},
   });
   joining.start();
   await clock.runFor(200);
   expect([writes.length, founded.length]).toEqual([1, 0]);
 
-  interrupt(joining);
+  interrupt(joining, survey);
   for (const finish of writes) finish();
   await clock.runFor(1_000);
   expect(founded).toHaveLength(1);

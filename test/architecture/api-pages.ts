@@ -8,7 +8,7 @@ import { ROOT, readSource } from "./imports.ts";
 
 interface Target {
   readonly require?: { readonly types: string };
-  readonly default: string;
+  readonly import: { readonly default: string };
 }
 const PACKAGE: { readonly exports: Readonly<Record<string, Target>> } = JSON.parse(
   readSource("package.json"),
@@ -22,7 +22,7 @@ export const ENTRY_POINTS = Object.entries(PACKAGE.exports).flatMap(([path, targ
         specifier: `crema-node${path.slice(1)}`,
         page: `${path === "." ? "crema-node" : path.slice(2)}.md`,
         types: join(ROOT, target.require.types),
-        code: join(ROOT, target.default),
+        code: join(ROOT, target.import.default),
       },
 );
 type EntryPoint = (typeof ENTRY_POINTS)[number];

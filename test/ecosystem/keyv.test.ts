@@ -51,6 +51,20 @@ describe.each(Object.entries(RELEASES))("Keyv %s", (release, Keyv) => {
     expect([await listed(users), await listed(orders)]).toEqual([[], [["17", "order"]]]);
   });
 
+  test("neither lists nor clears other namespaces without one of its own", async () => {
+    const [plain, users] = [undefined, "users"].map(
+      (namespace) => new Keyv({ store: new KeyvCrema(node), namespace, useKeyPrefix: false }),
+    );
+    await plain.setMany(["::1", "page:1"].map((key) => ({ key, value: "plain" })));
+    await users.set("17", "user");
+    expect((await listed(plain)).map(([key]) => key)).toEqual(["::1", "page:1"]);
+    await plain.clear();
+    expect([await plain.get(["::1", "page:1"]), await users.get("17")]).toEqual([
+      [undefined, undefined],
+      "user",
+    ]);
+  });
+
   test("keeps namespaces apart in a shared store", async () => {
     const store = new KeyvCrema(node);
     const [users, orders] = ["users", "orders"].map((namespace) => new Keyv({ store, namespace }));

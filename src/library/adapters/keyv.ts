@@ -116,7 +116,7 @@ export class KeyvCrema extends EventEmitter {
   }
 
   /**
-   * Removes the keys of `namespace`; without one, all keys of this store. Rejects with `TypeError` if Keyv 5 instances with different
+   * Removes the keys of `namespace`; without one, those that have none. Rejects with `TypeError` if Keyv 5 instances with different
    * namespaces share this store, because the call does not say which of them has made it.
    */
   async clear(): Promise<void> {
@@ -127,7 +127,7 @@ export class KeyvCrema extends EventEmitter {
     const part = this.#part(this.namespace);
     const start = this.namespace ? `${this.#prefix}:${this.namespace}:` : `${this.#prefix}:`;
     const keys: string[] = [];
-    for await (const key of part.keys()) keys.push(key);
+    for await (const key of this.#keysOf(this.namespace)) keys.push(key);
     // A value that cannot be read is an application's.
     const read = async (key: string): Promise<void> => void (await part.consistentGet(key));
     await readMany(keys, (key) => namingCollision(read(key), start + key, "an entry of Keyv"));
@@ -138,7 +138,7 @@ export class KeyvCrema extends EventEmitter {
   async *iterator<Value>(namespace?: string): AsyncGenerator<[string, Value | undefined], void> {
     const beginning = namespace ? `${namespace}:` : "";
     const addsNamespace = namespace && namespace === this.namespace && !this.#getsPrefixedKeys;
-    for await (const rest of this.#part(namespace).keys()) {
+    for await (const rest of this.#keysOf(namespace)) {
       const value = ((await this.#entries.consistentGet(beginning + rest)) ?? undefined) as Value | undefined;
       if (value === undefined) continue;
       yield [addsNamespace && rest.startsWith(":") ? rest.slice(1) : beginning + rest, value];
@@ -155,6 +155,11 @@ export class KeyvCrema extends EventEmitter {
       if (isRefused) await this.#entries.delete(place);
       throw error;
     }
+  }
+
+  /** Yields the keys below `namespace`. Without one it omits those of the form `namespace::key`, as Keyv's Redis adapter does. */
+  async *#keysOf(namespace: string | undefined): AsyncGenerator<string, void> {
+    for await (const key of this.#part(namespace).keys()) if (namespace || !key.includes("::", 1)) yield key;
   }
 
   #part(namespace: string | undefined): KeyvEntries {

@@ -51,8 +51,8 @@ export interface KeyValue {
   readonly editable: readonly boolean[];
 }
 
-/** The databases that the user may select. */
-export type DatabaseList = readonly { readonly database: number; readonly keys: number }[];
+/** The databases that the user may select. `keys` is null unless the user may read all keys or run `DBSIZE`. */
+export type DatabaseList = readonly { readonly database: number; readonly keys: number | null }[];
 
 export interface PrefixUse {
   readonly prefix: string;

@@ -19,6 +19,7 @@ type SettingsRight = "acl|list" | "acl|setuser" | "acl|deluser" | "config|get" |
 type CremaRight = "crema|status" | "crema|manage" | "crema|backup" | "crema|restore";
 type CommandRight =
   | "scan"
+  | "dbsize"
   | "sync"
   | "get"
   | "set"

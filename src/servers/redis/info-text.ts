@@ -11,8 +11,9 @@ import { REDIS_VERSION } from "../../execution/commands/server/redis-version.ts"
 import { unreachable } from "../../foundation/base/assert.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClientServices } from "./client.ts";
+import { ratioFields } from "./info/info-ratios.ts";
 import { constantFields } from "./info-constants.ts";
-import { peakMemoryBytes, processMemory } from "./process-memory.ts";
+import { processMemory } from "./process-memory.ts";
 import { attachedReplicas, replicationOffset, sourceOf } from "./replicas/replication-state.ts";
 import { redisModeOf } from "./resp-services.ts";
 
@@ -69,7 +70,8 @@ export function infoText(
   for (const section of INFO_SECTIONS) {
     if (!sections.has(section)) continue;
     const title = section === "cpu" ? "CPU" : section.charAt(0).toUpperCase() + section.slice(1);
-    const measured = fieldsOf(section, services, keys).map(([name, value]) => `${name}:${value}`);
+    const fields = fieldsOf(section, services, keys);
+    const measured = [...fields, ...ratioFields(new Map(fields))].map(([name, value]) => `${name}:${value}`);
     texts.push(`${[`# ${title}`, ...measured, ...constantFields(section)].join("\r\n")}\r\n`);
   }
   return texts.join("\r\n");
@@ -164,15 +166,19 @@ function fieldsOf(
   }
 }
 
-/** A save is a BGSAVE on this node. Changes are those of its replicas. */
+/** A save is a BGSAVE or BGREWRITEAOF on this node. Changes are those of its replicas. */
 function saveFields(services: ClientServices): readonly Field[] {
   const { admin } = services;
-  const changes = admin.metrics().counters.cache_commands_changing_total ?? 0;
+  const { counters, gauges } = admin.metrics();
+  const changes = counters.cache_commands_changing_total ?? 0;
+  const running = admin.saves?.isRunning === true ? 1 : 0;
   return [
     ["rdb_changes_since_last_save", Math.max(0, changes - (admin.saves?.savedChanges ?? 0))],
-    ["rdb_bgsave_in_progress", admin.saves?.isRunning === true ? 1 : 0],
+    ["rdb_bgsave_in_progress", running],
     ["rdb_last_save_time", lastSaveSeconds(services)],
-    ["rdb_last_bgsave_status", admin.saves?.hasFailed === true ? "err" : "ok"],
+    ["rdb_last_bgsave_status", admin.saves?.hasFailed === true || gauges.backup_failing === 1 ? "err" : "ok"],
+    ["aof_rewrite_in_progress", running],
+    ["aof_last_write_status", gauges.disk_full === 1 ? "err" : "ok"],
   ];
 }
 
@@ -253,28 +259,29 @@ function workerFields({ workers }: ClientServices): readonly Field[] {
   ];
 }
 
+/** Tools divide `used_memory` by `maxmemory`, so it has only the bytes that count towards that limit. */
 function memoryFields(services: ClientServices): readonly Field[] {
   const { rss, heapUsed, external } = processMemory();
-  const used = heapUsed + external;
+  const allocated = heapUsed + external;
   const { gauges } = services.admin.metrics();
-  const dataset = Math.min(used, gauges.cache_accounted_bytes ?? 0);
+  const used = gauges.cache_accounted_bytes ?? 0;
+  const peak = services.samples.peakWith(used);
+  const dataset = Math.min(used, gauges.cache_replica_bytes ?? used);
   const limit = services.settings.get("maxmemory") ?? "";
   return [
     ["used_memory", used],
     ["used_memory_human", human(used)],
     ["used_memory_rss", rss],
     ["used_memory_rss_human", human(rss)],
-    ["used_memory_peak", peakMemoryBytes()],
-    ["used_memory_peak_human", human(peakMemoryBytes())],
-    ["used_memory_peak_perc", `${((100 * used) / peakMemoryBytes()).toFixed(2)}%`],
+    ["used_memory_peak", peak],
+    ["used_memory_peak_human", human(peak)],
     ["used_memory_overhead", used - dataset],
     ["used_memory_dataset", dataset],
-    ["used_memory_dataset_perc", `${((100 * dataset) / used).toFixed(2)}%`],
     ["total_system_memory", totalmem()],
     ["total_system_memory_human", human(totalmem())],
-    ["mem_fragmentation_ratio", (rss / used).toFixed(2)],
-    ["mem_fragmentation_bytes", rss - used],
-    ["crema_dataset_bytes", gauges.cache_accounted_bytes ?? 0],
+    ["allocator_allocated", allocated],
+    ["mem_fragmentation_bytes", rss - allocated],
+    ["crema_dataset_bytes", used],
     ["crema_dataset_keys", gauges.cache_replica_keys ?? 0],
     ["number_of_cached_scripts", services.scripts.count],
     ["maxmemory", limit],
@@ -285,17 +292,20 @@ function memoryFields(services: ClientServices): readonly Field[] {
 
 function statsFields({
   stats,
-  rate,
+  samples,
   clock,
   admin,
   messages,
   trackingTable,
 }: ClientServices): readonly Field[] {
   const { counters } = admin.metrics();
+  const nowMs = clock.nowMs();
   return [
     ["total_connections_received", stats.connectionsAccepted],
     ["total_commands_processed", stats.requests],
-    ["instantaneous_ops_per_sec", rate.perSecond(stats.requests, clock.nowMs())],
+    ["instantaneous_ops_per_sec", samples.perSecond("requests", nowMs)],
+    ["instantaneous_input_kbps", (samples.perSecond("bytesRead", nowMs) / 1_024).toFixed(2)],
+    ["instantaneous_output_kbps", (samples.perSecond("bytesWritten", nowMs) / 1_024).toFixed(2)],
     ["crema_byte_path_commands", stats.bytePathRequests],
     ["total_net_input_bytes", stats.bytesRead],
     ["total_net_output_bytes", stats.bytesWritten],
@@ -306,7 +316,6 @@ function statsFields({
     ["total_client_processing_events", stats.socketReads],
     ["avg_pipeline_length_sum", stats.requests],
     ["avg_pipeline_length_cnt", stats.socketReads],
-    ["avg_pipeline_length", (stats.requests / Math.max(1, stats.socketReads)).toFixed(2)],
     ["client_output_buffer_limit_disconnections", stats.slowReaders],
     ["expired_keys", counters.cache_expirations_total ?? 0],
     ["evicted_keys", counters.cache_evictions_total ?? 0],

@@ -2,7 +2,6 @@
 
 /** What this process takes of the machine's memory. */
 let latest: NodeJS.MemoryUsage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
-let peakBytes = 0;
 
 /** Linux tells it by a file. While the process may open none, what was so last stands: nobody may fail for a figure. */
 export function processMemory(): NodeJS.MemoryUsage {
@@ -11,11 +10,5 @@ export function processMemory(): NodeJS.MemoryUsage {
   } catch (error) {
     if (!(error instanceof Error && "code" in error && /^E[MN]FILE$/.test(String(error.code)))) throw error;
   }
-  peakBytes = Math.max(peakBytes, latest.heapUsed + latest.external);
   return latest;
-}
-
-/** The most heap and external memory that {@link processMemory} has seen in use. */
-export function peakMemoryBytes(): number {
-  return peakBytes;
 }

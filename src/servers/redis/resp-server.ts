@@ -37,6 +37,7 @@ import { rightsOf } from "./command-rights.ts";
 import { COMMAND_SPECS } from "./command-specs.ts";
 import { CommandTable, type ServerCommand } from "./command-table.ts";
 import { CommandTimes } from "./command-times.ts";
+import { StatSamples } from "./info/stat-samples.ts";
 import { LatencyEvents } from "./latency-events.ts";
 import { listen, type SharedListen } from "./listen.ts";
 import type { Logger } from "./logger.ts";
@@ -45,9 +46,8 @@ import { Monitors } from "./monitors.ts";
 import { PauseGate } from "./pause-gate.ts";
 import type { LongRequests } from "./pipeline/long-requests.ts";
 import { SharedCommits } from "./pipeline/shared-commits.ts";
-import { processMemory } from "./process-memory.ts";
 import { ReplicationStreams } from "./replicas/replication-stream.ts";
-import { RequestRate, SAMPLE_INTERVAL_MS } from "./request-rate.ts";
+import { SAMPLE_INTERVAL_MS } from "./request-rate.ts";
 import { type ConnectionOwner, RespConnection } from "./resp-connection.ts";
 import { type RespLimits, resolveRespLimits } from "./resp-options.ts";
 import type { PipelineOrder } from "./resp-services.ts";
@@ -296,7 +296,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
         },
       ),
       stats: this.stats,
-      rate: new RequestRate(clock.nowMs()),
+      samples: new StatSamples(this.stats, clock.nowMs()),
       moments: new AbsoluteExpiries(),
       scripts: new KnownScripts(),
       turns,
@@ -356,11 +356,11 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     if (sentinel === undefined) this.#sampler = setInterval(() => this.#sample(), SAMPLE_INTERVAL_MS).unref();
   }
 
-  /** For the request rate and the peak memory in INFO. It also ends the monitors of other members that have gone. */
+  /** For the rates and the peak memory in INFO. It also ends the monitors of other members that have gone. */
   #sample(): void {
     this.#remoteMonitors.sweep();
-    this.services.rate.sample(this.stats.requests, this.services.clock.nowMs());
-    processMemory();
+    const { samples, admin, clock } = this.services;
+    samples.sample(admin.metrics().gauges.cache_accounted_bytes ?? 0, clock.nowMs());
   }
 
   close(options: RespCloseOptions = {}): Promise<void> {

@@ -68,6 +68,12 @@ it("a further worker has the next ports, a folder of its own and a part of the b
   });
 });
 
+it("INFO adds neither the ratios of workers nor the memory of their machine", () => {
+  const memory = (used: number, peak: number, share: string) =>
+    `# Memory\r\nused_memory:${used}\r\nused_memory_peak:${peak}\r\nused_memory_peak_perc:${share}\r\ntotal_system_memory:64\r\n`;
+  expect(machineInfo(memory(1, 1, "100.00%"), [memory(1, 3, "33.33%")], String)).toBe(memory(2, 4, "50.00%"));
+});
+
 it("INFO adds counters, and keeps settings", () => {
   const own =
     "# Server\r\nprocess_id:7\r\n\r\n# Memory\r\nused_memory:1\r\nused_memory_human:1B\r\nmaxmemory:9\r\n\r\n# Commandstats\r\ncmdstat_get:calls=1,usec=4,usec_per_call=4.00\r\n";

@@ -423,6 +423,7 @@ export class FakeAdmin implements AdminApi {
   readonly orderedBy: string[] = [];
   left: (NodeId | null)[] = [];
   failure: CremaError | null = null;
+  readonly gauges: Record<string, number> = { groups: 5 };
   counters: Record<string, number> = { "raft entries applied": 0 };
   readonly #listeners = new Set<(event: NodeEvent) => void>();
   readonly #votersPerShard: number;
@@ -520,7 +521,7 @@ export class FakeAdmin implements AdminApi {
   }
 
   metrics(): NodeMetrics {
-    return { counters: this.counters, gauges: { groups: 5 } };
+    return { counters: this.counters, gauges: this.gauges };
   }
 
   /** What other members tell of their figures. */

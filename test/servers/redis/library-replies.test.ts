@@ -163,7 +163,10 @@ describe.each([1, 4])("two nodes with %i shards", (shards) => {
     expect(first.run_id).toMatch(/^[0-9a-f]{40}$/);
     expect([again.run_id === first.run_id, foreign.run_id === first.run_id]).toEqual([true, false]);
     expect(Number(again.used_memory_peak)).toBeGreaterThanOrEqual(Number(again.used_memory));
-    expect(Number(first.mem_fragmentation_ratio)).toBeCloseTo(first.used_memory_rss / first.used_memory, 1);
+    expect(Number(first.mem_fragmentation_ratio)).toBeCloseTo(
+      first.used_memory_rss / first.allocator_allocated,
+      1,
+    );
     expect(Number(first.instantaneous_ops_per_sec)).toBeGreaterThan(0);
   });
 });

@@ -1,5 +1,5 @@
 /**
- * Looks through the keys of the cluster, for people: some at a time.
+ * Looks through the keys of the cluster, for people: some at a time. A response names only keys that its user may read.
  */
 
 import { setImmediate } from "node:timers/promises";
@@ -90,12 +90,15 @@ class KeyBrowser {
     return (await this.#searchIndex(request, after)) ?? (await this.#scan(request, START));
   }
 
-  /** Lists keys in byte order. Returns null if the pattern has no prefix to look up, or if there is no index. */
+  /**
+   * Lists keys in byte order. Returns null if the pattern has no prefix to look up, or if there is no index. A cursor names the last key that
+   * was looked at, so the user must be allowed to read the whole prefix.
+   */
   async #searchIndex(request: HttpRequest, after: string | null): Promise<KeyList | null> {
     const database = databaseIn(request);
     const { prefix, rest } = splitGlob(binaryFromText(request.query("match") ?? "*"));
     const isSuited = rest === "*" || (prefix !== "" && rest.length <= FILTER.patternBytesMax);
-    if (!isSuited) return null;
+    if (!isSuited || !request.caller.mayReadPrefix(prefix)) return null;
     const reads: ShardReads = {
       router: this.#services.shardApi,
       read: (shard, query) => this.#keys.readShard(shard, query),
@@ -133,20 +136,22 @@ class KeyBrowser {
     const database = databaseIn(request);
     const match = request.query("match") ?? "*";
     const pattern = match === "*" ? null : binaryFromText(match);
+    const { caller } = request;
+    const listsAll = pattern === null && caller.mayReadPrefix("");
     const found: string[] = [];
     const { halvings = 0 } = shardMap.layout;
     const [start, startPosition] = cursorIn(cursor, halvings);
     let shard: ShardId | null = shardMap.has(start) ? start : null;
     let position = startPosition;
     for (let asked = 0; asked < QUESTIONS_MAX && shard !== null && found.length < KEYS_WANTED; asked++) {
-      const count = pattern === null ? KEYS_WANTED - found.length : LOOKED_AT_ONCE;
+      const count = listsAll ? KEYS_WANTED - found.length : LOOKED_AT_ONCE;
       const query = { type: "scan", position, count, pattern } as const;
       const reply = await this.#keys.readShard(
         shard,
         database === 0 ? query : { type: "of-database", database, query },
       );
       const [next, keys] = replyArray(reply);
-      found.push(...(replyArray(keys ?? []) as readonly string[]));
+      found.push(...(replyArray(keys ?? []) as readonly string[]).filter((key) => caller.mayRead(key)));
       position = replyNumber(next);
       // The cursor is then outdated, and leads to the start.
       if (this.#services.shardApi.shardMap.hasMergedSince(shardMap)) break;
@@ -168,8 +173,9 @@ class KeyBrowser {
     for (const reply of replies)
       for (const [database, keys] of [reply].flat().entries())
         sums[database] = (sums[database] ?? 0) + Number(keys);
+    const mayCount = caller.mayReadPrefix("") || caller.may("dbsize", "");
     return sums
-      .map((keys, database) => ({ database, keys }))
+      .map((keys, database) => ({ database, keys: mayCount ? keys : null }))
       .filter(({ database }) => database === 0 || caller.may(`select|${database}`, ""));
   }
 

@@ -16,8 +16,11 @@ export const BGREWRITEAOF = defineCommand<Request>({
   summary: "Asynchronously rewrites the append-only file to disk.",
   differences: "Writes a checkpoint of every replica on this node. Refused on a node without a disk.",
   run(request) {
-    if (request.client.services.admin.takeCheckpoints())
+    const { admin } = request.client.services;
+    if (admin.takeCheckpoints()) {
+      // The save reports the progress of these checkpoints in INFO.
+      admin.saves?.begin();
       request.answer(statusForm, "Background append only file rewriting started");
-    else request.refuse("ERR this node has no data directory");
+    } else request.refuse("ERR this node has no data directory");
   },
 });

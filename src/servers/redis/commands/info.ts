@@ -36,7 +36,7 @@ export const INFO = defineCommand<Request>({
   syntax: "[section [section ...]]",
   summary: "Returns information and statistics about the server.",
   differences:
-    "Has fewer fields; `db0` and the other databases count the whole cluster. Crema's own fields begin with `crema_`. `evicted_keys`, `expired_keys`, hits and misses cover the replicas on this node, and `master_repl_offset` counts the writes that these applied. `used_memory_peak` is sampled every second, and `instantaneous_ops_per_sec` covers one to two seconds.",
+    "Has fewer fields; `db0` and the other databases count the whole cluster. Crema's own fields begin with `crema_`. `evicted_keys`, `expired_keys`, hits and misses cover the replicas on this node, and `master_repl_offset` counts the writes that these applied. `used_memory` has the bytes that count towards `maxmemory`, and its peak is sampled every second. The `instantaneous_` rates cover one to two seconds.",
   run(request) {
     const sections = wantedSections(request.args.slice(1));
     if (!sections.has("keyspace")) {

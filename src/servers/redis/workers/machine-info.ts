@@ -1,11 +1,13 @@
 /** Adds up the `INFO` texts of a machine's workers, so that its counters do not depend on which worker has the connection. */
 
+import { ratioFields } from "../info/info-ratios.ts";
+
 /** Sections that describe the machine's clients and work. */
 export const SUMMED_SECTIONS = ["clients", "memory", "stats", "cpu", "commandstats", "errorstats"] as const;
 
 /** Fields that are not summed: settings, and counts that every worker already reports in full. */
 const NOT_SUMMED =
-  /^(?:maxclients|maxmemory|pubsub_(?:channels|patterns)|pubsubshard_channels|number_of_cached_scripts)/;
+  /^(?:maxclients|maxmemory|total_system_memory|mem_allocator|pubsub_(?:channels|patterns|live)|pubsubshard_channels|number_of_cached_scripts)/;
 
 /** Adds the metrics in `others` to the INFO text `own`. `others` contain only {@link SUMMED_SECTIONS}. */
 export function machineInfo(
@@ -21,11 +23,8 @@ export function machineInfo(
       if (!NOT_SUMMED.test(name)) total?.set(name, before === undefined ? value : sum(before, value));
     }
   }
-  const memory = sections.get("# Memory");
-  if (memory?.has("mem_fragmentation_ratio")) {
-    const ratio = Number(memory.get("used_memory_rss")) / Number(memory.get("used_memory"));
-    memory.set("mem_fragmentation_ratio", ratio.toFixed(2));
-  }
+  for (const fields of sections.values())
+    for (const [name, value] of ratioFields(fields)) fields.set(name, value);
   const text = (title: string, fields: ReadonlyMap<string, string>): string => {
     const lines = [...fields].map(([name, value]) => {
       const shown = name.endsWith("_human") ? human(Number(fields.get(name.replace(/_human$/, "")))) : value;

@@ -169,10 +169,40 @@ test("a user sees what the rules allow", async () => {
   expect(types.sort()).toEqual([
     ["app:1", "string"],
     ["app:list", "list"],
-    ["secret", null],
   ]);
   expect((await fixture.fetch("/keys/app:1")).status).toBe(200);
   expect((await fixture.fetch("/keys/?key=secret")).status).toBe(403);
   expect(await fixture.json("/keys/app:list")).toMatchObject({ status: 403, body: { code: "NOT_ALLOWED" } });
   expect((await fixture.fetch("/status")).status).toBe(403);
+});
+
+test("no page, cursor or count tells a user about the keys of others", async () => {
+  await fixture.server.close();
+  const users = new Users(rightsOf(COMMAND_SPECS));
+  const rules = ["reset", "on", "nopass", "~app:*", "%R~shared:*", "%W~inbox:*", "+scan"];
+  expect(users.set("default", rules)).toBeNull();
+  fixture = await openHttpDoor({ more: { users } });
+  const own = Array.from({ length: 150 }, (_, at) => `app:${at}`);
+  const others = Array.from({ length: 150 }, (_, at) => `apple:${at}`);
+  for (const key of [...own, ...others, "shared:1", "inbox:1"]) await set(key);
+  const expected = {
+    "*": [...own, "shared:1"],
+    "app*": own,
+    "app:*": own,
+    "*:1": ["app:1", "shared:1"],
+    "apple:*": [],
+  };
+  for (const [match, keys] of Object.entries(expected)) {
+    const found: string[] = [];
+    for (let cursor: string | null = "0.0"; cursor !== null; ) {
+      const answer: KeyList = await list(match, cursor);
+      found.push(...answer.keys.map(({ key }) => key));
+      cursor = answer.cursor;
+      if (cursor?.startsWith("k."))
+        expect(own).toContain(Buffer.from(cursor.slice(2), "base64url").toString());
+    }
+    expect(found.sort(), match).toEqual(keys.toSorted());
+  }
+  expect((await list("apple:*", `k.${Buffer.from("apple:1").toString("base64url")}`)).keys).toEqual([]);
+  expect((await fixture.json("/databases")).body).toEqual([{ database: 0, keys: null }]);
 });

@@ -159,8 +159,9 @@ test("searches for keys run eight at a time, and one that has waited too long is
   const route = keyBrowserRoutes({ shardApi: door, requestTimeoutMs: 5_000 }).find(
     ({ path }) => path === "/keys",
   );
+  const caller = { mayReadPrefix: () => true };
   const search = () =>
-    route.run({ query: (name) => (name === "cursor" ? "0.1" : null) }).then(
+    route.run({ caller, query: (name) => (name === "cursor" ? "0.1" : null) }).then(
       () => "found",
       ({ code }) => code,
     );

@@ -68,7 +68,29 @@ describe("INFO", () => {
     expect(await field("errorstats", "crema_errors")).toBe("refused=2,failed=0");
     expect(await field("errorstats", "errorstat_ERR")).toBe("count=2");
     expect(Number(await field("stats", "total_net_input_bytes"))).toBeGreaterThan(100);
-    expect(Number(await field("memory", "used_memory"))).toBeGreaterThan(1_000_000);
+    expect(Number(await field("memory", "allocator_allocated"))).toBeGreaterThan(1_000_000);
+    for (const name of ["instantaneous_input_kbps", "instantaneous_output_kbps"])
+      expect(Number(await field("stats", name))).toBeGreaterThan(0);
+  });
+
+  test("counts as used only the memory that maxmemory limits", async () => {
+    const used = () =>
+      Promise.all(["", "_peak", "_peak_perc"].map((end) => field("memory", `used_memory${end}`)));
+    expect(await used()).toEqual(["0", "0", "0.00%"]);
+    use.admin.gauges.cache_accounted_bytes = 4_000;
+    expect(await used()).toEqual(["4000", "4000", "100.00%"]);
+    use.admin.gauges.cache_accounted_bytes = 1_000;
+    expect(await used()).toEqual(["1000", "4000", "25.00%"]);
+  });
+
+  test.each([
+    ["aof_last_write_status", "disk_full"],
+    ["rdb_last_bgsave_status", "backup_failing"],
+  ])("has %s:err during %s", async (name, gauge) => {
+    use.admin.gauges[gauge] = 1;
+    expect(await field("persistence", name)).toBe("err");
+    use.admin.gauges[gauge] = 0;
+    expect(await field("persistence", name)).toBe("ok");
   });
 
   test("tells what went for want of room and of use, and what the limits are", async () => {

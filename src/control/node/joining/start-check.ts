@@ -150,9 +150,11 @@ export class StartCheck {
     return this.#decision?.type !== "wait" && this.#deps.node.control.clusterId !== null;
   }
 
-  /** Whether the node has returned with a cluster for which no seed has responded yet. */
-  get #isInDoubt(): boolean {
-    return this.#stored !== null && !this.#isConfirmed;
+  /** The seeds that may still show that a returning node is in the wrong cluster. There are none once a seed has confirmed it. */
+  get #doubtfulSeeds(): readonly Address[] {
+    const map = this.#deps.node.control.map ?? this.#stored;
+    if (map !== null && (this.#stored === null || this.#isConfirmed) && this.#open === null) return [];
+    return this.#deps.survey.addresses.filter((seed) => this.#foundAt(seed, map).found !== "self");
   }
 
   #decide(): void {
@@ -184,15 +186,11 @@ export class StartCheck {
     const { node, survey } = this.#deps;
     const seeds = new Set(survey.addresses.map(formatAddress));
     const remembered = this.#remembered();
-    const addresses = [...remembered, ...survey.addresses].map((address, at) => ({
+    const was = (address: Address) => (this.#formerAddresses.includes(address) ? "self" : "peer");
+    const addresses: readonly SurveyedAddress[] = [...remembered, ...survey.addresses].map((address, at) => ({
       address: formatAddress(address),
       isSeed: seeds.has(formatAddress(address)),
-      was:
-        at >= remembered.length
-          ? null
-          : this.#formerAddresses.includes(address)
-            ? ("self" as const)
-            : ("peer" as const),
+      was: at < remembered.length ? was(address) : null,
       ...this.#foundAt(address, map),
     }));
     const decision = decideStart({
@@ -285,7 +283,7 @@ export class StartCheck {
 
   #schedule(): void {
     const { node, survey } = this.#deps;
-    const pace = this.#isSettled && !this.#isInDoubt ? "settled" : "waiting";
+    const pace = this.#isSettled && this.#doubtfulSeeds.length === 0 ? "settled" : "waiting";
     const pauseMs = PAUSE_MS[node.otherClusters.isChecking ? "brief" : pace];
     this.#timer?.cancel();
     if (node.lifecycle.isClosed || (this.#isSettled && !survey.hasSeeds)) return;
@@ -295,11 +293,11 @@ export class StartCheck {
   #seedsToAsk(): readonly Address[] {
     const { node, survey } = this.#deps;
     const { map } = node.control;
-    const asked = survey.addresses.filter(
-      (seed) => map === null || this.#isInDoubt || !this.#isKnownMember(seed),
-    );
+    const unknown = survey.addresses.filter((seed) => !this.#isKnownMember(seed));
     const mayHaveClones = this.#stored !== null && map !== null && sizeOf(map) !== "many";
-    if (asked.length < survey.addresses.length && !mayHaveClones) return [];
+    const watched = unknown.length === survey.addresses.length || mayHaveClones ? unknown : [];
+    const doubtful = this.#doubtfulSeeds;
+    const asked = doubtful.length > 0 ? doubtful : watched;
     const from = this.#seedsAsked % Math.max(1, asked.length);
     const count = SEEDS_ASKED_MAX[this.#isSettled ? "settled" : "waiting"];
     this.#seedsAsked += count;

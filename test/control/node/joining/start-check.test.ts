@@ -1,6 +1,6 @@
 /** Whole nodes in virtual time, whose starts could hide, double or empty a cluster. */
 // @tier main-compute
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
 import { VolatileNoteFile } from "../../../../src/foundation/ports/note-file.ts";
 import { VirtualCluster } from "../../../support/virtual-cluster.ts";
@@ -107,6 +107,20 @@ describe("members with disks whose seed founds another cluster", () => {
     await cluster.run(30_000);
     expect([again, third].map(({ node }) => node.otherClusters.refusal)).toEqual([null, null]);
   });
+});
+
+test("a node that is its own only seed probes it rarely after its return", async () => {
+  const cluster = new VirtualCluster(9);
+  const options = { ...OPTIONS, seeds: [NAME], bootstrapExpect: 1, advertise: "10.0.0.99" };
+  const resolver = { resolve: async () => [cluster.address(1)] };
+  const first = await cluster.startDurable(1, [], options, { resolver });
+  expect(await cluster.until(() => isReady(first), 5_000)).toBe(true);
+  cluster.kill(first);
+  const again = await cluster.startDurable(1, [], options, { resolver });
+  expect(await cluster.until(() => isReady(again), 5_000)).toBe(true);
+  const calls = vi.spyOn(again.node.calls, "callAddress");
+  await cluster.run(60_000);
+  expect(calls.mock.calls.filter(([, { name }]) => name === "node.who").length).toBeLessThanOrEqual(16);
 });
 
 describe("the default directory of a store that has run alone", () => {

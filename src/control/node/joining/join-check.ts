@@ -70,9 +70,14 @@ export class JoinCheck {
     if ((await this.#ask(address)).durability === "disk") throw this.#needDisk(address, []);
   }
 
-  /** Whether this node may give up its own empty cluster for that of `address`, which nobody has named. Rejects if nobody responds. */
-  async mayFollow(address: Address): Promise<boolean> {
-    return this.#presetRefusal(await this.#ask(address)) === null;
+  /**
+   * Whether this node may give up its own empty cluster for that of `address`, which nobody has named. Rejects if nobody responds, or
+   * if that cluster admits no member now, unless it `hasClaim` to this node's address. A node that refuses requests admits none.
+   */
+  async mayFollow(address: Address, hasClaim: boolean): Promise<boolean> {
+    const named = await this.#ask(address);
+    if (named.obstacle !== null && !hasClaim) throw new CremaError("CREMA_NOT_READY", named.obstacle);
+    return this.#presetRefusal(named) === null;
   }
 
   async #ask(address: Address): Promise<NamedNode> {

@@ -153,7 +153,7 @@ export class OtherClusters {
     }
     this.#isCheckingPreset = true;
     void joinCheck
-      .mayFollow(successor)
+      .mayFollow(successor, this.#owner !== null)
       .catch(noResponse)
       .then((mayFollow) => {
         this.#isCheckingPreset = false;

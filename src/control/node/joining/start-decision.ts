@@ -158,10 +158,11 @@ function decideServing(facts: StartFacts, own: OwnCluster): StartDecision {
     );
   if (own.isListening || (directory !== null && isInDoubt && (!facts.isListed || seeds.some(isUnasked))))
     return check("whether its address or its seeds now belong to another cluster");
-  const isUnanswered = hasPossiblePeer(facts) && !seeds.some(({ found }) => found === "no-cluster");
-  if (directory === "default" && own.size === "alone" && isInDoubt && isUnanswered)
+  // A seed without a cluster may join this one, but not each of its copies.
+  const mayBeJoined = !own.hasMoved && seeds.some(({ found }) => found === "no-cluster");
+  if (directory === "default" && own.size === "alone" && isInDoubt && hasPossiblePeer(facts) && !mayBeJoined)
     return wait(
-      `this node's default data directory holds cluster ${clusterId}, which never had another machine, and no seed responds. ` +
+      `this node's default data directory holds cluster ${clusterId}, which never had another machine, and no seed responds for it. ` +
         `To join the cluster of the seeds, delete the directory. To serve this one without them, ${FORCE}`,
     );
   return { type: "resume" };

@@ -167,6 +167,19 @@ describe("the default directory of a store that has run alone", () => {
     expect(await cluster.settle(moved.node.cache.consistentGet("key"))).toBe("value");
   });
 
+  test("is not taken over by an empty seed when it is a clone, and serves neither cluster", async () => {
+    const cluster = new VirtualCluster(10);
+    const clone = await (await triedStore(cluster))(2, "clone", [9]);
+    const seed = cluster.start(9, [], OPTIONS);
+    seed.node.hooks.onGiveUp = vi.fn();
+    await cluster.run(90_000);
+    expect(seed.node.hooks.onGiveUp).not.toHaveBeenCalled();
+    expect(clone.node.notReadyReason()).toContain("but its seed");
+    cluster.kill(seed);
+    cluster.start(9, [], { ...OPTIONS, bootstrap: "never" });
+    expect(await cluster.until(() => isReady(clone), 20_000)).toBe(false);
+  });
+
   test("waits for the seeds that it is given later, which then join it", async () => {
     const cluster = new VirtualCluster(8);
     const first = await (await triedStore(cluster))(1, "builder", [1, 2, 3]);

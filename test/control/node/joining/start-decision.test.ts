@@ -181,6 +181,24 @@ test("a moved default directory that could serve alone stays closed until a poss
   );
 });
 
+test("a moved default directory that has always been alone serves only once a possible peer has confirmed it", () => {
+  check(
+    factsWithCluster(),
+    (facts) => {
+      const { directory, hasMoved, size, isConfirmed } = facts.own;
+      return (
+        directory === "default" &&
+        hasMoved &&
+        size === "alone" &&
+        !isConfirmed &&
+        !isAlone(facts) &&
+        !isForced(facts)
+      );
+    },
+    ({ type }) => type !== "resume",
+  );
+});
+
 test("a disk that has moved resumes if it has no possible peer, needs a majority anyway, or was named by the user", () => {
   check(
     factsWithCluster(),

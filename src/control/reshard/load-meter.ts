@@ -15,6 +15,9 @@ import type { Payload } from "../../storage/shard/log-op-spec.ts";
 import { logOpSpec } from "../../storage/shard/log-op-table.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { querySpec } from "../../storage/shard/query-table.ts";
+import { stepsOf } from "../../storage/shard/transactions/batch-part.ts";
+import { batchOf } from "../../storage/shard/transactions/keys-of.ts";
+import { carryPart } from "../../storage/shard/transactions/transaction.ts";
 
 /** The event loop's utilisation is measured over at least this time. */
 const WINDOW_MS_MIN = 400;
@@ -132,7 +135,14 @@ export class RequestSample implements RequestListener {
     for (let at = 0; at < commands.length && !this.isComplete; at += STRIDE) {
       const { session, command } = commands[at] as SessionOp;
       // The leader's own commands, such as the removal of expired keys, have no session.
-      if (session !== 0) this.#note((payload) => logOpSpec(command).carry(command, payload, this.#commands));
+      if (session === 0) continue;
+      const requests = batchOf(command)?.requests;
+      if (requests === undefined)
+        this.#note((payload) => logOpSpec(command).carry(command, payload, this.#commands));
+      for (const request of requests ?? [])
+        this.#note((payload) =>
+          carryPart({ steps: stepsOf(request), conditions: [] }, payload, this.#commands),
+        );
     }
   }
 

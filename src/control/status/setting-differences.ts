@@ -111,7 +111,6 @@ function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): P
       ? []
       : [["--fsync", options.dataDir === null ? "no disk" : options.fsync.replace(/:.*/, "")] as const]),
     ["--gossip", options.gossip],
-    ["--pipeline-order", options.pipelineOrder],
     ["--rebalance-moves", String(options.rebalanceMovesMax)],
     ...(options.shards === "auto" && shardMode === "auto"
       ? ([

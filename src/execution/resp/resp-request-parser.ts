@@ -74,6 +74,8 @@ const scanned = new ArgumentBytes();
 
 /** Reads requests as clients send them: arrays of bulk strings, or inline. @see https://redis.io/docs/latest/develop/reference/protocol-spec */
 export class RespRequestParser {
+  /** Whether the input has further bytes behind the small request that is being handled. */
+  hasMore = false;
   readonly #limits: RespParserLimits;
   readonly #onRequest: (args: string[]) => void;
   readonly #onBytes: ((args: ArgumentBytes) => ByteVerdict) | null;
@@ -213,10 +215,12 @@ export class RespRequestParser {
     if (result !== "complete")
       return result === "cut-in-argument" && scanned.isLong ? CUT_IN_LONG_ARGUMENT : INCOMPLETE;
     const { end } = scanned;
+    this.hasMore = end < input.length;
     const verdict = onBytes(scanned);
+    if (verdict === "declined") this.#onRequest(scanned.strings());
+    this.hasMore = false;
     // The handler may have taken the following requests too, as it does with a whole transaction.
     if (verdict === "taken") return scanned.end;
-    if (verdict === "declined") this.#onRequest(scanned.strings());
     return verdict === "deferred" ? DEFERRED : end;
   }
 

@@ -28,8 +28,6 @@ const SHOWN_BYTES = 128;
 export interface SpanWriter extends FieldWriter {
   /** As `latin1`, for `length` bytes at `start` of `view`. */
   span(view: DataView, start: number, length: number): void;
-  /** Appends fields that are already encoded. */
-  raw(bytes: Uint8Array): void;
 }
 
 /**

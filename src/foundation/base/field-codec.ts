@@ -21,10 +21,14 @@ export interface FieldWriter {
   bool(value: boolean): void;
   latin1(text: string): void;
   hex64(id: NodeId | BootNonce): void;
+  /** Appends fields that are already encoded. */
+  raw(bytes: Uint8Array): void;
 }
 
 /** Every method refuses bytes that do not encode such a field. */
 export interface FieldReader {
+  /** Returns the byte that lies `skipped` bytes ahead, without reading it. It is undefined behind the end. */
+  peek(skipped: number): number | undefined;
   u8(): number;
   varint(): number;
   signed(): number;

@@ -531,16 +531,13 @@ export const NODE_OPTIONS = Object.freeze({
     scope: "machine",
     meaning: "request timeout, including forwarding and retries",
   }),
-  /**
-   * The order in which pipelined Redis commands take effect. `redis`: as they were sent. `shard`: only within
-   * each shard, which is faster for bulk loads. `CLIENT ORDER` overrides this for one connection.
-   */
+  /** Has no effect: with either value, pipelined Redis commands take effect as they were sent. */
   pipelineOrder: choice(["redis", "shard"], {
     flag: "pipeline-order",
     group: "process",
     scope: "machine",
     placeholder: "order",
-    meaning: "of pipelines: redis (as sent) or shard (per shard)",
+    meaning: "no effect: redis and shard both keep the order of pipelines",
   }),
   /**
    * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks.

@@ -154,6 +154,11 @@ export class ByteReader {
     return this.raw(this.count(1, bytesMax));
   }
 
+  /** @see FieldReader.peek */
+  peek(skipped: number): number | undefined {
+    return skipped < this.remaining ? this.#buffer[this.offset + skipped] : undefined;
+  }
+
   /** A view on the next `length` bytes. */
   raw(length: number): Uint8Array {
     const at = this.#take(length);

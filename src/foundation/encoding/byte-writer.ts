@@ -238,12 +238,6 @@ export class ByteWriter {
     this.#buffer[at + 3] = value;
   }
 
-  /** Removes `count` bytes at `offset`. Nothing may be borrowed. */
-  remove(offset: number, count: number): void {
-    this.#buffer.copyWithin(offset, offset + count, this.#length);
-    this.#length -= count;
-  }
-
   /** What was written from `start` on, as a view that stays valid until the next call on this writer. */
   view(start = 0): Uint8Array {
     if (this.#lentBytes !== 0) throw brokenInvariant("what is borrowed is taken in pieces");

@@ -6,7 +6,7 @@
 import { CremaError } from "../../foundation/base/errors.ts";
 import { NO_SHARD, type ShardId } from "../../foundation/base/ids.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
-import type { ReadChecker, RequestApi } from "../../requests/contracts/request-api.ts";
+import type { PipelineApi, ReadChecker, RequestApi } from "../../requests/contracts/request-api.ts";
 import { valueError } from "../../requests/replica/request-limits.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
 import { type LogOp, NO_TTL } from "../../storage/shard/log-op.ts";
@@ -54,6 +54,10 @@ export class BoundKeys implements RequestApi {
 
   get shardMap(): ShardMap {
     return this.#shardApi.shardMap;
+  }
+
+  get pipelines(): PipelineApi | undefined {
+    return this.#shardApi.pipelines;
   }
 
   get readChecks(): ReadChecker | undefined {

@@ -13,9 +13,6 @@ import type {
   WaitingCall,
 } from "../../storage/shard/shard-api.ts";
 
-/** Every replica computes and stores the reply to a read in the log. If a reply may be larger, a later write waits for the read instead. */
-export const LOGGED_REPLY_BYTES_MAX = 4 * 1024;
-
 /**
  * Routes requests to shards. The requests of one node to one shard are executed in the order of submission, even across retries and changes of
  * leader. A linearizable read sees every write submitted before it, answered or not. It may also see later writes, so a caller that promises
@@ -26,6 +23,8 @@ export interface RequestApi extends ShardApi {
   readonly byBytes?: ByteRequests | undefined;
   /** Absent where reads are answered at once, as on a read replica. */
   readonly readChecks?: ReadChecker | undefined;
+  /** Absent where a request costs no round trip. */
+  readonly pipelines?: PipelineApi | undefined;
   transact(
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[],
@@ -44,12 +43,44 @@ export interface RequestApi extends ShardApi {
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
 }
 
+/** Sends consecutive requests of a connection together, on any shards. @see docs/decisions/0083-order-across-shards.md */
+export interface PipelineApi {
+  /** Whether {@link open} may be called now. */
+  readonly isAvailable: boolean;
+  /** Begins a run, which is sent at the end of this turn or later. Its caller must have no unanswered request, and send none beside it. */
+  open(timeoutMs: number): PipelineRun;
+  /** Returns the effort of `call` by the replica of `shard` on this node, or 0 without one. @see ShardCommand.effort */
+  effortOfCall(shard: ShardId, call: CommandInvocation): number;
+  /** Returns the effort that the script `name` has lately had there. It is infinite if that is unknown. */
+  effortOfScript(shard: ShardId, name: string): number;
+}
+
+/** Requests that take effect in the order in which they were added, each with its own outcome. No sink is called before its `add` returns. */
+export interface PipelineRun {
+  /** The effort of the requests so far, which the caller adds up. */
+  effort: number;
+  /** Whether a further request with `effort` may be added. It may have up to 256 KiB and 512 steps. */
+  takes(effort: number): boolean;
+  /** Adds the write, read or transaction that `encode` makes of `source`. Returns false, with no effect, if `encode` does. */
+  add<Source>(
+    shard: ShardId,
+    isWrite: boolean,
+    encode: (source: Source, to: SpanWriter) => boolean,
+    source: Source,
+    sink: ReplySink,
+  ): boolean;
+  /** Adds a request whose reply is an array of those of `steps`. If there are several, no limit must be able to refuse one of them. */
+  addSteps(steps: readonly TransactionStep[], sink: ReplySink): void;
+  /** Adds a transaction without conditions. Returns false, with no effect, if it is too large, or spans shards and could exceed a limit. */
+  addTransaction(steps: readonly TransactionStep[], sink: ReplySink): boolean;
+}
+
 /** Stands for the mark of a read that cannot be checked. */
 export const NO_MARK = -1;
 
 /** Checks whether a linearizable read has returned the state at the moment when it was sent. @see routing/read-checks.ts */
 export interface ReadChecker {
-  /** Returns the mark for a read that is sent now, or {@link NO_MARK}. */
+  /** Returns the mark for a read that is sent now. */
   markOf(shard: ShardId): number;
   /** Whether it is known at once that no key has changed between `mark` and the reads that have their replies. */
   isShardUnchanged(shard: ShardId, mark: number): boolean;
@@ -88,16 +119,8 @@ export interface ByteRequests extends StringSource {
     timeoutMs: number,
     sink: ReplySink,
   ): boolean;
-  /**
-   * Gives the read that was sent for `sink` in this turn a place in the log, so that it cannot see the writes that follow. It becomes a
-   * transaction of one step, and gets the reply of that. Returns false, with no effect, if the read has left, or if it is long. The local
-   * replica judges that, and without one `seemsShort` does.
-   */
-  moveToLog(shard: ShardId, sink: ReplySink, seemsShort: boolean): boolean;
   /** Answers `sink` with `reply` and the long strings that it refers to, or calls `repeat` if one is gone. `repeat` is null for a transaction. */
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
-  /** Returns the effort of `call` by the replica of `shard` on this node, or 0 without one. @see ShardCommand.effort */
-  effortHere(shard: ShardId, call: CommandInvocation): number;
   /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */
   raiseReadFloor(shard: ShardId): void;
   /** The reads that use a lease. Absent while read leases are off. */

@@ -16,6 +16,7 @@ import type { LogOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../storage/shard/log-op-table.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { querySpec } from "../../storage/shard/query-table.ts";
+import { batchOf } from "../../storage/shard/transactions/keys-of.ts";
 import type { StringValue } from "../../storage/store/value-table.ts";
 
 /** Adds up what a request carries and remembers the first thing that is beyond a limit. One serves all: nothing waits in between. */
@@ -63,6 +64,8 @@ export function queryBytes(query: Query): number {
 
 /** Bytes of the keys and values that `command` carries. */
 export function commandBytes(command: LogOp): number {
+  const encoded = batchOf(command)?.encoded;
+  if (encoded !== undefined) return encoded.bytes.length;
   measure.begin();
   logOpSpec(command).carry(command, measure, IGNORE_KEYS);
   return measure.bytes;

@@ -27,6 +27,7 @@ import type { LateReply, Reply } from "../../storage/shard/reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "../../storage/shard/scripts/script-runner.ts";
 import type { ShardState } from "../../storage/shard/shard-state.ts";
 import type { ChildShardState } from "../../storage/shard/split/shard-splitter.ts";
+import { NO_OWN_PARTS, type OwnParts } from "../../storage/shard/transactions/own-parts.ts";
 import { encodeClockMarks } from "../../storage/shard-codec/clock-marks-codec.ts";
 import { type Batch, decodeBatch, encodeRules } from "../../storage/shard-codec/log-op-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../storage/shard-codec/snapshot-codec.ts";
@@ -75,6 +76,7 @@ export interface ShardHost {
   readonly hasImmutableEntries: boolean;
   /** @see CacheMachine.countsLoggedReads */
   readonly countsLoggedReads: () => boolean;
+  readonly ownParts: OwnParts;
   /** The rules of the entries that this replica proposes as leader; null outside a node. */
   rulesOf(pendingBytes: number): EntryRules | null;
   /** The clock marks for those entries; null: the logged ones are recent enough. */
@@ -108,6 +110,7 @@ export const NO_HOST: ShardHost = Object.freeze({
   isWatched: () => true,
   hasImmutableEntries: false,
   countsLoggedReads: () => true,
+  ownParts: NO_OWN_PARTS,
   rulesOf: () => null,
   marksOf: () => null,
   onCommands() {},
@@ -237,6 +240,7 @@ export class ShardMachine implements StateMachine<Reply> {
     if (this.#next === null) this.#turns?.begins("apply", "");
     this.#held.begin(data.length, this.#host.isWatched());
     this.cache.countsLoggedReads = this.#host.countsLoggedReads;
+    this.cache.ownParts = this.#host.ownParts;
     const batch =
       this.#next !== null && this.#nextIndex === index
         ? this.#next

@@ -37,7 +37,7 @@ const OPS_DURING_HOLD: ReadonlySet<LogOp["type"]> = new Set([
 /** Whether `op` may change what a backup holds. */
 export function needsBackup(op: LogOp): boolean {
   if (op.type === "run-script" || op.type === "call-function") return !op.order.isReadOnly;
-  if (op.type === "transaction" || op.type === "prepare" || op.type === "commit")
+  if (op.type === "transaction" || op.type === "pipeline" || op.type === "prepare" || op.type === "commit")
     return op.steps.some(({ command }) => command !== null && needsBackup(command));
   return !OPS_DURING_HOLD.has(op.type);
 }

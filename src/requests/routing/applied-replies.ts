@@ -17,6 +17,7 @@ import type { BatchQueue } from "./batches/batch-queue.ts";
 const SELF_CONTAINED: ReadonlySet<LogOp["type"]> = new Set([
   "call-function",
   "end-waits",
+  "pipeline",
   "run-script",
   "transaction",
 ]);

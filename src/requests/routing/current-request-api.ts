@@ -19,7 +19,7 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "../../storage/shard/shard-api.ts";
-import type { ByteRequests, ReadChecker, RequestApi } from "../contracts/request-api.ts";
+import type { ByteRequests, PipelineApi, ReadChecker, RequestApi } from "../contracts/request-api.ts";
 
 export class CurrentRequestApi implements RequestApi {
   current: RequestApi;
@@ -34,6 +34,10 @@ export class CurrentRequestApi implements RequestApi {
 
   get byBytes(): ByteRequests | undefined {
     return this.current.byBytes;
+  }
+
+  get pipelines(): PipelineApi | undefined {
+    return this.current.pipelines;
   }
 
   get readChecks(): ReadChecker | undefined {

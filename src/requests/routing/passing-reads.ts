@@ -68,12 +68,9 @@ export class PassingReads {
   }
 
   #note(request: PendingRequest): void {
-    const { origin, followsOwnRequest } = request.sink;
+    const { origin } = request.sink;
     if (request.kind !== "write") {
-      const keys =
-        followsOwnRequest === true
-          ? null
-          : keysOf({ type: "ask", query: request.query as Query }, this.#commands);
+      const keys = keysOf({ type: "ask", query: request.query as Query }, this.#commands);
       // A write of any key may remove a load guard.
       const byKey = this.#written.lastWriteOf(
         keys?.length && !keys.some((key) => key.startsWith(GUARD_PREFIX)) ? keys : null,

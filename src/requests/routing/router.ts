@@ -4,7 +4,6 @@
  */
 
 import type { ArgumentBytes, SpanWriter } from "../../foundation/base/argument-bytes.ts";
-import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import {
   ANY_SHARD,
@@ -34,7 +33,7 @@ import type {
   WaitingCall,
 } from "../../storage/shard/shard-api.ts";
 import type { SingleOp, Step } from "../../storage/shard/transactions/step.ts";
-import { type ByteRequests, type EmbeddedApi, LOGGED_REPLY_BYTES_MAX } from "../contracts/request-api.ts";
+import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
 import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { AppliedEntry } from "../replica/shard-machine.ts";
@@ -45,6 +44,7 @@ import { Lanes, SWEEP_MS } from "./lanes.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import { Downloads, mayReturnLongString } from "./long-strings/downloads.ts";
 import { barredError, type CommandNumber, closedError, overloadError } from "./pending-request.ts";
+import { Pipelines } from "./pipelines/pipelines.ts";
 import { ReadChecks } from "./read-checks.ts";
 import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
 import { LeasedReads } from "./replica-reads/leased-reads.ts";
@@ -90,6 +90,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** Calls of clients that wait until somebody writes. */
   readonly #waits: BlockingCalls;
   readonly readChecks: ReadChecks;
+  readonly pipelines: Pipelines;
   /** For transactions, which finish what they have begun. */
   readonly writes: ShardWrites;
   /** The locks that this process holds or waits for. */
@@ -168,16 +169,21 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.prefixes = new CrossShardPrefixes(clock);
     this.#done = new CompletedTransactions(this.writes, clock);
     this.#promised = new PromisedParts(this.writes, clock, node.commands);
+    this.pipelines = new Pipelines({
+      node,
+      clock,
+      router: this,
+      writes: this.writes,
+      lanes: this.#lanes,
+      downloads: this.#downloads,
+      prefixes: this.prefixes,
+      completed: this.#done,
+    });
     node.forwarding.onLayout = (version) => this.noteLayout(version);
   }
 
   get shardMap(): ShardMap {
     return this.#layout.map;
-  }
-
-  /** The cluster version, on a member. */
-  get version(): VersionGate | undefined {
-    return this.#node.version;
   }
 
   /** Draws traces of what is asked here, and of what this node serves; null: nobody does. */
@@ -262,21 +268,8 @@ export class Router implements EmbeddedApi, ByteRequests {
     return true;
   }
 
-  moveToLog(shard: ShardId, sink: ReplySink, seemsShort: boolean): boolean {
-    const cache = this.#node.shards.machine(shard)?.cache;
-    const isShort = (query: Query): boolean =>
-      cache === undefined
-        ? seemsShort
-        : !cache.takesLong(query) && cache.valueBytesOf(query) <= LOGGED_REPLY_BYTES_MAX;
-    return this.#batchesOf(shard)?.moveToLog(sink, isShort) === true;
-  }
-
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void {
     this.#downloads.complete(reply, timeoutMs, sink, repeat);
-  }
-
-  effortHere(shard: ShardId, call: CommandInvocation): number {
-    return this.#node.shards.machine(shard)?.cache.effortOf({ type: "call", ...call }) ?? 0;
   }
 
   raiseReadFloor(shard: ShardId): void {
@@ -328,9 +321,14 @@ export class Router implements EmbeddedApi, ByteRequests {
     const sink = steps.some(({ command, query }) => mayReturnLongString(command ?? query))
       ? this.#downloads.completing(caller, timeoutMs, null)
       : caller;
-    const { spanningRequests } = caller;
-    const job =
-      spanningRequests === undefined ? { steps, conditions } : { steps, conditions, spanningRequests };
+    // A connection sends nothing beside a transaction, whereas other callers may rely on the order of the lanes.
+    if (
+      caller.origin !== undefined &&
+      conditions.length === 0 &&
+      this.pipelines.transact(steps, timeoutMs, sink)
+    )
+      return;
+    const job = { steps, conditions };
     let refused = this.#refusal();
     if (refused === null && !this.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
       refused = startTransaction(this, job, timeoutMs, sink);
@@ -436,6 +434,7 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   /** The replica of `shard` on this node has applied `entry`, which has `term`. */
   onApplied(shard: ShardId, entry: AppliedEntry, term: number): void {
+    this.pipelines.parts.onApplied(shard, entry.index);
     this.#lanes.find(shard)?.onApplied(entry, term);
     this.#waits.onApplied(shard);
   }
@@ -464,6 +463,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.locks.close();
     this.#done.close();
     this.#promised.close();
+    this.pipelines.parts.close();
     this.#waits.close(closedError(null));
     this.#lanes.failAll(closedError);
   }

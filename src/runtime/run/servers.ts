@@ -137,7 +137,7 @@ export class Servers {
       ...(world.worker === undefined ? {} : { workers: world.worker, listen: world.worker.listen }),
     };
     if (respPort !== null) {
-      const { pipelineOrder, sentinelPort, sentinelName } = options;
+      const { sentinelPort, sentinelName } = options;
       const { openRespServer } = await import("../../servers/redis/resp-server.ts");
       const certificate = await CertificateFiles.open(
         { cert: options.respTlsCert, key: options.respTlsKey, ca: options.respTlsCa },
@@ -166,7 +166,6 @@ export class Servers {
           },
           clusterEnabled: options.clusterEnabled,
         },
-        pipelineOrder,
         users: access.users,
         userStore: access.store,
       };

@@ -2,6 +2,7 @@
  * Stands between one connection with a user login and the replicas of this node. A request passes only if the user's rules allow it, and if
  * every session, transaction, ticket and wait that it names belongs to this client. The check precedes the log, so replicas know no users.
  */
+
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { Identity } from "../../network/transport/format/handshake-codec.ts";
@@ -15,6 +16,7 @@ import type { TicketName } from "../../storage/shard/locks/lock-records.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
+import { batchOf } from "../../storage/shard/transactions/keys-of.ts";
 import type { TransactionId } from "../../storage/shard/transactions/transaction-id.ts";
 import { decodeSessionOp } from "../../storage/shard-codec/log-op-codec.ts";
 import {
@@ -154,6 +156,8 @@ export class UserRequests implements RequestTarget {
   #denialOfNames(shard: ShardId, command: LogOp): Denial {
     const { node, boot } = this.#client;
     if ("owner" in command && command.owner !== boot) return FOREIGN;
+    // The end of a batch also applies those of other senders.
+    if (batchOf(command) !== undefined || "after" in command) return "only members send batches";
     if (ticketsIn(command).some(({ owner }) => owner !== boot)) return FOREIGN;
     switch (command.type) {
       case "open-session":

@@ -24,7 +24,6 @@ import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { ShardApi } from "../../storage/shard/shard-api.ts";
 import { isOfSuspendedUser, refusalOfAccess, SUSPENDED } from "./access-check.ts";
 import type { ServerCommand } from "./command-table.ts";
-import { runLoggedRead } from "./pipeline/logged-read.ts";
 import type { Request } from "./request.ts";
 
 /** A client that has asked for another database may believe to have it, for libraries send on without looking at the answer. */
@@ -51,7 +50,6 @@ export function admit(request: Request, failure: CremaError | null): void {
     request.enter(database);
     client.tracking?.starts(request);
     if (failure !== null) request.fail(failure);
-    else if (!request.writes && request.footprint.path === "log") runLoggedRead(request);
     else request.run();
   }
   const { monitors, shardApi } = client.services;

@@ -16,7 +16,7 @@ import type { PushedConnection } from "./messages/push-line.ts";
 import { Subscriber } from "./messages/subscriber.ts";
 import type { PausedConnection } from "./pause-gate.ts";
 import type { RedisReplica, ReplicaConnection, ReplicaWishes } from "./replicas/redis-replica.ts";
-import type { PipelineOrder, RespServices } from "./resp-services.ts";
+import type { RespServices } from "./resp-services.ts";
 import type { ClientTracking } from "./tracking/client-tracking.ts";
 import type { Transaction } from "./transactions/transaction.ts";
 
@@ -93,7 +93,6 @@ export class Client {
   libraryVersion = "";
   version: 2 | 3 = 2;
   #consistency: Consistency = "linearizable";
-  order: PipelineOrder;
   replyMode: ReplyMode = "on";
   noEvict = false;
   /** It has asked for the slot map, as a cluster client does. */
@@ -148,7 +147,6 @@ export class Client {
     this.connectedAtMs = services.shardApi.wallMs();
     this.lastRequestAtMs = this.connectedAtMs;
     this.rate = new RecentRate(services.clock.nowMs());
-    this.order = services.pipelineOrder;
   }
 
   /** Who keeps what it reads has to have what the shard had when changes began to be told. */
@@ -189,7 +187,6 @@ export class Client {
     this.name = "";
     this.user = this.services.users.whoeverComes;
     this.#consistency = "linearizable";
-    this.order = this.services.pipelineOrder;
     this.replyMode = "on";
     this.noEvict = false;
     this.wantsDatabase = false;

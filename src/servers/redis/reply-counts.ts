@@ -74,7 +74,7 @@ export class ReplyCounts {
       const command = { entry, answeredMs, sent: request.received, sentLengths: request.sentLengths };
       recordLateCommand(this.#client, command, startedMs, this.#nowMs);
     }
-    if (request.kind === "script") countCommands(this.#client, countsTextOf(request.value));
+    if (entry.name === "evalsha") countCommands(this.#client, countsTextOf(request.value));
     if (transaction !== null)
       for (const step of transaction.steps) services.stats.recordBytePath(step.entry, tookMs, 1);
   }

@@ -12,7 +12,7 @@ import { plainForm, type ReplyForm } from "../../execution/commands/replies/repl
 import type { LongArguments } from "../../execution/resp/long-arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../foundation/base/ids.ts";
-import { NO_MARK } from "../../requests/contracts/request-api.ts";
+import { NO_MARK, type PipelineRun } from "../../requests/contracts/request-api.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { EncodingLimits, Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
@@ -28,7 +28,7 @@ import type { Client } from "./client.ts";
 import { scanFilter } from "./cluster/served-slots.ts";
 import type { CommandEntry, ServerCommand } from "./command-table.ts";
 import { describeCommand } from "./late-commands.ts";
-import { EXCLUSIVE, type Footprint, type Path } from "./pipeline/footprint.ts";
+import type { Path } from "./pipeline/connection-order.ts";
 import type { Outcome } from "./resp-stats.ts";
 
 /** What a long string in a reply counts as. That throttles a pipeline of such reads, whereas its full length would close the connection. */
@@ -38,8 +38,8 @@ export interface RequestOwner {
   /** The request that has no unanswered request of its connection before it. */
   readonly oldestRunning?: Request | null;
   settled(request: Request): void;
-  /** A running request goes on by `path`, which later requests have to respect. */
-  reroute?(request: Request, path: Path): void;
+  /** A running request leaves its path, so later requests have to wait for it. */
+  reroute?(request: Request): void;
   /** Calls `resend` when all earlier requests are answered. */
   resendInTurn?(request: Request, resend: () => void): void;
 }
@@ -65,8 +65,10 @@ export class Request extends CommandCall implements CommandContext {
   /** Where its commands and queries go instead of the client's shards: they are steps of a transaction. */
   steps: ShardApi | null = null;
   /** Set before it starts. */
-  footprint: Footprint = EXCLUSIVE;
-  /** The shard that has all its keys, or `ANY_SHARD`. The general path sets it only where the order across shards needs it. */
+  path: Path = "exclusive";
+  /** The run that it is part of, which keeps its order. */
+  inRun: PipelineRun | null = null;
+  /** The shard that has all its keys, or `ANY_SHARD`. */
   shard: ShardId = ANY_SHARD;
   /** The mark of a read that may run beside reads of other shards. @see ReadChecker */
   mark = NO_MARK;
@@ -74,10 +76,8 @@ export class Request extends CommandCall implements CommandContext {
   isBeingChecked = false;
   /** The next younger request of the connection. */
   next: Request | null = null;
-  /** Whether it is a read that a queued write would have to wait for. null: the queue has not looked ahead. */
-  precedesWrite: boolean | null = null;
   /**
-   * Whether this read after READONLY runs as a linearizable one, because its key has an unanswered write. The lane orders it behind that
+   * Whether this read after READONLY runs as a linearizable one, because its connection has an unanswered write. It then follows that
    * write, whereas a local read would have to wait, and would stop the pipeline.
    */
   followsWrite = false;
@@ -167,12 +167,8 @@ export class Request extends CommandCall implements CommandContext {
     return this.client.services.settings.encodings.trimmedEntries;
   }
 
-  get origin(): object | undefined {
-    return this.client.order === "shard" ? undefined : this.client;
-  }
-
-  get followsOwnRequest(): boolean {
-    return this.origin === undefined && this.owner.oldestRunning !== this;
+  get origin(): object {
+    return this.client;
   }
 
   get timeoutMs(): number {
@@ -216,7 +212,12 @@ export class Request extends CommandCall implements CommandContext {
 
   /** Only the oldest request of a connection may overtake the lane, which holds the earlier requests of any other. */
   get mayOvertake(): boolean {
-    return !this.writes && this.consistency === "linearizable" && this.owner.oldestRunning === this;
+    return (
+      !this.writes &&
+      this.inRun === null &&
+      this.consistency === "linearizable" &&
+      this.owner.oldestRunning === this
+    );
   }
 
   readOn(shard: ShardId, query: Query, form: ReplyForm): void {
@@ -267,8 +268,7 @@ export class Request extends CommandCall implements CommandContext {
   }
 
   holdKeys(): void {
-    if (this.writes && !this.settled && this.footprint.path === "log")
-      this.owner.reroute?.(this, "multi-step");
+    if (this.writes && !this.settled && this.path === "log") this.owner.reroute?.(this);
   }
 
   isAbandoned(): boolean {
@@ -278,6 +278,9 @@ export class Request extends CommandCall implements CommandContext {
   onLateRead(): void {
     this.hasReadLate = true;
   }
+
+  /** Sets {@link sent} and {@link args}, if the request has only its bytes so far. */
+  decode(): void {}
 
   /** Discards the reply of a read, and runs it again. */
   repeat(): void {
@@ -335,7 +338,8 @@ export class Request extends CommandCall implements CommandContext {
     if (this.followsWrite) {
       // The client has asked only for a local read, which a replica may answer although the shard has no leader.
       this.followsWrite = false;
-      this.owner.reroute?.(this, "unordered");
+      this.steps = null;
+      this.owner.reroute?.(this);
       this.owner.resendInTurn?.(this, () => this.run());
       return;
     }
@@ -350,8 +354,8 @@ export class Request extends CommandCall implements CommandContext {
   #raiseReadFloors(): void {
     const { shardApi } = this.client.services;
     const requests = shardApi.byBytes;
-    if (requests !== undefined)
-      for (const key of this.footprint.keys ?? []) requests.raiseReadFloor(shardApi.shardOf(key));
+    for (const shard of this.shard === ANY_SHARD ? shardApi.shardMap.ids : [this.shard])
+      requests?.raiseReadFloor(shard);
   }
 
   #settle(): void {

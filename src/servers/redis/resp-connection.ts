@@ -114,6 +114,7 @@ export class RespConnection
   /** The claim for the requests that are being read, wait for their replies, or are queued in a transaction. */
   readonly #claim: TransitClaim;
   /** Whether the claim has covered the request that is being read. */
+  #takesBytes = true;
   #isRequestGranted = false;
   /** The large replies that have arrived and wait behind earlier ones. */
   readonly #heldReplies = new Map<Request, HeldReply<Reply>>();
@@ -209,6 +210,10 @@ export class RespConnection
     return this.outputHighWaterBytes - this.#unsent.bytes - this.#socket.writableLength;
   }
 
+  get hasMoreInput(): boolean {
+    return this.#parser.hasMore;
+  }
+
   get writesInPart(): boolean {
     return this.#longAnswer !== null;
   }
@@ -241,7 +246,7 @@ export class RespConnection
   /** Takes no more requests, answers those it has, then closes. Idempotent. */
   finish(): void {
     while (this.#hasDeferred) {
-      this.#queue.decode();
+      this.#takesBytes = false;
       this.#parse(NO_BYTES);
     }
     if (this.#finishing) return;
@@ -574,12 +579,12 @@ export class RespConnection
   /** Returns whether the output waits for the rest of its pipeline or transaction. A write to the socket costs more than several requests. */
   #withholdOutput(): boolean {
     if (this.#withholding === "due" || this.#hasMore) return false;
-    const { oldest, isEncoded } = this.#queue;
+    const oldest = this.#queue.oldestRunning;
     const expectsMore =
       this.#hasDeferred ||
-      (isEncoded
-        ? oldest?.startedMs === this.#unsentSinceMs
-        : this.#queue.oldestRunning?.entry.name === "exec");
+      (oldest instanceof ByteRequest || oldest?.inRun != null
+        ? oldest.startedMs === this.#unsentSinceMs
+        : oldest?.entry.name === "exec");
     if (
       !expectsMore ||
       this.#writer.length === 0 ||
@@ -651,7 +656,7 @@ export class RespConnection
   }
 
   #parse(chunk: Uint8Array): void {
-    this.#bytePath.beginInput(this.#arrivedMs, this.#parser.deferredBytes > 0);
+    this.#bytePath.beginInput(this.#arrivedMs);
     const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
     if (error !== null && !this.#finishing) this.#rejectProtocol(error);
   }
@@ -731,7 +736,8 @@ export class RespConnection
   /** Offers the byte path a request that the parser has received whole. */
   #takeBytes(args: ArgumentBytes): ByteVerdict {
     this.#isRequestGranted = false;
-    if (this.#finishing || this.#subscriptions !== "known" || this.#overdue === "next") return "declined";
+    if (!this.#takesBytes || this.#finishing || this.#subscriptions !== "known" || this.#overdue === "next")
+      return "declined";
     return this.#bytePath.take(args);
   }
 

@@ -45,12 +45,10 @@ import { MessageTexts } from "./messages/message-texts.ts";
 import { Monitors } from "./monitors.ts";
 import { PauseGate } from "./pause-gate.ts";
 import type { LongRequests } from "./pipeline/long-requests.ts";
-import { SharedCommits } from "./pipeline/shared-commits.ts";
 import { ReplicationStreams } from "./replicas/replication-stream.ts";
 import { SAMPLE_INTERVAL_MS } from "./request-rate.ts";
 import { type ConnectionOwner, RespConnection } from "./resp-connection.ts";
 import { type RespLimits, resolveRespLimits } from "./resp-options.ts";
-import type { PipelineOrder } from "./resp-services.ts";
 import { RespStats } from "./resp-stats.ts";
 import { type TlsCertificate, type TlsHandler, TlsListener } from "./resp-tls.ts";
 import { KnownScripts } from "./scripts/known-scripts.ts";
@@ -143,7 +141,6 @@ export interface RespServerOptions {
   /** One deadline for everything a request sets in motion. Default 5,000 ms. */
   readonly requestTimeoutMs?: number;
   /** Default `shard`. */
-  readonly pipelineOrder?: PipelineOrder;
   /** Who may come in, and do what. Default: everybody may do everything. */
   readonly users?: Users;
   /** Where they are kept. Default: nowhere. */
@@ -308,12 +305,10 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       times: new CommandTimes(),
       monitors: new Monitors(),
       pause: new PauseGate(clock),
-      sharedCommits: new SharedCommits(options.shardApi, clock, requestTimeoutMs),
       replicationStreams: new ReplicationStreams(),
       logger: options.logger,
       clients: this.#clients,
       requestTimeoutMs,
-      pipelineOrder: options.pipelineOrder ?? "redis",
       cremaVersion: options.cremaVersion,
       port: () => this.#address.port,
     };

@@ -26,7 +26,6 @@ import type { MessageTexts } from "./messages/message-texts.ts";
 import type { PushLimits } from "./messages/push-line.ts";
 import type { Monitors } from "./monitors.ts";
 import type { PauseGate } from "./pause-gate.ts";
-import type { SharedCommits } from "./pipeline/shared-commits.ts";
 import type { ReplicationStreams } from "./replicas/replication-stream.ts";
 import type { RespStats } from "./resp-stats.ts";
 import type { KnownScripts } from "./scripts/known-scripts.ts";
@@ -37,13 +36,6 @@ import type { TrackingTable } from "./tracking/tracking-table.ts";
 export function redisModeOf({ mode, settings }: RespServices): RespServices["mode"] | "cluster" {
   return mode === "standalone" && settings.clusterEnabled === "yes" ? "cluster" : mode;
 }
-
-/**
- * The order in which the requests of a connection take effect.
- * - `redis`: as they were sent, on any number of shards.
- * - `shard`: as they were sent within each shard.
- */
-export type PipelineOrder = "redis" | "shard";
 
 export interface RespServices {
   /** A Sentinel port has no data, so every authenticated user may use all its commands and channels. */
@@ -80,13 +72,11 @@ export interface RespServices {
   readonly times: CommandTimes;
   readonly monitors: Monitors;
   readonly pause: PauseGate;
-  readonly sharedCommits: SharedCommits;
   readonly replicationStreams: ReplicationStreams;
   readonly logger: Logger;
   /** One deadline for everything a request sets in motion. */
   readonly requestTimeoutMs: number;
   /** What clients get that do not ask for another one. */
-  readonly pipelineOrder: PipelineOrder;
   /** The version of crema, for people. */
   readonly cremaVersion: string;
   /** The port the door listens on. */

@@ -13,7 +13,9 @@ import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { CacheMachine, type CacheStatistics } from "../../storage/shard/cache-machine.ts";
 import type { SessionOp } from "../../storage/shard/log-op.ts";
 import { DEFAULT_CACHE_OPTIONS } from "../../storage/shard/options.ts";
-import type { DecideOp } from "../../storage/shard/transactions/two-phase-ops.ts";
+import type { CommandNumber } from "../../storage/shard/sessions/session.ts";
+import { nameOfTransaction } from "../../storage/shard/transactions/transaction-id.ts";
+import type { DecideOp, EndOp } from "../../storage/shard/transactions/two-phase-ops.ts";
 import { decodeBatch } from "../../storage/shard-codec/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
@@ -131,6 +133,7 @@ const NOTHING_COUNTED: CacheStatistics = new CacheMachine().statistics;
 /** The sessions of one group, as its entries make them. Every entry is looked at once: by whoever applies it first. */
 class Books {
   readonly #sessions = new Map<number, Session>();
+  readonly #endNumbers = new Map<string, CommandNumber>();
   readonly #outcomes = new IndexTail<Outcome>();
   #lastIndex = 0;
   #lastId = 0;
@@ -190,7 +193,22 @@ class Books {
     if (session.applied.has(sequence)) return "replayed";
     if (command.type === "decide") this.#decide(command);
     session.applied.add(sequence);
+    if (command.type === "prepare" && command.endNumber?.session === id)
+      this.#endNumbers.set(nameOfTransaction(command.id), command.endNumber);
+    if (command.type === "end") this.#end(command);
     return "applied";
+  }
+
+  /** The part of a batch stores its reply for the `end` of its sender, whichever command applies it. */
+  #end({ id, commits, after = [] }: EndOp): void {
+    const ended = [id];
+    for (let at = 0; commits && at < after.length; at += 2)
+      ended.push({ shard: id.shard, session: after[at] as number, sequence: after[at + 1] as number });
+    for (const name of ended.map(nameOfTransaction)) {
+      const number = this.#endNumbers.get(name);
+      this.#endNumbers.delete(name);
+      if (commits && number !== undefined) this.#sessions.get(number.session)?.applied.add(number.sequence);
+    }
   }
 
   /** What has not committed by now is answered from memory when it comes: it was refused. */

@@ -18,7 +18,7 @@ import type { RedisConnection } from "./redis-port.ts";
 const ORDERED_PREFIX = "redis-ordered:";
 const ROUNDS_MAX = 12;
 const READS_MAX = 60;
-/** Short rows run in waves, and long ones as runs. */
+/** A connection sends its first pipeline in waves, and later ones as runs. */
 const LENGTHS = [2, 3, 3, 8, 12];
 
 export class OrderedKeys {

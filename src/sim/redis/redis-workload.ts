@@ -18,6 +18,7 @@ import type { Life } from "../life.ts";
 import type { Feature } from "../mix/features.ts";
 import { pick } from "../pick.ts";
 import { ClusterUser } from "./cluster-user.ts";
+import { ContendedCounters } from "./contended-counters.ts";
 import { mismatch, type Operation, outcomeOfReply, textOf } from "./operation.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
 import { PrivateKeys, TIGHT_SCRIPT_STEPS } from "./private-keys.ts";
@@ -33,14 +34,7 @@ const DRAWS_MAX = 4;
 const FIRST_DATABASE = 4;
 const FIELD_TTL_MS_MAX = 300;
 const SHOWN_OPERATIONS = 25;
-const MODES = [
-  "READWRITE",
-  "READWRITE",
-  "CLIENT ORDER SHARD",
-  "CLIENT ORDER SHARD",
-  "READWRITE",
-  "CLIENT TRACKING ON NOLOOP OPTIN",
-];
+const MODES = ["READWRITE", "READWRITE", "READWRITE", "CLIENT TRACKING ON NOLOOP OPTIN"];
 const EXPIRING_HASH = `${SHARED_PREFIX}expiring`;
 /** Limits with which a new connection runs as many requests at once as one that has had small replies for a while. */
 const WIDE_LIMITS = { outputHighWaterBytes: 2 ** 36, outputBytesMax: 2 ** 40 };
@@ -66,7 +60,7 @@ export class RedisWorkload {
   readonly #counters = new SharedCounters();
   /** The keys whose contents are known, each with its last operations for the failure report. */
   readonly #histories = new Map<PrivateKeys, string[]>();
-  readonly #ordered = new Set<OrderedKeys>();
+  readonly #ordered = new Set<OrderedKeys | ContendedCounters>();
   readonly #idle: PrivateKeys[] = [];
   readonly #inFlight = new Set<Promise<unknown>>();
   #lastId = 0;
@@ -103,9 +97,7 @@ export class RedisWorkload {
       const connection = this.#connect(life);
       this.#histories.set(keys, []);
       const operations = number % 2 === 0 ? keys.drawBurst() : keys.draw();
-      // In the default order a burst is one transaction, so only this order sends transactions behind single writes.
-      const prelude = number % 4 === 0 ? [expecting("CLIENT ORDER SHARD")] : [];
-      void this.#exchange(connection, keys, [...prelude, ...operations, ...keys.audit()]).then(() => {
+      void this.#exchange(connection, keys, [...operations, ...keys.audit()]).then(() => {
         this.#histories.delete(keys);
         connection.reset();
       });
@@ -137,23 +129,40 @@ export class RedisWorkload {
     );
     for (const life of lives) void this.#runClient(this.#connect(life), admin, competes);
     if (!competes) void this.#checkOrder(admin, lives.slice(0, 2));
+    else if (!this.#ordered.values().some((keys) => keys instanceof ContendedCounters))
+      void this.#checkContention(lives);
     return `clients of ${lives.map(({ name }) => name).join(", ")} send pipelines`;
   }
 
   /** Checks that clients of `readers` see the pipelines of a client of `writer` in order. */
-  async #checkOrder(writer: Life, readers: readonly Life[]): Promise<void> {
-    const { fleet, random, onViolation } = this.#deps;
-    const keys = new OrderedKeys(++this.#lastId, random, fleet.clock);
-    const writing = this.#connect(writer);
-    const reading = readers.map((life) => this.#connect(life));
-    const running = keys.run(writing, reading);
+  #checkOrder(writer: Life, readers: readonly Life[]): Promise<void> {
+    const keys = new OrderedKeys(++this.#lastId, this.#deps.random, this.#deps.fleet.clock);
+    return this.#check(keys, [writer, ...readers], ([first, ...others]) =>
+      keys.run(first as RedisConnection, others),
+    );
+  }
+
+  /** Checks that clients of `lives` which use the same counters get replies that one server could give. */
+  #checkContention(lives: readonly Life[]): Promise<void> {
+    const keys = new ContendedCounters(++this.#lastId, this.#deps.random, this.#deps.fleet.clock);
+    return this.#check(keys, lives, (connections) => keys.run(connections));
+  }
+
+  /** Calls `run` with a new connection to each of `lives`, and reports the violation with which it resolves. */
+  async #check(
+    keys: OrderedKeys | ContendedCounters,
+    lives: readonly Life[],
+    run: (connections: readonly RedisConnection[]) => Promise<string | null>,
+  ): Promise<void> {
+    const connections = lives.map((life) => this.#connect(life));
+    const running = run(connections);
     this.#ordered.add(keys);
     this.#inFlight.add(running);
     const violation = await running;
     this.#inFlight.delete(running);
     this.#ordered.delete(keys);
-    for (const connection of [writing, ...reading]) connection.reset();
-    if (violation !== null) onViolation(violation, writer);
+    for (const connection of connections) connection.reset();
+    if (violation !== null) this.#deps.onViolation(violation, lives[0] as Life);
   }
 
   #lowerStepLimit(admin: Life): void {

@@ -31,6 +31,7 @@ import { brokenLinks } from "./network/broken-links.ts";
 import { healthVerdicts } from "./network/health-verdicts.ts";
 import { leasesInRecovery, readLeases } from "./network/read-leases.ts";
 import { staleReplicas } from "./network/stale-replicas.ts";
+import { stalledBatches } from "./network/stalled-batches.ts";
 import { majorityUnlisted, providerInPartition } from "./network/trusted-provider.ts";
 import { newcomerDies } from "./newcomer-dies.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
@@ -127,6 +128,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   bulkReaders,
   bulkWriters,
   bulkPipelines,
+  stalledBatches,
   keyRanges,
   powerCut,
   onePowerCut,

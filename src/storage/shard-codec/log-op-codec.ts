@@ -8,7 +8,7 @@
  */
 
 import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
-import type { FieldWriter } from "../../foundation/base/field-codec.ts";
+import { type FieldWriter, readList } from "../../foundation/base/field-codec.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
 import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -16,7 +16,7 @@ import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import { type EntryRules, UNVERSIONED_RULES } from "../../storage/shard/current-entry.ts";
 import { LIMIT_SCALE_MAX } from "../../storage/shard/limit-scale.ts";
-import type { SessionOp } from "../../storage/shard/log-op.ts";
+import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec, logOpSpecOfTag } from "../../storage/shard/log-op-table.ts";
 import { hasEntryShare } from "../../storage/shard/metering/entry-share.ts";
 import { COMMAND, QUERY } from "../../storage/shard/transactions/step.ts";
@@ -25,9 +25,17 @@ import type { ClockMarks } from "../../storage/store/clock-marks.ts";
 import { EncodedCall } from "../shard/execution/encoded-call.ts";
 import { CALL } from "../shard/ops/call.ts";
 import { RUN_SCRIPT } from "../shard/ops/scripts.ts";
+import {
+  type BatchRequest,
+  nestedTransaction,
+  PIPELINE,
+  readBatchPart,
+  readBatchRequest,
+} from "../shard/transactions/batch-part.ts";
 import type { StageOp } from "../shard/transactions/stage-op.ts";
-import { readStep, type SingleOp } from "../shard/transactions/step.ts";
-import { readPart, type TransactionOp } from "../shard/transactions/transaction.ts";
+import { readStep, type SingleOp, type Step } from "../shard/transactions/step.ts";
+import { type Part, readPart } from "../shard/transactions/transaction.ts";
+import { COMMIT_BATCH, readBatchCommit, readBatchPrepare } from "../shard/transactions/two-phase-ops.ts";
 import { decodeClockMarks } from "./clock-marks-codec.ts";
 import { readEncodedWrite } from "./encoded-write-codec.ts";
 
@@ -186,17 +194,45 @@ export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = 
   const session = reader.varint();
   const sequence = reader.varint();
   const lowWater = reader.varint();
-  const inPlace =
-    source === null
-      ? null
-      : source[reader.offset] === TRANSACTION
-        ? readTransaction(reader, source)
-        : readInPlace(reader, source, 0);
+  const inPlace = source === null ? null : readOpInPlace(reader, source);
   if (inPlace !== null) return { session, sequence, lowWater, command: inPlace };
   const tag = reader.u8();
   const spec = logOpSpecOfTag(tag);
   if (spec === undefined) reader.fail(`command with unknown tag ${tag}`);
   return { session, sequence, lowWater, command: spec.read(reader, tag) };
+}
+
+/** Returns null, with no effect, if no part of the operation can stay encoded. */
+function readOpInPlace(reader: ByteReader, source: Uint8Array): LogOp | null {
+  const tag = source[reader.offset] ?? 0;
+  if (tag !== TRANSACTION && (tag < PIPELINE || tag > COMMIT_BATCH)) return readInPlace(reader, source, 0);
+  reader.u8();
+  if (tag === TRANSACTION) return { type: "transaction", ...readEncodedPart(reader, source) };
+  const inEntry = (): readonly BatchRequest[] => readRequests(reader, source, reader.count(2));
+  if (tag === PIPELINE) return { type: "pipeline", ...readBatchPart(reader, inEntry) };
+  if (tag === COMMIT_BATCH) return readBatchCommit(reader, inEntry);
+  // A prepared part outlives its entry.
+  return readBatchPrepare(reader, (bytes) => {
+    if (bytes === 0) return readList(reader, 2, readBatchRequest);
+    const count = reader.count(2);
+    const copy = Buffer.from(reader.raw(bytes));
+    const own = new ByteReader(copy);
+    const requests = readRequests(own, copy, count);
+    own.expectEnd();
+    return requests;
+  });
+}
+
+function readRequests(reader: ByteReader, source: Uint8Array, count: number): readonly BatchRequest[] {
+  const requests = listFor<BatchRequest>(count);
+  for (let at = 0; at < count; at++) {
+    const isNested = source[reader.offset] === COMMAND && source[reader.offset + 1] === TRANSACTION;
+    if (isNested) reader.raw(2);
+    requests[at] = isNested
+      ? nestedTransaction(reader, readEncodedPart(reader, source))
+      : readEncodedStep(reader, source);
+  }
+  return requests;
 }
 
 /** Reads the operation whose tag lies `skipped` bytes ahead. Returns null, with no effect, if it cannot stay encoded. */
@@ -208,12 +244,12 @@ function readInPlace(reader: ByteReader, source: Uint8Array, skipped: number): S
   return call;
 }
 
-/** Reads a transaction, and leaves its writes encoded. */
-function readTransaction(reader: ByteReader, source: Uint8Array): TransactionOp {
-  reader.u8();
-  const { steps, conditions } = readPart(reader, () => {
-    const command = source[reader.offset] === COMMAND ? readInPlace(reader, source, 1) : null;
-    return command === null ? readStep(reader) : { command, query: null };
-  });
-  return { type: "transaction", steps, conditions };
+/** Reads the part of a transaction, and leaves its writes encoded. */
+function readEncodedPart(reader: ByteReader, source: Uint8Array): Part {
+  return readPart(reader, () => readEncodedStep(reader, source));
+}
+
+function readEncodedStep(reader: ByteReader, source: Uint8Array): Step {
+  const command = source[reader.offset] === COMMAND ? readInPlace(reader, source, 1) : null;
+  return command === null ? readStep(reader) : { command, query: null };
 }

@@ -48,6 +48,7 @@ const DECISION = 65;
 const WAIT = 66;
 const STAGED = 67;
 const NARROW_CLAIM = 68;
+const BATCH_DECISION = 69;
 const CLOCK = 90;
 /** In front of an entry that has one. */
 const MOMENT = 91;
@@ -157,7 +158,7 @@ export function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       writer.f64(record.untilMs);
       return;
     case "decision":
-      writer.u8(DECISION);
+      writer.u8(record.isBatch ? BATCH_DECISION : DECISION);
       writer.varint(record.session);
       writer.varint(record.sequence);
       writer.f64(record.sinceMs);
@@ -281,6 +282,8 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       return { type: "staged", command: stageOp.read(reader, reader.u8()), untilMs: readTime(reader) };
     case DECISION:
       return decodeDecision(reader);
+    case BATCH_DECISION:
+      return { ...decodeDecision(reader), isBatch: true };
     case WAIT:
       return readWaitRecord(reader);
     case LOCK:

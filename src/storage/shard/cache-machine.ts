@@ -62,6 +62,7 @@ import { stateDigest } from "./snapshot/state-digest.ts";
 import { ShardSplitter } from "./split/shard-splitter.ts";
 import type { CacheStatistics } from "./statistics.ts";
 import { KeyLocks } from "./transactions/key-locks.ts";
+import type { OwnParts } from "./transactions/own-parts.ts";
 import { runStep, type Step } from "./transactions/step.ts";
 import { type PendingTransactions, TwoPhaseParticipant } from "./transactions/two-phase-participant.ts";
 
@@ -126,6 +127,10 @@ export class CacheMachine {
     const isPreparing = (): boolean => this.#precomputations.isBusy;
     this.merger = new ShardMerger(shard, this.waits, isPreparing);
     this.splitter = new ShardSplitter(shard, this.waits, isPreparing, this.merger);
+  }
+
+  set ownParts(find: OwnParts) {
+    this.#shard.ownParts = find;
   }
 
   get commands(): ShardCommands {
@@ -275,16 +280,6 @@ export class CacheMachine {
     return callsIn(command).reduce((sum, call) => sum + effortOf(this.#shard, call), 0);
   }
 
-  /** Returns the size of the values whose keys `query` names. */
-  valueBytesOf(query: Query): number {
-    let bytes = 0;
-    const key = (name: string): void => {
-      bytes += this.#shard.keyspace.get(name)?.valueBytes ?? 0;
-    };
-    querySpec(query).carry(query, { key, value() {} }, this.commands);
-    return bytes;
-  }
-
   /** The answer to a query that takes long, to be worked out a piece at a time; null: ask {@link CacheMachine.query}. */
   longAnswer(query: Query, nowMs: number | null): IncrementalQuery | null {
     return query.type === "call" ? IncrementalQuery.begin(this.#shard, query, nowMs) : null;
@@ -363,6 +358,11 @@ export class CacheMachine {
   /** @see entryShareOfScript */
   entryShareOfScript(name: string): number {
     return entryShareOfScript(this.#shard, name);
+  }
+
+  /** Returns the steps that the script `name` has lately taken on this replica, if it has run. */
+  stepsOfScript(name: string): number | undefined {
+    return this.#shard.scriptCosts.stepsOf(name);
   }
 
   /** @see amplifiedBytesOf */
@@ -528,8 +528,8 @@ export class CacheMachine {
 
   get statistics(): CacheStatistics {
     return {
-      hits: this.#shard.hits,
-      misses: this.#shard.misses,
+      hits: this.#shard.hits + this.#shard.ownReads.hits,
+      misses: this.#shard.misses + this.#shard.ownReads.misses,
       expirations: this.#shard.expirations,
       evictions: this.#shard.evictions,
       idleExpirations: this.#shard.idleExpirations,

@@ -79,6 +79,19 @@ export class CurrentEntry implements VersionGate {
     this.costs = costsAt(rules.version);
   }
 
+  /** Runs `read` under the rules between entries. */
+  aside<Result>(read: () => Result): Result {
+    const { rules, isApplying, costs } = this;
+    this.end();
+    try {
+      return read();
+    } finally {
+      this.rules = rules;
+      this.isApplying = isApplying;
+      this.costs = costs;
+    }
+  }
+
   end(): void {
     this.rules = BETWEEN_ENTRIES;
     this.isApplying = false;

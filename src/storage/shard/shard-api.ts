@@ -25,12 +25,8 @@ export interface ReplySink {
   readonly isAuxiliary?: boolean;
   /** Whether the parts of a read across shards may use {@link ShardApi.readLeased}. */
   readonly mayOvertake?: boolean;
-  /** Identifies a caller whose requests must stay in order if a split divides their shard. */
+  /** Identifies a connection. Its requests stay in order if a split divides their shard, and it sends none beside a transaction across shards. */
   readonly origin?: object | undefined;
-  /** For a read without an origin: whether its caller has an earlier request, which it must not pass in a lane whose writes are delayed. */
-  readonly followsOwnRequest?: boolean;
-  /** For a transaction that only orders independent requests: the steps of each one that spans shards. Only their keys belong together. */
-  readonly spanningRequests?: readonly (readonly TransactionStep[])[];
   /** Whether the local replica may answer a read with a `PackedReply`. */
   readonly acceptsPacked?: boolean;
   reply(value: Reply): void;

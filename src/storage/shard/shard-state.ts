@@ -36,6 +36,7 @@ import { WINDOW_SCALE } from "./sessions/session.ts";
 import { SessionTable } from "./sessions/session-table.ts";
 import { NO_SPLITS, type SplitState } from "./split/split-state.ts";
 import { AbsenceMarks } from "./transactions/absence-marks.ts";
+import { NO_OWN_PARTS, type OwnParts } from "./transactions/own-parts.ts";
 
 /** Keys that undecided transactions claim, or that somebody waits for behind them. What leaders remove by themselves leaves those alone. */
 interface LockedKeys {
@@ -148,6 +149,9 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   /** Reads that found their key, and reads that did not, on this replica. */
   hits = 0;
   misses = 0;
+  /** The hits and misses of reads in batches that only this replica has run. */
+  readonly ownReads = { hits: 0, misses: 0 };
+  ownParts: OwnParts = NO_OWN_PARTS;
   readonly observers = new ObserverList();
   /** Machine time until which all replicas record the change stream; 0: they do not. */
   recordsUntilMs = 0;

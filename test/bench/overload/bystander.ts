@@ -25,8 +25,7 @@ export class Bystander {
       const number = this.#samples.length;
       const at = number % ports.length;
       if (this.#connections[at]?.isClosed !== false) this.#connections[at] = new CountingClient(ports[at]);
-      // Each connection has its own keys. With common ones, the result would show how long the connections wait for each other's locks.
-      const key = `bystander:${at}:${number % 64}`;
+      const key = `bystander:${number % 64}`;
       const sample: Sample = { sentMs: performance.now(), tookMs: Number.NaN, error: null };
       this.#samples.push(sample);
       void this.#connections[at]

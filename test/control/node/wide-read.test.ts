@@ -24,6 +24,7 @@ function readTaking(readMs, ...rounds: readonly (readonly [position: number, las
       const check = lastChange === undefined ? [] : [position, lastChange];
       sink.reply([position, 0, [`${shard} at ${position}`], ...check]);
     },
+    pipelines: { transact: () => false },
     transact: (_steps, _conditions, _timeoutMs, sink) => sink.reply("at one moment"),
   };
   const sink = { reply: (value) => (reply = value), fail: expect.unreachable };

@@ -63,7 +63,6 @@ describe.each([
     await fleet.clock.runFor(500);
     read("same key", "a");
     read("behind own write", "other", { origin: writer });
-    read("pipelined", "other", { followsOwnRequest: true });
     read("other connection", "b", { origin: reader });
     read("blocked", "a", { origin: reader });
     read("behind own read", "other", { origin: reader });
@@ -76,7 +75,6 @@ describe.each([
       "own write",
       "same key",
       "behind own write",
-      "pipelined",
       "blocked",
       "behind own read",
     ]);

@@ -73,7 +73,7 @@ describe("a pipeline", () => {
   });
 
   test("whose answers come in one turn leaves in one write", async () => {
-    const client = await (await open({ answers: "held", more: { pipelineOrder: "shard" } })).connect();
+    const client = await (await open({ answers: "held" })).connect();
     client.write(Array.from({ length: 500 }, (_, n) => encodeRequest("GET", `k${n}`)).join(""));
     await expect.poll(() => fixture.door.waiting).toBeGreaterThan(3);
     while (fixture.server.stats.requests < 500) {

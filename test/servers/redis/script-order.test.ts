@@ -63,12 +63,11 @@ describe.each([
     expect(index() - before).toBeLessThan(10);
   });
 
-  test("so do scripts on all shards that use only their declared keys, in order per shard", async () => {
+  test("so do scripts on all shards that use only their declared keys", async () => {
     const increment = (key) => ["EVAL", "return redis.call('INCR', KEYS[1])", 1, `declared-${key}`];
     await send(...KEYS.map(increment));
     const before = router.floorOf(0);
-    const replies = await send("CLIENT ORDER SHARD", ...KEYS.map(increment), "CLIENT ORDER REDIS");
-    expect(replies.slice(1, -1)).toEqual(KEYS.map(() => 2));
+    expect(await send(...KEYS.map(increment))).toEqual(KEYS.map(() => 2));
     expect(router.floorOf(0) - before).toBeLessThan(10);
   });
 

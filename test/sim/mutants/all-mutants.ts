@@ -5,6 +5,7 @@
 import { ASSURANCE_MUTANTS } from "./assurance-mutants.ts";
 import { BACKLOG_MUTANTS } from "./backlog-mutants.ts";
 import { BACKUP_MUTANTS } from "./backup-mutants.ts";
+import { BATCH_MUTANTS } from "./batch-mutants.ts";
 import { BUFFER_MUTANTS } from "./buffer-mutants.ts";
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CATCH_UP_MUTANTS } from "./catch-up-mutants.ts";
@@ -87,6 +88,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...WORKER_MUTANTS,
   ...WITHOUT_DATA_MUTANTS,
   ...REDIS_MUTANTS,
+  ...BATCH_MUTANTS,
   ...REPLICA_CHECK_MUTANTS,
   ...CATCH_UP_MUTANTS,
   ...OVERLOAD_MUTANTS,

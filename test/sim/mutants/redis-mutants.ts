@@ -8,12 +8,12 @@ function mutant(name: string, what: string, world: string, edit: Edit, checker =
 export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
   mutant(
     "read-sees-later-script",
-    "A script waits only for earlier reads of its declared keys, so a pipelined GET sees what it writes to another key.",
+    "A script does not wait for the reads before it, so a pipelined GET sees what it writes.",
     "redis",
     {
-      file: "src/servers/redis/pipeline/request-footprint.ts",
-      find: "const keys = isDeclared ? declared : null;",
-      replace: "const keys = declared;",
+      file: "src/servers/redis/pipeline/connection-order.ts",
+      find: "return last === path || followsCommand;",
+      replace: 'return last === path || last === "read" || followsCommand;',
     },
   ),
   mutant(
@@ -42,24 +42,19 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
       replace: "interpreter.steps < 0 ? rolledBack(text) : undo(rolledBack(text))",
     },
   ),
+  mutant("write-overtakes-read", "A write does not wait for the reads before it.", "redis", {
+    file: "src/servers/redis/pipeline/connection-order.ts",
+    find: 'if (path === "log") return followsCommand;',
+    replace: 'if (path === "log") return followsCommand || last === "read";',
+  }),
   mutant(
-    "byte-path-write-overtakes-read",
-    "On the byte path, a write does not wait for an earlier read of its key.",
+    "local-read-overtakes-write",
+    "The local replica answers a read although an earlier write of its connection is unanswered.",
     "redis",
     {
       file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "if (reads === null) return true;",
-      replace: "if (reads === null || requests.isReady) return true;",
-    },
-  ),
-  mutant(
-    "byte-path-local-read-overtakes-write",
-    "On the byte path, the local replica answers a read although an earlier write of its key is unanswered.",
-    "redis",
-    {
-      file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "isLocal && !hasOrdered(oldest, read.keys)",
-      replace: "isLocal",
+      find: 'if (path === "local-read") return this.#readNearest',
+      replace: "if (isLocal) return this.#readNearest",
     },
   ),
   mutant(
@@ -80,37 +75,28 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/servers/redis/pipeline/request-queue.ts",
-      find: "    if (request === this.oldest) this.advance();\n",
+      find: "    if (request === this.oldest || this.oldest?.isOutdated === true) this.advance();\n",
       replace:
         "    const first = this.oldest;\n" +
-        "    if (this.isEncoded && first?.next === request && first.form === request.form) {\n" +
+        "    if (request.source !== undefined && first?.next === request && first.form === request.form) {\n" +
         "      first.next = request.next;\n" +
         "      request.next = first;\n" +
         "      this.oldest = request;\n" +
         "      if (this.#tail === request) this.#tail = first;\n" +
         "    }\n" +
-        "    if (request === this.oldest) this.advance();\n",
+        "    if (request === this.oldest || this.oldest?.isOutdated === true) this.advance();\n",
     },
   ),
   mutant(
-    "read-is-not-moved-to-the-log",
-    "A read that precedes a write of its key stays among the reads of its turn, which run after the writes.",
-    "redis",
+    "write-overtakes-a-locked-one",
+    "A write follows an earlier one through their lane, and passes it while that one waits for a key lock.",
+    "stalled-batches",
     {
-      file: "src/servers/redis/byte-path/byte-path.ts",
-      find: "if (!mayLog || !requests.moveToLog(read.shard, read, seemsShort)) return false;",
-      replace: "if (!mayLog) return false;\n      if (requests.isReady) continue;",
+      file: "src/servers/redis/pipeline/connection-order.ts",
+      find: "map?.count === 1 || sequence === NO_SHARD",
+      replace: "map !== null || sequence === NO_SHARD",
     },
-  ),
-  mutant(
-    "read-sees-write-of-another-key",
-    "A write passes an earlier read of another key, which then sees how another client has reacted to that write.",
-    "redis-contention",
-    {
-      file: "src/servers/redis/pipeline/read-order.ts",
-      find: 'return order === "redis" && consistency !== "local";',
-      replace: 'return order === "redis" && consistency === "local";',
-    },
+    "scenario",
   ),
   mutant(
     "copied-reply-overtakes",
@@ -124,22 +110,12 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
   ),
   mutant(
     "pipelined-transaction-spans-shards",
-    "A transaction on several shards runs beside the later requests of its connection, which overtake it.",
+    "A request on several shards runs beside the later requests of its connection, which overtake it.",
     "redis",
     {
-      file: "src/servers/redis/pipeline/request-footprint.ts",
-      find: '"unordered" : "multi-step";',
-      replace: '"unordered" : "log";',
-    },
-  ),
-  mutant(
-    "read-before-write-skips-the-log",
-    "A read counts as a command in the log without being one, so it sees the write behind it.",
-    "redis",
-    {
-      file: "src/servers/redis/admission.ts",
-      find: 'request.footprint.path === "log") runLoggedRead',
-      replace: 'request.footprint.path === "script") runLoggedRead',
+      file: "src/servers/redis/pipeline/connection-order.ts",
+      find: 'if (last === "none") return true;',
+      replace: 'if (last === "none" || (last === "multi-step" && map?.count !== 1)) return true;',
     },
   ),
   mutant(
@@ -157,9 +133,9 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A request starts although an earlier write of its connection to another shard is unanswered, so other clients see it first.",
     "redis-contention",
     {
-      file: "src/servers/redis/pipeline/wave.ts",
+      file: "src/servers/redis/pipeline/connection-order.ts",
       find: "if (map !== this.#map) return false;",
-      replace: "if (map !== this.#map) return false;\n    if (!isCheckedRead) return true;",
+      replace: 'if (map !== this.#map) return false;\n    if (path === "log" && last === path) return true;',
     },
   ),
   mutant(
@@ -208,8 +184,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis-split",
     {
       file: "src/requests/routing/splits/replan.ts",
-      find: "divides && step.shard",
-      replace: "divides && steps.length === 0 && step.shard",
+      find: "step.shard !== ANY_SHARD ? divide(",
+      replace: "steps.length === 0 ? divide(",
     },
   ),
   mutant(
@@ -218,7 +194,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/storage/shard/transactions/two-phase-participant.ts",
-      find: "this.#shard.observers.prepared(command.id);",
+      find: "      this.#shard.observers.prepared(command.id);",
       replace:
         "this.#shard.observers.prepared(command.id); if (command.options?.staged) this.#staged.take(command.options.staged);",
     },

@@ -205,6 +205,12 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
     patience: 2,
     options: { ...SMALL, shards: 3, clients: 0, chaosMs: 6_000, faults: ["redis"] },
   },
+  /** The same on three nodes that hold all shards, with messages that overtake each other. */
+  batches: {
+    patience: 2,
+    options: { ...SMALL, nodes: 3, shards: 3, clients: 0, chaosMs: 6_000, faults: ["redis", "heavy-tail"] },
+  },
+  "stalled-batches": { patience: 1, scenario: "stalled-batches", options: {} },
   /** The same on nodes with a memory limit. */
   "redis-store": {
     patience: 2,

@@ -66,6 +66,7 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
       const replica = node.shards.group(shard);
       return replica?.isLeader === true && !replica.isReplayingLeader;
     },
+    ownParts: (reader) => node.router.pipelines.parts.find(reader),
     rulesOf: (pendingBytes) => {
       const { map } = node.control;
       const state = cache();

@@ -17,7 +17,7 @@ export function keysWrittenBy(command: LogOp, commands: ShardCommands): readonly
   const { changes } = logOpSpec(command);
   if (changes === "no-key") return [];
   const isKeyed =
-    command.type === "transaction"
+    command.type === "transaction" || command.type === "pipeline"
       ? command.steps.every((step) => step.command === null || changesNamedKeys(step.command))
       : changes === "named-keys";
   const keys = isKeyed ? keysOf(command, commands) : null;

@@ -6,12 +6,7 @@ import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
-import {
-  encodeSessionHeader,
-  encodeStepHeader,
-  encodeTransactionHeader,
-} from "../../../storage/shard-codec/log-op-codec.ts";
-import { encodeQuery } from "../../../storage/shard-codec/query-codec.ts";
+import { encodeSessionHeader } from "../../../storage/shard-codec/log-op-codec.ts";
 import type { SenderSession } from "../sender-session.ts";
 import { BATCH_REQUESTS_MAX, BatchBuffer, type BatchOwner, RequestBatch } from "./request-batch.ts";
 
@@ -103,25 +98,6 @@ export class OpenBatches {
     return true;
   }
 
-  /** Moves the read of `sink` behind the writes, if it is in an open batch and `isShort` accepts it. @see ByteRequests.moveToLog */
-  moveToLog(sink: ReplySink, isShort: (query: Query) => boolean): boolean {
-    for (const batch of this.all) {
-      const { sinks, timeoutsMs } = batch.buffer;
-      const position = batch.kind === "read" ? sinks.lastIndexOf(sink, batch.size - 1) : -1;
-      if (position < 0) continue;
-      const query = batch.queryAt(position);
-      if (
-        !isShort(query) ||
-        !this.add("write", encodeLoggedRead, query, timeoutsMs[position] as number, sink)
-      )
-        return false;
-      batch.removeAt(position);
-      if (batch.size === 0) this.#discard(batch);
-      return true;
-    }
-    return false;
-  }
-
   /** Closes all batches, starts their timeouts, and returns them in the order in which they must be sent. */
   seal(): readonly RequestBatch[] {
     const { all } = this;
@@ -140,17 +116,4 @@ export class OpenBatches {
     buffer.writer.recycle();
     if (spareBuffers.length < SPARE_BUFFERS_MAX) spareBuffers.push(buffer);
   }
-
-  #discard(reads: RequestBatch): void {
-    this.all.splice(this.all.indexOf(reads), 1);
-    if (reads === this.#withRoom.read) this.#withRoom.read = null;
-    this.recycle(reads.buffer);
-  }
-}
-
-function encodeLoggedRead(query: Query, to: ByteWriter): true {
-  encodeTransactionHeader(to, 1);
-  encodeStepHeader(to, false);
-  encodeQuery(to, query);
-  return true;
 }

@@ -150,23 +150,6 @@ export class RequestBatch implements BatchSink {
     this.unanswered++;
   }
 
-  /** Removes a read from a batch that is still open. */
-  removeAt(position: number): void {
-    const { writer, ends, timeoutsMs, sinks, decoded } = this.buffer;
-    const start = this.startOf(position);
-    const bytes = (ends[position] as number) - start;
-    writer.remove(start, bytes);
-    this.size--;
-    this.unanswered--;
-    for (let at = position; at < this.size; at++) {
-      ends[at] = (ends[at + 1] as number) - bytes;
-      timeoutsMs[at] = timeoutsMs[at + 1] as number;
-      sinks[at] = sinks[at + 1] as ReplySink;
-      decoded[at] = decoded[at + 1] ?? null;
-    }
-    this.release(this.size);
-  }
-
   /** Returns the offset at which a request begins. With `size`, that is the end of the last one. */
   startOf(position: number): number {
     return position === 0 ? 0 : (this.buffer.ends[position - 1] as number);

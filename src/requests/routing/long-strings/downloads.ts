@@ -192,10 +192,6 @@ class CompletingSink implements ReplySink {
     return this.#sink.origin;
   }
 
-  get followsOwnRequest(): boolean {
-    return this.#sink.followsOwnRequest === true;
-  }
-
   reply(value: Reply): void {
     if (hasReference(value)) this.#downloads.complete(value, this.#timeoutMs, this.#sink, this.#repeat);
     else this.#sink.reply(value);

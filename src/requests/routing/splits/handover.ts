@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - Ordered requests to a shard and its descendants are decided in the order in which they were made.
- * - The requests of one `origin` that a split has separated are sent to one of the new shards at a time.
+ * - The requests of one `origin` that a split has addressed anew are sent one at a time, because the new shards may have key locks.
  * - A transaction that a split has interrupted begins again only behind the requests that are held here.
  * - A routed request is sent to a shard only when that shard has confirmed the layout by which it was addressed. Otherwise a
  *   count would include the keys of a child twice or never, and a transaction could hold the parent while it waits for the child.
@@ -269,11 +269,10 @@ export class Handover {
     return isOrdered(request) && this.#familiesOf(request).some((family) => this.#blocked.has(family));
   }
 
-  /** Lets `held` wait if its caller has an unanswered request on another shard of the family, and returns whether it did. */
+  /** Lets `held` wait if its caller has an unanswered request in the family, and returns whether it did. */
   #awaitsOrigin(held: Held, { shard }: RoutedRequest): boolean {
     if (held.origin === undefined) return false;
     const isEarlier = (lane: ShardLane): boolean =>
-      lane.shard !== shard &&
       lane.shard % this.#familyCount === shard % this.#familyCount &&
       lane.unanswered().some(({ sink }) => sink.origin === held.origin);
     if (![...this.#deps.lanes()].some(isEarlier)) return false;
@@ -297,7 +296,11 @@ export class Handover {
   #replan(held: Held, request: RoutedRequest): readonly RoutedRequest[] {
     const { layout, commands } = this.#deps;
     // These requests are steps of a larger operation, which restarts.
-    if (!request.isOrdered || request.query?.type.startsWith("marked-")) {
+    if (
+      !request.isOrdered ||
+      request.command?.type === "pipeline" ||
+      request.query?.type.startsWith("marked-")
+    ) {
       this.#refuse(request, misplacedError(request.shard));
       return [];
     }

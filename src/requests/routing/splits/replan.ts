@@ -4,7 +4,6 @@ import { ANY_SHARD, type ShardId, shardId } from "../../../foundation/base/ids.t
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { heirsOf } from "../../../foundation/sharding/shard-tree.ts";
 import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
-import { isSupported } from "../../../storage/shard/cross-shard/workspace.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../../storage/shard/log-op-table.ts";
@@ -168,14 +167,13 @@ export function replanJob(
   map: ShardMap,
   commands: ShardCommands,
 ): { readonly job: Job; readonly merge: Merge } {
-  // Cross-shard execution cannot run SWAPDB or FUNCTION, so rerouting must not make another step require it.
-  const divides = steps.some((step) => step.query?.type !== "stats" && !isSupported(step, { commands }));
   const plans = withoutRevisions(
     steps.map((step) => {
       // A transaction on whole shards has the same step for the parent of a merged one.
       const merge = step.shard !== ANY_SHARD && step.shard >= map.count ? mergeOf(step) : undefined;
       if (merge !== undefined) return { requests: [], merge };
-      const divided = divides && step.shard !== ANY_SHARD ? divide(step, formerCount, map) : null;
+      // Cross-shard execution is slower, cannot run SWAPDB or FUNCTION, and is not available to clients.
+      const divided = step.shard !== ANY_SHARD ? divide(step, formerCount, map) : null;
       return divided ?? replan<TransactionStep>(step, formerCount, map, commands);
     }),
   );

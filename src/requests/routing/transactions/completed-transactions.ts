@@ -5,6 +5,7 @@
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import type { TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";
+import type { ForgetOp } from "../../../storage/shard/transactions/two-phase-ops.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 
 /** Below the time after which a transaction counts as left. */
@@ -38,6 +39,13 @@ export class CompletedTransactions {
       this.#done.set(shard, { shard, session, sequences: [sequence] });
     }
     this.#timer ??= this.#clock.setTimer(GATHERING_MS, () => this.#tellAll());
+  }
+
+  /** Returns the operation that tells `shard` now what is done, which may be nothing. */
+  take(shard: ShardId): ForgetOp {
+    const { session = 0, sequences = [] } = this.#done.get(shard) ?? {};
+    this.#done.delete(shard);
+    return { type: "forget", session, sequences };
   }
 
   close(): void {

@@ -1,13 +1,14 @@
 /**
  * Reads keys of several shards as one snapshot. It is an ordinary read of each shard, which locks and writes nothing, as long as none of
- * the keys changes meanwhile: all replies then show the moment at which the round began. Otherwise all shards are asked again, and in the
- * end they are read by a transaction.
+ * the keys changes meanwhile: all replies then show the moment at which the round began. Otherwise a member reads them in a batch. A client
+ * has no batches, so it asks all shards again, and in the end uses a transaction.
  * @see src/requests/routing/read-checks.ts
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type Reply, replyBytes } from "../../../storage/shard/reply.ts";
-import type { KeysQuestion, ReplySink } from "../../../storage/shard/shard-api.ts";
+import type { KeysQuestion, ReplySink, TransactionStep } from "../../../storage/shard/shard-api.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
+import type { Pipelines } from "../pipelines/pipelines.ts";
 import { isUnchanged, type ReadChecks, type ShardPosition } from "../read-checks.ts";
 
 /**
@@ -25,6 +26,7 @@ const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 const MARKED = Object.freeze({ "get-many": "marked-get-many", exists: "marked-exists" } as const);
 
 export interface CrossShardReadDeps extends Pick<RequestApi, "read" | "readLeased" | "transact"> {
+  readonly pipelines: Pick<Pipelines, "transact">;
   nowMs(): number;
 }
 
@@ -133,6 +135,7 @@ export class CrossShardRead {
     else if (this.#bytes > ANSWER_BYTES_MAX) this.#sink.fail(tooManyBytes());
     else if (this.#isWhole && this.#asked < this.#questions.length) this.#askMore(false);
     else if (this.#isWhole) this.#sink.reply(this.#answers);
+    else if (this.#shardApi.pipelines.transact(this.#steps, this.#leftMs, this.#sinkOfSteps)) return;
     else if (this.#mayReadAgain) this.begin();
     else this.#transact();
   }
@@ -147,11 +150,18 @@ export class CrossShardRead {
   }
 
   #transact(): void {
-    const steps = this.#questions.map(({ shard, query }) => ({ shard, command: null, query }));
-    this.#shardApi.transact(steps, [], this.#leftMs, {
+    this.#shardApi.transact(this.#steps, [], this.#leftMs, this.#sinkOfSteps);
+  }
+
+  get #steps(): readonly TransactionStep[] {
+    return this.#questions.map(({ shard, query }) => ({ shard, command: null, query }));
+  }
+
+  get #sinkOfSteps(): ReplySink {
+    return {
       reply: (replies) => this.#sink.reply(replies),
       fail: (error) => this.#sink.fail(error.ambiguous ? unanswered(error) : error),
-    });
+    };
   }
 
   get #leftMs(): number {

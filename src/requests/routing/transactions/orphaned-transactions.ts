@@ -7,11 +7,13 @@ import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import { shardOfGroup } from "../../../foundation/base/ids.ts";
 import { IDLE, SOON } from "../../../foundation/scheduler/tasks.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { discardOp } from "../../../storage/shard/transactions/stage-op.ts";
-import { nameOfTransaction } from "../../../storage/shard/transactions/transaction-id.ts";
+import { nameOfTransaction, type TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";
 import type { DecisionRecord } from "../../../storage/shard/transactions/transaction-records.ts";
-import type { PrepareOp } from "../../../storage/shard/transactions/two-phase-ops.ts";
+import type { BatchOrder, EndOp, PrepareOp } from "../../../storage/shard/transactions/two-phase-ops.ts";
+import type { PendingTransactions } from "../../../storage/shard/transactions/two-phase-participant.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 
@@ -56,7 +58,8 @@ export class OrphanedTransactions {
         this.#ask(shard, prepared, HEAD_START_MS, () => cache.transactions.queuedWith(prepared));
       if (cache.transactions.heldSince(nowMs - SLOW_AFTER_MS).length > 0)
         for (const prepared of cache.transactions.leftBehind(this.#isDead)) this.#ask(shard, prepared, 0);
-      for (const decision of cache.transactions.decidedSince(beforeMs)) void this.#spread(shard, decision);
+      for (const decision of cache.transactions.decidedSince(beforeMs))
+        void this.#spread(shard, decision, cache.transactions);
       for (const { id } of cache.transactions.abandonedPieces(nowMs)) this.#discard(shard, id);
     }
     return delayMs;
@@ -65,7 +68,7 @@ export class OrphanedTransactions {
   /**
    * What is prepared on `shard` ends as the deciding shard says. If its process has not ended it by then, the `queued` parts of that process are
    * resolved at once: gossip knows nothing of a dead client, and each of its parts would hold the keys for the full time in turn.
-   * A part that has committed is ended only after `headStartMs`.
+   * A part that has committed is ended only after `headStartMs`, unless it belongs to a batch, whose replies are kept for its sender.
    */
   #ask(
     shard: ShardId,
@@ -77,27 +80,30 @@ export class OrphanedTransactions {
     if (!this.#begin(name)) return;
     const { session, sequence } = id;
     const others = queued();
-    const end = (commits: boolean): void =>
-      this.#send(shard, { type: "end", id, commits }, name, (ended) => {
+    const end = (outcome: Reply): void =>
+      this.#send(shard, endOf(id, outcome), name, (ended) => {
         this.#underWay.delete(name);
         if (Array.isArray(ended)) for (const other of others) this.#ask(shard, other, 0);
       });
     this.#send(id.shard, { type: "decide", session, sequence }, name, (outcome) => {
       if (outcome === null) this.#underWay.delete(name);
-      else if (outcome === 1 && headStartMs > 0) void this.#writes.pause(headStartMs).then(() => end(true));
-      else end(outcome === 1);
+      else if (outcome === 1 && headStartMs > 0)
+        void this.#writes.pause(headStartMs).then(() => end(outcome));
+      else end(outcome);
     });
   }
 
   /** All participants of what was committed on `shard` do their parts, and then it is forgotten. */
-  async #spread(shard: ShardId, { session, sequence, participants }: DecisionRecord): Promise<void> {
+  async #spread(shard: ShardId, decision: DecisionRecord, pending: PendingTransactions): Promise<void> {
+    const { session, sequence, participants } = decision;
     const id = { shard, session, sequence };
     const name = nameOfTransaction(id);
     if (!this.#begin(name)) return;
+    const end = endOf(id, decision.isBatch ? pending.batchesBefore(decision) : 1);
     await this.#writes.pause(HEAD_START_MS);
     let left = participants.length;
     for (const participant of participants)
-      this.#send(participant, { type: "end", id, commits: true }, name, () => {
+      this.#send(participant, end, name, () => {
         if (--left > 0) return;
         this.#send(shard, { type: "forget", session, sequences: [sequence] }, name, () =>
           this.#underWay.delete(name),
@@ -127,4 +133,11 @@ export class OrphanedTransactions {
     };
     this.#writes.send(shard, command, this.#writes.nowMs + PATIENCE_MS, { reply, fail });
   }
+}
+
+/** Returns the `end` of transaction `id` for the reply to its `decide`. */
+function endOf(id: TransactionId, outcome: Reply): EndOp {
+  return Array.isArray(outcome)
+    ? { type: "end", id, commits: true, after: outcome as BatchOrder }
+    : { type: "end", id, commits: outcome === 1 };
 }

@@ -87,8 +87,7 @@ export function startTransaction(
   } else {
     const refused = firstLimitError(router, parts);
     if (refused !== null) return refused;
-    for (const request of job.spanningRequests ?? [steps])
-      router.prefixes.note(keysOfSteps(request, router.commands) ?? []);
+    router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const retrying = retryingSink(router, job, deadlineMs, sink, isExclusive);
     const options = optionsOf(steps, sizes);

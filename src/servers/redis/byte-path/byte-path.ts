@@ -1,10 +1,10 @@
 /**
  * The byte path of one connection. A frequent command, script or transaction on one shard is encoded from the received bytes into that
- * shard's batch, and joins the connection's queue as a running request. GET and MGET are copied from the local replica to the output.
+ * shard's batch or into a run, and joins the connection's queue as a running request. GET and MGET are copied from the local replica to the
+ * output.
  *
  * A request that is invalid, may lack a permission, or comes from a connection in any special state takes the general path, which alone
- * produces errors. A write moves the unanswered reads into the log, ahead of itself. If that is not possible, it is left
- * unparsed until they are answered.
+ * produces errors. A request that its wave does not admit is left unparsed until that wave has ended.
  * @see docs/decisions/0001-request-lanes.md
  */
 
@@ -14,35 +14,31 @@ import { scriptForm } from "../../../execution/commands/replies/script-reply.ts"
 import { argumentsAt, rescanRequest, scanRequest } from "../../../execution/resp/request-scan.ts";
 import type { ByteVerdict } from "../../../execution/resp/resp-request-parser.ts";
 import type { RespWriter } from "../../../execution/resp/resp-writer.ts";
-import { type ArgumentBytes, BYTE_REQUEST_BYTES_MAX } from "../../../foundation/base/argument-bytes.ts";
+import {
+  type ArgumentBytes,
+  BYTE_REQUEST_BYTES_MAX,
+  type SpanWriter,
+} from "../../../foundation/base/argument-bytes.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
-import {
-  type ByteRequests,
-  LOGGED_REPLY_BYTES_MAX,
-  NO_MARK,
-} from "../../../requests/contracts/request-api.ts";
+import type { ByteRequests, PipelineApi } from "../../../requests/contracts/request-api.ts";
+import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
 import type { StringSource } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { lateMs } from "../late-commands.ts";
-import { markFor } from "../pipeline/checked-reads.ts";
-import { isBoundedRead, ordersAllReads } from "../pipeline/read-order.ts";
+import { isCheckable, markFor } from "../pipeline/checked-reads.ts";
+import type { Path } from "../pipeline/connection-order.ts";
 import type { RequestQueue } from "../pipeline/request-queue.ts";
-import { isCheckable } from "../pipeline/wave.ts";
-import { FIRST_KEY } from "../scripts/script-orders.ts";
-import { ByteRequest, type ByteRequestKind, type ByteRequestOwner } from "./byte-request.ts";
+import { effortOfCall } from "../pipeline/request-route.ts";
+import { ByteRequest, type ByteRequestOwner } from "./byte-request.ts";
 import { encodeScript, scanScript } from "./byte-script.ts";
 import { encodeTransaction, scanTransaction } from "./byte-transaction.ts";
 import { admittedShard, isPlain, lastKeyOf } from "./command-check.ts";
-import { KeyHashes } from "./key-hashes.ts";
-import { hasOrdered, readsBefore, unorderedReads } from "./key-order.ts";
 
-/** A piece of input with small requests takes the general path after it has waited for reads this often. */
-const WAITS_MAX = 2;
 /** Local reads and the commands of a transaction are not timed one by one, so a lower threshold for slow commands needs the general path. */
 const SLOW_MS_MIN = 5;
 
@@ -67,10 +63,6 @@ export class BytePath implements ByteRequestOwner {
   /** The arrival time of the bytes that are being parsed. */
   #arrivedMs = 0;
   #writerBytesMax = 0;
-  /** The number of times that a write has deferred the current input. */
-  #waits = 0;
-  /** If this is false, the queue has no unanswered read without a place in the log. */
-  #mayHaveReads = false;
   /** The layout by which the request that is being taken is routed. */
   #map!: ShardMap;
 
@@ -81,9 +73,8 @@ export class BytePath implements ByteRequestOwner {
     this.#owner = owner;
   }
 
-  /** Prepares to parse received bytes. `isResumed` says that they begin with a deferred request. */
-  beginInput(arrivedMs: number, isResumed: boolean): void {
-    if (!isResumed) this.#waits = 0;
+  /** Prepares to parse received bytes. */
+  beginInput(arrivedMs: number): void {
     this.#arrivedMs = arrivedMs;
     this.#writerBytesMax = this.#owner.writerBytesMax;
   }
@@ -91,8 +82,7 @@ export class BytePath implements ByteRequestOwner {
   /** Starts the request in `args` if the result is `taken`. A request is deferred only while the queue has others. */
   take(args: ArgumentBytes): ByteVerdict {
     const client = this.#client;
-    const { size, isEncoded } = this.queue;
-    if ((size !== 0 && !isEncoded) || this.queue.expectsRun || !isPlain(client)) return "declined";
+    if (!this.queue.takesStarted || !isPlain(client)) return "declined";
     const { commands, shardApi } = client.services;
     const entry = commands.find(args.name);
     const requests = shardApi.byBytes;
@@ -100,8 +90,7 @@ export class BytePath implements ByteRequestOwner {
       return "declined";
     const bytes = args.end - args.offset;
     if (bytes > BYTE_REQUEST_BYTES_MAX && (entry.bytes === null || !entry.writes)) return "declined";
-    if (size === 0) this.#mayHaveReads = false;
-    else if (client.services.transit.delaysPipelined(bytes)) return "deferred";
+    if (this.queue.size !== 0 && client.services.transit.delaysPipelined(bytes)) return "deferred";
     this.#map = shardApi.shardMap;
     this.requests = requests;
     if (entry.bytes !== null) return this.#takeCommand(requests, entry, entry.bytes, args);
@@ -133,33 +122,37 @@ export class BytePath implements ByteRequestOwner {
     const lastKey = lastKeyOf(client, command, args);
     const shard = admittedShard(client, this.#map, entry, args, 1, lastKey);
     if (shard === null) return "declined";
-    const isOrdered = entry.writes || client.consistency !== "local";
-    const mark = isOrdered && !entry.writes ? this.#markFor(entry, shard) : NO_MARK;
-    if (isOrdered && !this.#fitsWave(shard, mark)) return "declined";
-    if (!this.#admits(entry, args.count)) return this.#whenFull;
-    if (entry.writes) {
-      const write = this.#newWrite("write", shard, entry, args, 1, lastKey);
-      if (!this.#orderReadsBefore(requests, write)) return this.#wait(args);
-      if (!requests.send(shard, true, command.encode, args, client.services.requestTimeoutMs, write))
-        return "declined";
-      // The write is in its batch, from which any retry is sent. Its values are not needed a second time.
-      if (args.isLong) write.outline = args.outline(lastKey);
-      this.#push(write, args);
-      return this.#noteTaken(entry, write.outline?.args ?? args);
-    }
-    if (!this.#read(requests, shard, entry, command, args, lastKey, mark)) return "declined";
-    return this.#noteTaken(entry, args);
+    const isLocal = !entry.writes && client.consistency === "local";
+    const followsWrite = isLocal && this.queue.order.delaysLocalReads;
+    const path = entry.writes ? "log" : isLocal && !followsWrite ? "local-read" : "read";
+    const effort = path !== "local-read" && this.#wantsRun(args) ? this.#effortOf(shard, entry, args) : null;
+    const isChecked = path === "read" && this.#map.count > 1 && isCheckable(entry);
+    if (!this.#admits(entry, args.count, path, shard, isChecked, effort)) return this.#whenFull;
+    if (!entry.writes && this.#readAtOnce(requests, shard, entry, command, args, path))
+      return this.#noteTaken(entry, args);
+    const request = new ByteRequest(client, entry, path, shard, this.#arrivedMs, this);
+    request.followsWrite = followsWrite;
+    if (path === "local-read") return this.#readNearest(request, command, args);
+    if (isChecked && effort === null) request.mark = markFor(client, shard);
+    const verdict = this.#send(requests, request, entry.writes, command.encode, args, isChecked, effort);
+    if (verdict !== "taken") return verdict;
+    // The write is in its batch, from which any retry is sent. Its values are not needed a second time.
+    if (entry.writes && args.isLong) request.outline = args.outline(lastKey);
+    this.#push(request, args);
+    return this.#noteTaken(entry, request.outline?.args ?? args);
   }
 
   #takeScript(requests: ByteRequests, entry: CommandEntry, args: ArgumentBytes): ByteVerdict {
     const script = scanScript(this.#client, this.#map, entry, args);
-    if (script === null || !this.#fitsWave(script.shard, NO_MARK)) return "declined";
-    if (!this.#admits(entry, args.count)) return this.#whenFull;
-    const { shard, lastKey } = script;
-    const write = this.#newWrite("script", shard, entry, args, FIRST_KEY, lastKey);
-    if (!this.#orderReadsBefore(requests, write)) return this.#wait(args);
-    if (!requests.send(shard, true, encodeScript, script, this.#client.services.requestTimeoutMs, write))
-      return "declined";
+    if (script === null) return "declined";
+    const { shard } = script;
+    const effort = this.#wantsRun(args)
+      ? ifShort(this.#pipelines.effortOfScript(shard, args.nameAt(1)))
+      : null;
+    if (!this.#admits(entry, args.count, "log", shard, false, effort)) return this.#whenFull;
+    const write = new ByteRequest(this.#client, entry, "log", shard, this.#arrivedMs, this);
+    const verdict = this.#send(requests, write, true, encodeScript, script, false, effort);
+    if (verdict !== "taken") return verdict;
     write.form = scriptForm;
     this.#push(write, args);
     return this.#noteTaken(entry, args);
@@ -168,21 +161,20 @@ export class BytePath implements ByteRequestOwner {
   /** Starts the transaction that begins with the MULTI in `args`. If it is taken, `args` ends behind its EXEC. */
   #takeTransaction(requests: ByteRequests, multi: CommandEntry, args: ArgumentBytes): ByteVerdict {
     const client = this.#client;
-    const { meter, requestTimeoutMs } = client.services;
+    const { meter } = client.services;
     const { offset } = args;
     if (lateMs(client.services) < SLOW_MS_MIN) return "declined";
-    const keys = new KeyHashes();
-    const transaction = scanTransaction(client, this.#map, multi, args, keys);
-    if (transaction === null || !this.#fitsWave(transaction.shard, NO_MARK)) return "declined";
+    const transaction = scanTransaction(client, this.#map, multi, args);
+    if (transaction === null) return "declined";
     const { exec, steps, shard, argumentCount } = transaction;
     args.offset = offset;
-    if (!this.#admits(exec, argumentCount)) return this.#whenFull;
-    const write = new ByteRequest(client, exec, "write", shard, this.#arrivedMs, this);
-    write.keys = keys;
+    // The shard refuses a run with a long transaction.
+    const effort = this.#wantsRun(args) ? 0 : null;
+    if (!this.#admits(exec, argumentCount, "log", shard, false, effort)) return this.#whenFull;
+    const write = new ByteRequest(client, exec, "log", shard, this.#arrivedMs, this);
     write.transaction = transaction;
-    if (!this.#orderReadsBefore(requests, write)) return this.#wait(args);
-    if (!requests.send(shard, true, encodeTransaction, transaction, requestTimeoutMs, write))
-      return "declined";
+    const verdict = this.#send(requests, write, true, encodeTransaction, transaction, false, effort);
+    if (verdict !== "taken") return verdict;
     this.#push(write, args);
     for (const step of steps)
       if (meter.sampler.isDue())
@@ -192,20 +184,54 @@ export class BytePath implements ByteRequestOwner {
     return "taken";
   }
 
-  /** Returns the mark for a linearizable read, if reads of other shards may have to follow it. */
-  #markFor(entry: CommandEntry, shard: ShardId): number {
-    const client = this.#client;
-    const needsMark = client.order === "redis" && this.#map.count > 1 && isCheckable(entry);
-    return needsMark ? markFor(client, shard) : NO_MARK;
+  get #pipelines(): PipelineApi {
+    return this.#client.shardApi.pipelines as PipelineApi;
   }
 
-  /** Whether a request to `shard` may start beside the running ones. If not, it waits on the general path, where it can join a run. */
-  #fitsWave(shard: ShardId, mark: number): boolean {
-    return this.#client.order === "shard" || this.queue.wave.admits(this.#map, shard, mark !== NO_MARK);
+  #wantsRun({ end, bytes }: ArgumentBytes): boolean {
+    return (
+      this.queue.order.wantsRun(end < bytes.length) && this.#client.shardApi.pipelines?.isAvailable === true
+    );
   }
 
-  /** Returns whether the limits of the connection and of the turn allow another request, and if so charges it. */
-  #admits({ name }: CommandEntry, argumentCount: number): boolean {
+  /** Returns the effort of a command in a run, or null if it is too long for one. */
+  #effortOf(shard: ShardId, entry: CommandEntry, args: ArgumentBytes): number | null {
+    if (entry.spec.inShard?.effort === undefined) return 0;
+    return ifShort(effortOfCall(this.#client, this.#pipelines, shard, entry, args.strings()));
+  }
+
+  /** Adds `request` to its wave: in a run if it has an `effort`, and otherwise in its lane. */
+  #send<Source>(
+    requests: ByteRequests,
+    request: ByteRequest,
+    isWrite: boolean,
+    encode: (source: Source, to: SpanWriter) => boolean,
+    source: Source,
+    isChecked: boolean,
+    effort: number | null,
+  ): ByteVerdict {
+    const { client, shard } = request;
+    const run = effort === null ? null : this.queue.runFor(client, this.#map, effort);
+    if (effort !== null && run === null) return this.#whenFull;
+    const isSent =
+      run?.add(shard, isWrite, encode, source, request) ??
+      requests.send(shard, isWrite, encode, source, client.services.requestTimeoutMs, request);
+    if (!isSent) return "declined";
+    request.inRun = run;
+    this.queue.order.add(this.#map, request.path, shard, isChecked);
+    return "taken";
+  }
+
+  /** Returns whether the wave and the limits of the connection and of the turn allow another request, and if so charges it. */
+  #admits(
+    { name }: CommandEntry,
+    argumentCount: number,
+    path: Path,
+    shard: ShardId,
+    isChecked: boolean,
+    effort: number | null,
+  ): boolean {
+    if (effort === null && !this.queue.order.admits(this.#map, path, shard, isChecked)) return false;
     if (!this.queue.admitsEncoded(argumentCount)) return false;
     // A request behind an unanswered one is only encoded, which takes less time than reading the clock for it.
     if (this.queue.size === 0 || this.#client.consistency === "local")
@@ -224,45 +250,6 @@ export class BytePath implements ByteRequestOwner {
     return "taken";
   }
 
-  #newWrite(
-    kind: ByteRequestKind,
-    shard: ShardId,
-    entry: CommandEntry,
-    args: ArgumentBytes,
-    firstKey: number,
-    lastKey: number,
-  ): ByteRequest {
-    const write = new ByteRequest(this.#client, entry, kind, shard, this.#arrivedMs, this);
-    if ((this.#mayHaveReads && !ordersAllReads(this.#client)) || this.#client.consistency === "local")
-      write.keys = new KeyHashes().add(args, firstKey, lastKey);
-    return write;
-  }
-
-  /** Moves the reads that must not see `write` into the log. Returns false if `write` has to wait for one of them instead. */
-  #orderReadsBefore(requests: ByteRequests, write: ByteRequest): boolean {
-    if (!this.#mayHaveReads) return true;
-    const { oldest, hasShortReplies } = this.queue;
-    const movesAll = ordersAllReads(this.#client);
-    const reads = movesAll ? unorderedReads(oldest) : readsBefore(oldest, write.keys);
-    this.#mayHaveReads = reads !== null;
-    if (reads === null) return true;
-    const mayLog = this.#client.consistency !== "local";
-    for (const read of reads) {
-      // Every replica runs a logged read. For an MGET, and the MGETs that share its keys, one wait costs less.
-      if (read.keys.count > 1 && this.#waits === 0) return false;
-      const seemsShort = hasShortReplies && isBoundedRead(read.entry);
-      if (!mayLog || !requests.moveToLog(read.shard, read, seemsShort)) return false;
-      read.kind = "logged-read";
-    }
-    this.#mayHaveReads = !movesAll;
-    return true;
-  }
-
-  /** Defers or declines a write. An occasional wait is cheaper than the general path, which can also log reads of unknown cost. */
-  #wait({ offset, end }: ArgumentBytes): ByteVerdict {
-    return this.#waits++ >= WAITS_MAX && end - offset <= LOGGED_REPLY_BYTES_MAX ? "declined" : "deferred";
-  }
-
   #sample({ spec, writes }: CommandEntry, args: readonly string[]): void {
     const { database, services } = this.#client;
     services.meter.sampler.sample(
@@ -271,55 +258,42 @@ export class BytePath implements ByteRequestOwner {
     );
   }
 
-  /** Starts a read. Returns false if it needs the general path. */
-  #read(
+  /** Answers a read from the local replica, if it follows no unanswered request and is local or covered by a lease. Returns whether it did. */
+  #readAtOnce(
     requests: ByteRequests,
     shard: ShardId,
     entry: CommandEntry,
     command: ByteCommand,
     args: ArgumentBytes,
-    lastKey: number,
-    mark: number,
+    path: Path,
   ): boolean {
-    const client = this.#client;
-    const { oldest } = this.queue;
-    const isLocal = client.consistency === "local";
-    // A linearizable read behind an unanswered request joins the batch, which keeps their order without stopping the pipeline.
-    const leased = isLocal || oldest !== null ? undefined : requests.leased;
-    const source = isLocal ? requests : leased;
-    const isCopied = source !== undefined && oldest === null && command.readsStrings === true;
-    if (isCopied && args.database === 0 && this.#answerAtOnce(source, shard, entry, args)) return true;
-    const read = new ByteRequest(client, entry, "read", shard, this.#arrivedMs, this);
-    read.mark = mark;
+    if (this.queue.oldest !== null) return false;
+    const leased = path === "read" ? requests.leased : undefined;
+    const source = path === "read" ? leased : requests;
+    const isCopied = source !== undefined && command.readsStrings === true && args.database === 0;
+    if (isCopied && this.#answerAtOnce(source, shard, entry, args)) return true;
     const reply = leased?.readEncoded(shard, command.encode, args);
-    if (reply !== undefined) {
-      this.#push(read, args);
-      read.reply(reply);
-      return true;
-    }
-    read.keys = new KeyHashes().add(args, 1, lastKey);
-    this.#mayHaveReads = true;
-    // A local read of a key with an unanswered write follows that write through the lane, so it does not stop the pipeline either.
-    if (isLocal && !hasOrdered(oldest, read.keys)) return this.#readNearest(read, command, args);
-    if (!requests.send(shard, false, command.encode, args, client.services.requestTimeoutMs, read))
-      return false;
-    if (isLocal) read.kind = "following-read";
+    if (reply === undefined) return false;
+    const read = new ByteRequest(this.#client, entry, path, shard, this.#arrivedMs, this);
+    this.queue.order.add(this.#map, path, shard, false);
     this.#push(read, args);
+    read.reply(reply);
     return true;
   }
 
   /** Starts a read after READONLY at the nearest replica. */
-  #readNearest(read: ByteRequest, command: ByteCommand, args: ArgumentBytes): boolean {
+  #readNearest(read: ByteRequest, command: ByteCommand, args: ArgumentBytes): ByteVerdict {
     const { shardApi, requestTimeoutMs } = this.#client.services;
     encodedQuery.reset();
-    if (!command.encode(args, encodedQuery)) return false;
+    if (!command.encode(args, encodedQuery)) return "declined";
+    this.queue.order.add(this.#map, read.path, read.shard, false);
     this.#push(read, args);
     try {
       shardApi.read(read.shard, readQuery(encodedQuery.reader(0)), "local", requestTimeoutMs, read);
     } catch (error) {
       read.threw(error);
     }
-    return true;
+    return this.#noteTaken(read.entry, args);
   }
 
   /** Adds `request`, which was received as `args`, to the queue. */
@@ -334,10 +308,7 @@ export class BytePath implements ByteRequestOwner {
     const bytes = args.end - args.offset;
     // Small requests are limited by their number alone.
     if (bytes > BYTE_REQUEST_BYTES_MAX) request.argumentBytes = bytes;
-    const { order, consistency } = this.#client;
-    if (order !== "shard" && (request.writes || request.kind === "script" || consistency !== "local"))
-      this.queue.wave.add(this.#map, request.shard, request.mark !== NO_MARK);
-    this.queue.pushEncoded(request);
+    this.queue.pushStarted(request);
   }
 
   /** Answers a GET or MGET that has just arrived, and follows no unwritten reply. Returns false, with no effect, if that is not possible now. */
@@ -357,4 +328,8 @@ export class BytePath implements ByteRequestOwner {
     if (!isCopied) writer.truncate(start);
     return isCopied;
   }
+}
+
+function ifShort(effort: number): number | null {
+  return effort <= EFFORT_AT_ONCE_MAX ? effort : null;
 }

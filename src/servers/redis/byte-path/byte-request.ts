@@ -1,14 +1,12 @@
 /**
  * A request that the byte path has sent to its shard. It waits in the connection's queue like any other, but keeps its arguments as they
- * were received. They are decoded only if a request of the general path joins the queue, or if the outcome is anything but a small reply.
+ * were received. They are decoded only if the outcome is anything but a small reply.
  */
 
-import { keyListOf } from "../../../execution/commands/command-facts.ts";
 import {
   LIST_FORMS,
   type ListForm,
   type ReplyForm,
-  replyArray,
 } from "../../../execution/commands/replies/reply-forms.ts";
 import { isPlainResult } from "../../../execution/commands/replies/script-reply.ts";
 import { argumentsAt } from "../../../execution/resp/request-scan.ts";
@@ -22,27 +20,17 @@ import { PackedReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
-import { loggedReadSink } from "../pipeline/logged-read.ts";
-import { commandFootprint } from "../pipeline/request-footprint.ts";
-import type { EncodedRequest, RequestQueue } from "../pipeline/request-queue.ts";
+import type { Path } from "../pipeline/connection-order.ts";
+import type { RequestQueue } from "../pipeline/request-queue.ts";
 import { Request } from "../request.ts";
 import { awaitSentScript } from "../scripts/script-orders.ts";
 import { Execution } from "../transactions/execution.ts";
 import { type ByteTransaction, queuedCommands, resultsForm } from "./byte-transaction.ts";
-import { type KeyHashes, NO_KEY_HASHES } from "./key-hashes.ts";
 
 const REPLY_BYTES_MAX = 32 * 1024;
 /** The memory that each element of a reply takes beside its text. */
 const ELEMENT_BYTES = 32;
 const NOT_DECODED: readonly string[] = [];
-
-/**
- * - `read`: a query that has no place in the log.
- * - `following-read`: a read after READONLY that runs as a linearizable one. @see Request.followsWrite
- * - `logged-read`: a read that precedes a write. Its reply is that of a transaction. @see pipeline/logged-read.ts
- * - `write`: a command or a transaction.
- */
-export type ByteRequestKind = "read" | "following-read" | "logged-read" | "write" | "script";
 
 export interface ByteRequestOwner {
   /** What has taken the latest request. The server may have no such path any more when the reply arrives. */
@@ -52,9 +40,8 @@ export interface ByteRequestOwner {
   copyReply(request: ByteRequest, source: StringSource, shard: ShardId): number;
 }
 
-export class ByteRequest extends Request implements EncodedRequest {
+export class ByteRequest extends Request {
   readonly acceptsPacked = true;
-  kind: ByteRequestKind;
   /** Set if this EXEC stands for all requests from MULTI on. */
   transaction: ByteTransaction | null = null;
   /** The request as it was received lies at `offset` of `source`. */
@@ -62,35 +49,28 @@ export class ByteRequest extends Request implements EncodedRequest {
   offset = 0;
   /** Replaces `source` for a long write. @see ArgumentBytes.outline */
   outline: RequestOutline | null = null;
-  /** The hashes of the keys. A write omits them unless they decide its order with a read. */
-  keys: KeyHashes = NO_KEY_HASHES;
   /** `sent`: the first outcome is awaited. `plain`: it was a small reply, which needed no decoding. `general`: it was anything else. */
   state: "sent" | "plain" | "general" = "sent";
-  readonly #path: ByteRequestOwner;
+  readonly #bytePath: ByteRequestOwner;
   #plainBytes = 0;
 
   constructor(
     client: Client,
     entry: CommandEntry,
-    kind: ByteRequestKind,
+    path: Path,
     shard: ShardId,
     startedMs: number,
-    path: ByteRequestOwner,
+    owner: ByteRequestOwner,
   ) {
-    super(client, entry, NOT_DECODED, startedMs, path.queue);
-    this.kind = kind;
+    super(client, entry, NOT_DECODED, startedMs, owner.queue);
+    this.path = path;
     this.shard = shard;
-    this.#path = path;
+    this.#bytePath = owner;
   }
 
   /** The arguments of the request, or of the EXEC of a transaction. Each use decodes them. */
   override get received(): readonly string[] {
     return this.outline?.args ?? argumentsAt(this.source, this.offset + (this.transaction?.execOffset ?? 0));
-  }
-
-  /** Whether this is a read without a place in the log, which may see later writes. */
-  get isUnordered(): boolean {
-    return this.kind === "read" || this.kind === "following-read";
   }
 
   override get sentLengths(): readonly number[] | undefined {
@@ -101,27 +81,17 @@ export class ByteRequest extends Request implements EncodedRequest {
     return this.state === "plain" ? this.#plainBytes : super.answerBytes;
   }
 
-  decode(): void {
-    const { client, entry, kind, transaction } = this;
+  override decode(): void {
+    if (this.sent !== NOT_DECODED) return;
     const args = this.received;
     this.sent = args;
     this.args = args;
-    this.enter(client.database);
-    this.followsWrite = kind === "following-read";
-    const keys =
-      transaction === null
-        ? keyListOf(entry.spec, args)
-        : this.#commandsOf(transaction).flatMap((each) => keyListOf(each.entry.spec, each.args));
-    this.footprint =
-      kind === "read"
-        ? commandFootprint(client, entry, args, false)
-        : { path: this.followsWrite ? "read" : "log", sequence: null, keys };
+    this.enter(this.client.database);
   }
 
   copyFrom(source: StringSource, shard: ShardId): boolean {
-    if (this.sent !== NOT_DECODED || this.entry.bytes?.readsStrings !== true || this.#wasOvertaken)
-      return false;
-    this.#plainBytes = this.#path.copyReply(this, source, shard);
+    if (this.sent !== NOT_DECODED || this.isOutdated || this.entry.bytes?.readsStrings !== true) return false;
+    this.#plainBytes = this.#bytePath.copyReply(this, source, shard);
     return this.#plainBytes > 0;
   }
 
@@ -137,66 +107,53 @@ export class ByteRequest extends Request implements EncodedRequest {
     else super.fail(error);
   }
 
-  override onLateRead(): void {
-    this.#path.queue.decode();
-    super.onLateRead();
-  }
-
   override repeat(): void {
     this.state = "general";
+    this.decode();
     super.repeat();
   }
 
   /** Settles the request if `value` can be written as it is, and returns whether it did. */
   #takePlain(value: Reply): boolean {
-    const { kind, transaction } = this;
+    const { transaction } = this;
     const isCopied = this.#plainBytes > 0;
     const bytes = isCopied ? this.#plainBytes : sizeOf(value);
-    const isPlain =
-      bytes <= REPLY_BYTES_MAX && (kind === "script" ? isPlainResult(value) : !this.#wasOvertaken);
+    const isPlain = bytes <= REPLY_BYTES_MAX && (this.entry.name !== "evalsha" || isPlainResult(value));
     if (!isCopied && !isPlain) return false;
     this.state = "plain";
     this.#plainBytes = bytes;
-    if (kind === "following-read") this.client.services.shardApi.byBytes?.raiseReadFloor(this.shard);
     if (isCopied) this.form = copiedForm;
     else if (transaction !== null) this.form = resultsForm(transaction);
     else if (value instanceof PackedReply) this.form = packedForm(this.form, value);
-    super.reply(kind === "logged-read" ? (replyArray(value)[0] ?? null) : value);
+    super.reply(value);
     return true;
-  }
-
-  /**
-   * Whether a later read of one of these keys already has its reply. A lock on another key may have delayed this read, which could then show
-   * the newer value. The queue repeats the later read in that case.
-   */
-  get #wasOvertaken(): boolean {
-    if (this.keys.count <= 1 || !this.isUnordered) return false;
-    for (let later = this.next; later instanceof ByteRequest; later = later.next)
-      if (later.settled && later.isUnordered && later.keys.intersects(this.keys)) return true;
-    return false;
   }
 
   /** Returns the sink that the general path would have given to the shard. */
   #generalSink(): ReplySink {
-    const { client, entry, kind, transaction } = this;
-    const requests = this.#path.requests as ByteRequests;
+    const { client, entry, transaction } = this;
+    const requests = this.#bytePath.requests as ByteRequests;
     this.state = "general";
-    this.#path.queue.decode();
+    this.decode();
     if (transaction !== null) {
       const execution = new Execution(this, this.#commandsOf(transaction));
       execution.awaitSent(transaction.steps.map(({ form }) => form));
       return withLongStrings(client, requests, execution, null);
     }
-    if (kind === "script") return withLongStrings(client, requests, awaitSentScript(this, this.shard), null);
-    const completing = withLongStrings(client, requests, this, this.isUnordered ? () => this.repeat() : null);
+    if (entry.name === "evalsha")
+      return withLongStrings(client, requests, awaitSentScript(this, this.shard), null);
+    const completing = withLongStrings(
+      client,
+      requests,
+      this,
+      this.writes || this.inRun !== null ? null : () => this.repeat(),
+    );
     const reply = (value: Reply): void => {
       const refusal = entry.bytes?.refusalOf?.(value) ?? null;
       if (refusal === null) completing.reply(value);
       else this.refuse(refusal);
     };
-    return kind === "logged-read"
-      ? loggedReadSink(this, ([value = null]) => reply(value))
-      : { ...completing, reply };
+    return { ...completing, reply };
   }
 
   #commandsOf(transaction: ByteTransaction): ReturnType<typeof queuedCommands> {

@@ -19,7 +19,6 @@ import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import { type QueuedCommand, queuedForm } from "../transactions/transaction.ts";
 import { admittedShard, lastKeyOf, mayRun } from "./command-check.ts";
-import type { KeyHashes } from "./key-hashes.ts";
 
 /** A longer transaction takes the general path, which can spread its parsing over several turns. */
 const STEPS_MAX = 64;
@@ -46,7 +45,7 @@ export interface ByteTransaction {
 const encodedSteps = new ByteWriter();
 
 /**
- * Scans the requests behind the MULTI in `args`, up to EXEC, and adds their keys to `keys`. Returns null if the transaction needs the
+ * Scans the requests behind the MULTI in `args`, up to EXEC. Returns null if the transaction needs the
  * general path. In both cases `args` is left at the last request that was scanned.
  */
 export function scanTransaction(
@@ -54,7 +53,6 @@ export function scanTransaction(
   shardMap: ShardMap,
   multi: CommandEntry,
   args: ArgumentBytes,
-  keys: KeyHashes,
 ): ByteTransaction | null {
   const { commands, tuning } = client.services;
   // A full node refuses commands while they are queued.
@@ -84,7 +82,6 @@ export function scanTransaction(
     encodeStepHeader(encodedSteps, entry.writes);
     if (!command.encode(args, encodedSteps)) return null;
     steps.push({ entry, form: command.formFor?.(args.strings()) ?? command.form, offset });
-    keys.add(args, 1, lastKey);
     argumentCount += args.count;
   }
   return null;

@@ -85,7 +85,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
   order: {
     arity: 3,
     usage: "ORDER (REDIS|SHARD)",
-    summary: "Not in Redis: choose the order in which pipelined requests take effect.",
+    summary: "Not in Redis. Has no effect: pipelined requests always take effect in order.",
     run: setOrder,
   },
   pause: PAUSE,
@@ -219,14 +219,10 @@ function setNoEvict(request: Request): void {
   request.ok();
 }
 
+/** Either word gives the order of Redis. */
 function setOrder(request: Request): void {
-  const word = request.arg(2).toLowerCase();
-  if (word !== "redis" && word !== "shard") {
-    request.refuse(SYNTAX_ERROR);
-    return;
-  }
-  request.client.order = word;
-  request.ok();
+  if (/^(?:redis|shard)$/i.test(request.arg(2))) request.ok();
+  else request.refuse(SYNTAX_ERROR);
 }
 
 function acceptSwitch(request: Request): void {

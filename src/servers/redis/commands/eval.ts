@@ -34,7 +34,7 @@ function evalSpec(name: string, isReadOnly: boolean, summary: string): CommandSp
     summary,
     run(request) {
       // Only a request that runs alone may wait before it is sent. EXEC looks up the scripts of its transaction.
-      if (isNamed && request.steps === null && request.footprint.path === "exclusive")
+      if (isNamed && request.steps === null && request.path === "exclusive")
         withScripts(request, [request.arg(1)], () => evaluate(request, isNamed, isReadOnly));
       else evaluate(request, isNamed, isReadOnly);
     },
@@ -53,7 +53,7 @@ function evaluate(request: Request, isNamed: boolean, isReadOnly: boolean): void
   const order = orderOf(request, name, isReadOnly);
   // Cross-shard execution stores no scripts, and other nodes must be able to find this one.
   const maySkipShard =
-    !isNamed && order.shard !== NO_SHARD && (request.steps !== null || request.footprint.path === "executor");
+    !isNamed && order.shard !== NO_SHARD && (request.steps !== null || request.path === "executor");
   if (maySkipShard && scripts.markStored(name))
     void storeScript(request.client.services, order.shard, name, text);
   sendScript(request, scriptSending(request.client, order, isNamed ? null : text));

@@ -15,7 +15,7 @@ export function inPublishingOrder(request: Request, run: () => void): void {
   }
   const { messages } = client.services;
   // Only an exclusive request can wait without being overtaken by its connection's next one.
-  const mayWait = request.footprint.path === "exclusive";
+  const mayWait = request.path === "exclusive";
   if (mayWait) client.hasMessagesInFlight = false;
   if (mayWait && !messages.isFlushed) messages.whenFlushed(() => request.attempt(run));
   else run();

@@ -1,6 +1,6 @@
 /**
  * Keeps the reads of a spread wave in order. A read that passes its check shows the moment at which it was sent. One that fails may show
- * a later moment than the reads behind it, so those run again. The failed read itself stands, so every round answers at least one.
+ * a later moment than the reads behind it, so those run again, as a run. The failed read itself stands.
  * @see src/requests/routing/read-checks.ts
  */
 import { keyListOf } from "../../../execution/commands/command-facts.ts";
@@ -8,9 +8,20 @@ import { nameIn } from "../../../foundation/base/databases.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { NO_MARK, type ReadChecker } from "../../../requests/contracts/request-api.ts";
 import type { Client } from "../client.ts";
+import type { CommandEntry } from "../command-table.ts";
 import type { Request } from "../request.ts";
 
-const WINDOW_MIN = 4;
+/** These reads show an expiry time, whose changes no check can find. */
+const SHOWS_EXPIRY = /ttl$|expiretime$|^dump$/;
+const checkable = new WeakMap<CommandEntry, boolean>();
+
+/** Whether the reply to a linearizable read with this command follows from the values of its keys alone. */
+export function isCheckable(entry: CommandEntry): boolean {
+  return checkable.getOrInsertComputed(
+    entry,
+    ({ spec, name }) => spec.family === "read" && !SHOWS_EXPIRY.test(name),
+  );
+}
 
 /** Returns the mark for a read that is sent to `shard` now. A read of several shards needs none, because it reports a late reply itself. */
 export function markFor({ shardApi }: Client, shard: ShardId): number {
@@ -33,28 +44,12 @@ export function checkRead(read: Request, onChecked: () => void): void {
   isLater = true;
 }
 
-/** Returns the outdated reads from `oldest` on that can run again now. */
-export function repeatable(oldest: Request, countMax: number): readonly Request[] {
-  const reads: Request[] = [];
-  for (let at: Request | null = oldest; at !== null && reads.length < countMax; at = at.next) {
-    if (!at.isOutdated || !at.settled || at.isBeingChecked || at.outcome !== "ok") break;
-    reads.push(at);
-  }
-  return reads;
-}
-
-/** The number of outdated reads that run again together. It follows the number that have lately passed in a row, which bounds the wasted work. */
-export class RepeatWindow {
-  #passed = 0;
-  #passedBefore = 0;
-
-  get size(): number {
-    return Math.max(WINDOW_MIN, 4 * Math.max(this.#passed, this.#passedBefore));
-  }
-
-  /** Counts a read whose reply is final. */
-  count({ hasReadLate }: Request): void {
-    if (hasReadLate) this.#passedBefore = (this.#passedBefore + this.#passed) >> 1;
-    this.#passed = hasReadLate ? 0 : Math.min(this.#passed + 1, 1_024);
-  }
+/**
+ * Whether the next read of the connection has its reply before `read`, which may have waited for a key lock or for the removal of an expired
+ * key. Comparing neighbours is enough, because any reads that are out of order include two neighbours that are.
+ */
+export function isBehindNextRead(read: Request): boolean {
+  let next = read.next;
+  while (next?.path === "none" && next.settled) next = next.next;
+  return next?.path === "read" && next.settled && !next.isOutdated;
 }

@@ -6,11 +6,12 @@
  * Long reads of collections wait at their replica instead. @see src/requests/replica/incremental-queries.ts
  * @see docs/decisions/0081-overload.md
  */
-import { argumentsIn } from "../../../execution/commands/database-arguments.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
+import { NO_SHARD } from "../../../foundation/base/ids.ts";
 import { type Waiter, WaitingLine } from "../../../foundation/scheduler/waiting-line.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
 import type { Request } from "../request.ts";
+import { effortOfCall } from "./request-route.ts";
 
 /** The effort that may run at once in one line, which takes about a tenth of a second. A larger command runs alone. */
 const RUNNING_EFFORT_MAX = 16 * EFFORT_AT_ONCE_MAX;
@@ -107,14 +108,18 @@ export class LongRequestTurn implements Waiter {
 
 /** Returns null if `request` needs no turn. Only a node with a replica can tell that a write is long. */
 function needOf(request: Request): { readonly line: number | "keys"; readonly effort: number } | null {
-  const { client, entry, writes, footprint, sent } = request;
+  const { client, entry, writes, path, shard, sent } = request;
   if (client.transaction !== null) return null;
   if (entry.name === "keys") return { line: "keys", effort: KEYS_EFFORT };
-  if (!writes || entry.spec.inShard?.effort === undefined || footprint.path !== "log") return null;
-  const requests = client.shardApi.byBytes;
-  if (requests?.isReady !== true) return null;
-  const args = client.database === 0 ? sent : argumentsIn(client.database, entry.spec, sent);
-  const line = client.shardApi.shardOf(footprint.keys?.[0] ?? "");
-  const effort = requests.effortHere(line, { args });
-  return effort > EFFORT_AT_ONCE_MAX ? { line, effort } : null;
+  const { pipelines } = client.shardApi;
+  if (
+    !writes ||
+    entry.spec.inShard?.effort === undefined ||
+    path !== "log" ||
+    shard >= NO_SHARD ||
+    !pipelines
+  )
+    return null;
+  const effort = effortOfCall(client, pipelines, shard, entry, sent);
+  return effort > EFFORT_AT_ONCE_MAX ? { line: shard, effort } : null;
 }

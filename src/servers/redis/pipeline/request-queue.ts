@@ -1,40 +1,24 @@
 /**
- * The requests of one connection, in order of arrival. They start in this order, as soon as their footprints allow, and their replies are
- * written in this order. With several shards, they also wait for their wave. @see footprint.ts, wave.ts
- *
- * The byte path starts and orders its requests itself, and adds them while the queue has no others. They get footprints only when a request
- * of the general path follows them.
+ * The requests of one connection, in order of arrival. They start in this order, as soon as their wave admits them, and their replies are
+ * written in this order. The byte path starts its requests itself, while none waits here. @see connection-order.ts
  */
 
 import { knownShardMap } from "../../../execution/commands/shared/scatter-gather.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
-import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
+import { ANY_SHARD } from "../../../foundation/base/ids.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { AdaptiveWindow, type WindowRule } from "../../../foundation/scheduler/adaptive-window.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
-import { LOGGED_REPLY_BYTES_MAX, NO_MARK } from "../../../requests/contracts/request-api.ts";
+import { NO_MARK, type PipelineApi, type PipelineRun } from "../../../requests/contracts/request-api.ts";
+import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
+import type { Client } from "../client.ts";
 import type { Request, RequestOwner } from "../request.ts";
 import { RecordedSteps } from "../transactions/recorded-steps.ts";
 import { requestSteps, TurnAllowance } from "../turn-allowance.ts";
-import { checkRead, markFor, RepeatWindow, repeatable } from "./checked-reads.ts";
-import type { Footprint, Path } from "./footprint.ts";
-import { asFailureOfRead } from "./logged-read.ts";
-import {
-  isBehindNextRead,
-  markReadsBeforeWrites,
-  ordersAllReads,
-  outdatedBy,
-  wasOvertaken,
-} from "./read-order.ts";
-import { commandFootprint, footprintOf } from "./request-footprint.ts";
-import { RunningFootprints } from "./running-footprints.ts";
-import { runLength } from "./runs.ts";
-import type { Run } from "./shared-commits.ts";
+import { checkRead, isBehindNextRead, isCheckable, markFor } from "./checked-reads.ts";
+import { ConnectionOrder } from "./connection-order.ts";
+import { copies, effortInRun, routeOf } from "./request-route.ts";
 import { TimedOutShards } from "./timed-out-shards.ts";
-import { isCheckable, type Sequence, sequenceOf, Wave } from "./wave.ts";
-
-/** The footprint of the requests of a run. Their wave admits nothing else. */
-const IN_RUN: Footprint = Object.freeze({ path: "unordered", sequence: null, keys: null });
 
 /**
  * The window of one connection for commands that compute a value from other keys, such as BITOP. Their cost depends on data that this node
@@ -42,15 +26,8 @@ const IN_RUN: Footprint = Object.freeze({ path: "unordered", sequence: null, key
  */
 const COPIES: WindowRule = Object.freeze({ min: 1, first: 2, max: 2 ** 16, growthShare: 1, slowMs: 100 });
 
-function copies({ entry: { spec } }: Request): boolean {
-  const command = spec.inShard;
-  return command?.effort !== undefined && (command.copies === true || command.makes !== undefined);
-}
-
-/** A running request whose arguments are still the bytes that were received. */
-export interface EncodedRequest extends Request {
-  /** Sets its arguments and its footprint. */
-  decode(): void;
+function isSlowCopy({ entry }: Request): boolean {
+  return entry.spec.inShard?.effort !== undefined && copies(entry);
 }
 
 /** The callbacks by which the queue starts requests and writes replies on its connection. */
@@ -65,6 +42,8 @@ export interface RequestHandler {
   holdReply?(request: Request): void;
   /** Writes the answer of `request`. */
   deliver(request: Request): void;
+  /** Whether the request that is being parsed has further input behind it. */
+  readonly hasMoreInput: boolean;
   /** Whether answers must wait: for the socket to drain, or for the rest of a long one. */
   readonly outputFull: boolean;
   /** A long answer is written only in part. */
@@ -100,12 +79,7 @@ export class RequestQueue implements RequestOwner {
   size = 0;
   /** The oldest of them. */
   oldest: Request | null = null;
-  /** Whether all of them are {@link EncodedRequest}s that have not been decoded. */
-  isEncoded = false;
-  /** The running requests, as far as their order across shards is concerned. */
-  readonly wave = new Wave();
-  /** Whether the last pipeline had a run. The first request of the next one then waits until the rest of its input has been parsed. */
-  expectsRun = false;
+  readonly order = new ConnectionOrder();
   readonly #handler: RequestHandler;
   readonly #limits: RequestQueueLimits;
   readonly #allowance: TurnAllowance;
@@ -114,27 +88,16 @@ export class RequestQueue implements RequestOwner {
   #cursor: Request | null = null;
   /** The number of requests that have started and whose replies are not written yet. */
   #running = 0;
-  /** The number of running reads that already have their reply. */
-  #settledReads = 0;
-  readonly #footprints = new RunningFootprints(() => this.#started().map(({ footprint }) => footprint));
   readonly #copies = new AdaptiveWindow(COPIES);
   #isExclusiveRunning = false;
-  /** The request at the cursor has had to wait for a conflict. */
-  #hasWaited = false;
   /** The request at the cursor waits for the end of the wave. */
   #awaitsWave = false;
-  /** Whether the requests that arrived together with the one at the cursor are in the queue. */
-  #hasWholeInput = false;
-  #hasHadRun = false;
-  readonly #repeats = new RepeatWindow();
   readonly #timedOut = new TimedOutShards();
   /** The last request that was refused for that reason. */
   #refused: Request | null = null;
   /** The youngest script on the path `script`; null: there is none. */
   #chainEnd: Request | null = null;
   readonly #resends = new Map<Request, () => void>();
-  /** The size of the latest reply to a read. */
-  #readBytes = 0;
   #advancing = false;
   /** The steps of this turn's allowance that the connection has used. */
   #steps = 0;
@@ -152,14 +115,14 @@ export class RequestQueue implements RequestOwner {
     this.#allowance = allowance;
   }
 
-  /** The oldest request, if it has started and has a footprint. */
+  /** The oldest request, if it has started. */
   get oldestRunning(): Request | null {
-    return this.#running === 0 || this.isEncoded ? null : this.oldest;
+    return this.#running === 0 ? null : this.oldest;
   }
 
-  /** Whether the latest replies were small enough for a read in the log. */
-  get hasShortReplies(): boolean {
-    return this.#answerBytesLately <= LOGGED_REPLY_BYTES_MAX;
+  /** Whether the byte path may start requests. */
+  get takesStarted(): boolean {
+    return this.#cursor === null && !this.#isExclusiveRunning && this.#timedOut.isEmpty;
   }
 
   /** The writes that have started, and have no result yet. */
@@ -174,27 +137,15 @@ export class RequestQueue implements RequestOwner {
 
   /** Takes the next request, and starts it if it may start. */
   push(request: Request): void {
-    this.decode();
     this.#append(request);
     this.#cursor ??= request;
     this.advance();
   }
 
-  /** Takes a request that the byte path has started. The queue must be empty or {@link isEncoded}. */
-  pushEncoded(request: EncodedRequest): void {
+  /** Takes a request that the byte path has started. @see takesStarted */
+  pushStarted(request: Request): void {
     this.#append(request);
     this.#running++;
-    this.isEncoded = true;
-  }
-
-  /** Gives the requests of the byte path their footprints. That path then adds no more until the queue is empty. */
-  decode(): void {
-    if (!this.isEncoded) return;
-    this.isEncoded = false;
-    for (const request of this.#started() as readonly EncodedRequest[]) {
-      request.decode();
-      this.#footprints.add(request.footprint);
-    }
   }
 
   /** Whether the byte path may start another request. If so, the turn is charged for it. */
@@ -213,32 +164,19 @@ export class RequestQueue implements RequestOwner {
     this.#answerBytesLately = Math.max(bytes, this.#answerBytesLately * 0.75);
     this.#answerBytes += bytes;
     if (this.#answerBytes > this.#limits.outputBytesMax) this.#handler.overflow();
-    if (request.footprint === IN_RUN && !request.writes) this.#readBytes = bytes;
-    if (request.footprint.path === "read") {
-      this.#readBytes = bytes;
-      if (this.#settledReads > 0 && request.footprint.keys?.length !== 1)
-        request.hasReadLate ||= wasOvertaken(request, this.#started(request.next));
-    }
-    if (this.wave.isSpread) this.#check(request);
-    else if (request.next?.settled === true && !request.writes) this.#compareWithNext(request);
+    if (request.path === "read" && request.inRun === null) this.#check(request);
     if (request.outcome === "failed") this.#noteFailure(request);
-    if (!request.writes) this.#settledReads++;
     if (request !== this.oldest || this.#handler.outputFull) this.#handler.holdReply?.(request);
-    if (request === this.oldest) this.advance();
-    else request.answeredMs = this.#allowance.turnTimeMs();
+    if (request !== this.oldest) request.answeredMs = this.#allowance.turnTimeMs();
+    if (request === this.oldest || this.oldest?.isOutdated === true) this.advance();
   }
 
-  /** Checks a read of a spread wave, unless no request was sent behind it before its reply. */
+  /** Finds out whether a read may be newer than those behind it. It cannot be if none was sent before its reply. */
   #check(read: Request): void {
-    if (read.mark === NO_MARK || read.isOutdated || read.next === null || read.next === this.#cursor) return;
-    if (this.wave.hasLayout(knownShardMap(read.client.shardApi))) checkRead(read, this.#advanceNow);
-    else read.hasReadLate = true;
-  }
-
-  #compareWithNext(read: Request): void {
-    if (!ordersAllReads(read.client)) return;
-    this.decode();
-    read.hasReadLate ||= read.footprint.path === "read" && isBehindNextRead(read);
+    if (read.isOutdated || read.next === null || read.next === this.#cursor) return;
+    if (!this.order.isSpread) read.hasReadLate ||= isBehindNextRead(read);
+    else if (!this.order.hasLayout(knownShardMap(read.client.shardApi))) read.hasReadLate = true;
+    else if (read.mark !== NO_MARK) checkRead(read, this.#advanceNow);
   }
 
   readonly #advanceNow = (): void => this.advance();
@@ -250,18 +188,16 @@ export class RequestQueue implements RequestOwner {
 
   /** Returns the error for a request that is about to start, if it would only time out like an earlier one. */
   refusalOf(request: Request): CremaError | null {
-    if (this.#timedOut.isEmpty || request.client.order !== "redis") return null;
-    const { path } = request.footprint;
+    if (this.#timedOut.isEmpty) return null;
+    const { path } = request;
     const refusal = path === "none" || path === "exclusive" ? null : this.#timedOut.refusalOf(request);
     if (refusal !== null) this.#refused = request;
     return refusal;
   }
 
-  reroute(request: Request, path: Path): void {
-    this.wave.close();
-    this.#footprints.delete(request.footprint);
-    request.footprint = { ...request.footprint, path };
-    this.#footprints.add(request.footprint);
+  reroute(request: Request): void {
+    this.order.close();
+    request.path = "multi-step";
   }
 
   resendInTurn(request: Request, resend: () => void): void {
@@ -272,7 +208,6 @@ export class RequestQueue implements RequestOwner {
   /** Resets this connection's use of the allowance for a new turn of the event loop, and continues with its requests. */
   beginTurn(): void {
     this.#steps = 0;
-    this.#hasWholeInput = this.oldest !== null;
     if (this.oldest !== null) this.advance();
   }
 
@@ -300,7 +235,6 @@ export class RequestQueue implements RequestOwner {
     else last.next = null;
     this.#tail = last;
     this.#cursor = null;
-    this.#hasWaited = false;
     this.#awaitsWave = false;
     this.size = kept;
   }
@@ -330,11 +264,10 @@ export class RequestQueue implements RequestOwner {
       if (!this.#turnHasTime()) return;
       this.#spendOn(request);
       if (request.isOutdated && request.outcome === "ok") {
-        this.#repeatFrom(request);
-        continue;
+        if (this.#repeatFrom(request)) continue;
+        return;
       }
-      this.#forgetReply(request);
-      if (!request.writes) this.#repeats.count(request);
+      this.#answerBytes -= request.answerBytes;
       if (request.hasReadLate) this.#repeatReadsBehind(request);
       this.oldest = request.next;
       // A request that the garbage collector has promoted would keep all later ones alive.
@@ -345,56 +278,57 @@ export class RequestQueue implements RequestOwner {
       }
       this.size--;
       this.argumentBytes -= request.argumentBytes;
-      if (--this.#running === 0) this.wave.clear();
+      if (--this.#running === 0) this.order.clear();
       this.#isExclusiveRunning = false;
       if (request === this.#chainEnd) this.#chainEnd = null;
-      if (!this.isEncoded) this.#footprints.delete(request.footprint);
       this.#handler.deliver(request);
     }
   }
 
-  #forgetReply(request: Request): void {
-    this.#answerBytes -= request.answerBytes;
-    if (!request.writes) this.#settledReads--;
-  }
-
   #endPipeline(): void {
     this.#copies.size = COPIES.first;
-    this.expectsRun = this.#hasHadRun;
-    this.#hasHadRun = false;
-    this.#hasWholeInput = false;
     if (this.#timedOut.isEmpty) return;
     this.#timedOut.clear();
     this.#refused = null;
   }
 
-  /** Marks the reads that `late` has outdated. They run again when they are the oldest, and until then nothing else may start on their keys. */
+  /** Marks the reads that `late` has outdated. They run again when they are the oldest, and until then nothing else starts. */
   #repeatReadsBehind(late: Request): void {
     const later = this.#started(late.next);
-    if (!ordersAllReads(late.client)) {
-      for (const read of outdatedBy(late, later)) {
-        read.isOutdated = true;
-        this.reroute(read, "unordered");
-      }
-    } else if (later.length > 0) {
-      this.decode();
-      this.wave.close();
-      for (const read of later) read.isOutdated ||= read.footprint.path === "read";
-    }
+    if (later.length === 0) return;
+    this.order.close();
+    this.order.expectRuns();
+    for (const read of later) read.isOutdated ||= read.path === "read";
   }
 
-  /** Runs the outdated read `oldest` again. Those behind it follow at once if their order can be checked. */
-  #repeatFrom(oldest: Request): void {
-    const { isSpread } = this.wave;
-    const countMax = ordersAllReads(oldest.client) ? this.#repeats.size : 1;
-    for (const read of repeatable(oldest, countMax)) {
-      this.#forgetReply(read);
-      if (read.mark !== NO_MARK) read.mark = markFor(read.client, read.shard);
-      // A read that has lost its mark cannot be checked, so it counts as late.
-      const isUnchecked = isSpread && read.mark === NO_MARK && read.shard !== ANY_SHARD;
-      read.repeat();
-      read.hasReadLate ||= isUnchecked;
+  /** Runs the outdated read `oldest` again, in a run with those behind it. Returns false while one of those lacks its first reply. */
+  #repeatFrom(oldest: Request): boolean {
+    const started = this.#started();
+    if (started.some((each) => (!each.settled || each.isBeingChecked) && !this.#resends.has(each)))
+      return false;
+    const { shardApi, services } = oldest.client;
+    const pipelines =
+      started.length > 1 && shardApi.pipelines?.isAvailable === true ? shardApi.pipelines : null;
+    const isCurrent = this.order.hasLayout(knownShardMap(shardApi));
+    let run: PipelineRun | null = null;
+    for (const read of started) {
+      if (!read.isOutdated || read.outcome !== "ok" || !read.settled) break;
+      read.decode();
+      const effort =
+        pipelines === null || !isCurrent ? Number.POSITIVE_INFINITY : effortInRun(read, pipelines);
+      if (effort <= EFFORT_AT_ONCE_MAX) run ??= pipelines?.open(services.requestTimeoutMs) ?? null;
+      const joined = run?.takes(effort) === true ? run : null;
+      if (joined === null && read !== oldest) break;
+      this.#answerBytes -= read.answerBytes;
+      read.mark = NO_MARK;
+      if (joined === null) {
+        read.repeat();
+        break;
+      }
+      joined.effort += effort;
+      startInRun(read, joined, () => read.repeat());
     }
+    return true;
   }
 
   #resendOldest(): boolean {
@@ -409,144 +343,64 @@ export class RequestQueue implements RequestOwner {
   /** Starts the next request if it may start, and returns whether it did. */
   #startNext(): boolean {
     const request = this.#cursor;
-    if (request === null || this.#isExclusiveRunning || (this.#copies.isFull && copies(request)))
+    if (request === null || this.#isExclusiveRunning || (this.#copies.isFull && isSlowCopy(request)))
       return false;
     if (this.#awaitsWave && this.#running > 0) return false;
     if (!this.#hasRoom() || !this.#turnHasTime()) return false;
-    const { client } = request;
-    const map = client.order === "redis" ? knownShardMap(client.shardApi) : null;
-    if (map !== null && map.count > 1 && this.#running === 0) {
-      if (this.expectsRun && !this.#hasWholeInput) {
-        this.#handler.advanceLater();
-        return false;
-      }
-      const hasStarted = this.#startRun(request, map);
-      if (hasStarted !== null) return hasStarted;
-    }
-    if (this.#mustWait(request)) return false;
-    const sequence = map === null || request.followsWrite ? null : sequenceOf(client, map, request.footprint);
-    const isCheckedRead = map !== null && sequence !== null && this.#mark(request, map, sequence);
-    this.#awaitsWave = map !== null && sequence !== null && !this.wave.admits(map, sequence, isCheckedRead);
-    if (this.#awaitsWave || this.#handler.holdsBack?.(request) === true) return false;
-    if (map !== null && sequence !== null) this.wave.add(map, sequence, isCheckedRead);
-    this.#start(request);
+    const { client, entry } = request;
+    const { order } = this;
+    const route = routeOf(request);
+    const { sequence } = route;
+    const followsWrite = route.path === "local-read" && order.delaysLocalReads;
+    const path = followsWrite ? "read" : route.path;
+    const map = path === "none" ? null : knownShardMap(client.shardApi);
+    request.path = path;
+    request.shard = typeof sequence === "string" ? ANY_SHARD : sequence;
+    const isChecked = path === "read" && (map?.count ?? 1) > 1 && isCheckable(entry);
+    const effort = map === null ? null : this.#effortInRun(request);
+    // An exclusive request may change how replies are written.
+    const isAdmitted =
+      path === "exclusive"
+        ? this.#running === 0 && !this.#handler.writesInPart
+        : effort !== null || order.admits(map, path, sequence, isChecked);
+    this.#awaitsWave = !isAdmitted;
+    if (!isAdmitted || this.#handler.holdsBack?.(request) === true) return false;
+    const run = effort === null ? null : this.runFor(request.client, map as ShardMap, effort);
+    this.#awaitsWave = effort !== null && run === null;
+    if (this.#awaitsWave) return false;
+    request.followsWrite = followsWrite;
+    request.mark = isChecked && run === null ? markFor(client, request.shard) : NO_MARK;
+    order.add(map, path, sequence, isChecked);
+    if (run === null) this.#start(request);
+    else startInRun(request, run, () => this.#start(request));
     return true;
   }
 
-  /** Gives `request` its shard and, if it is a read, its mark. Returns whether it may run beside reads of other shards. */
-  #mark(request: Request, map: ShardMap, sequence: Sequence): boolean {
-    const { client, footprint, entry } = request;
-    request.shard = typeof sequence === "string" ? ANY_SHARD : (sequence as ShardId);
-    const isRead = map.count > 1 && footprint.path === "read" && isCheckable(entry);
-    request.mark = isRead ? markFor(client, request.shard) : NO_MARK;
-    return isRead && (request.mark !== NO_MARK || sequence === ANY_SHARD);
+  /** Returns the effort of `request` if it should join a run, and otherwise null. */
+  #effortInRun(request: Request): number | null {
+    if (!this.order.wantsRun(request.next !== null || this.#handler.hasMoreInput)) return null;
+    const { pipelines } = request.client.shardApi;
+    if (pipelines?.isAvailable !== true || !this.#timedOut.isEmpty) return null;
+    const effort = effortInRun(request, pipelines);
+    return effort <= EFFORT_AT_ONCE_MAX ? effort : null;
   }
 
-  /** Starts the requests from `first` on as a run, and returns whether any has started. Returns null if they form none. */
-  #startRun(first: Request, map: ShardMap): boolean | null {
-    const { client } = first;
-    if (client.shardApi.readChecks === undefined || !this.#timedOut.isEmpty) return null;
-    const length = runLength(first, map, this.#runningMax, this.#readBytes <= LOGGED_REPLY_BYTES_MAX);
-    if (length === 0) return null;
-    const steps = new RecordedSteps(client.shardApi);
-    const requests: Request[] = [];
-    const spanningRequests: Run["spanningRequests"][number][] = [];
-    for (let at = this.#cursor; at !== null && requests.length < length; at = this.#cursor) {
-      at.footprint = IN_RUN;
-      if (this.#handler.holdsBack?.(at) === true) break;
-      at.steps = steps;
-      requests.push(at);
-      const before = steps.steps.length;
-      this.#start(at);
-      if (steps.steps.length > before + 1) spanningRequests.push(steps.steps.slice(before));
-    }
-    if (requests.length === 0) return false;
-    this.#hasHadRun = true;
-    this.#hasWaited = false;
-    this.wave.add(map, ANY_SHARD, false);
-    this.#commit(requests, { steps, map, spanningRequests });
-    return true;
-  }
-
-  #commit(requests: readonly Request[], run: Pick<Run, "steps" | "map" | "spanningRequests">): void {
-    if (run.steps.steps.length === 0) return;
-    const bytes = requests.reduce((sum, { argumentBytes }) => sum + argumentBytes, 0);
-    requests[0]?.client.services.sharedCommits.add({
-      ...run,
-      bytes,
-      runSingly: () => this.#runSingly(requests),
-      fail(error) {
-        for (const request of requests) request.fail(request.writes ? error : asFailureOfRead(error));
-      },
-    });
-  }
-
-  /** Runs the requests of a run that was not committed, each when all before it are answered. */
-  #runSingly(requests: readonly Request[]): void {
-    for (const request of requests) {
-      if (request.settled) continue;
-      const { client, entry, sent, writes } = request;
-      request.steps = null;
-      this.#resends.set(request, () => {
-        const sequence = sequenceOf(
-          client,
-          client.shardApi.shardMap,
-          commandFootprint(client, entry, sent, writes),
-        );
-        request.shard = typeof sequence === "number" ? sequence : ANY_SHARD;
-        const refusal = this.refusalOf(request);
-        if (refusal === null) request.run();
-        else request.fail(refusal);
-      });
-    }
-    this.advance();
+  /** @see ConnectionOrder.runFor */
+  runFor({ shardApi, services }: Client, map: ShardMap, effort: number): PipelineRun | null {
+    return this.order.runFor(shardApi.pipelines as PipelineApi, map, services.requestTimeoutMs, effort);
   }
 
   #start(request: Request): void {
-    const { footprint } = request;
-    this.#isExclusiveRunning = footprint.path === "exclusive";
-    if (footprint.path === "script") {
+    this.#isExclusiveRunning = request.path === "exclusive";
+    if (request.path === "script") {
       request.chainNumber = this.#chainEnd?.chainNumber ?? null;
       this.#chainEnd = request;
     }
     this.#cursor = request.next;
     this.#running++;
-    this.#footprints.add(footprint);
     this.#spendOn(request);
-    if (copies(request)) this.#copies.add(request, 1, this.#allowance.turnTimeMs());
+    if (isSlowCopy(request)) this.#copies.add(request, 1, this.#allowance.turnTimeMs());
     this.#handler.start(request);
-  }
-
-  #mustWait(request: Request): boolean {
-    const hasWaited = this.#hasWaited;
-    if (hasWaited && this.#isBlocked(request, request.footprint)) return true;
-    // The footprint is computed again after a wait, because the shards may have changed.
-    request.footprint = footprintOf(request);
-    this.#hasWaited = this.#isBlocked(request, request.footprint) && !this.#followWrite(request);
-    if (hasWaited && this.#readBytes <= LOGGED_REPLY_BYTES_MAX) markReadsBeforeWrites(request.next);
-    return this.#hasWaited;
-  }
-
-  /** Makes a blocked local read linearizable if it can then start at once, and returns whether it did. */
-  #followWrite(request: Request): boolean {
-    if (request.footprint.path !== "local-read") return false;
-    const footprint: Footprint = { ...request.footprint, path: "read" };
-    if (this.#isBlocked(request, footprint)) return false;
-    request.footprint = footprint;
-    request.followsWrite = true;
-    return true;
-  }
-
-  #isBlocked({ client }: Request, footprint: Footprint): boolean {
-    const { path } = footprint;
-    // A read outside the log could show how another client has reacted to a later write.
-    if (path !== "none" && path !== "read" && ordersAllReads(client) && this.#footprints.has("read"))
-      return true;
-    // An exclusive request may change how replies are written.
-    return (
-      this.#footprints.conflictsWith(footprint) ||
-      (footprint.path === "exclusive" && this.#handler.writesInPart)
-    );
   }
 
   #turnHasTime(): boolean {
@@ -573,4 +427,18 @@ export class RequestQueue implements RequestOwner {
       outputBytesMax / (2 * this.#answerBytesPeak),
     );
   }
+}
+
+/** Calls `start`, and adds what `request` then asks of the shards to `run`. */
+function startInRun(request: Request, run: PipelineRun, start: () => void): void {
+  const recorded = new RecordedSteps(request.client.shardApi);
+  request.inRun = run;
+  // EXEC adds its transaction itself.
+  if (request.entry.name !== "exec") request.steps = recorded;
+  start();
+  if (recorded.steps.length === 0) return;
+  run.addSteps(recorded.steps, {
+    reply: (replies) => (Array.isArray(replies) ? recorded.answer(replies) : request.reply(replies)),
+    fail: (error) => request.fail(error),
+  });
 }

@@ -166,7 +166,7 @@ export function awaitSentScript(request: Request, shard: ShardId): ReplySink {
 export function sendScript(request: Request, sending: ScriptSending): void {
   const { order } = sending;
   const areApart = order.keys.length > 1 && commonShard(request.shardApi, order.keys) === null;
-  const { path } = request.footprint;
+  const { path } = request;
   const isSpread = order.shard !== NO_SHARD && (areApart || path === "executor");
   const number = send(
     request,
@@ -184,7 +184,7 @@ export function sendScript(request: Request, sending: ScriptSending): void {
  * outcome. @see docs/decisions/0033-transactions.md
  */
 function leaveChain(request: Request): void {
-  if (request.footprint.path === "script" && !request.settled) request.owner.reroute?.(request, "unordered");
+  if (request.path === "script" && !request.settled) request.owner.reroute?.(request);
 }
 
 /** Returns the number of the command if it is on its way to the shard now. `mayMove`: it may follow its first key to another shard. */
@@ -203,7 +203,7 @@ function send(
   const command = commandOf(after === undefined ? order : { ...order, after }, shard);
   request.shardApi.write(shard, command, request.timeoutMs, {
     origin: request.origin,
-    onAttempt: request.footprint.path === "log" ? undefined : onAttempt,
+    onAttempt: request.path === "log" ? undefined : onAttempt,
     reply(value) {
       inFlight = null;
       leaveChain(request);

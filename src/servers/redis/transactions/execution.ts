@@ -14,7 +14,7 @@ import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, TransactionCondition } from "../../../storage/shard/shard-api.ts";
 import { extraTimeMs } from "../../../storage/shard/transactions/extra-time.ts";
 import { refusalInExec } from "../access-check.ts";
-import { commandFootprint } from "../pipeline/request-footprint.ts";
+import { commandRoute } from "../pipeline/request-route.ts";
 import { Request, type RequestOwner } from "../request.ts";
 import { orderOf } from "../scripts/script-orders.ts";
 import { isPublish, Publications } from "./publications.ts";
@@ -44,8 +44,7 @@ export class Execution implements RequestOwner, ReplySink {
       const request = new Request(exec.client, entry, args, nowMs, this, longArguments);
       request.steps = steps;
       request.enter(database);
-      if (entry.spec.group === "scripting")
-        request.footprint = commandFootprint(exec.client, entry, args, true);
+      if (entry.spec.group === "scripting") request.path = commandRoute(exec.client, entry, args, true).path;
       return request;
     });
     this.#unsettled = commands.length;
@@ -76,8 +75,15 @@ export class Execution implements RequestOwner, ReplySink {
       }
     }
     const steps = this.#publications?.insertInto(this.#steps.steps) ?? this.#steps.steps;
+    const send = (): void =>
+      client.shardApi.transact(steps, conditions, timeoutMs + extraTimeMs(steps.length, bytes), this);
+    const { inRun, owner } = this.#exec;
     if (steps.length + conditions.length === 0) this.reply([]);
-    else client.shardApi.transact(steps, conditions, timeoutMs + extraTimeMs(steps.length, bytes), this);
+    else if (inRun === null) send();
+    else if (!inRun.addTransaction(steps, this)) {
+      owner.reroute?.(this.#exec);
+      owner.resendInTurn?.(this.#exec, send);
+    }
   }
 
   /** Takes the place of {@link begin} if the byte path has already sent one step for each command. `forms` write their replies. */

@@ -36,6 +36,10 @@ export interface NewsWanted {
 export interface WaitLine {
   /** Does the call. Answers null if it found nothing, and waits from now on. @see WaitOp.count */
   begin(call: Omit<WaitRecord, "type" | "sinceMs" | "answer">, count?: number): Reply;
+  /** The number of calls that wait or have their answer. */
+  readonly count: number;
+  /** Serves the calls whose keys have changed. */
+  serve(): void;
   /** Ends waiting. @see EndWaitsOp */
   end(owner: BootNonce, tickets: readonly number[], givesBack: boolean): Reply[];
   /** Ends the calls of a node that is taken for dead. Answers how many. @see DropWaitsOp */
@@ -52,6 +56,8 @@ export interface WaitLine {
 /** Of a shard that nobody can wait on. */
 export const NOBODY_WAITS: WaitLine = Object.freeze({
   begin: () => null,
+  count: 0,
+  serve: () => {},
   end: () => [],
   drop: () => 0,
   news: () => [],

@@ -18,8 +18,6 @@ export const ITEMS_PER_TURN = 2_048;
 const WRITTEN_BYTES_MAX = 1024 * 1024;
 
 export interface Job {
-  /** @see ReplySink.spanningRequests */
-  readonly spanningRequests?: readonly (readonly TransactionStep[])[];
   readonly steps: readonly TransactionStep[];
   readonly conditions: readonly TransactionCondition[];
 }

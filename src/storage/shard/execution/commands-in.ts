@@ -14,9 +14,11 @@ export function callsIn(command: LogOp): readonly CommandInvocation[] {
     case "ask":
       return command.query.type === "call" ? [command.query] : NONE;
     case "transaction":
+      return callsAmong(command.steps);
     case "prepare":
     case "commit":
-      return callsAmong(command.steps);
+      // A batch takes no long call.
+      return command.batch === undefined ? callsAmong(command.steps) : NONE;
     default:
       return NONE;
   }

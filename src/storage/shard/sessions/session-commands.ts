@@ -14,6 +14,7 @@ import { EncodedWrite } from "../ops/encoded-write.ts";
 import { FAULTS, type LateReply, MISPLACED, MISPLACED_BEFORE, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { concernsAllShards, isRefusedWhenRetired, isStale } from "../split/split-routing.ts";
+import { type BatchRequest, withBatch } from "../transactions/batch-part.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import { ANY_SHARD_COUNT, type Session } from "./session.ts";
 import { followLayout } from "./session-layout.ts";
@@ -149,6 +150,12 @@ export class SessionCommands {
 
 /** Returns `op` without any view of its entry, whose memory may be reused while the operation waits for a lock. */
 function decoded<Op extends LogOp | null>(op: Op): Op {
+  if (op?.type === "pipeline") {
+    const requests = op.batch.requests.map(
+      (each) => ({ ...each, command: decoded(each.command) }) as BatchRequest,
+    );
+    return { ...op, ...withBatch({ ...op.batch, requests }) };
+  }
   if (op?.type === "transaction")
     return { ...op, steps: op.steps.map((step) => ({ ...step, command: decoded(step.command) })) };
   if (op instanceof EncodedCall) op.decode();

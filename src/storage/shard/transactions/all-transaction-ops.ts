@@ -1,5 +1,6 @@
 /** All commands about transactions, one per line. No transaction can hold them. */
 
+export { pipelineOp } from "./batch-part.ts";
 export { stageOp } from "./stage-op.ts";
 export { transactionOp } from "./transaction.ts";
 export {

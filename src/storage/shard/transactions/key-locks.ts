@@ -3,6 +3,7 @@
  * makes a claim of its own and waits, in the order of arrival, so pipelined writes to a key keep their order behind a lock, too.
  *
  * A claim is free when none before it concerns any of its keys. A claim on all keys waits for all before it, and all behind it wait for it.
+ * The parts of batches are the exception: shard 0 orders them, so they hold their keys together, and never wait.
  */
 import { assert } from "../../../foundation/base/assert.ts";
 import { LateResult } from "../../../foundation/base/late-result.ts";
@@ -52,9 +53,11 @@ export class KeyLock implements LockRequest {
   /** Claims before it that must be released first. */
   blockers = 0;
   readonly followers: KeyLock[] = [];
-  /** What its command carries. */
+  /** What its command carries. Batches count nothing, because their senders bound them. */
   bytes: number;
   hasCalls: boolean;
+  /** Whether this is the prepared part of a batch. */
+  readonly isOrdered: boolean;
 
   constructor({ session, sequence, command, foundKeys }: LockRequest, keys: readonly string[] | null) {
     this.foundKeys = foundKeys;
@@ -62,7 +65,8 @@ export class KeyLock implements LockRequest {
     this.sequence = sequence;
     this.command = command;
     this.keys = keys;
-    this.bytes = payloadBytes(command);
+    this.isOrdered = command.type === "prepare" && command.batch !== undefined;
+    this.bytes = this.isOrdered ? 0 : payloadBytes(command);
     this.hasCalls = callsIn(command).length > 0;
   }
 }
@@ -81,6 +85,8 @@ export class KeyLocks {
   /** Not blocked any more, and not taken out yet. */
   readonly #free = new Set<KeyLock>();
   #newest = 0;
+  /** The number of claims of transactions that lock their keys. */
+  #locking = 0;
   /** How many there are: nearly always none, which every command asks. */
   count = 0;
   /** What the commands of all of them carry. */
@@ -97,6 +103,7 @@ export class KeyLocks {
     this.count = 0;
     this.bytes = 0;
     this.withCalls = 0;
+    this.#locking = 0;
   }
 
   values(): IterableIterator<KeyLock> {
@@ -131,6 +138,17 @@ export class KeyLocks {
     return keys === null || this.#onAll.length > 0 || keys.some((key) => this.#queues.has(key));
   }
 
+  /**
+   * Whether a batch with `keys` has to be refused. It may pass a command that waits only for earlier batches, which then takes effect before
+   * it. That is wrong for a command that may wait for a transaction which commits later, or that may find further keys.
+   */
+  blocksBatch(keys: readonly string[] | null): boolean {
+    if (keys === null || this.#onAll.length > 0) return true;
+    const blocks = ({ isOrdered, foundKeys }: KeyLock): boolean =>
+      !isOrdered && (this.#locking > 0 || foundKeys !== null);
+    return this.count > 0 && keys.some((key) => this.#queues.get(key)?.some(blocks) === true);
+  }
+
   /** Whether a read of `keys` has to wait: some claim on them satisfies `mayChange`, which gets null for all keys of the claim. */
   blocksRead(
     keys: readonly string[] | null,
@@ -161,9 +179,9 @@ export class KeyLocks {
     const guarded = this.#guarded;
     if (guarded === null) return true;
     const { claim } = guarded;
-    const isAhead = (other: KeyLock | undefined): boolean =>
-      other !== undefined && (claim === null || other.heldSinceMs !== null || other.order < claim.order);
-    const key = keys === null ? null : keys.find((each) => isAhead(this.#queues.get(each)?.[0]));
+    const isAhead = (other: KeyLock): boolean =>
+      claim === null || other.heldSinceMs !== null || other.order < claim.order;
+    const key = keys === null ? null : keys.find((each) => this.#queues.get(each)?.some(isAhead));
     if (key === undefined || (key === null && claim !== null && this.count === 1)) return true;
     guarded.conflict ??= new KeyConflict(key);
     return false;
@@ -199,13 +217,14 @@ export class KeyLocks {
       const queue = this.#queues.get(key);
       if (queue === undefined) this.#queues.set(key, [claim]);
       else if (queue.at(-1) !== claim) {
-        follow(queue.at(-1) as KeyLock, claim);
+        if (!claim.isOrdered) followQueue(queue, claim);
         queue.push(claim);
       }
     }
     claim.order = ++this.#newest;
     this.#all.add(claim);
     this.count++;
+    if (isLocking(claim)) this.#locking++;
     this.bytes += claim.bytes;
     if (claim.hasCalls) this.withCalls++;
   }
@@ -243,14 +262,17 @@ export class KeyLocks {
       "a claim is released once, and only when it was free",
     );
     this.count--;
+    if (isLocking(claim)) this.#locking--;
     this.bytes -= claim.bytes;
     if (claim.hasCalls) this.withCalls--;
     if (claim.keys === null) this.#onAll.shift();
     for (const key of claim.keys ?? []) {
       const queue = this.#queues.get(key);
-      if (queue?.[0] !== claim) continue;
+      const position = queue?.indexOf(claim) ?? -1;
+      if (queue === undefined || position < 0) continue;
       if (queue.length === 1) this.#queues.delete(key);
-      else queue.shift();
+      else if (position === 0) queue.shift();
+      else queue.splice(position, 1);
     }
     for (const follower of claim.followers) if (--follower.blockers === 0) this.#free.add(follower);
     if (this.count > 0) return;
@@ -269,6 +291,19 @@ export class KeyLocks {
     for (const claim of this.#free) if (oldest === null || claim.order < oldest.order) oldest = claim;
     if (oldest !== null) this.#free.delete(oldest);
     return oldest;
+  }
+}
+
+function isLocking({ command, isOrdered }: KeyLock): boolean {
+  return !isOrdered && (command.type === "prepare" || command.type === "commit");
+}
+
+/** Makes `claim` wait for the last claim of `queue` that has waited its turn, and for all batches behind that one. */
+function followQueue(queue: readonly KeyLock[], claim: KeyLock): void {
+  for (let at = queue.length - 1; at >= 0; at--) {
+    const before = queue[at] as KeyLock;
+    follow(before, claim);
+    if (!before.isOrdered) return;
   }
 }
 

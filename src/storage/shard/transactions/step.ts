@@ -211,8 +211,12 @@ export function runStep(asked: Asked, { command, query }: Step, index: number): 
   return reply;
 }
 
-/** The keys that `steps` concern; null: all of the shard, because one names none, or does not name all. */
-export function keysOfSteps(steps: readonly Step[], commands: ShardCommands): string[] | null {
+/** The keys that `steps` concern; null: all of the shard, because one names none, or does not name all. `areDeclared`: scripts use only the keys that they name. */
+export function keysOfSteps(
+  steps: readonly Step[],
+  commands: ShardCommands,
+  areDeclared = false,
+): string[] | null {
   const keys: string[] = [];
   const payload = { key: (key: string) => keys.push(key), value: () => {} };
   for (const step of steps) {
@@ -224,7 +228,7 @@ export function keysOfSteps(steps: readonly Step[], commands: ShardCommands): st
     }
     const before = keys.length;
     carryStep(step, payload, commands);
-    if (keys.length === before || mayTouchOthers(step, commands)) return null;
+    if (keys.length === before || (isScript(step) ? !areDeclared : hasPatterns(step, commands))) return null;
   }
   return keys;
 }
@@ -243,9 +247,8 @@ export function isScript({ command }: Step): boolean {
   return command?.type === "run-script" || command?.type === "call-function";
 }
 
-/** A script finds further keys of its shard while it runs, and so do patterns. */
-function mayTouchOthers(step: Step, commands: ShardCommands): boolean {
-  if (isScript(step)) return true;
+/** Whether the step finds further keys of its shard by patterns. */
+function hasPatterns(step: Step, commands: ShardCommands): boolean {
   const called = step.command ?? step.query;
   return (
     called?.type === "call" &&

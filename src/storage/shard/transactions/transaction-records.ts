@@ -27,6 +27,8 @@ export interface DecisionRecord {
   readonly participants: readonly ShardId[];
   /** Machine time of the commit, plus the transaction's extra time. */
   readonly sinceMs: number;
+  /** Set for a batch. The order of these records is that of the batches. */
+  readonly isBatch?: true;
 }
 
 /** One piece of a staged part. */

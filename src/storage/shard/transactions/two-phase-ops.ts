@@ -1,11 +1,13 @@
 /** The log operations of two-phase commit. A transaction cannot contain them. */
 
-import { readList } from "../../../foundation/base/field-codec.ts";
+import { type FieldReader, readList } from "../../../foundation/base/field-codec.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { neverGrows } from "../growth.ts";
 import type { StagedLogOpSpec } from "../log-op-spec.ts";
 import type { Query } from "../query.ts";
 import { querySpec } from "../query-table.ts";
+import type { CommandNumber } from "../sessions/session.ts";
+import { type BatchPart, type RequestsReader, readBatchPart, writeBatchPart } from "./batch-part.ts";
 import { type PartOptions, readOptions, writeOptions } from "./part-options.ts";
 import { readStep, writeStep } from "./step.ts";
 import {
@@ -32,6 +34,10 @@ export interface PrepareOp extends Part {
   /** Whether the caller may get predicted replies before the steps are applied. They lack the version that `set` returns. */
   readonly predicts: boolean;
   readonly options?: PartOptions;
+  /** Set for the part of a batch. It never waits, and its reply is "yes" or a refusal by `OUTCOME`. */
+  readonly batch?: BatchPart;
+  /** For such a part: the number that its sender has reserved for `end`. Whichever command applies the part stores the reply there. */
+  readonly endNumber?: CommandNumber;
 }
 
 /** A shard's replies to `prepare`. */
@@ -45,20 +51,40 @@ export const VOTE = Object.freeze({
 
 const PREPARE = 33;
 const PREPARE_WITH_OPTIONS = 170;
+const PREPARE_BATCH = 241;
+
+export function readBatchPrepare(reader: FieldReader, readRequests?: RequestsReader): PrepareOp {
+  const id = readTransactionId(reader);
+  const endNumber = readNumber(reader);
+  const { batch, steps, conditions } = readBatchPart(reader, readRequests);
+  return { type: "prepare", id, waits: false, predicts: false, steps, conditions, batch, endNumber };
+}
+
+function readNumber(reader: FieldReader): CommandNumber {
+  return { session: reader.varint(), sequence: reader.varint() };
+}
 
 export const prepareOp: StagedLogOpSpec<PrepareOp> = {
   type: "prepare",
-  tags: [PREPARE, PREPARE_WITH_OPTIONS],
+  tags: [PREPARE, PREPARE_WITH_OPTIONS, PREPARE_BATCH],
   applied: "staged",
   write(writer, command) {
-    writer.u8(command.options === undefined ? PREPARE : PREPARE_WITH_OPTIONS);
+    const { batch, endNumber } = command;
+    writer.u8(batch ? PREPARE_BATCH : command.options === undefined ? PREPARE : PREPARE_WITH_OPTIONS);
     writeTransactionId(writer, command.id);
+    if (batch !== undefined) {
+      writer.varint(endNumber?.session ?? 0);
+      writer.varint(endNumber?.sequence ?? 0);
+      writeBatchPart(writer, batch);
+      return;
+    }
     writer.bool(command.waits);
     writer.bool(command.predicts);
     writePart(writer, command);
     if (command.options !== undefined) writeOptions(writer, command.options);
   },
   read(reader, tag) {
+    if (tag === PREPARE_BATCH) return readBatchPrepare(reader);
     const id = readTransactionId(reader);
     const waits = reader.bool();
     const predicts = reader.bool();
@@ -81,23 +107,41 @@ export interface CommitOp extends Part {
   /** The other shards. */
   readonly participants: readonly ShardId[];
   readonly options?: PartOptions;
+  /** Set for a batch, which shard 0 decides without waiting. The reply is an `OUTCOME`, followed by the {@link BatchOrder} if it has committed. */
+  readonly batch?: BatchPart;
 }
 
 const COMMIT = 34;
 const COMMIT_WITH_OPTIONS = 171;
+export const COMMIT_BATCH = 242;
+
+/** The batches that shard 0 has committed before a given one and has not forgotten, oldest first: the session and the sequence of each. */
+export type BatchOrder = readonly number[];
+
+export function readBatchCommit(reader: FieldReader, readRequests?: RequestsReader): CommitOp {
+  const participants = readList(reader, 1, readShard);
+  const { batch, steps, conditions } = readBatchPart(reader, readRequests);
+  return { type: "commit", participants, steps, conditions, batch };
+}
 
 export const commitOp: StagedLogOpSpec<CommitOp> = {
   type: "commit",
-  tags: [COMMIT, COMMIT_WITH_OPTIONS],
+  tags: [COMMIT, COMMIT_WITH_OPTIONS, COMMIT_BATCH],
   applied: "staged",
   write(writer, command) {
-    writer.u8(command.options === undefined ? COMMIT : COMMIT_WITH_OPTIONS);
+    const { batch } = command;
+    writer.u8(batch ? COMMIT_BATCH : command.options === undefined ? COMMIT : COMMIT_WITH_OPTIONS);
     writer.varint(command.participants.length);
     for (const shard of command.participants) writer.varint(shard);
+    if (batch !== undefined) {
+      writeBatchPart(writer, batch);
+      return;
+    }
     writePart(writer, command);
     if (command.options !== undefined) writeOptions(writer, command.options);
   },
   read(reader, tag) {
+    if (tag === COMMIT_BATCH) return readBatchCommit(reader);
     const participants = readList(reader, 1, readShard);
     const { steps, conditions } = readPart(reader);
     const op = { type: "commit", participants, steps, conditions } as const;
@@ -111,7 +155,8 @@ export const commitOp: StagedLogOpSpec<CommitOp> = {
 
 /**
  * Asks the deciding shard for the outcome of the transaction whose commit is command `sequence` of `session`. An undecided one is
- * aborted for good. Reply: 1 if it has committed, else 0. The reply is valid only while some shard is still prepared.
+ * aborted for good. Reply: 1 if it has committed, or the {@link BatchOrder} if it is a batch; else 0. The reply is valid only
+ * while some shard is still prepared.
  */
 export interface DecideOp {
   readonly type: "decide";
@@ -143,20 +188,29 @@ export interface EndOp {
   readonly type: "end";
   readonly id: TransactionId;
   readonly commits: boolean;
+  /** Set if a batch commits. The shard first applies those of these batches that it still holds. The reply is an `OUTCOME`. */
+  readonly after?: BatchOrder;
 }
 
 const END = 35;
+const END_BATCH = 243;
 
 export const endOp: StagedLogOpSpec<EndOp> = {
   type: "end",
-  tags: [END],
+  tags: [END, END_BATCH],
   applied: "staged",
-  write(writer, { id, commits }) {
-    writer.u8(END);
+  write(writer, { id, commits, after }) {
+    writer.u8(after === undefined ? END : END_BATCH);
     writeTransactionId(writer, id);
     writer.bool(commits);
+    if (after === undefined) return;
+    writer.varint(after.length);
+    for (const each of after) writer.varint(each);
   },
-  read: (reader) => ({ type: "end", id: readTransactionId(reader), commits: reader.bool() }),
+  read(reader, tag) {
+    const op = { type: "end", id: readTransactionId(reader), commits: reader.bool() } as const;
+    return tag === END ? op : { ...op, after: readList(reader, 1, () => reader.varint()) };
+  },
   carry: () => {},
   growth: neverGrows,
 };

@@ -18,7 +18,9 @@ import type { HoldOp } from "../ops/hold.ts";
 import type { Query } from "../query.ts";
 import { querySpec } from "../query-table.ts";
 import { FAULTS, type LateReply, MISPLACED, type Reply, SHARD_SPLIT } from "../reply.ts";
+import type { CommandNumber } from "../sessions/session.ts";
 import type { ShardState } from "../shard-state.ts";
+import { type BatchPart, heavyRequests, OUTCOME, runRequests, stepsOf } from "./batch-part.ts";
 import { exceededLimitOfPart } from "./dry-run.ts";
 import { KeyConflict, KeyLock, type KeyLocks, type LockRequest } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
@@ -28,9 +30,9 @@ import { Prediction } from "./prediction.ts";
 import { StagedParts } from "./staged-parts.ts";
 import { keysOfSteps, runSteps, type Step, TYPICAL_STEPS } from "./step.ts";
 import { conditionsHold, runCommittedPart } from "./transaction.ts";
-import { nameOfTransaction } from "./transaction-id.ts";
+import { nameOfTransaction, type TransactionId } from "./transaction-id.ts";
 import type { DecisionRecord, KeyLockRecord, StagedRecord } from "./transaction-records.ts";
-import type { CommitOp, DecideOp, EndOp } from "./two-phase-ops.ts";
+import type { BatchOrder, CommitOp, DecideOp, EndOp } from "./two-phase-ops.ts";
 import { type PrepareOp, VOTE } from "./two-phase-ops.ts";
 
 /** A read-only view of the unfinished transactions of a shard. */
@@ -41,6 +43,7 @@ export type PendingTransactions = Pick<
   | "queuedWith"
   | "leftBehind"
   | "decidedSince"
+  | "batchesBefore"
   | "abandonedPieces"
   | "stagedBeside"
   | "stagedGrowth"
@@ -73,11 +76,24 @@ export class TwoPhaseParticipant implements WaitingCalls {
   take(session: number, sequence: number, command: LogOp, index: number): Reply | LateReply {
     switch (command.type) {
       case "prepare":
-        return this.#prepare(session, sequence, command, index);
+        return command.batch === undefined
+          ? this.#prepare(session, sequence, command, index)
+          : this.#holdBatch(session, sequence, command, command.batch, index);
       case "end":
+        if (command.commits && command.after !== undefined)
+          this.#endEarlierBatches(command.id, command.after, index);
         return this.#end(command, index);
       case "commit":
-        return this.#takeCommit(session, sequence, command, index);
+        return command.batch === undefined
+          ? this.#takeCommit(session, sequence, command, index)
+          : this.#commitBatch(session, sequence, command, command.batch, index);
+      case "pipeline": {
+        // A pipeline that waited for a key lock would keep its other keys from everyone.
+        const keys = this.claims.count === 0 ? [] : keysOf(command, this.#shard.commands);
+        return this.claims.blocksBatch(keys)
+          ? this.#refusalOfBatch(command.batch, keys, index)
+          : this.#takeInLine(session, sequence, command, index);
+      }
       case "stage": {
         const reply = this.#staged.apply(this.#shard, command);
         for (const part of this.abandonedPieces(this.#shard.machineTimeMs)) this.#staged.take(part);
@@ -106,11 +122,12 @@ export class TwoPhaseParticipant implements WaitingCalls {
 
   #mayChange(claim: KeyLock, key: string | null): boolean {
     const { command } = claim;
-    if (command.type === "transaction") return command.steps.some(({ query }) => query === null);
+    if (command.type === "transaction" || command.type === "pipeline")
+      return command.steps.some(({ query }) => query === null);
     if (command.type !== "prepare" || key === null) return command.type !== "ask";
     const { keyspace, commands } = this.#shard;
     const writes = (): Step[] => command.steps.filter((step) => step.command !== null);
-    claim.changedKeys ??= new Set(keysOfSteps(writes(), commands));
+    claim.changedKeys ??= new Set(keysOfSteps(writes(), commands, claim.isOrdered));
     if (claim.changedKeys.has(key) || command.options?.staged != null) return true;
     // A read must not see a key expire that the transaction has found present.
     const entry = keyspace.get(key);
@@ -175,6 +192,16 @@ export class TwoPhaseParticipant implements WaitingCalls {
   /** Transactions that were committed here at `machineMs` or before, and that somebody has not done yet. */
   decidedSince(machineMs: number): DecisionRecord[] {
     return [...this.#decisions.values()].filter(({ sinceMs }) => sinceMs <= machineMs);
+  }
+
+  /** Returns the order before the batch of `decision`, or all of it. */
+  batchesBefore(decision?: DecisionRecord): BatchOrder {
+    const order: number[] = [];
+    for (const each of this.#decisions.values()) {
+      if (each === decision) break;
+      if (each.isBatch) order.push(each.session, each.sequence);
+    }
+    return order;
   }
 
   /** @see StagedParts.valueAt */
@@ -282,6 +309,67 @@ export class TwoPhaseParticipant implements WaitingCalls {
     return vote;
   }
 
+  /** Returns the refusal of a batch whose requests have `keys`, or null if it can go on. */
+  #refusalOfBatch(batch: BatchPart, keys: readonly string[] | null, index: number): Reply {
+    const { claims } = this;
+    const { commands } = this.#shard;
+    const refused = claims.blocksBatch(keys)
+      ? batch.requests.flatMap((request, position) =>
+          claims.blocksBatch(keysOfSteps(stepsOf(request), commands, true)) ? [position] : [],
+        )
+      : heavyRequests(this.#shard, batch, index);
+    return refused.length === 0 ? null : [OUTCOME.refused, refused];
+  }
+
+  #holdBatch(session: number, sequence: number, command: PrepareOp, batch: BatchPart, index: number): Reply {
+    const name = nameOfTransaction(command.id);
+    if (this.#prepared.has(name) || batch.requests.length === 0) return VOTE.claimed;
+    if (this.#shard.isResharding) return SHARD_SPLIT;
+    const keys = keysOf(command, this.#shard.commands);
+    const refusal = this.#refusalOfBatch(batch, keys, index);
+    if (refusal !== null) return refusal;
+    const claim = new KeyLock({ session, sequence, command, foundKeys: null }, keys);
+    claim.heldSinceMs = this.#shard.machineTimeMs;
+    claim.reply.settle(VOTE.yes);
+    this.claims.add(claim);
+    this.#prepared.set(name, claim);
+    this.#shard.observers.prepared(command.id);
+    return VOTE.yes;
+  }
+
+  #commitBatch(session: number, sequence: number, command: CommitOp, batch: BatchPart, index: number): Reply {
+    const shard = this.#shard;
+    const keys = this.claims.count === 0 ? [] : keysOf(command, shard.commands);
+    const refusal = this.#refusalOfBatch(batch, keys, index);
+    if (refusal !== null) return refusal;
+    const { participants } = command;
+    const earlier = this.batchesBefore();
+    const sinceMs = shard.machineTimeMs;
+    const decision = { type: "decision", session, sequence, participants, sinceMs, isBatch: true } as const;
+    this.#decisions.set(decisionName(decision), decision);
+    shard.observers.beginCommit(session, sequence, participants);
+    const replies = runRequests(shard, batch, index, false);
+    shard.observers.partEnded();
+    return [OUTCOME.applied, replies, earlier];
+  }
+
+  #endEarlierBatches({ shard }: TransactionId, order: BatchOrder, index: number): void {
+    for (let at = 0; at + 1 < order.length; at += 2) {
+      const id = { shard, session: order[at] as number, sequence: order[at + 1] as number };
+      if (this.#prepared.get(nameOfTransaction(id))?.isOrdered === true)
+        this.#end({ type: "end", id, commits: true }, index);
+    }
+  }
+
+  /** Applies the held part of a batch. The reply is stored as that of its sender's `end`, which may come later. */
+  #doBatchPart(claim: KeyLock, { endNumber }: PrepareOp, batch: BatchPart, index: number): Reply {
+    const reply = [OUTCOME.applied, runRequests(this.#shard, batch, index, false)];
+    this.#shard.observers.partEnded();
+    if (endNumber?.session === claim.session && endNumber.sequence < claim.sequence)
+      this.#remember(endNumber, reply);
+    return reply;
+  }
+
   /** Replaces a `hold` by the part that has followed from it, without waiting. Unless the vote is "yes", the keys are released. */
   #upgrade(held: KeyLock, command: PrepareOp, keys: readonly string[] | null, index: number): Reply {
     if (!this.claims.upgrade(held, command, keys)) {
@@ -352,7 +440,10 @@ export class TwoPhaseParticipant implements WaitingCalls {
     // Others may have filled the shard since.
     this.#shard.mayOverfill = claim.isPredicted;
     if (commits) this.#shard.observers.beginPart(id);
-    const replies = commits ? this.#doPreparedPart(claim.command, claim.heldSinceMs, index) : [];
+    const part = claim.command;
+    let replies: Reply = [];
+    if (commits && part.batch !== undefined) replies = this.#doBatchPart(claim, part, part.batch, index);
+    else if (commits) replies = this.#doPreparedPart(part, claim.heldSinceMs, index);
     this.#shard.mayOverfill = false;
     this.claims.release(claim);
     this.#advance(index);
@@ -360,7 +451,8 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   #decide(command: DecideOp): Reply {
-    if (this.#decisions.has(decisionName(command))) return 1;
+    const decision = this.#decisions.get(decisionName(command));
+    if (decision !== undefined) return decision.isBatch ? this.batchesBefore(decision) : 1;
     const { session: id, sequence } = command;
     const session = this.#shard.sessions.find(id);
     // Nothing of this session, or so old, is applied any more.
@@ -490,7 +582,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   /** For a repeated command. A session that is gone, or has been told that nobody asks any more, needs nothing. */
-  #remember({ session: id, sequence }: KeyLock, reply: Reply | LateReply): void {
+  #remember({ session: id, sequence }: CommandNumber, reply: Reply | LateReply): void {
     const session = id === 0 ? undefined : this.#shard.sessions.find(id);
     if (session === undefined || sequence < session.lowWater) return;
     this.#shard.observers.beforeSessionChange(session);
@@ -499,8 +591,9 @@ export class TwoPhaseParticipant implements WaitingCalls {
 }
 
 /** The `hold` by which `claim` has locked its keys; null if it waits, or is any other claim. */
-function holdOf({ command, heldSinceMs }: KeyLock): HoldOp | null {
-  if (heldSinceMs === null || command.type !== "prepare" || command.steps.length !== 1) return null;
+function holdOf({ command, heldSinceMs, isOrdered }: KeyLock): HoldOp | null {
+  if (heldSinceMs === null || isOrdered || command.type !== "prepare" || command.steps.length !== 1)
+    return null;
   const step = command.steps[0]?.command;
   return step?.type === "hold" && command.conditions.length === 0 ? step : null;
 }

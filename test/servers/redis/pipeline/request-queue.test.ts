@@ -64,13 +64,13 @@ function turn(): void {
   queue.beginTurn();
 }
 
-/** Keys with different first letters are on different shards. */
+/** With several shards, keys with different first letters are on different ones. */
+const shardMap = { count: 1 };
 const CLIENT = {
   transaction: null,
   tracking: null,
-  shardApi: { shardOf: (key: string) => key.charCodeAt(0), shardMap: { count: 256 } },
+  shardApi: { shardOf: (key: string) => key.charCodeAt(0) % shardMap.count, shardMap },
   services: {
-    admin: { members: () => ["a", "b"] },
     messages: { isFlushed: true },
     scripts: { routes: { hasLeft: () => false }, usesOnlyDeclaredKeys: () => false },
   },
@@ -81,6 +81,8 @@ function push(text: string): Request {
   const entry = table.find(args[0] as string);
   if (entry === undefined) throw new Error(`no command in ${text}`);
   const request = new Request(CLIENT, entry, args, 0, queue);
+  // A read that runs again is answered at once.
+  request.run = () => request.reply(null);
   queue.push(request);
   return request;
 }
@@ -89,7 +91,10 @@ function names(requests: readonly Request[]): string[] {
   return requests.map((request) => request.args.join(" "));
 }
 
-beforeEach(() => fresh());
+beforeEach(() => {
+  shardMap.count = 1;
+  fresh();
+});
 
 describe("a line that waited", () => {
   const MGET = `MGET ${Array.from({ length: 9_000 }, (_, at) => `${at}`).join(" ")}`;
@@ -103,7 +108,10 @@ describe("a line that waited", () => {
     turn();
     expect(handler.started.length).toBe(1 + 18);
     turn();
-    for (const request of waiting.toReversed()) request.reply(null);
+    handler.outputFull = true;
+    for (const request of waiting) request.reply(null);
+    handler.outputFull = false;
+    queue.advance();
     expect(handler.delivered.length).toBe(1 + 9);
     turn();
     expect(handler.delivered.length).toBe(1 + 18);
@@ -203,8 +211,8 @@ describe("answers", () => {
 });
 
 describe("requests", () => {
-  test("on different keys run side by side", () => {
-    for (const text of ["SET a 1", "SET b 1", "GET c", "INCR d"]) push(text);
+  test("on different keys of the only shard run side by side", () => {
+    for (const text of ["SET a 1", "SET b 1", "INCR d", "GET c"]) push(text);
     expect(handler.started.length).toBe(4);
   });
 
@@ -239,47 +247,29 @@ describe("requests", () => {
     expect(handler.started.length).toBe(2);
   });
 
-  test("that write to several shards hold up what names one of their keys, and scripts, until they are answered", () => {
-    const before = push("SET a 1");
-    const wide = push("MSET a 2 b 2");
-    push("GET c");
-    push("GET b");
-    expect(names(handler.started)).toEqual(["SET a 1", "MSET a 2 b 2", "GET c"]);
-    before.reply(null);
-    wide.reply(null);
-    expect(names(handler.started).at(-1)).toBe("GET b");
-    push("DEL d e");
-    push("EVAL x 1 z");
-    push("GET z");
-    expect(names(handler.started).at(-1)).toBe("DEL d e");
+  test.for([
+    ["SET a1 1", "SET b 1"],
+    ["SET a1 1", "SET a2 1"],
+    ["SET a1 1", "GET a2"],
+    ["MSET a 1 b 1", "GET c"],
+    ["SET z 1", "EVAL x 1 z"],
+    ["SMOVE a:1 b m", "SMOVE c:1 d m"],
+  ])("wait for each other on several shards, where a key may be locked: %s, %s", (texts) => {
+    shardMap.count = 256;
+    const [first] = texts.map(push);
+    expect(handler.started).toEqual([first]);
+    first.reply(null);
+    expect(names(handler.started)).toEqual(texts);
   });
 
-  test("across shards wait only for common keys, and not even for those within a key family", () => {
-    const before = push("SET b 1");
-    const together = [push("SMOVE a:1 b m"), push("SMOVE a:2 b m"), push("SMOVE c:1 d m"), push("GET z")];
-    push("SMOVE c:2 b m");
-    expect(names(handler.started)).toEqual(["SET b 1"]);
-    before.reply(null);
-    expect(handler.started).toHaveLength(5);
-    together[0].reply(null);
-    expect(handler.started).toHaveLength(5);
-    together[1].reply(null);
-    expect(handler.started).toHaveLength(6);
-  });
-
-  test("that read a key go through the log if a write of it is queued behind them", () => {
-    const [first] = ["GET a", "SET a 1", "GET b", "GET c", "SET b 1", "MGET a1 a2", "DEL a2", "GET b"].map(
-      push,
-    );
-    first.reply("small");
-    const paths = handler.started.map(({ footprint }) => footprint.path);
-    expect(paths).toEqual(["read", "log", "log", "read", "log", "log", "log", "read"]);
-  });
-
-  test("that read large values stay out of the log", () => {
-    const [first] = ["GET a", "SET a 1", "GET b", "SET b 1"].map(push);
-    first.reply("x".repeat(5_000));
-    expect(names(handler.started)).toEqual(["GET a", "SET a 1", "GET b"]);
+  test.for([
+    ["GET a", "MGET b c", "HGET d f"],
+    ["SMOVE a:1 b m", "SMOVE a:2 c m"],
+    ["EVAL x 1 z1", "EVAL y 1 z2"],
+  ])("run side by side on several shards where their path keeps the order: %s, %s", (texts) => {
+    shardMap.count = 256;
+    for (const text of texts) push(text);
+    expect(names(handler.started)).toEqual(texts);
   });
 
   test("about the whole key space wait for all before, and all after wait for them", () => {
@@ -368,13 +358,15 @@ describe("under any schedule", () => {
     "FLUSHALL",
   );
 
-  test("all requests are answered once, in order, and no write overtakes a read of its key", async () => {
+  test("all requests are answered once, in order, and no write overtakes a read", async () => {
     await fc.assert(
       fc.property(
         fc.array(texts, { maxLength: 40 }),
         fc.array(fc.nat(), { maxLength: 80 }),
         fc.integer({ min: 1, max: 8 }),
-        (plan, picks, max) => {
+        fc.constantFrom(1, 256),
+        (plan, picks, max, count) => {
+          shardMap.count = count;
           fresh({ runningRequestsMax: max });
           const requests = plan.map(push);
           for (const pick of [...picks, ...plan.map(() => 0), ...plan.map(() => 0)]) {
@@ -393,44 +385,36 @@ describe("under any schedule", () => {
   function checkRunning(open: readonly Request[]): void {
     const alone = open.filter(({ entry }) => entry.spec.order === "alone");
     if (alone.length > 0) expect(open.length).toBe(1);
-    for (const [at, later] of open.entries()) {
-      for (const earlier of open.slice(0, at)) {
-        const [first, second] = [earlier.footprint.path, later.footprint.path];
-        const isOrdered = first === "log" || (first === "read" && second === "read");
-        if (isOrdered || earlier.entry.spec.firstKey === 0) continue;
-        const keys = earlier.args.slice(1);
-        expect(later.args.slice(1).some((arg) => keys.includes(arg))).toBe(false);
-      }
-    }
+    const paths = open.map(({ path }) => path).filter((path) => path !== "none");
+    const allowed = shardMap.count === 1 ? /^(log,)*(read,)*$|^exclusive,$/ : /^(read,)*$|^[a-z-]+,$/;
+    expect(paths.map((path) => `${path},`).join("")).toMatch(allowed);
   }
 });
 
 describe("a read across shards that was retried", () => {
-  test("repeats later reads of its keys, before any later write of theirs starts", () => {
-    fresh();
+  test("repeats the later reads, before any later write starts", () => {
+    shardMap.count = 256;
     const [first, second, unrelated, third] = ["mget a b", "mget b c", "get d", "get c"].map(push);
     const repeated = [];
     for (const request of [second, unrelated, third]) {
-      Object.defineProperty(request, "spec", {
-        value: { ...request.spec, run: () => repeated.push(request) },
-      });
+      request.run = () => repeated.push(request);
       request.reply("old");
     }
     const write = push("set c 1");
     first.onLateRead();
     first.reply("new");
-    second.reply("new");
-    expect(names(repeated)).toEqual(["mget b c", "get c"]);
+    for (const request of [second, unrelated]) request.reply("new");
+    expect(names(repeated)).toEqual(["mget b c", "get d", "get c"]);
     expect(handler.started).not.toContain(write);
     third.reply("new");
-    expect(handler.delivered.map(({ value }) => value)).toEqual(["new", "new", "old", "new"]);
+    expect(handler.delivered.map(({ value }) => value)).toEqual(["new", "new", "new", "new"]);
     expect(handler.started).toContain(write);
   });
 });
 
 test("a read that a later read of its keys has overtaken on one shard makes that one run again", () => {
   const [first, second] = ["mget a1 a2", "get a2"].map(push);
-  Object.defineProperty(second, "spec", { value: { ...second.spec, run: () => second.reply("new") } });
+  second.run = () => second.reply("new");
   second.reply("old");
   first.reply("new");
   expect(handler.delivered.map(({ value }) => value)).toEqual(["new", "new"]);

@@ -43,44 +43,36 @@ const PIPELINE = [
   "SET {a}3 v",
 ];
 
-const SHARD_AFTER_SHARD = [
-  ["set {a}1", "set {a}2", "get {a}1"],
-  ["get {b}1"],
-  ["set {b}2", "delete"],
+/** This node has no batches, as during an upgrade. */
+const IN_WAVES = [
+  ["set {a}1"],
+  ["set {a}2"],
+  ["get {a}1", "get {b}1"],
+  ["set {b}2"],
+  ["delete"],
   ["set {a}3"],
 ];
 
-test("one shard after the other, unless the connection asked for something else", async () => {
-  expect(await rounds(await use.connect(), PIPELINE)).toEqual(SHARD_AFTER_SHARD);
-});
+test.for(["REDIS", "SHARD"])(
+  "without batches only reads run together, also after CLIENT ORDER %s",
+  async (order) => {
+    const client = await use.connect();
+    expect(await client.ask("CLIENT", "ORDER", order)).toEqual(OK);
+    expect(await rounds(client, PIPELINE)).toEqual(IN_WAVES);
+  },
+);
 
-test("CLIENT ORDER REDIS is the default order, and SHARD sends everything at once", async () => {
+test("after READONLY, a write waits for the local reads before it", async () => {
   const client = await use.connect();
-  expect(await client.ask("CLIENT", "ORDER", "redis")).toEqual(OK);
-  expect(await rounds(client, PIPELINE)).toEqual(SHARD_AFTER_SHARD);
-  expect(await client.ask("CLIENT", "ORDER", "SHARD")).toEqual(OK);
-  expect(await rounds(client, PIPELINE)).toHaveLength(1);
-});
-
-test("after READONLY, only a read behind a write of its key is linearizable, and none waits", async () => {
-  const client = await use.connect();
-  await client.ask("CLIENT", "ORDER", "SHARD");
   await client.ask("READONLY");
-  expect(await rounds(client, ["SET a v", "GET e", "SET b v", "GET a", "GET c", "SET d v"])).toEqual([
-    ["set a", "get e", "set b", "get a", "get c", "set d"],
+  expect(await rounds(client, ["GET a", "GET b", "SET a v", "GET c"])).toEqual([
+    ["get a", "get b"],
+    ["set a"],
+    ["get c"],
   ]);
   expect(
     use.door.asked.filter(({ what }) => what.type === "get").map(({ consistency }) => consistency),
-  ).toEqual(["local", "linearizable", "local"]);
-  await client.ask("READWRITE");
-  expect(await rounds(client, ["SET a v", "GET a"])).toHaveLength(1);
-});
-
-test("RESET goes back to the order that the node has for everybody", async () => {
-  const client = await use.connect();
-  await client.ask("CLIENT", "ORDER", "SHARD");
-  await client.ask("RESET");
-  expect(await rounds(client, PIPELINE)).toEqual(SHARD_AFTER_SHARD);
+  ).toEqual(["local", "local", "local"]);
 });
 
 test("a request that no command takes, or that no member can place, is answered in order", async () => {

@@ -1,4 +1,4 @@
-/** Requests that share one connection take about as long as they do on a connection each, in virtual time, unless shards have to take turns. */
+/** Requests that share one connection take a few round trips together, in virtual time. */
 import { expect, test } from "vitest";
 import { COMMAND_SPECS } from "../../../../src/servers/redis/command-specs.ts";
 import { fleet } from "../../../control/reshard/split-fleet.ts";
@@ -9,46 +9,37 @@ const { cluster, node } = await fleet(1, { machines: 3, options: { shards: 4 } }
 cluster.network.setConditions({ delayMs: 5, jitterMs: 0 });
 const connect = await redisOf(node);
 const REQUESTS = 20;
-const DECLARED = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])";
+const ROUND_TRIP_MS = 10;
+const DECLARED = "return redis.call('INCR', KEYS[1])";
 let nextId = 0;
 
-async function virtualMs(connections, commandsOf, order = "shard") {
+const send = connect();
+const [name] = await serve(cluster, send(["SCRIPT", "LOAD", DECLARED]));
+
+async function virtualMs(commandsOf, prelude) {
+  const pipeline = () => Array.from({ length: REQUESTS }, () => commandsOf(nextId++)).flat();
+  const ask = connect();
+  await serve(cluster, ask(prelude, ...pipeline()));
   const startMs = cluster.clock.nowMs();
-  const perConnection = () =>
-    Array.from({ length: REQUESTS / connections }, () => commandsOf(nextId++)).flat();
-  const sent = Array.from({ length: connections }, () =>
-    connect()(`CLIENT ORDER ${order}`, ...perConnection()),
-  );
-  const replies = (await serve(cluster, Promise.all(sent))).flat(2);
+  const replies = (await serve(cluster, ask(...pipeline()))).flat(2);
   expect(replies.filter((reply) => reply instanceof ErrorReply)).toEqual([]);
   return cluster.clock.nowMs() - startMs;
 }
 
 test.each([
-  [
-    "transactions on unrelated keys",
-    (id) => ["MULTI", `SET a${id} x`, `SADD b${id} x`, `INCR c${id}`, "EXEC"],
-  ],
-  ["a read and a write of one key", (id) => ["GET seen", `SET seen ${id}`]],
-  ["a read and a write of a key each", (id) => [`HGETALL user${id}`, `HSET user${id} seen 1`]],
-  ["a read before a transaction", (id) => [`GET n${id}`, "MULTI", `INCR n${id}`, "EXEC"]],
-  ["moves between unrelated keys", (id) => [`SMOVE from${id}:a to${id}:b x`, `GET page${id}`]],
-  ["scripts on unrelated keys of two shards", (id) => [["EVAL", DECLARED, 2, `x${id}:a`, `y${id}:b`]]],
-  ["local reads beside writes", (id) => ["READONLY", `SET a${id} x`, `GET page${id}`]],
-  ["a local read and a write of a key each", (id) => ["READONLY", `GET n${id}`, `INCR n${id}`]],
-])("in order per shard: %s", async (_, commandsOf) => {
-  await virtualMs(REQUESTS, commandsOf);
-  expect(await virtualMs(1, commandsOf)).toBeLessThanOrEqual(3 * (await virtualMs(REQUESTS, commandsOf)));
-});
-
-test.each([
-  ["writes", (id) => [`SET a${id} x`, `HSET b${id} f x`, `DEL c${id} d${id}`]],
+  ["writes", (id) => [`SET a${id} x`, `HSET b${id} f x`, `DEL c${id} d${id}`, `MSET e${id} x f${id} x`]],
   ["reads", (id) => [`GET a${id}`, `MGET b${id} c${id}`]],
-  ["reads and writes", (id) => [`HGETALL user${id}`, `INCR n${id}`]],
-])("in Redis' order, %s across shards take a few round trips together", async (_, commandsOf) => {
-  await virtualMs(REQUESTS, commandsOf, "redis");
-  const roundTripMs = 10;
-  expect(await virtualMs(1, commandsOf, "redis")).toBeLessThanOrEqual(10 * roundTripMs);
+  ["reads and writes", (id) => [`HGETALL user${id}`, `INCR n${id}`, `MGET b${id} c${id}`, `LINDEX l${id} 0`]],
+  ["a read and a write of one key", (id) => ["GET seen", `SET seen ${id}`]],
+  [
+    "transactions on one shard each",
+    (id) => [`GET n${id}`, "MULTI", `INCR n${id}`, `APPEND {n${id}} x`, "EXEC"],
+  ],
+  ["transactions across shards", (id) => ["MULTI", `SET a${id} x`, `SADD b${id} x`, `INCR c${id}`, "EXEC"]],
+  ["scripts with declared keys", (id) => [`EVALSHA ${name} 1 s${id}`]],
+  ["local reads beside writes", (id) => [`SET a${id} x`, `GET page${id}`], "READONLY"],
+])("%s take one batch", async (_, commandsOf, prelude = "READWRITE") => {
+  expect(await virtualMs(commandsOf, prelude)).toBeLessThanOrEqual(8 * ROUND_TRIP_MS);
 });
 
 const READS =
@@ -63,14 +54,13 @@ const READS =
   );
 
 test.each([0, 3])(
-  "in database %i, every read that may go through the log answers as it does outside",
+  "in database %i, every read that may be part of a run answers as it does outside",
   async (database) => {
     const eligible = COMMAND_SPECS.filter(({ family, order }) => family === "read" && order === "keys");
     const listed = new Set(READS.map((read) => read.split(" ")[0].toLowerCase()));
     expect(eligible.map(({ name }) => name).filter((name) => !listed.has(name))).toEqual([]);
 
-    const send = (...commands) =>
-      serve(cluster, connect()("CLIENT ORDER SHARD", `SELECT ${database}`, ...commands));
+    const send = (...commands) => serve(cluster, connect()("READWRITE", `SELECT ${database}`, ...commands));
     const fill = [
       "SET s text PXAT 4000000000000",
       "HSET h a 1",

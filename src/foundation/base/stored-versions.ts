@@ -106,4 +106,6 @@ export const STORED_SINCE = Object.freeze({
   foreignKeysKept: 9,
   /** No key counts as the holder of a lock or semaphore. */
   plainLockKeys: 10,
+  /** Every prepared part runs at the machine time of its vote, so its TTLs do not wait for its `end`. */
+  partsAtVote: 10,
 });

@@ -227,6 +227,8 @@ class GroupTime {
         this.#copy(command);
         return;
       case "transaction":
+      case "prepare":
+      case "commit":
         for (const step of command.steps) if (step.command !== null) this.#apply(step.command, atMs);
         return;
       default:

@@ -6,6 +6,7 @@
  * two clock readings and the delay of one entry, for each of the leaders so far: 2 s in all. It is never shorter, except by drift.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
+import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import { outcomeOf } from "../faults/checked-workload.ts";
 import { CLOCK_DRIFT_MAX } from "../faults/clock-faults.ts";
 import type { FleetLife } from "../machine.ts";
@@ -58,6 +59,7 @@ export const downtime: Scenario = {
     await stopAndStart(world, short);
     await demandRemaining(world, short, "after downtime");
     await demandRemaining(world, lasting, "after downtime");
+    await stopInTransaction(world, world.pick([SHORT_TTL_MS, LONG_TTL_MS]));
     world.workload.start();
     await world.pass(2_000);
   },
@@ -107,6 +109,32 @@ async function stopAndStart(world: ScenarioWorld, expired: Written): Promise<voi
       "during a restart",
     );
   await world.whole("the cluster is healthy after its downtime", WHOLE_LIMIT_MS);
+}
+
+/** Kills all nodes at the reply to a transaction across shards, when only the deciding shard has applied its part. */
+async function stopInTransaction(world: ScenarioWorld, ttlMs: number): Promise<void> {
+  const { fleet, random } = world;
+  const { router } = world.reader().node;
+  const keys = Array.from({ length: KEYS }, (_, at) => `prepared-${at}`);
+  const set = { type: "set", value: "alive", ttlMs, condition: "always", expectedVersion: 0 } as const;
+  const steps = keys.map((key) => ({
+    shard: router.shardOf(key),
+    command: { ...set, key, returnOld: false },
+    query: null,
+    ignoresVersion: true,
+  }));
+  const sentMs = world.nowMs;
+  const stopped = promisedReply((sink) => router.transact(steps, [], ANSWER_LIMIT_MS, sink)).then(() => {
+    for (const life of fleet.lives) fleet.kill(life, "killed");
+    return world.nowMs;
+  });
+  await world.settled(stopped, "a transaction is answered", ANSWER_LIMIT_MS);
+  const answeredMs = await stopped;
+  await world.pass(random.nextBetween(DOWN_MS.min, DOWN_MS.max));
+  const seeds = fleet.machines.slice(0, 3).map(({ address }) => address);
+  for (const machine of fleet.machines) fleet.boot(machine, seeds);
+  await world.whole("the cluster is healthy after its downtime", WHOLE_LIMIT_MS);
+  await demandRemaining(world, { keys, ttlMs, sentMs, answeredMs }, "in a transaction that a restart ends");
 }
 
 function demandHidden(

@@ -16,6 +16,32 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["scenario"],
   },
   {
+    name: "ttl-starts-when-the-part-ends",
+    what: "A prepared part runs at the time of its `end`, so its keys get their whole TTL after a restart.",
+    edits: [
+      {
+        file: "src/storage/shard/transactions/two-phase-participant.ts",
+        find: "STORED_SINCE.conditionsAtVote : STORED_SINCE.partsAtVote;",
+        replace: "STORED_SINCE.conditionsAtVote : Number.MAX_SAFE_INTEGER;",
+      },
+    ],
+    world: "downtime",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "prepared-ttl-ignores-downtime",
+    what: "A new leader does not step the clock of a shard whose only TTLs are in a prepared part.",
+    edits: [
+      {
+        file: "src/requests/replica/clocks/shard-clocks.ts",
+        find: "heldSince(Number.POSITIVE_INFINITY).length > 0",
+        replace: "heldSince(Number.NEGATIVE_INFINITY).length > 0",
+      },
+    ],
+    world: "downtime",
+    caughtBy: ["scenario"],
+  },
+  {
     name: "fastest-wall-clock-wins",
     what: "One wall clock that has jumped forward decides how long the fleet was down.",
     edits: [

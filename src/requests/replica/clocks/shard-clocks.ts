@@ -126,7 +126,7 @@ export class ShardClocks {
     const { group } = lead;
     const cache = this.#cacheOf(lead);
     const marks = cache?.clockMarks ?? null;
-    if (marks !== null && cache?.nextExpiryMs() !== null) {
+    if (marks !== null && hasDeadlines(cache)) {
       const marked = marks.nodes.map(({ node }) => node);
       const nowMs = this.#node.clock.nowMs();
       const readings = this.#peers.readings(marked);
@@ -197,7 +197,7 @@ export class ShardClocks {
 
   #renewMarks(lead: Lead): void {
     lead.outdatedAtMs = lead.group.machineClock.nowMs();
-    if (this.#cacheOf(lead)?.nextExpiryMs() !== null) this.#publish(lead);
+    if (hasDeadlines(this.#cacheOf(lead))) this.#publish(lead);
   }
 
   /** Proposes an entry that changes no key, so that the replicas learn the leader's time and marks. If it is lost, so is the leadership. */
@@ -208,6 +208,11 @@ export class ShardClocks {
   #cacheOf({ group }: Lead): CacheMachine | undefined {
     return this.#node.shards.machine(shardOfGroup(group.id))?.cache;
   }
+}
+
+/** Whether time without a leader matters to the shard. The TTLs of a prepared part already run, although its keys do not exist yet. */
+function hasDeadlines(cache: CacheMachine | undefined): boolean {
+  return cache?.nextExpiryMs() !== null || cache.transactions.heldSince(Number.POSITIVE_INFINITY).length > 0;
 }
 
 function isCurrent({ group, term }: Lead): boolean {

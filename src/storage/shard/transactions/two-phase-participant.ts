@@ -556,12 +556,19 @@ export class TwoPhaseParticipant implements WaitingCalls {
     return this.#doPart(command, index);
   }
 
-  /** Steps rely on the keys that their conditions saw, so they run at that machine time: none of these keys expires in between. */
+  /**
+   * A part runs at the machine time of its vote, however late its `end` comes. Its TTLs therefore count from before the caller's reply, and
+   * no key that its conditions saw has expired.
+   */
   #doPreparedPart(part: PrepareOp, heldSinceMs: number, index: number): Reply[] {
     const shard = this.#shard;
     const { machineTimeMs } = shard;
-    const hasConditions = part.conditions.length > 0 && shard.entry.allows(STORED_SINCE.conditionsAtVote);
-    if (hasConditions || part.options?.staged != null || part.steps.some(({ seed }) => seed !== undefined))
+    const since = part.conditions.length > 0 ? STORED_SINCE.conditionsAtVote : STORED_SINCE.partsAtVote;
+    if (
+      shard.entry.allows(since) ||
+      part.options?.staged != null ||
+      part.steps.some(({ seed }) => seed !== undefined)
+    )
       shard.machineTimeMs = heldSinceMs;
     const replies = this.#doPart(part, index);
     shard.machineTimeMs = machineTimeMs;

@@ -2,12 +2,14 @@
 import { expect, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";
 import { bootNonce, logIndex, nodeId } from "../../../../src/foundation/base/ids.ts";
+import { STORED_SINCE } from "../../../../src/foundation/base/stored-versions.ts";
 import { CacheMachine } from "../../../../src/storage/shard/cache-machine.ts";
 import { packCopy, unpackCopy } from "../../../../src/storage/shard/cross-shard/key-copy.ts";
 import { createScratch, loadCopy } from "../../../../src/storage/shard/cross-shard/scratch.ts";
 import { runStep } from "../../../../src/storage/shard/transactions/step.ts";
 import { VOTE } from "../../../../src/storage/shard/transactions/two-phase-ops.ts";
 import { NEWEST_RULES } from "../../../support/entry-rules.ts";
+import { setCommand } from "../shard-driver.ts";
 
 function createShard() {
   const machine = new CacheMachine({}, null, undefined, SHARD_COMMANDS);
@@ -43,6 +45,24 @@ test("a part sees the keys that its conditions saw, even if they expire before i
   apply(end(1), 5_000);
   expect(machine.query({ type: "exists", keys: ["list"] }, null)).toBe(0);
 });
+
+test.each([
+  { version: STORED_SINCE.partsAtVote, expiresAtMs: 9_000 },
+  { version: STORED_SINCE.partsAtVote - 1, expiresAtMs: 13_000 },
+])(
+  "in version $version, a TTL of a part that ends late runs until $expiresAtMs",
+  ({ version, expiresAtMs }) => {
+    const { machine, apply } = createShard();
+    const rules = { ...NEWEST_RULES, version };
+    apply(
+      prepare(1, [{ command: setCommand("link", "token", { ttlMs: 8_000 }), query: null }]),
+      1_000,
+      rules,
+    );
+    apply(end(1), 5_000, rules);
+    expect(machine.nextExpiryMs()).toBe(expiresAtMs);
+  },
+);
 
 test("a copy keeps the deadlines of hash fields, whatever the wall clocks say", () => {
   const { machine, apply } = createShard();

@@ -70,7 +70,7 @@ export interface ClusterSettingsDeps {
   readonly tuning: RuntimeConfig;
   readonly keyspaceEvents: SettingOwners["keyspaceEvents"];
   readonly slowLog: SettingOwners["slowLog"];
-  /** The flags that the node was started with, by parameter. Default: none. */
+  /** The flags that the node was started with, by parameter. Absent: the node keeps its own options, and gives none to its cluster. */
   readonly flags?: ReadonlyMap<string, GivenFlag>;
   /** The node's own preset. By default it has none, and the cluster's preset sets no memory limit. */
   readonly preset?: NodePreset;
@@ -148,8 +148,9 @@ export class ClusterSettings implements SettingsApi {
     this.#clusterId = map.clusterId;
     this.#applied = shared;
     const { flags } = this;
-    if (ownsOptions(map) || map.clusterVersion < SINCE.clusterOptions) this.#becomeKnown();
-    flags.mapChanged(this.#deps.current(), map);
+    const hasFlags = this.#deps.flags !== undefined;
+    if (ownsOptions(map) || map.clusterVersion < SINCE.clusterOptions || !hasFlags) this.#becomeKnown();
+    if (hasFlags) flags.mapChanged(this.#deps.current(), map);
     if (flags.unstored !== null && shared.config.has(flags.unstored[0])) flags.unstored = null;
     const config = flags.unstored === null ? shared.config : new Map([flags.unstored, ...shared.config]);
     this.#config.apply(config, map.keyHash ?? "xxhash64", ownsOptions(map));

@@ -23,7 +23,7 @@ export class Write {
   }
 
   get op(): LogOp {
-    this.#op ??= decodeSessionOp(new ByteReader(this.encoded)).command;
+    this.#op ??= decodeSessionOp(new ByteReader(this.encoded), this.encoded).command;
     return this.#op;
   }
 

@@ -37,6 +37,7 @@ import { readStep, type SingleOp, type Step } from "../shard/transactions/step.t
 import { type Part, readPart } from "../shard/transactions/transaction.ts";
 import { COMMIT_BATCH, readBatchCommit, readBatchPrepare } from "../shard/transactions/two-phase-ops.ts";
 import { decodeClockMarks } from "./clock-marks-codec.ts";
+import { readEncodedQuery } from "./encoded-query.ts";
 import { readEncodedWrite } from "./encoded-write-codec.ts";
 
 /** Three varints and a tag. */
@@ -228,9 +229,10 @@ function readRequests(reader: ByteReader, source: Uint8Array, count: number): re
   for (let at = 0; at < count; at++) {
     const isNested = source[reader.offset] === COMMAND && source[reader.offset + 1] === TRANSACTION;
     if (isNested) reader.raw(2);
-    requests[at] = isNested
-      ? nestedTransaction(reader, readEncodedPart(reader, source))
-      : readEncodedStep(reader, source);
+    const isQuery = !isNested && source[reader.offset] === QUERY;
+    const query = isQuery ? readEncodedQuery(reader, source, reader.offset + 1) : null;
+    if (isNested) requests[at] = nestedTransaction(reader, readEncodedPart(reader, source));
+    else requests[at] = query === null ? readEncodedStep(reader, source) : { command: null, query };
   }
   return requests;
 }

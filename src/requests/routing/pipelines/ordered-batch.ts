@@ -46,6 +46,8 @@ export interface BatchOwner {
   retry(runs: readonly Run[]): void;
   /** Reports that `shard` is silent. The returned function must be called with the outcome, once there is one. */
   onSilence(shard: ShardId): (error: CremaError | null) => void;
+  /** Reports that the `runs` of `batch` are about to be answered. */
+  expect(batch: OrderedBatch, runs: number): void;
   /** Lets the next batch begin. It may be called more than once. */
   makeWay(batch: OrderedBatch): void;
 }
@@ -153,6 +155,7 @@ export class OrderedBatch {
     if (outcome instanceof CremaError && outcome.ambiguous) this.#findOut(outcome);
     else if (!Array.isArray(outcome) || outcome[0] !== OUTCOME.applied) this.#abort(outcomes, id);
     else {
+      this.#owner.expect(this, this.#runs.length);
       const op = { type: "end", id, commits: true, after: outcome[2] as BatchOrder } as const;
       const ended = (outcomes: ReadonlyMap<ShardId, Outcome>): void => {
         if (![...outcomes.values()].some((each) => each instanceof CremaError)) writes.done(id);

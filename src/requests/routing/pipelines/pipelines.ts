@@ -10,7 +10,7 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
-import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
 import type { CommandInvocation } from "../../../storage/shard/execution/shard-context.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
@@ -38,6 +38,11 @@ const BATCH = Object.freeze({
 });
 /** A run is sent request by request after this many of its batches were aborted for other runs. */
 const ABORTS_MAX = 4;
+/**
+ * The next batch waits this long at most for the connections of the last one, which usually send again at once. Otherwise two halves of
+ * them would take turns, with twice the rounds. A wait below a millisecond is left out.
+ */
+const GATHERING = Object.freeze({ shareOfBatch: 0.25, msMax: 5 });
 const SPARE_WRITERS_MAX = 256;
 /** The steps of a script that take as long as one unit of effort. */
 const SCRIPT_STEPS_PER_EFFORT = 32;
@@ -67,6 +72,10 @@ export class Pipelines implements PipelineApi, BatchOwner, RunDeps {
   /** The number of overdue operations on each silent shard. */
   readonly #silent = new Map<ShardId, number>();
   #isDue = false;
+  #beganMs = 0;
+  /** The number of runs that the next batch waits for, and the timer that ends the wait. */
+  #expected = 0;
+  #gathering: Timer | null = null;
 
   constructor(deps: PipelinesDeps) {
     this.#deps = deps;
@@ -124,6 +133,7 @@ export class Pipelines implements PipelineApi, BatchOwner, RunDeps {
   retry(runs: readonly Run[]): void {
     for (const run of runs) run.aborts++;
     this.#waiting.unshift(...runs);
+    this.#sendSoon();
   }
 
   onSilence(shard: ShardId): (error: CremaError | null) => void {
@@ -140,9 +150,21 @@ export class Pipelines implements PipelineApi, BatchOwner, RunDeps {
     };
   }
 
+  expect(batch: OrderedBatch, runs: number): void {
+    if (this.#current === batch) this.#expected = this.#waiting.length + runs;
+  }
+
   makeWay(batch: OrderedBatch): void {
-    if (this.#current === batch) this.#current = null;
+    if (this.#current !== batch) return;
+    this.#current = null;
     this.#sendSoon();
+    const waitMs = Math.min(GATHERING.msMax, GATHERING.shareOfBatch * (this.writes.nowMs - this.#beganMs));
+    const stop = (): void => {
+      this.#expected = 0;
+      this.#sendSoon();
+    };
+    if (waitMs < 1) stop();
+    else this.#gathering = this.clock.setTimer(waitMs, stop);
   }
 
   #sendSoon(): void {
@@ -158,11 +180,12 @@ export class Pipelines implements PipelineApi, BatchOwner, RunDeps {
     const waiting = this.#waiting;
     const batch: Run[] = [];
     const left = { ...BATCH };
+    const isFree = this.#current === null && waiting.length >= this.#expected;
     this.#waiting = [];
     const map = this.router.isReady ? this.writes.shardMap : null;
     for (const run of waiting) {
       const usesSilent = this.#silent.size > 0 && run.steps.some(({ shard }) => this.#silent.has(shard));
-      const hasRoom = this.#current === null && left.steps > 0 && left.bytes > 0 && left.effort > 0;
+      const hasRoom = isFree && left.steps > 0 && left.bytes > 0 && left.effort > 0;
       if (run.map !== map || run.aborts >= ABORTS_MAX || run.steps.length === 0) run.sendSingly();
       else if (run.shard !== ANY_SHARD) this.#sendAlone(run);
       else if (this.#silent.has(DECIDER) && !usesSilent) run.sendSingly();
@@ -178,6 +201,9 @@ export class Pipelines implements PipelineApi, BatchOwner, RunDeps {
       }
     }
     if (batch.length === 0) return;
+    this.#gathering?.cancel();
+    this.#expected = 0;
+    this.#beganMs = this.writes.nowMs;
     this.#current = new OrderedBatch(this, batch);
     this.#current.begin();
   }

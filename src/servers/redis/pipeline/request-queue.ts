@@ -64,7 +64,7 @@ export interface RequestQueueLimits {
 }
 
 /** The reply size that is assumed for a new connection, until real replies correct the estimate. */
-const ANSWER_BYTES_PRESUMED = 1024 * 1024;
+const ANSWER_BYTES_PRESUMED = 256 * 1024;
 
 /**
  * The queue has no bound of its own: the connection stops reading at its limits.
@@ -103,8 +103,8 @@ export class RequestQueue implements RequestOwner {
   #steps = 0;
   /** The size of the replies that have arrived and are not written yet. */
   #answerBytes = 0;
-  /** The largest recent answer; every smaller one lowers it by 1/128. */
-  #answerBytesPeak = VALUE_BYTES_MAX;
+  /** The largest recent answer; every smaller one lowers it by 1/128. At first, the largest values would just fit the output limit. */
+  #answerBytesPeak = VALUE_BYTES_MAX / 2;
   /** A faster estimate of the reply size: every smaller reply lowers it by 1/4. */
   #answerBytesLately = ANSWER_BYTES_PRESUMED;
 

@@ -253,7 +253,7 @@ function readAside(asked: Asked, query: Query, acceptsPacked: boolean, seed: num
   const { shard } = asked;
   const { hits, misses, ownReads } = shard;
   const isCall = query.type === "call";
-  const form = isCall && acceptsPacked ? { ...query, acceptsPacked } : query;
+  const form = isCall && acceptsPacked ? { type: query.type, args: query.args, acceptsPacked } : query;
   if (isCall) shard.fixSeed(seed);
   // Without a time of the caller, no answer waits for an expiry.
   const reply = shard.entry.aside(() => querySpec(form).answer(asked, form, null)) as Reply;

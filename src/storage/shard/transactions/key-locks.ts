@@ -38,7 +38,7 @@ export class KeyLock implements LockRequest {
   /** Only {@link KeyLocks.upgrade} changes it, and what follows from it. */
   command: LogOp;
   foundKeys: readonly string[] | null;
-  /** null: all keys of the shard. */
+  /** null: all keys of the shard. The part of a batch may lack its keys. @see KeyLocks.addBatch */
   keys: readonly string[] | null;
   /** Settled before its turn comes, it does nothing then. */
   readonly reply = new LateResult<Reply>();
@@ -75,7 +75,9 @@ export class KeyLocks {
   /** In the order of arrival. */
   #all = new Set<KeyLock>();
   /** By key, the claims that name it, the oldest first. */
-  #queues = new Map<string, KeyLock[]>();
+  #index = new Map<string, KeyLock[]>();
+  /** The newest claims, as long as these are batches and nobody has asked for a key. Each has the function that finds its keys. */
+  #unindexed: (readonly [KeyLock, () => readonly string[] | null])[] = [];
   /** The claims on all keys, the oldest first. */
   #onAll: KeyLock[] = [];
   /** Whether {@link guard} is running, which every step asks. Only this class sets it. */
@@ -87,6 +89,8 @@ export class KeyLocks {
   #newest = 0;
   /** The number of claims of transactions that lock their keys. */
   #locking = 0;
+  /** The number of claims that may find further keys. */
+  #narrow = 0;
   /** How many there are: nearly always none, which every command asks. */
   count = 0;
   /** What the commands of all of them carry. */
@@ -97,13 +101,27 @@ export class KeyLocks {
   /** Drops all locks, before a snapshot is restored. */
   clear(): void {
     this.#all.clear();
-    this.#queues.clear();
+    this.#index.clear();
+    this.#unindexed = [];
     this.#onAll = [];
     this.#free.clear();
     this.count = 0;
     this.bytes = 0;
     this.withCalls = 0;
     this.#locking = 0;
+    this.#narrow = 0;
+  }
+
+  get #queues(): Map<string, KeyLock[]> {
+    if (this.#unindexed.length > 0) this.#indexBatches();
+    return this.#index;
+  }
+
+  #indexBatches(): void {
+    for (const [claim, findKeys] of this.#unindexed.splice(0)) {
+      claim.keys = findKeys();
+      this.#enqueue(claim);
+    }
   }
 
   values(): IterableIterator<KeyLock> {
@@ -143,10 +161,14 @@ export class KeyLocks {
    * it. That is wrong for a command that may wait for a transaction which commits later, or that may find further keys.
    */
   blocksBatch(keys: readonly string[] | null): boolean {
-    if (keys === null || this.#onAll.length > 0) return true;
     const blocks = ({ isOrdered, foundKeys }: KeyLock): boolean =>
       !isOrdered && (this.#locking > 0 || foundKeys !== null);
-    return this.count > 0 && keys.some((key) => this.#queues.get(key)?.some(blocks) === true);
+    return this.#onAll.length > 0 || keys?.some((key) => this.#queues.get(key)?.some(blocks)) === true;
+  }
+
+  /** Whether {@link blocksBatch} is true for any keys. */
+  get mayBlockBatch(): boolean {
+    return this.#locking + this.#narrow + this.#onAll.length > 0;
   }
 
   /** Whether a read of `keys` has to wait: some claim on them satisfies `mayChange`, which gets null for all keys of the claim. */
@@ -194,6 +216,7 @@ export class KeyLocks {
   widen(claim: KeyLock, foundKeys: readonly string[] | null, keys: readonly string[] | null): void {
     claim.foundKeys = foundKeys;
     claim.keys = keys;
+    this.#indexBatches();
     const held = [...this.#all].filter(({ heldSinceMs }) => heldSinceMs !== null);
     const waiting = [...this.#all].filter(({ heldSinceMs }) => heldSinceMs === null);
     this.clear();
@@ -213,20 +236,31 @@ export class KeyLocks {
       for (const before of this.#all) follow(before, claim);
       this.#onAll.push(claim);
     }
+    this.#enqueue(claim);
+    claim.order = ++this.#newest;
+    this.#all.add(claim);
+    this.count++;
+    if (isLocking(claim)) this.#locking++;
+    if (claim.foundKeys !== null) this.#narrow++;
+    this.bytes += claim.bytes;
+    if (claim.hasCalls) this.withCalls++;
+  }
+
+  /** Adds the part of a batch, which has no keys yet. Most parts end before anything else uses the shard, and never need them. */
+  addBatch(claim: KeyLock, findKeys: () => readonly string[] | null): void {
+    this.add(claim);
+    this.#unindexed.push([claim, findKeys]);
+  }
+
+  #enqueue(claim: KeyLock): void {
     for (const key of claim.keys ?? []) {
       const queue = this.#queues.get(key);
-      if (queue === undefined) this.#queues.set(key, [claim]);
+      if (queue === undefined) this.#index.set(key, [claim]);
       else if (queue.at(-1) !== claim) {
         if (!claim.isOrdered) followQueue(queue, claim);
         queue.push(claim);
       }
     }
-    claim.order = ++this.#newest;
-    this.#all.add(claim);
-    this.count++;
-    if (isLocking(claim)) this.#locking++;
-    this.bytes += claim.bytes;
-    if (claim.hasCalls) this.withCalls++;
   }
 
   /**
@@ -263,14 +297,16 @@ export class KeyLocks {
     );
     this.count--;
     if (isLocking(claim)) this.#locking--;
+    if (claim.foundKeys !== null) this.#narrow--;
+    if (claim.isOrdered) this.#unindexed = this.#unindexed.filter(([each]) => each !== claim);
     this.bytes -= claim.bytes;
     if (claim.hasCalls) this.withCalls--;
     if (claim.keys === null) this.#onAll.shift();
     for (const key of claim.keys ?? []) {
-      const queue = this.#queues.get(key);
+      const queue = this.#index.get(key);
       const position = queue?.indexOf(claim) ?? -1;
       if (queue === undefined || position < 0) continue;
-      if (queue.length === 1) this.#queues.delete(key);
+      if (queue.length === 1) this.#index.delete(key);
       else if (position === 0) queue.shift();
       else queue.splice(position, 1);
     }
@@ -278,7 +314,7 @@ export class KeyLocks {
     if (this.count > 0) return;
     // V8 makes the next table of an old collection among the old objects, and each table that it has left keeps its members alive.
     this.#all = new Set();
-    this.#queues = new Map();
+    this.#index = new Map();
   }
 
   /**

@@ -14,7 +14,7 @@ export function batchOf(command: LogOp): BatchPart | undefined {
 
 /** null: all of the shard. */
 export function keysOf(command: LogOp, commands: ShardCommands): readonly string[] | null {
-  if (batchOf(command) !== undefined) return keysOfSteps((command as WithBatch).steps, commands, true);
+  if (batchOf(command) !== undefined) return keysOfSteps((command as WithBatch).steps, commands, true) ?? [];
   switch (command.type) {
     case "transaction":
     case "prepare":

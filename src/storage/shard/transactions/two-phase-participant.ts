@@ -87,13 +87,12 @@ export class TwoPhaseParticipant implements WaitingCalls {
         return command.batch === undefined
           ? this.#takeCommit(session, sequence, command, index)
           : this.#commitBatch(session, sequence, command, command.batch, index);
-      case "pipeline": {
+      case "pipeline":
         // A pipeline that waited for a key lock would keep its other keys from everyone.
-        const keys = this.claims.count === 0 ? [] : keysOf(command, this.#shard.commands);
-        return this.claims.blocksBatch(keys)
-          ? this.#refusalOfBatch(command.batch, keys, index)
-          : this.#takeInLine(session, sequence, command, index);
-      }
+        return (
+          refusalAt(this.#lockedRequests(command.batch)) ??
+          this.#takeInLine(session, sequence, command, index)
+        );
       case "stage": {
         const reply = this.#staged.apply(this.#shard, command);
         for (const part of this.abandonedPieces(this.#shard.machineTimeMs)) this.#staged.take(part);
@@ -309,29 +308,30 @@ export class TwoPhaseParticipant implements WaitingCalls {
     return vote;
   }
 
-  /** Returns the refusal of a batch whose requests have `keys`, or null if it can go on. */
-  #refusalOfBatch(batch: BatchPart, keys: readonly string[] | null, index: number): Reply {
+  /** Returns the positions of the requests whose keys a batch cannot hold now. */
+  #lockedRequests({ requests }: BatchPart): readonly number[] {
     const { claims } = this;
-    const { commands } = this.#shard;
-    const refused = claims.blocksBatch(keys)
-      ? batch.requests.flatMap((request, position) =>
-          claims.blocksBatch(keysOfSteps(stepsOf(request), commands, true)) ? [position] : [],
-        )
-      : heavyRequests(this.#shard, batch, index);
-    return refused.length === 0 ? null : [OUTCOME.refused, refused];
+    if (!claims.mayBlockBatch) return [];
+    return requests.flatMap((request, position) =>
+      claims.blocksBatch(keysOfSteps(stepsOf(request), this.#shard.commands, true)) ? [position] : [],
+    );
+  }
+
+  /** Returns null if the part of a batch across shards can go on. */
+  #refusalOfBatch(batch: BatchPart, index: number): Reply {
+    return refusalAt(this.#lockedRequests(batch)) ?? refusalAt(heavyRequests(this.#shard, batch, index));
   }
 
   #holdBatch(session: number, sequence: number, command: PrepareOp, batch: BatchPart, index: number): Reply {
     const name = nameOfTransaction(command.id);
     if (this.#prepared.has(name) || batch.requests.length === 0) return VOTE.claimed;
     if (this.#shard.isResharding) return SHARD_SPLIT;
-    const keys = keysOf(command, this.#shard.commands);
-    const refusal = this.#refusalOfBatch(batch, keys, index);
+    const refusal = this.#refusalOfBatch(batch, index);
     if (refusal !== null) return refusal;
-    const claim = new KeyLock({ session, sequence, command, foundKeys: null }, keys);
+    const claim = new KeyLock({ session, sequence, command, foundKeys: null }, []);
     claim.heldSinceMs = this.#shard.machineTimeMs;
     claim.reply.settle(VOTE.yes);
-    this.claims.add(claim);
+    this.claims.addBatch(claim, () => keysOf(command, this.#shard.commands));
     this.#prepared.set(name, claim);
     this.#shard.observers.prepared(command.id);
     return VOTE.yes;
@@ -339,8 +339,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
 
   #commitBatch(session: number, sequence: number, command: CommitOp, batch: BatchPart, index: number): Reply {
     const shard = this.#shard;
-    const keys = this.claims.count === 0 ? [] : keysOf(command, shard.commands);
-    const refusal = this.#refusalOfBatch(batch, keys, index);
+    const refusal = this.#refusalOfBatch(batch, index);
     if (refusal !== null) return refusal;
     const { participants } = command;
     const earlier = this.batchesBefore();
@@ -595,6 +594,10 @@ export class TwoPhaseParticipant implements WaitingCalls {
     this.#shard.observers.beforeSessionChange(session);
     session.remember(sequence, reply);
   }
+}
+
+function refusalAt(positions: readonly number[]): Reply {
+  return positions.length === 0 ? null : [OUTCOME.refused, positions];
 }
 
 /** The `hold` by which `claim` has locked its keys; null if it waits, or is any other claim. */

@@ -318,7 +318,7 @@ describe("the memory answers may take", () => {
   test("a new connection asks for few values at once, and for more as they prove small", () => {
     fresh({ outputBytesMax: VALUE_BYTES_MAX * 8 });
     const requests = Array.from({ length: 600 }, (_, n) => push(`GET k${n}`));
-    expect(handler.started.length).toBe(4);
+    expect(handler.started.length).toBe(8);
     let answered = 0;
     while (answered < 400) requests[answered++]?.reply("small");
     expect(handler.started.length - answered).toBeGreaterThan(50);

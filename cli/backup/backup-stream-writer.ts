@@ -37,7 +37,7 @@ export class BackupStreamWriter implements BackupSink {
       throw unwritable(path, what, error);
     });
     const send: Send = async (bytes) => {
-      for (let left = bytes; left.length > 0; )
+      for (let left = bytes; left.length > 0;)
         left = left.subarray((await output.write(left, 0, left.length, null)).bytesWritten);
     };
     return new BackupStreamWriter(path, what, send, () => output.close());

@@ -56,7 +56,7 @@ export class Decryption {
 
   /** Returns what `bytes` complete, in order. Throws {@link BackupFault}, or `CommandFailed` when the keys do not fit. */
   *push(bytes: Uint8Array): Generator<Uint8Array, void> {
-    for (let left = bytes; left.length > 0; ) {
+    for (let left = bytes; left.length > 0;) {
       if (this.#part === "plain") {
         yield left;
         return;

@@ -24,7 +24,7 @@ export class EncryptingSink implements BackupSink {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    for (let left = bytes; left.length > 0; ) {
+    for (let left = bytes; left.length > 0;) {
       if (this.#contentBytes === CHUNK_BYTES_MAX) await this.#seal(false);
       const taken = left.subarray(0, CHUNK_BYTES_MAX - this.#contentBytes);
       this.#content.set(taken, this.#contentBytes);

@@ -99,7 +99,7 @@ class Search {
   async lower(name: "chaosMs" | "clients" | "nodes" | "shards", least: number, step: number): Promise<void> {
     let tooLow = least - step;
     let next = least;
-    for (let value = this.smallest.options[name]; value - tooLow > step && next < value; ) {
+    for (let value = this.smallest.options[name]; value - tooLow > step && next < value;) {
       if (await this.#try({ ...this.smallest.options, [name]: next })) value = next;
       else tooLow = next;
       const middle = tooLow + Math.floor((value - tooLow) / 2 / step) * step;

@@ -78,7 +78,7 @@ async function withNode<Result>(
 
 async function overwrite(redis: Redis): Promise<number> {
   let writes = 0;
-  for (const untilMs = performance.now() + seconds * 1_000; performance.now() < untilMs; ) {
+  for (const untilMs = performance.now() + seconds * 1_000; performance.now() < untilMs;) {
     const pipeline = redis.pipeline();
     const value = String(writes).padEnd(VALUE_BYTES, ".");
     for (const end = writes + WRITES_AT_ONCE; writes < end; writes++) {

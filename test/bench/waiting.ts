@@ -98,7 +98,7 @@ async function measure(
         producer.write(encode("LPUSH jobs job"));
       });
     if (hasJobs === undefined) await sleep(warmUpMs);
-    else for (const untilMs = performance.now() + warmUpMs; performance.now() < untilMs; ) await runJob();
+    else for (const untilMs = performance.now() + warmUpMs; performance.now() < untilMs;) await runJob();
     const [startedMs, usedMs] = [performance.now(), processorMs(cluster)];
     if (hasJobs === undefined) await sleep(IDLE_MS);
     else for (let job = 0; job < JOBS; job++) await runJob();

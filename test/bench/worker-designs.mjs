@@ -97,7 +97,7 @@ async function compareLinks() {
       const beforeUs = await usedUs();
       for (let trip = 0; trip < ROUND_TRIPS; trip++) {
         socket.write(message);
-        for (let left = bytes; left > 0; ) left -= (await once(socket, "data"))[0].length;
+        for (let left = bytes; left > 0;) left -= (await once(socket, "data"))[0].length;
       }
       console.log(
         `${name}, ${bytes} bytes: ${(((await usedUs()) - beforeUs) / ROUND_TRIPS).toFixed(1)} µs per round trip`,

@@ -12,5 +12,5 @@ String.prototype.charCodeAt = function (at) {
     writeSync(1, '{"msg":"hanging"}\n');
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   }
-  for (const held = []; ; ) held.push(new Array(1_000_000).fill(1.5));
+  for (const held = []; ;) held.push(new Array(1_000_000).fill(1.5));
 };

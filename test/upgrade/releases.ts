@@ -14,8 +14,7 @@ export const RELEASES: Readonly<Record<Release, string>> = JSON.parse(
 
 /** A folder with a package that can be started, or why there is none, for people. */
 export type ReleasedBuild =
-  | { readonly folder: string; readonly missing: null }
-  | { readonly folder: null; readonly missing: string };
+  { readonly folder: string; readonly missing: null } | { readonly folder: null; readonly missing: string };
 
 /** Returns the command of Node.js for a node of the package in `folder`, if that is a release before 0.9.0, whose users had Node.js 20. */
 export function runtimeOfRelease(folder: string): readonly string[] | null {

@@ -125,7 +125,7 @@ async function ask(from: string): Promise<void> {
   const pattern = patternOf(picture());
   change({ isSearching: true, keysRefused: null });
   try {
-    for (let cursor: string | null = from; cursor !== null; ) {
+    for (let cursor: string | null = from; cursor !== null;) {
       const found = await node.keys(database, pattern, cursor);
       if (search !== searches || database !== picture().database) break;
       const before = picture().keys?.keys ?? [];

@@ -169,7 +169,7 @@ export class PayloadFiles {
 
   async #readAt(handle: FileHandle, { number, offset, length }: Location): Promise<Uint8Array> {
     const bytes = Buffer.allocUnsafeSlow(length);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const { bytesRead } = await handle.read(bytes, at, length - at, offset + at);
       if (bytesRead === 0)
         throw new Error(`Corruption: ${this.#pathOf(number)} ends before byte ${offset + length}`);

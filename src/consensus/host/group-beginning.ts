@@ -40,7 +40,7 @@ export function beginningOf(start: GroupStart, hasTombstone: boolean): Beginning
 export function checkpointNow(machine: StateMachine<unknown>): readonly Uint8Array[] | null {
   const slices: Uint8Array[] = [];
   const source = machine.beginSnapshot();
-  for (let slice = source.next(CHECKPOINT_SLICE_BYTES); slice !== null; ) {
+  for (let slice = source.next(CHECKPOINT_SLICE_BYTES); slice !== null;) {
     slices.push(new Uint8Array(slice));
     slice = source.next(CHECKPOINT_SLICE_BYTES);
   }

@@ -28,9 +28,7 @@ export type ProposeResult =
   | { readonly type: "transferring" };
 
 export type MembershipResult =
-  | { readonly type: "proposed"; readonly term: Term; readonly index: LogIndex }
-  | NotLeader
-  | Refused;
+  { readonly type: "proposed"; readonly term: Term; readonly index: LogIndex } | NotLeader | Refused;
 
 export type TransferResult = { readonly type: "started" } | NotLeader | Refused;
 

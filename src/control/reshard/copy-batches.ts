@@ -115,7 +115,7 @@ function walk(cache: CacheMachine, { walkedTo, walkEnd }: CopyPosition, items: I
   const cursor = cache.merger.keys.cursor(walkedTo);
   let passed = walkedTo;
   const changedBytes = items.reduce((sum, [record]) => sum + bytesOf(record), 0);
-  for (let bytes = 0; bytes < Math.max(BATCH_BYTES, changedBytes); ) {
+  for (let bytes = 0; bytes < Math.max(BATCH_BYTES, changedBytes);) {
     if (passed >= walkEnd || !cursor.next() || cursor.entry.createdRevision > walkEnd) return walkEnd;
     const item = wholeKey(cache, cursor.key, cursor.entry);
     items.push(item);

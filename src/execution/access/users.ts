@@ -241,7 +241,7 @@ export class Users {
 
 /** Applies `rules` to `user` up to the first invalid one. The words of a selector may be separate elements. */
 export function applyRules(user: User, rules: readonly string[]): RuleRefusal | null {
-  for (let index = 0; index < rules.length; ) {
+  for (let index = 0; index < rules.length;) {
     let last = index;
     if (rules[index]?.startsWith("(")) while (rules[last]?.endsWith(")") === false) last++;
     if (last === rules.length) return { rule: rules[index] ?? "", index, error: RULE_ERRORS.unmatched };

@@ -70,9 +70,7 @@ interface ShardWrite extends ShardDeclaration, WriteEffects {
 }
 
 export type CommandDeclaration<Context extends CommandContext = CommandContext> =
-  | NodeDeclaration<Context>
-  | ShardRead
-  | ShardWrite;
+  NodeDeclaration<Context> | ShardRead | ShardWrite;
 
 /** Builds a command's specification. Only a command that needs a connection specifies `Context`, the argument of its `run`. */
 export function defineCommand<Context extends CommandContext = CommandContext>(

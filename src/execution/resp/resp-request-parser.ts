@@ -142,7 +142,7 @@ export class RespRequestParser {
   #parse(input: Buffer, isOwn: boolean): string | null {
     this.#isDeferred = false;
     if (this.#onBytes !== null) scanned.attach(input);
-    for (let at = 0; at < input.length; ) {
+    for (let at = 0; at < input.length;) {
       const next = this.#step(input, at);
       if (next === FAILED) return this.#error;
       if (next === CUT_IN_LONG_ARGUMENT) {

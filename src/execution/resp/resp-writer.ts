@@ -109,7 +109,7 @@ export class RespWriter {
       pageView = new DataView(pageBytes.buffer);
     }
     writeLatin1(pageBytes, 0, page);
-    for (let at = 0; at < page.length; ) {
+    for (let at = 0; at < page.length;) {
       const length = pageBytes[at++] as number;
       copyBytes(pageView, at, view, this.#frameBulk(length), length);
       at += length;

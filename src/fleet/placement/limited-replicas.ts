@@ -391,7 +391,7 @@ export class LimitedReplicas {
       (node) => this.#capacities[node] !== undefined && !this.#receives(node),
     );
     let exchanges = 0;
-    for (let moves = 0; moves < SIZE_MOVES_MAX && givers.length > 0; ) {
+    for (let moves = 0; moves < SIZE_MOVES_MAX && givers.length > 0;) {
       const from = lowest(givers, (node) => -this.fillOf(node)) ?? 0;
       if (this.fillOf(from) <= LOW_FILL * TOLERANCE) return;
       const exchange = (): boolean =>

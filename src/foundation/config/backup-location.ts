@@ -2,8 +2,7 @@
 
 /** A directory or a place in an S3 bucket. `prefix` is empty or ends with a slash. */
 export type BackupLocation =
-  | { readonly directory: string }
-  | { readonly bucket: string; readonly prefix: string };
+  { readonly directory: string } | { readonly bucket: string; readonly prefix: string };
 
 /** Parses `location`, and validates `endpoint` unless it is empty. Throws `TypeError` if either is malformed. */
 export function parseBackupLocation(location: string, endpoint: string): BackupLocation {

@@ -10,15 +10,7 @@ import { CUSTOM_PREFIX, isProviderSeed, parseSeedSource } from "./seed-source.ts
 
 /** Where an option stands in `--help` and on the reference page. */
 export type OptionGroup =
-  | "finding"
-  | "replica"
-  | "listening"
-  | "security"
-  | "cluster"
-  | "disk"
-  | "backup"
-  | "holding"
-  | "process";
+  "finding" | "replica" | "listening" | "security" | "cluster" | "disk" | "backup" | "holding" | "process";
 
 /**
  * Who decides an option.

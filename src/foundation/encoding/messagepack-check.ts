@@ -47,7 +47,7 @@ export function forEachString(
   bytes: Uint8Array,
   visit: (headAt: number, start: number, end: number) => void,
 ): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const code = bytes[at] as number;
     const end = at + headAt(bytes, at).bytes;
     if (code >= 0xa0 && code < 0xc0) visit(at, at + 1, end);

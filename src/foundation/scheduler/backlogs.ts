@@ -105,7 +105,7 @@ export class Backlogs {
     const slowest = [...this.#behindSinceMs.keys()].sort((one, other) => lagOf(other) - lagOf(one));
     for (const [at, backlog] of slowest.entries()) {
       // A cut may remove only a part, as when several readers share the backlog.
-      for (let before = Number.POSITIVE_INFINITY; backlog.bytes < before && lagOf(backlog) > 0; ) {
+      for (let before = Number.POSITIVE_INFINITY; backlog.bytes < before && lagOf(backlog) > 0;) {
         if (this.bytes <= this.knownBytesMax) return;
         before = backlog.bytes;
         this.cutOffs++;

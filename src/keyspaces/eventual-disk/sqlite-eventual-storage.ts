@@ -45,7 +45,7 @@ export class SqliteStorage implements EventualStorage {
 
   /** Yields everything stored. */
   async *load(): AsyncIterable<readonly [key: Uint8Array, value: Uint8Array]> {
-    for (let after = 0, isDone = false; !isDone; ) {
+    for (let after = 0, isDone = false; !isDone;) {
       const rows = await this.#database.use((thread) => thread.transaction([[PAGE, after]]));
       isDone = rows.length === 0;
       for (const [rowId, key, value] of rows as [number, Uint8Array, Uint8Array][]) {

@@ -14,15 +14,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
  * - `all`: every replica.
  */
 export type Consistency =
-  | "one-if-reachable"
-  | "none"
-  | "one"
-  | "two"
-  | "three"
-  | "quorum"
-  | "local-quorum"
-  | "each-quorum"
-  | "all";
+  "one-if-reachable" | "none" | "one" | "two" | "three" | "quorum" | "local-quorum" | "each-quorum" | "all";
 
 /** What a call waits for. */
 export interface Demand {

@@ -34,7 +34,7 @@ export class Pages {
   async read(collection: Collection, from: number): Promise<Page> {
     const records: KeyedRecord[] = [];
     let bytes = 0;
-    for (let leaf = from; leaf < LEAVES; ) {
+    for (let leaf = from; leaf < LEAVES;) {
       if (bytes >= PAGE_BYTES_AIM) return { records, next: leaf };
       const found = this.#isHere(collection, leaf)
         ? { records: recordsOf(collection, collection.digests.keysOf(leaf)), leaves: 1 }

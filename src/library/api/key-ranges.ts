@@ -93,7 +93,7 @@ export async function readRange<Value>(
   const entries: KeyRangeEntry<Value>[] = [];
   if (limit === 0) return { entries };
   for await (const rows of listing.inOrder(range, () => limit - entries.length))
-    for (let at = 0; at < rows.length; ) {
+    for (let at = 0; at < rows.length;) {
       const batch = rows.slice(at, at + Math.min(READS_AT_ONCE, limit - entries.length));
       at += batch.length;
       for (const { key, version, value } of await listing.confirm(batch, "entries")) {
@@ -215,7 +215,7 @@ class Listing implements ShardReads {
   async *inOrder(range: KeyRange, wanted: () => number): AsyncGenerator<RangeRow[], void> {
     const index = new IndexedRange(this, range);
     if (yield* this.#indexed(index, range, wanted)) return;
-    for (let { after } = index; ; ) {
+    for (let { after } = index; ;) {
       const limit = Math.min(SORTED_KEYS_MAX, wanted() + READS_AT_ONCE);
       const rows = await this.#firstByWalk(index, range, after, limit);
       yield rows;
@@ -346,7 +346,7 @@ class Listing implements ShardReads {
     const pattern = `${startGlob}${prefix.replaceAll(/[\\*?[\]]/g, "\\$&")}*`;
     let map = router.shardMap;
     let [position, end] = [0, 0];
-    for (let shard: ShardId | null = map.first; shard !== null; ) {
+    for (let shard: ShardId | null = map.first; shard !== null;) {
       let next: number;
       let keys: string[];
       if (content === "keys") {

@@ -11,8 +11,7 @@ export interface SchemaIssue {
 
 /** The result of a validation: the value, which the schema may have transformed, or the issues. */
 export type SchemaResult<Value> =
-  | { readonly value: Value; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
+  { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
 
 /** The part of the Standard Schema interface that Crema uses. Schemas of Zod and Valibot implement it. */
 export interface StandardSchema<Value, Input = unknown> {

@@ -100,7 +100,7 @@ export class EventualKeyspace {
 
   /** Yields all keys and values, in no particular order. Concurrent changes may or may not be seen. */
   async *entries(): AsyncGenerator<readonly [key: string, value: string], void, undefined> {
-    for (let from: number | null = 0; from !== null; ) {
+    for (let from: number | null = 0; from !== null;) {
       const page = await this.#api.entries(this.#binaryName, from);
       for (const [key, value] of page.entries) yield [textFromBinary(key), textFromBinary(value)];
       from = page.next;

@@ -10,7 +10,7 @@ const HASHES = 2 ** 32;
 
 /** Yields the keys in the order of their index pages, with one byte in each code unit. No lock is held between pages. */
 export function* binaryKeys(currentEngine: () => Engine, includesExpired = false): Generator<string, void> {
-  for (let cursor = 0; cursor < HASHES; ) {
+  for (let cursor = 0; cursor < HASHES;) {
     const engine = currentEngine();
     const keys: string[] = [];
     cursor = engine.exclusive(engine.stripeOf(cursor), (stripe) =>

@@ -83,7 +83,7 @@ export class PlainReads {
   packed(keys: readonly StoreKey[], into: PackedValues): void {
     const { engine } = this.#core;
     into.begin(keys.length);
-    for (let first = 0; first < keys.length; )
+    for (let first = 0; first < keys.length;)
       first += engine.kernel?.readPacked(keys, first, into) || this.#packGroup(engine, keys, first, into);
     const { lengths } = into;
     let misses = 0;
@@ -96,7 +96,7 @@ export class PlainReads {
   #packGroup(engine: Engine, keys: readonly StoreKey[], first: number, into: PackedValues): number {
     const { group } = this;
     const count = group.load(engine, keys, first);
-    for (let at = 0; at < count; ) {
+    for (let at = 0; at < count;) {
       const { buffer, nextOffset } = into;
       const length = engine.read(group.keys[at] as Key, readInto, this.#target.use(buffer, nextOffset));
       // A value that did not fit is read again.

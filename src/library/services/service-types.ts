@@ -32,8 +32,7 @@ export type ServiceTarget = NodeId | { readonly ownerOf: string };
 
 /** One member's result of {@link Service.callAll}. */
 export type MemberAnswer<Result> =
-  | { readonly nodeId: NodeId; readonly value: Result }
-  | { readonly nodeId: NodeId; readonly error: Error };
+  { readonly nodeId: NodeId; readonly value: Result } | { readonly nodeId: NodeId; readonly error: Error };
 
 type Methods<Handlers extends ServiceHandlers> = keyof Handlers & string;
 export type GivenTo<Handlers extends ServiceHandlers, Method extends Methods<Handlers>> = Parameters<

@@ -67,7 +67,7 @@ export class SentWindow {
   /** A ring of the same bytes that holds `needed`. */
   #grow(needed: number): void {
     const kept: Uint8Array[] = [];
-    for (let at = this.#from; at < this.#end; ) {
+    for (let at = this.#from; at < this.#end;) {
       const bytes = this.at(at, this.#end - at);
       kept.push(bytes);
       at += bytes.length;

@@ -54,7 +54,7 @@ export async function waitForOldFleet(
     const calls = resources.add(
       new Rpc(resources.add(new PeerLinks({ clock, streams, random, identity: () => self }))),
     );
-    for (let reported: string | null = null; ; ) {
+    for (let reported: string | null = null; ;) {
       const seeds = await Promise.all(fixedSeeds(options).map((seed) => resolver.resolve(seed)));
       const reason = await obstacleToStart(calls, map.clusterId, [
         ...members.map(({ address }) => address),

@@ -512,7 +512,7 @@ export class RunningNode {
       !this.node.otherClusters.isChecking;
     const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
     let warned: string | null = null;
-    for (let waitMs = OPEN_WARNING_MS; !(await this.node.waitFor(() => listed() || givenUp(), waitMs)); ) {
+    for (let waitMs = OPEN_WARNING_MS; !(await this.node.waitFor(() => listed() || givenUp(), waitMs));) {
       const reason = this.node.notReadyReason();
       if (reason !== warned) warnOfWait(hooks, reason);
       warned = reason;

@@ -8,15 +8,7 @@
 import { assert } from "../../foundation/base/assert.ts";
 
 export type ArgumentType =
-  | "key"
-  | "string"
-  | "integer"
-  | "double"
-  | "pattern"
-  | "unix-time"
-  | "pure-token"
-  | "oneof"
-  | "block";
+  "key" | "string" | "integer" | "double" | "pattern" | "unix-time" | "pure-token" | "oneof" | "block";
 
 export interface Argument {
   readonly name: string;

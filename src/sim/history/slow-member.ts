@@ -159,7 +159,7 @@ async function latencies(
 ): Promise<readonly number[]> {
   const times: number[] = [];
   const requests: Promise<void>[] = [];
-  for (const endMs = fleet.nowMs + durationMs; fleet.nowMs < endMs && !isDone(); ) {
+  for (const endMs = fleet.nowMs + durationMs; fleet.nowMs < endMs && !isDone();) {
     const { process, node } = pick(random, lives);
     const [key, beganMs] = [`slow-${random.nextBelow(KEYS)}`, fleet.nowMs];
     const at = times.push(Number.POSITIVE_INFINITY) - 1;

@@ -162,7 +162,7 @@ export class OrderSearch {
    * anything about it. An order that places it later can place it here as well: no other order need be tried.
    */
   #placeWhatChangesNothing(state: KeyState): void {
-    for (let again = true; again; ) {
+    for (let again = true; again;) {
       again = false;
       for (const index of this.#placed.candidates()) {
         const operation = this.#completed[index] as CompletedOperation;

@@ -203,7 +203,7 @@ function* skipCounts(input: RdbInput, count: number): Parsing<void> {
 }
 
 function* keyRecords(parts: Parsing<ValuePart, ValuePart>, key: RdbKey): Parsing<void, KeyRecord> {
-  for (let isFirst = true, isLast = false; !isLast; ) {
+  for (let isFirst = true, isLast = false; !isLast;) {
     const { done, value: part } = parts.next();
     isLast = done === true;
     yield part === null ? null : { type: "key", key, part, isFirst, isLast };

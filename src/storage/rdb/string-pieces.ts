@@ -21,7 +21,7 @@ export function* stringPieces(input: RdbInput): Parsing<void, string> {
 
 function* unpackedPieces(input: RdbInput, storedBytes: number, length: number): Parsing<void, string> {
   const decoder = new LzfDecoder();
-  for (let left = storedBytes; left > 0 || decoder.unread.length > 0; ) {
+  for (let left = storedBytes; left > 0 || decoder.unread.length > 0;) {
     if (decoder.unread.length < ITEM_BYTES_MAX.packed) {
       const count = Math.min(left, PIECE_BYTES);
       decoder.unread += yield* input.read((reader) => reader.bytes(count));

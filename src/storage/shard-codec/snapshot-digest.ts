@@ -47,7 +47,7 @@ export class SnapshotDigest {
   }
 
   #addBlock(bytes: Uint8Array): void {
-    for (const reader = new KeyBlockReader(bytes); reader.next(); ) {
+    for (const reader = new KeyBlockReader(bytes); reader.next();) {
       const { keyAt, keyBytes, valueBytes } = reader;
       this.#beginKey(reader, keyBytes, reader.isCollection);
       this.#writer.rawSpan(reader.view, keyAt, keyBytes + valueBytes);

@@ -121,7 +121,7 @@ export class PackedReply {
   unpack(): string[] {
     const { page } = this;
     const texts: string[] = [];
-    for (let at = 0; at < page.length; ) {
+    for (let at = 0; at < page.length;) {
       const start = at + 1;
       at = start + page.charCodeAt(at);
       texts.push(page.slice(start, at));
@@ -132,14 +132,7 @@ export class PackedReply {
 
 /** A `PagedString` is a string of more than 16 MiB. Like a `PackedReply`, it exists only on the node that has made the request. */
 export type Reply =
-  | null
-  | number
-  | bigint
-  | string
-  | PagedString
-  | PackedReply
-  | ErrorReply
-  | readonly Reply[];
+  null | number | bigint | string | PagedString | PackedReply | ErrorReply | readonly Reply[];
 
 /** Of a command that waits in the state machine: a later entry brings its reply. */
 export type LateReply = LateResult<Reply>;

@@ -482,7 +482,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
       this.keyspace = keyspace.createEmpty();
       return;
     }
-    for (const cursor = keyspace.cursor(0, database); cursor.next(); ) {
+    for (const cursor = keyspace.cursor(0, database); cursor.next();) {
       const { key, entry } = cursor;
       if (databaseOf(key) !== database) continue;
       this.observers.beforeChange(this.keyspace, key, entry);

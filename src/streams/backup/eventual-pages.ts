@@ -35,7 +35,7 @@ type ItemPage = readonly [items: readonly HistoryItem[], next: number | null];
 export async function* readEventual(node: EventualPagesNode): AsyncGenerator<HistoryItem> {
   const source = node.holdsKeyspaces() ? localSource(node.eventual) : remoteSource(node);
   for (const id of await source.ids()) {
-    for (let from: number | null = 0; from !== null; ) {
+    for (let from: number | null = 0; from !== null;) {
       const [items, next]: ItemPage = await source.page(id, from);
       yield* items;
       from = next;

@@ -48,7 +48,7 @@ export class MemberRecords {
     for (const [id, root] of roots) {
       const own = this.#replica.collections.get(id);
       if (own?.digests.root.join() === root) continue;
-      for (let cursor: Cursor = [0, null]; ; ) {
+      for (let cursor: Cursor = [0, null]; ;) {
         const page: wire.ValueOf<typeof RECORDS.response> = await this.#calls.call(member(), RECORDS, [
           id,
           ...cursor,

@@ -39,9 +39,7 @@ const REFUSAL_BYTES_MAX = 4_096;
 
 /** Why a source does not serve a watch: it cannot at present, it no longer has the requested changes, or it refuses. */
 export type EndReason =
-  | "retry"
-  | "compacted"
-  | { readonly code: "CREMA_NOT_ALLOWED" | "CREMA_BUSY"; readonly message: string };
+  "retry" | "compacted" | { readonly code: "CREMA_NOT_ALLOWED" | "CREMA_BUSY"; readonly message: string };
 
 export function writeEndReason(writer: ByteWriter, reason: EndReason): void {
   writer.bool(reason !== "retry");

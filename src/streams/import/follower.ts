@@ -102,7 +102,7 @@ export class Follower {
 
   async #follow(): Promise<never> {
     const { session } = this.#target;
-    for (let outage: Outage | null = null; ; ) {
+    for (let outage: Outage | null = null; ;) {
       try {
         if (this.#link !== null || outage !== null) await this.#source.refresh();
         await this.#replicate();
@@ -257,7 +257,7 @@ export class Follower {
   }
 
   async #sample(): Promise<never> {
-    for (const { signal } = this.#target.session; ; ) {
+    for (const { signal } = this.#target.session; ;) {
       await sleep(SAMPLE_INTERVAL_MS, undefined, { signal });
       if (this.#writer.checkpoint.replicationId === "") continue;
       const atMs = performance.now();

@@ -46,7 +46,7 @@ async function* heldFields(
   client: Client,
   keys: readonly string[],
 ): AsyncGenerator<readonly [string, string, string], void> {
-  for (let open = keys.map((key) => ({ key, cursor: "0" })); open.length > 0; ) {
+  for (let open = keys.map((key) => ({ key, cursor: "0" })); open.length > 0;) {
     const pages = (await client.callAll(
       open.map(({ key, cursor }) => ["HSCAN", key, cursor, "COUNT", "200", "NOVALUES"]),
     )) as [string, string[]][];

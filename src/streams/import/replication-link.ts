@@ -97,7 +97,7 @@ export class ReplicationLink {
     if (mark !== undefined) return yield* this.#chunksBefore(mark);
     if (length === undefined) throw this.#unexpected(header);
     this.snapshotBytes = Number(length);
-    for (let left = this.snapshotBytes; left > 0; ) {
+    for (let left = this.snapshotBytes; left > 0;) {
       const chunk = await this.#take();
       this.#unread = chunk.slice(left);
       yield chunk.slice(0, left);
@@ -180,7 +180,7 @@ export class ReplicationLink {
   }
 
   async *#chunksBefore(mark: string): AsyncGenerator<string, void> {
-    for (let held = ""; ; ) {
+    for (let held = ""; ;) {
       const text = held + (await this.#take());
       const end = text.indexOf(mark);
       if (end >= 0) {

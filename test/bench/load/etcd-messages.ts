@@ -50,7 +50,7 @@ export function hasField(bytes: Uint8Array, start: number, end: number, number: 
 /** Returns the values of a message's fields by their numbers. */
 export function fieldsOf(message: Buffer): Record<number, (number | Buffer)[]> {
   const fields: Record<number, (number | Buffer)[]> = {};
-  for (let at = 0; at < message.length; ) {
+  for (let at = 0; at < message.length;) {
     const tag = readVarint(message, at, message.length);
     const { value, end } = readVarint(message, tag.end, message.length);
     const hasBytes = (tag.value & 7) === LENGTH_DELIMITED;

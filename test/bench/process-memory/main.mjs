@@ -91,7 +91,7 @@ async function send(port, total, commandOf, pipelined = PIPELINED, expected = ""
     const textOf = (args) =>
       `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join("")}`;
     socket.write(commands.map(textOf).join(""));
-    for (let left = commands.length; left > 0; ) {
+    for (let left = commands.length; left > 0;) {
       const { value: line } = await lines.next();
       if (line === undefined || line.startsWith("-") || !line.startsWith(expected)) {
         socket.destroy();

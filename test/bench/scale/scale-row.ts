@@ -83,7 +83,7 @@ async function measureAll(
 ): Promise<readonly Measurement[]> {
   const performer = { cluster, worker, close: cluster.close };
   const measured: Measurement[] = [];
-  for (let redone = 0; measured.length < times; ) {
+  for (let redone = 0; measured.length < times;) {
     const measurement = await measure({ cluster: "crema", work, oneDoor: false }, performer, {
       duration: { warmUpSeconds: WARM_UP_SECONDS, seconds },
       pids: [...cluster.pids, worker.pid],

@@ -93,7 +93,7 @@ function expectDamage(file: Uint8Array, content: Buffer, what: string): void {
 /** Where the chunks of `file` lie. */
 function chunksOf(file: Buffer): Buffer[] {
   const chunks: Buffer[] = [];
-  for (let at = HEADER; at < file.length; ) {
+  for (let at = HEADER; at < file.length;) {
     const end = at + OVERHEAD + file.readUInt32BE(at + 1);
     chunks.push(file.subarray(at, end));
     at = end;

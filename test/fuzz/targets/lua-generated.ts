@@ -17,7 +17,7 @@ function described(value: LuaValue, depth = 2): unknown {
   if (typeof value !== "object") return value;
   if (!(value instanceof LuaTable) || depth === 0) return [typeName(value)];
   const fields: unknown[] = [];
-  for (const walk = new TableWalk(value); fields.length < 30 && walk.advance(); )
+  for (const walk = new TableWalk(value); fields.length < 30 && walk.advance();)
     fields.push(described(walk.key, 0), described(walk.value, depth - 1));
   return fields;
 }

@@ -166,7 +166,7 @@ test("a snapshot that is written in steps, while everything changes, loads exact
   store.setMany(Array.from({ length: 6_000 }, (_, at) => [`key:${at}`, "v".repeat(250)]));
   for (let list = 0; list < 40; list++) store.list(`list:${list}`).push("first");
   let steps = 0;
-  for (store.snapshot(); !isRunning(); ) store.set("pad", Buffer.alloc(20_000));
+  for (store.snapshot(); !isRunning();) store.set("pad", Buffer.alloc(20_000));
   for (; steps % 100 !== 0 || isRunning(); steps++) {
     store.list(`list:${steps % 40}`).push(String(steps));
     if (steps % 7 === 0) store.delete(`list:${steps % 33}`);

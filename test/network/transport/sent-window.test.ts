@@ -16,7 +16,7 @@ function pattern(from: number, end: number): Uint8Array {
 /** Everything from `offset` on, put together from as many views as it takes. */
 function restFrom(window: SentWindow, offset: number, bytesMax: number): Uint8Array {
   const rest = new Uint8Array(window.end - offset);
-  for (let at = offset; at < window.end; ) {
+  for (let at = offset; at < window.end;) {
     const bytes = window.at(at, bytesMax);
     expect(bytes.length).toBeGreaterThan(0);
     expect(bytes.length).toBeLessThanOrEqual(bytesMax);

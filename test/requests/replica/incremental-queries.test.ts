@@ -62,7 +62,7 @@ function overloaded() {
     return read;
   };
   const run = (ms) => {
-    for (const endMs = clock.now + ms; clock.now < endMs; ) clock.turn(0.01);
+    for (const endMs = clock.now + ms; clock.now < endMs;) clock.turn(0.01);
   };
   return { clock, reads, add, run };
 }

@@ -25,7 +25,7 @@ async function open({ options, spareBytes }) {
   const fits = async (...command: string[]) => !String(await redis(...command)).startsWith("-OOM");
   const fill = async (): Promise<void> => {
     if ("maxEntries" in options) {
-      for (let at = 0; await fits("SET", `filler:${at}`, ""); ) at++;
+      for (let at = 0; await fits("SET", `filler:${at}`, "");) at++;
       return;
     }
     await redis("SET", "spare", "s".repeat(spareBytes));

@@ -164,7 +164,7 @@ describe("scan", () => {
     let position = 0;
     let removals = 0;
     shard.nowMs += 10;
-    for (let ended = false; !ended; ) {
+    for (let ended = false; !ended;) {
       const reply = shard.machine.query({ type: "scan", position, count: 6, pattern: null }, shard.nowMs);
       if (reply instanceof ExpiredFirst) {
         removals++;

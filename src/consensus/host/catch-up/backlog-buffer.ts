@@ -38,7 +38,7 @@ export class BacklogBuffer {
 
   /** Passes the oldest parts to `step` until they reach `bytesMax`. The bytes are freed when `step` returns. */
   replay(bytesMax: number, step: (request: Uint8Array) => void): void {
-    for (let left = bytesMax; left > 0; ) {
+    for (let left = bytesMax; left > 0;) {
       const part = this.#parts.shift();
       if (part === undefined) return;
       step(part.bytes);

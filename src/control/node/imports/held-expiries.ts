@@ -89,7 +89,7 @@ export class HeldExpiries {
 
   /** Reads one page of each hash at a time. */
   async *#ofHashes(shard: ShardId, keys: readonly string[]): AsyncGenerator<readonly HeldExpiry[], void> {
-    for (let open = keys.map((key) => ({ key, cursor: "0" })); open.length > 0; ) {
+    for (let open = keys.map((key) => ({ key, cursor: "0" })); open.length > 0;) {
       const pages = await Promise.all(open.map(({ key, cursor }) => this.#ofFields(shard, key, cursor)));
       yield pages.flatMap(({ held }) => held ?? []);
       open = pages.filter(({ cursor }) => cursor !== "0");

@@ -141,7 +141,7 @@ function firstBit(value: StringValue, bit: 0 | 1, first: number, last: number): 
   const start = first >>> 3;
   const slice = value.slice(start, (last >>> 3) + 1);
   if (!BYTE_WITH[bit].test(slice)) return -1;
-  for (let at = first; at <= last; ) {
+  for (let at = first; at <= last;) {
     const byte = slice.charCodeAt((at >>> 3) - start);
     if ((at & 7) === 0 && byte === without) {
       at += 8;

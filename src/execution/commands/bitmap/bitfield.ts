@@ -106,7 +106,7 @@ function parseSteps(
 ): readonly Step[] | ErrorReply {
   const steps: Step[] = [];
   let overflow: Overflow = "WRAP";
-  for (let at = 2; at < args.length; ) {
+  for (let at = 2; at < args.length;) {
     const word = (args[at] as string).toUpperCase();
     const operands = args.slice(at + 1, at + (word === "GET" ? 3 : word === "OVERFLOW" ? 2 : 4));
     at += operands.length + 1;

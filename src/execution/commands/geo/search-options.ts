@@ -70,7 +70,7 @@ export class GeoSearchReader {
     const { optionsAt, isSearch } = this.#command;
     const fault = isSearch ? null : this.#readFixed();
     if (fault !== null) return fault;
-    for (let at = optionsAt; at < this.#args.length; ) {
+    for (let at = optionsAt; at < this.#args.length;) {
       const taken = this.#readOption(at);
       if (taken instanceof ErrorReply) return taken;
       at += taken;

@@ -13,24 +13,7 @@ import type { ReplyWriter } from "./reply-writer.ts";
  * `^` the shard on which it should run instead.
  */
 export type ReplyLetter =
-  | "$"
-  | ":"
-  | "_"
-  | "+"
-  | "-"
-  | "*"
-  | "%"
-  | "~"
-  | ","
-  | "("
-  | "="
-  | "#"
-  | "!"
-  | "?"
-  | "&"
-  | "@"
-  | ">"
-  | "^";
+  "$" | ":" | "_" | "+" | "-" | "*" | "%" | "~" | "," | "(" | "=" | "#" | "!" | "?" | "&" | "@" | ">" | "^";
 
 /** Commands that are told whole, of one script, and their arguments. */
 const CALLS_TOLD_MAX = 1_000;

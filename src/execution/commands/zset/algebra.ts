@@ -223,7 +223,7 @@ function noOptions(options: readonly string[]): Merging | ErrorReply {
 
 function mergeOptions(context: ShardContext, options: readonly string[], sets: number): Merging | ErrorReply {
   let { weights, aggregate, counts } = PLAIN;
-  for (let at = 0; at < options.length; ) {
+  for (let at = 0; at < options.length;) {
     const word = options[at]?.toUpperCase();
     if (word === "WEIGHTS" && at + sets < options.length) {
       const given: number[] = [];

@@ -33,7 +33,7 @@ export class Tiering {
   constructor(interpreter: Interpreter, coldCalls: number) {
     const { globals } = interpreter;
     const values = new Map<LuaValue, LuaValue>();
-    for (const walk = new TableWalk(globals); walk.advance(); ) values.set(walk.key, walk.value);
+    for (const walk = new TableWalk(globals); walk.advance();) values.set(walk.key, walk.value);
     this.#interpreter = interpreter;
     this.#builtIns = { globals, values };
     this.#coldCalls = coldCalls;

@@ -120,7 +120,7 @@ function genericLoop(compilation: Compilation, loop: StatementOf<"for-each">): C
     const [iterator, state, initial] = yield* list(frame);
     const isWalk = iterator === interpreter.next && state instanceof LuaTable && initial === undefined;
     const walk = isWalk ? new TableWalk(state) : null;
-    for (let control = initial; ; ) {
+    for (let control = initial; ;) {
       let results: LuaResults;
       if (walk === null) {
         interpreter.line = loop.line;

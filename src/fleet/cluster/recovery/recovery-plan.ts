@@ -164,7 +164,7 @@ function unsplitAncestorOf(
     furthestOf(groups.get(groupOfShard(shard)) ?? []);
   // During a halving, a parent that has the keys of its child has absorbed them.
   if (foundingShards === undefined || group === SYSTEM_GROUP || split?.mergePhase === "halving") return null;
-  for (let shard = shardOfGroup(group); furthestIn(shard) === null; ) {
+  for (let shard = shardOfGroup(group); furthestIn(shard) === null;) {
     const parent = parentOf(shard, foundingShards);
     if (parent === null) return null;
     const replica = furthestIn(parent);

@@ -191,7 +191,7 @@ export class Recovery {
 
   async #retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
     const { clock } = this.#parts;
-    for (const deadlineMs = clock.nowMs() + SETTLE_MS; ; ) {
+    for (const deadlineMs = clock.nowMs() + SETTLE_MS; ;) {
       try {
         return await attempt();
       } catch (error) {
@@ -259,7 +259,7 @@ export class Recovery {
   /** A refill that is long, or has met an obstacle, continues after the recovery has returned. */
   async #untilRepaired(): Promise<void> {
     const { clock, map } = this.#parts;
-    for (const deadlineMs = clock.nowMs() + REPAIR_WAIT_MS; clock.nowMs() < deadlineMs; ) {
+    for (const deadlineMs = clock.nowMs() + REPAIR_WAIT_MS; clock.nowMs() < deadlineMs;) {
       const shared = map()?.shared;
       if (repairStateOf(shared).recovered.size === 0 || shared?.restore.has(OBSTACLE)) return;
       await sleep(clock, LOOK_EVERY_MS);

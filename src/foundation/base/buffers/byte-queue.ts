@@ -34,7 +34,7 @@ export class ByteQueue {
 
   /** Appends a copy of `length` bytes at offset `at` of `source`. */
   push(source: DataView, at: number, length: number): void {
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const last = this.#chunkWithRoom();
       const bytes = Math.min(length - done, this.#freeBytes);
       copyBytes(source, at + done, last, CHUNK_BYTES - this.#freeBytes, bytes);
@@ -46,7 +46,7 @@ export class ByteQueue {
 
   /** Appends a string of which each character is one byte. */
   pushLatin1(text: string): void {
-    for (let done = 0; done < text.length; ) {
+    for (let done = 0; done < text.length;) {
       const last = new Uint8Array(this.#chunkWithRoom().buffer);
       const part = text.slice(done, done + this.#freeBytes);
       writeLatin1(last, CHUNK_BYTES - this.#freeBytes, part);
@@ -70,7 +70,7 @@ export class ByteQueue {
   read(position: number, length: number): Uint8Array {
     assert(position >= this.#start && position + length <= this.#end, "a read lies within the queue");
     const copy = new Uint8Array(length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const offset = position + done - this.#base;
       const at = offset % CHUNK_BYTES;
       const bytes = Math.min(length - done, CHUNK_BYTES - at);

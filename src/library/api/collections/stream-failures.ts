@@ -48,7 +48,7 @@ export class StreamFailures<Skipped> {
     onAbort: (failure: CremaError) => Result,
   ): Promise<Result> {
     const backoff = new Backoff(BACKOFF.stream);
-    for (let failure: CremaError | null = null; ; ) {
+    for (let failure: CremaError | null = null; ;) {
       const { cache } = this.#at.source();
       try {
         return await request(failure);

@@ -31,8 +31,7 @@ export type Load<Value, Stale = unknown> = (context: LoadContext<Stale>) => Valu
 
 /** The values of a batch: a map, in which a missing key has no value, or an array in the order of the keys. */
 export type LoadedValues<Value> =
-  | ReadonlyMap<string | number | bigint, Value | null | undefined>
-  | readonly (Value | null | undefined)[];
+  ReadonlyMap<string | number | bigint, Value | null | undefined> | readonly (Value | null | undefined)[];
 
 /** Computes the values of `keys`. */
 export type LoadMany<Value, Stale = unknown> = (

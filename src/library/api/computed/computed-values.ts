@@ -98,7 +98,7 @@ export class ComputedValues {
 
   async #valueAt<Value>(call: ComputedCall<Value>, place: Place<Value>): Promise<Value> {
     const { terms, batch } = call;
-    for (let isReachable = true; ; ) {
+    for (let isReachable = true; ;) {
       let seen: LookupResult<Value> | null = null;
       try {
         if (isReachable) seen = await this.#look(call, place);

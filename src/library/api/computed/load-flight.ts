@@ -95,7 +95,7 @@ export class LoadFlight<Value> {
     const { requests, batch } = this.owner;
     const keys = new ValueKeys(requests, this.#place.key);
     let seen = first;
-    for (let polls = 0; ; ) {
+    for (let polls = 0; ;) {
       if (!seen.isLoading) {
         this.#stale = seen.found;
         const guard = await LoadGuard.take(requests, keys, seen.valueVersion, seen.guardVersion);

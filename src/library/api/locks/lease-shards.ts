@@ -54,7 +54,7 @@ export class LeaseShards {
 
   /** Ends the lease on every shard, and resolves when none has a key of it. */
   async endAll(): Promise<void> {
-    for (let before = Number.POSITIVE_INFINITY; ; ) {
+    for (let before = Number.POSITIVE_INFINITY; ;) {
       const ending = [...this.#current().keys()].map((shard) =>
         this.#send(shard, { type: "end-lease", ...this.name }),
       );

@@ -201,7 +201,7 @@ export class LockTicket implements Grant, TicketListener {
   async #releaseEventually(): Promise<void> {
     const { clock, router } = this.#source;
     this.#channel.delete(this.#id);
-    for (const untilMs = clock.nowMs() + this.#ttlMs; clock.nowMs() < untilMs; ) {
+    for (const untilMs = clock.nowMs() + this.#ttlMs; clock.nowMs() < untilMs;) {
       await router.locks.pause(RETRY_MS.urgent);
       if (router.locks.isClosed) return;
       try {

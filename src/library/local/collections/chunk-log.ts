@@ -66,7 +66,7 @@ export const SESSION_FORMAT: LogFormat<Chunks, Chunk[], ChunkChange> = {
 
 function readEntries(memory: Memory, record: number, from: number, end: number): Chunk[] {
   const entries: Chunk[] = [];
-  for (let at = from; at < end; ) {
+  for (let at = from; at < end;) {
     readValue(memory, record, at, ENTRY_HEADER_BYTES, header, 0);
     const nameLength = header.readUInt32LE(0);
     const length = header.readInt32LE(4);

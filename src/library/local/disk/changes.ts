@@ -62,7 +62,7 @@ export class ChangeBuffer {
   removalsFrame(skippedBytes: number): Buffer {
     const bytes = this.#bytes;
     const pieces = [bytes.subarray(0, FRAME_HEADER_BYTES)];
-    for (let at = FRAME_HEADER_BYTES + skippedBytes; at < this.#end; ) {
+    for (let at = FRAME_HEADER_BYTES + skippedBytes; at < this.#end;) {
       const end = at + CHANGE_HEADER_BYTES + bytes.readUInt16LE(at + 2) + bytes.readUInt32LE(at + 4);
       if (bytes[at] === Change.REMOVE) pieces.push(bytes.subarray(at, end));
       at = end;
@@ -118,7 +118,7 @@ export function everyChange(
   accept: (change: number, key: Buffer, write: ReplayedWrite) => boolean,
 ): boolean {
   const write = new ReplayedWrite();
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     const keyStart = at + CHANGE_HEADER_BYTES;
     if (keyStart > payload.length) return false;
     const change = payload.readUInt8(at);

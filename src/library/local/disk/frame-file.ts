@@ -111,7 +111,7 @@ export class FrameFile {
   }
 
   #writeAt(bytes: Buffer, position: number): void {
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += writeSync(this.#descriptor, bytes, done, bytes.length - done, position + done);
   }
 }

@@ -123,7 +123,7 @@ export class FrameReader {
     if (position + length > this.size) return null;
     if (position < this.#windowStart || position + length > this.#windowStart + this.#window.length) {
       const window = Buffer.allocUnsafe(Math.min(Math.max(length, READ_BYTES), this.size - position));
-      for (let done = 0; done < window.length; ) {
+      for (let done = 0; done < window.length;) {
         const bytes = readSync(this.#descriptor, window, done, window.length - done, position + done);
         if (bytes === 0) throw damaged(this.path, "was truncated while it was being read");
         done += bytes;

@@ -23,7 +23,7 @@ export function cleanAfterWrite(stripe: Stripe): void {
   if (log.hasGrown) {
     log.hasGrown = false;
     const nowMs = stripe.context.nowMs();
-    for (let sweeps = 0; sweeps < EXPIRY_SWEEPS && sweepExpired(stripe, nowMs, EXPIRY_SCANS); ) sweeps++;
+    for (let sweeps = 0; sweeps < EXPIRY_SWEEPS && sweepExpired(stripe, nowMs, EXPIRY_SCANS);) sweeps++;
   }
   if (state.counter(Counter.DEAD_BYTES) > 2 * PAYLOAD_BYTES) compact(stripe, GARBAGE_ROUTINE);
 }

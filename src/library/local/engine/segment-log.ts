@@ -130,7 +130,7 @@ export class SegmentLog {
   eachLive(segment: number, visit: (record: number) => void): void {
     const view = this.#memory.view(segment);
     const end = this.endOf(segment);
-    for (let record = advance(segment, BLOCK_HEADER_BYTES); record < end; ) {
+    for (let record = advance(segment, BLOCK_HEADER_BYTES); record < end;) {
       const at = offsetOf(record);
       if ((flagsOf(view, at) & DEAD) === 0) visit(record);
       record = advance(record, sizeOf(view, at));

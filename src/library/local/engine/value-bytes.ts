@@ -142,7 +142,7 @@ export function eachPiece(
   const at = offsetOf(record);
   const extentsEnd = extentCountOf(view, at) * PAYLOAD_BYTES;
   const fragmentsEnd = extentsEnd + fragmentCountOf(view, at) * FRAGMENT_BYTES;
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const position = from + done;
     let bytes = length - done;
     if (position < extentsEnd) {

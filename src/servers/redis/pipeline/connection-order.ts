@@ -25,14 +25,7 @@ import type { PipelineApi, PipelineRun } from "../../../requests/contracts/reque
  * - `exclusive`: it blocks, or depends on all earlier requests, or changes how later ones run.
  */
 export type Path =
-  | "none"
-  | "log"
-  | "read"
-  | "local-read"
-  | "script"
-  | "executor"
-  | "multi-step"
-  | "exclusive";
+  "none" | "log" | "read" | "local-read" | "script" | "executor" | "multi-step" | "exclusive";
 
 /** The shard or key family within which a path keeps the order. `ANY_SHARD` keeps none. */
 export type Sequence = ShardId | string;

@@ -172,7 +172,7 @@ class BucketRun {
   async #watch(durationMs: number): Promise<void> {
     const world = this.#world;
     const { objects } = this.#bucket;
-    for (const untilMs = world.nowMs + durationMs; untilMs - world.nowMs >= 1; ) {
+    for (const untilMs = world.nowMs + durationMs; untilMs - world.nowMs >= 1;) {
       const { size } = objects;
       await world.fleet.clock.runUntil(() => objects.size !== size, Math.min(500, untilMs - world.nowMs));
       this.#report(

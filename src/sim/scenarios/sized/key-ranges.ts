@@ -114,7 +114,7 @@ class RangeWorkload {
     const [limit, reverse] = [this.#world.pick([7, 20, NEVER]), this.#world.pick([true, false])];
     const began = ++this.#moment;
     const entries: KeyRangeEntry<string>[] = [];
-    for (let size = limit; size === limit; ) {
+    for (let size = limit; size === limit;) {
       const options = { prefix: PREFIX, after: entries.at(-1)?.key, limit, reverse };
       const page = await call(life, (source) => readRange(source, "", (_key, stored) => stored, options));
       size = page.entries.length;

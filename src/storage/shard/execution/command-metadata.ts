@@ -51,9 +51,7 @@ export type KeyFlags =
 
 /** The flags of all keys; or those of the first key and of the others; or flags that depend on the arguments. */
 export type KeyFlagsSpec =
-  | KeyFlags
-  | readonly [first: KeyFlags, others: KeyFlags]
-  | ((args: readonly string[]) => KeyFlags);
+  KeyFlags | readonly [first: KeyFlags, others: KeyFlags] | ((args: readonly string[]) => KeyFlags);
 
 /** Returns positions in `args`, in ascending order. */
 export type FindPositions = (args: readonly string[]) => readonly number[];

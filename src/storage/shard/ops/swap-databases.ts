@@ -46,7 +46,7 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
     const moving = shard.keyspace.createEmpty();
     takeOut(shard, first, second, moving);
     takeOut(shard, second, first, moving);
-    for (const cursor = moving.cursor(); cursor.next(); ) {
+    for (const cursor = moving.cursor(); cursor.next();) {
       const { key, entry } = cursor;
       const moved = shard.insert(key, entry.value, UNTOLD, true);
       if (moving.isOffHeap(entry)) shard.keyspace.markOffHeap(moved);
@@ -61,7 +61,7 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
 /** Moves the keys of database `from` into `moving`, under their names in database `to`. */
 function takeOut(shard: ShardState, from: number, to: number, moving: Keyspace): void {
   const { keyspace } = shard;
-  for (const cursor = keyspace.cursor(0, from); cursor.next(); ) {
+  for (const cursor = keyspace.cursor(0, from); cursor.next();) {
     const entry = databaseOf(cursor.key) === from ? shard.live(cursor.key) : undefined;
     if (entry === undefined) continue;
     const name = nameIn(to, keyOf(cursor.key));

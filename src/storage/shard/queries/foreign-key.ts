@@ -34,7 +34,7 @@ export const foreignKeyQuery: QuerySpec<ForeignKeyQuery> = {
     const fence = new KeyFence(placement, shard.runner.hashModulo);
     let keys = 0;
     let bytes = 0;
-    for (const cursor = shard.keyspace.cursor(after); cursor.next(); ) {
+    for (const cursor = shard.keyspace.cursor(after); cursor.next();) {
       const { key, entry } = cursor;
       if (!fence.admits(key)) return [FOREIGN_KEY.stored, after, key];
       bytes += key.length;

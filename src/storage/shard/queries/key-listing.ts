@@ -62,7 +62,7 @@ export function answerKeys(shard: ShardState, query: Listing, nowMs: number | nu
   const pay = payerOf(shard);
   const refused = pay(affordableOnce(shard.keyspace.size * STEPS_PER_KEY) + removedKeySteps(shard), 0);
   if (refused !== null) return refused;
-  for (const cursor = shard.keyspace.cursor(); cursor.next(); ) {
+  for (const cursor = shard.keyspace.cursor(); cursor.next();) {
     const { key, entry } = cursor;
     if (databaseOf(key) !== 0) continue;
     const matches = glob?.matchesPaying(key, pay) ?? true;

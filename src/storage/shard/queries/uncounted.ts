@@ -13,12 +13,7 @@ import {
 } from "./strings.ts";
 
 export type CountedQuery =
-  | CallQuery
-  | ExistsQuery
-  | GetQuery
-  | GetRangeQuery
-  | GetVersionedQuery
-  | LengthQuery;
+  CallQuery | ExistsQuery | GetQuery | GetRangeQuery | GetVersionedQuery | LengthQuery;
 
 /**
  * Runs `query` without counting a cache hit or miss, for a read that is part of a write, or an inspection. A call is answered in

@@ -80,7 +80,7 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hash.text(key);
     sums.add(hash);
   }
-  for (const cursor = shard.keyspace.cursor(); cursor.next(); ) {
+  for (const cursor = shard.keyspace.cursor(); cursor.next();) {
     const { key, entry } = cursor;
     const { value } = entry;
     hash.text(key);

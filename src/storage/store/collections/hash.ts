@@ -140,7 +140,7 @@ export class Hash extends TextTable {
       yield* parts;
       return;
     }
-    for (let next = parts.next(); next.done !== true; ) {
+    for (let next = parts.next(); next.done !== true;) {
       const part = next.value;
       next = parts.next();
       part.#expiries = new FieldExpiries(this.seed, expiries.epochMs);

@@ -30,7 +30,7 @@ export function packLzf(text: string): string {
     }
   };
   seenAt.fill(0);
-  for (let at = 0; at + MATCH_MIN <= bytes.length; ) {
+  for (let at = 0; at + MATCH_MIN <= bytes.length;) {
     const three =
       ((bytes[at] as number) << 16) | ((bytes[at + 1] as number) << 8) | (bytes[at + 2] as number);
     const slot = Math.imul(three, 0x9e3779b1) >>> (32 - HASH_BITS);

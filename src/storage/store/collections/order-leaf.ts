@@ -89,13 +89,13 @@ export function divided(leaf: PackedTexts, kept: number): readonly [left: Packed
 
 /** A leaf for each member. */
 export function* singles(leaf: PackedTexts): Generator<PackedTexts, void> {
-  for (const reader = new TextReader(leaf); !reader.isAtEnd; ) yield leafOf([reader.next(), reader.next()]);
+  for (const reader = new TextReader(leaf); !reader.isAtEnd;) yield leafOf([reader.next(), reader.next()]);
 }
 
 /** One leaf of two that follow each other. */
 export function united(left: PackedTexts, right: PackedTexts): PackedTexts {
   const texts: string[] = [];
-  for (const reader = new TextReader(right); !reader.isAtEnd; ) texts.push(reader.next());
+  for (const reader = new TextReader(right); !reader.isAtEnd;) texts.push(reader.next());
   return append(left, texts, PACKED_BYTES_MAX);
 }
 

@@ -149,7 +149,7 @@ export class OrderedTable {
   /** Removes many members, which exist and are in order: each page is written anew once. */
   deleteAll(keys: readonly string[]): void {
     const removed = new Set(keys);
-    for (let next = 0; next < keys.length; ) {
+    for (let next = 0; next < keys.length;) {
       const at = this.#pageOf(keys[next] as string);
       const page = this.#pages[at] as OrderedPage;
       const left = withoutKeys(page, removed);

@@ -105,7 +105,7 @@ export class PagedString {
     const first = (pages[start >>> PAGE_SHIFT] as Page).bytes;
     if ((start & OFFSET_MASK) + length <= first.length) return readLatin1(first, start & OFFSET_MASK, length);
     const joined = length <= staging.length ? staging.fill(0, 0, length) : new Uint8Array(length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const offset = (start + done) & OFFSET_MASK;
       const count = Math.min(PAGE_BYTES - offset, length - done);
       joined.set((pages[(start + done) >>> PAGE_SHIFT] as Page).bytes.subarray(offset, offset + count), done);
@@ -154,7 +154,7 @@ export class PagedString {
   set(start: number, text: string): void {
     this.extend(start + text.length);
     this.#changed();
-    for (let done = 0; done < text.length; ) {
+    for (let done = 0; done < text.length;) {
       const offset = (start + done) & OFFSET_MASK;
       const count = Math.min(PAGE_BYTES - offset, text.length - done);
       const bytes = this.#writable((start + done) >>> PAGE_SHIFT, offset + count);
@@ -167,7 +167,7 @@ export class PagedString {
   setBytes(start: number, source: Uint8Array): void {
     this.extend(start + source.length);
     this.#changed();
-    for (let done = 0; done < source.length; ) {
+    for (let done = 0; done < source.length;) {
       const offset = (start + done) & OFFSET_MASK;
       const count = Math.min(PAGE_BYTES - offset, source.length - done);
       this.#writable((start + done) >>> PAGE_SHIFT, offset + count).set(

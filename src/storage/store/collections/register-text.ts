@@ -93,7 +93,7 @@ export function withRank(text: string, index: number, rank: number): string | un
 
 function withSparseRank(text: string, index: number, rank: number): string {
   sparse.begin();
-  for (const runs = new RunReader(text); runs.next(); ) {
+  for (const runs = new RunReader(text); runs.next();) {
     const start = runs.end - runs.length;
     if (index < start || index >= runs.end) {
       sparse.add(runs.rank, runs.length);

@@ -115,8 +115,8 @@ export class TextPages {
       this.#turn(pages.length - 1 - at, false);
     }
     if (changed === "anywhere") for (let at = depth; at < end; at++) this.#turn(at, true);
-    for (let at = depth; at < end && this.#turn(at, true); ) at++;
-    for (let at = end - 1; at >= depth && this.#turn(at, true); ) at--;
+    for (let at = depth; at < end && this.#turn(at, true);) at++;
+    for (let at = end - 1; at >= depth && this.#turn(at, true);) at--;
   }
 
   /** Whether the page was in the other form. */

@@ -133,7 +133,7 @@ export class TextTable {
       }
       this.#members = flatConcat(page.slice(0, start) + run.slice(first, at), page.slice(end));
     }
-    for (const rest = new TextReader(run.slice(at)); !rest.isAtEnd; )
+    for (const rest = new TextReader(run.slice(at)); !rest.isAtEnd;)
       this.set(rest.next(), width === 1 ? "" : rest.next());
     return this.size - sizeBefore;
   }

@@ -70,7 +70,7 @@ export class DividedKeyspace implements Keyspace, Halves {
 
   /** Examines the next keys, about `bytesMax` of them. It invalidates the entries of those that it moves, so it runs between log entries. */
   advance(bytesMax: number): void {
-    for (let left = bytesMax; left > 0 && !this.isDivided; ) left -= KEY_COST_BYTES + this.#step();
+    for (let left = bytesMax; left > 0 && !this.isDivided;) left -= KEY_COST_BYTES + this.#step();
     this.maintain();
   }
 

@@ -78,7 +78,7 @@ export class ArchiveSession {
     this.#keepChecking();
     this.#keepMeasuring();
     if (fulls.isChainBroken || !(await this.#resume(claim))) await this.#writeFull(claim);
-    for (let tried = fulls.completed; ; ) {
+    for (let tried = fulls.completed; ;) {
       const isDue = (): boolean =>
         this.#current === null ||
         fulls.requested > tried ||

@@ -81,7 +81,7 @@ export function decodeItem(frame: Uint8Array): HistoryItem {
   switch (type) {
     case "eventual": {
       const records: KeyedRecord[] = [];
-      for (const source = new RecordReader(reader); reader.remaining > 0; ) records.push(source.read());
+      for (const source = new RecordReader(reader); reader.remaining > 0;) records.push(source.read());
       return { type, records };
     }
     case "settings":

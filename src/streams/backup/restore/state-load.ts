@@ -104,7 +104,7 @@ export class StateLoad {
     let reported = { shortage: "", atMs: Number.NEGATIVE_INFINITY };
     for (let validMs = MEASURE_AGAIN_MS; ; validMs *= 2) {
       const size = await this.#measure();
-      for (const untilMs = clock.nowMs() + validMs; !size.hasExpiries || clock.nowMs() < untilMs; ) {
+      for (const untilMs = clock.nowMs() + validMs; !size.hasExpiries || clock.nowMs() < untilMs;) {
         await this.#splitIfNeeded(size);
         const usages = await this.#usages();
         if (this.#isFullCache(usages)) return { size, shares: new Map() };

@@ -45,7 +45,7 @@ export class FeedBacklog {
   /** The next bytes, cut anywhere; perhaps none while a dump is being made. */
   read(bytesMax: number): string {
     this.#texts ??= this.#write();
-    for (let pieces = 0; this.#text.length < bytesMax && pieces < PIECES_PER_READ; ) {
+    for (let pieces = 0; this.#text.length < bytesMax && pieces < PIECES_PER_READ;) {
       const { done, value } = this.#texts.next();
       if (done === true) {
         this.#texts = null;

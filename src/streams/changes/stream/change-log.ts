@@ -267,7 +267,7 @@ export class ChangeLog {
 /** The index of the first number above `bound` in an ascending list, or its length. */
 function firstAbove(numbers: readonly number[], bound: number): number {
   let low = 0;
-  for (let high = numbers.length; low < high; ) {
+  for (let high = numbers.length; low < high;) {
     const middle = (low + high) >>> 1;
     if ((numbers[middle] as number) > bound) high = middle;
     else low = middle + 1;

@@ -130,7 +130,7 @@ export class ChangeRecorder implements ShardObserver {
     const count = database === null ? keyspace.size : keyspace.sizeOf(database);
     const keys: string[] | null = count > CLEARED_KEYS_MAX ? null : [];
     if (keys !== null)
-      for (const cursor = keyspace.cursor(0, database ?? 0); keys.length < count && cursor.next(); )
+      for (const cursor = keyspace.cursor(0, database ?? 0); keys.length < count && cursor.next();)
         if (database === null || databaseOf(cursor.key) === database) keys.push(cursor.key);
     this.#write({ type: "clear", database, keys });
   }

@@ -62,7 +62,7 @@ async function* databaseRecords(
   for await (const page of client.scan(["SCAN"], ...selection.scanOptions)) {
     hasExpiryTimes ??= (await unlessRefused(client.call("PEXPIRETIME", page[0] as string))) !== null;
     const expiry = hasExpiryTimes ? "PEXPIRETIME" : "PTTL";
-    for (const rest = [...page]; rest.length > 0; ) {
+    for (const rest = [...page]; rest.length > 0;) {
       const names = rest.splice(0, windowKeys);
       const replies = await client.callAll(
         names.flatMap((name) => [

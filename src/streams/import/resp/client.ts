@@ -66,7 +66,7 @@ export class Client {
 
   /** Runs `work` until it does not throw `Unavailable`. It must be safe to repeat. */
   async attempt<Result>(work: (connection: Connection) => Promise<Result>): Promise<Result> {
-    for (let outage: Outage | undefined; ; ) {
+    for (let outage: Outage | undefined; ;) {
       this.#connection ??= this.#open();
       const connecting = this.#connection;
       try {

@@ -129,7 +129,7 @@ function property(pairs: Reply | undefined, name: string): string {
 
 /** Rows that begin with a stream id. Each page starts at the last id of the one before, since Redis 5 has no exclusive ranges. */
 async function* byId(read: (from: string) => Promise<Reply>): AsyncGenerator<readonly Reply[], void> {
-  for (let from = "-"; ; ) {
+  for (let from = "-"; ;) {
     const rows = (await read(from)) as readonly (readonly Reply[])[];
     yield* rows.filter(([id]) => id !== from);
     if (rows.length < PAGE_MEMBERS) return;

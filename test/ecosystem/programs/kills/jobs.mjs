@@ -32,7 +32,7 @@ export async function untilAllDone(add, idleMs = IDLE_MS) {
   let refused = 0;
   while (!isOver) {
     const numbers = Array.from({ length: BATCH }, () => jobs++);
-    for (let isTaken = false; !isTaken; ) {
+    for (let isTaken = false; !isTaken;) {
       isTaken = await add(numbers).then(
         () => true,
         (error) => {

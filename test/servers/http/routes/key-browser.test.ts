@@ -134,7 +134,7 @@ test.each([
     for (const name of names)
       await write(key, { type: "call", args: [command, key, ...argumentsOf(name)], atMs: 5 });
     const found = [];
-    for (let query = ""; query !== null; ) {
+    for (let query = ""; query !== null;) {
       const {
         members,
         cursor,
@@ -194,7 +194,7 @@ test("no page, cursor or count tells a user about the keys of others", async () 
   };
   for (const [match, keys] of Object.entries(expected)) {
     const found: string[] = [];
-    for (let cursor: string | null = "0.0"; cursor !== null; ) {
+    for (let cursor: string | null = "0.0"; cursor !== null;) {
       const answer: KeyList = await list(match, cursor);
       found.push(...answer.keys.map(({ key }) => key));
       cursor = answer.cursor;

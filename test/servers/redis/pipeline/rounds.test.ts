@@ -18,7 +18,7 @@ async function rounds(client: RespTestClient, commands: readonly string[]): Prom
   const replies = (async () => {
     for (; answered < commands.length; answered++) await client.reply();
   })();
-  for (let told = 0; answered < commands.length; ) {
+  for (let told = 0; answered < commands.length;) {
     await expect.poll(() => door.waiting > 0 || answered === commands.length).toBe(true);
     if (door.waiting === 0) break;
     seen.push(

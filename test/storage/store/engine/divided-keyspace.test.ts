@@ -8,7 +8,7 @@ const leaves = (key) => key.charCodeAt(key.length - 1) % 2 === 1;
 
 function keysOf(keyspace) {
   const keys = [];
-  for (const cursor = keyspace.cursor(); cursor.next(); ) keys.push(cursor.key);
+  for (const cursor = keyspace.cursor(); cursor.next();) keys.push(cursor.key);
   return keys;
 }
 

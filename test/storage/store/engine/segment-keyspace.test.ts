@@ -173,7 +173,7 @@ test("creation revisions may leap by more than 32 bits", () => {
   }
   for (let number = 0; number < 400; number += 2) driver.delete(number);
   const found = [];
-  for (const cursor = driver.keyspace.cursor(revisions[100]); cursor.next(); )
+  for (const cursor = driver.keyspace.cursor(revisions[100]); cursor.next();)
     found.push(cursor.entry.createdRevision);
   expect(found).toEqual(revisions.filter((_, number) => number > 100 && number % 2 === 1));
 });

@@ -75,7 +75,7 @@ test("a cut includes the writes to a child of which the consumer has not heard y
   await fill(cluster, 20, 10);
   const stream = node.changes.open({ from, recordsMax: 1 });
   const keys = new Set();
-  for (let cut = 0; cut === 0; ) {
+  for (let cut = 0; cut === 0;) {
     const batch = await cluster.settle(stream.next());
     for (const { key } of batch.events.flatMap(({ records }) => records)) if (key) keys.add(key);
     cut = batch.cut;

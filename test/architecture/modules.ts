@@ -88,7 +88,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     `run:public node status redis admin read-replica client eventual-api api import:public backup changes routing
      replica contracts pubsub:public eventual crdt member cluster placement host log-store raft transport scripts:public
      commands:public resp access:public shard-codec shard rdb store config ports sharding encoding base`,
-    "node:buffer",
+    "node:buffer node:crypto",
   ),
 
   run: system(`node reshard status placement-rules http export redis admin read-replica client eventual-api services api:public buckets backup
@@ -157,7 +157,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   backup: deterministic(
     `changes routing replica:public contracts eventual crdt member cluster placement:public transport commands:public shard-codec
      shard rdb store config scheduler:public ports sharding encoding base`,
-    "node:buffer",
+    "node:buffer node:zlib",
   ),
   changes: deterministic(
     `routing cursor replica contracts pubsub member host:public transport resp shard-codec shard rdb store config scheduler ports
@@ -204,7 +204,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   swim: pure("scheduler:public base"),
 
   // Scripts run on every replica.
-  scripts: pure("commands access:public lua shard store sharding base"),
+  scripts: pure("commands access:public lua shard store sharding base", "node:buffer node:crypto"),
   // A data command knows neither its connection nor the node.
   commands: pure("shard rdb store sharding base"),
   resp: deterministic("store encoding base", "node:buffer"),
@@ -222,12 +222,12 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   scheduler: pure("ports"),
   ports: pure("base"),
   sharding: pure("base", "xxhash-wasm"),
-  // `node:zlib` provides CRC-32 and CRC-32C.
+  // `node:zlib` provides CRC-32.
   encoding: deterministic(
     "base",
     "@exodus/bytes lz4-wasm-nodejs msgpackr node:buffer node:module node:util node:zlib",
   ),
-  base: pure("", "node:buffer node:crypto"),
+  base: pure(""),
 });
 
 export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {

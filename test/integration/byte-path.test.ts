@@ -4,7 +4,7 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
-import { sha1 } from "../../src/foundation/base/sha1.ts";
+import { sha1 } from "../support/script-name.ts";
 import { pick } from "../fuzz/commands/generator.ts";
 import { amount } from "../support/amount.ts";
 import { encodeRequest, RespTestClient } from "../support/resp-client.ts";

@@ -3,7 +3,7 @@
 import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../src/execution/scripts/lua-scripts.ts";
 import { bootNonce, logIndex, nodeId, shardId } from "../../src/foundation/base/ids.ts";
-import { sha1 } from "../../src/foundation/base/sha1.ts";
+import { sha1 } from "./script-name.ts";
 import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
 import { UNVERSIONED_RULES } from "../../src/storage/shard/current-entry.ts";
 import type { LogOp } from "../../src/storage/shard/log-op.ts";

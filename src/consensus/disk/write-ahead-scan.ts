@@ -11,7 +11,7 @@
  */
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { crc32c } from "../../foundation/encoding/crc32c.ts";
+import { crc32c } from "node:zlib";
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;

@@ -15,8 +15,8 @@ import {
   term as toTerm,
 } from "../../foundation/base/ids.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
-import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
-import { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import {
@@ -104,23 +104,6 @@ export function encodeRaftMessage(writer: ByteWriter, message: RaftMessage): voi
     default:
       unreachable(message);
   }
-}
-
-/**
- * Decodes the message that fills `bytes` from `offset` to `end`, and keeps no view of them. Throws
- * `WireError`.
- */
-export function decodeRaftMessage(
-  bytes: Uint8Array,
-  offset: number,
-  from: NodeId,
-  to: NodeId,
-  end: number = bytes.length,
-): RaftMessage {
-  const reader = new ByteReader(bytes, offset, end);
-  const message = readRaftMessage(reader, from, to, new ByteSlab());
-  reader.expectEnd();
-  return message;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The library `redis`, by which scripts reach the data. */
 
-import { sha1 } from "../../foundation/base/sha1.ts";
+import { Buffer } from "node:buffer";
+import { hash } from "node:crypto";
 import { FORMER_REDIS_VERSION, REDIS_VERSION } from "../commands/server/redis-version.ts";
 import type { Arguments, Native, ResumableNative } from "../lua/libraries/library.ts";
 import { toNumber, toText } from "../lua/runtime/arithmetic.ts";
@@ -79,7 +80,7 @@ export function redisLibrary(current: CurrentScript): Readonly<Record<string, Na
       check.interpreter.spend(text.length);
       check.interpreter.charge(text.length);
       check.interpreter.chargeBytes(128);
-      return sha1(text);
+      return hash("sha1", Buffer.from(text, "latin1"));
     },
     setresp(args, check) {
       if (args.length !== 1) throw failure(check, "redis.setresp() requires one argument.");

@@ -6,7 +6,7 @@
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import { sha1 } from "../../foundation/base/sha1.ts";
+import { hash } from "node:crypto";
 import { faultError } from "../../requests/contracts/promised-reply.ts";
 import type { Router } from "../../requests/routing/router.ts";
 import type { RunScriptOp } from "../../storage/shard/ops/scripts.ts";
@@ -192,7 +192,7 @@ async function runScript(
 ): Promise<string> {
   const shard = router.shardOf(keys[0] as string);
   const facts = { database: 0, isReadOnly: false, seed: 1, atMs: Math.floor(router.wallMs()), rights: "" };
-  const order = { name: sha1(source), keys, args, shard, ...facts, ...router.shardMap.layout };
+  const order = { name: hash("sha1", source), keys, args, shard, ...facts, ...router.shardMap.layout };
   const command: RunScriptOp = { type: "run-script", source, order };
   let reply = keys.length > 1 ? null : await ask((sink) => router.write(shard, command, TIMEOUT_MS, sink));
   if (reply === null || needsOtherShards(reply))

@@ -7,7 +7,7 @@
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import { sha1 } from "../../foundation/base/sha1.ts";
+import { hash } from "node:crypto";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import { atReadBarrier } from "../../requests/replica/read-barrier.ts";
 import { MEMBERS_AT_ONCE_MAX } from "../../storage/shard/execution/arguments.ts";
@@ -185,7 +185,7 @@ export function scriptStep(
 ): TransactionStep & { readonly command: RunScriptOp } {
   const shard = router.shardOf(declared);
   const order = {
-    name: sha1(source),
+    name: hash("sha1", source),
     keys: [declared],
     args: [undeclared],
     database: 0,

@@ -45,10 +45,6 @@ export type Restored =
   /** It expands to more than `DUMP_EXPANDED_BYTES_MAX`. */
   | { readonly type: "oversized" };
 
-export function restoredFrom(dump: string): Restored {
-  return finish(restoringFrom(dump));
-}
-
 /**
  * A piece at a time. `charge` receives the steps of work beyond the size of the dump. Without `readsNewer`, the formats
  * of Redis 7.4 and later and of Valkey are unreadable.

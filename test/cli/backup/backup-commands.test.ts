@@ -16,7 +16,7 @@ import { readCommandLine } from "../../../cli/operator/command-line.ts";
 import { PLAIN } from "../../../cli/terminal/colours.ts";
 import { UsageError } from "../../../cli/usage-error.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
-import { crc32c } from "../../../src/foundation/encoding/crc32c.ts";
+import { crc32c } from "node:zlib";
 import { decodeBackupFrame, encodeBackupHeader } from "../../../src/streams/backup/format/backup-codec.ts";
 import { encodeItem } from "../../../src/streams/backup/history/history-item.ts";
 import {

@@ -2,7 +2,7 @@
 // @tier full-compute
 import { expect, test } from "vitest";
 import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
-import { sha1 } from "../../../src/foundation/base/sha1.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { CremaCache } from "../../../src/library/api/crema-cache.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { needsOtherShards } from "../../../src/storage/shard/reply.ts";

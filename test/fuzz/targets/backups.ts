@@ -2,7 +2,7 @@
 import { equal } from "node:assert";
 import { shardId } from "../../../src/foundation/base/ids.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
-import { crc32c } from "../../../src/foundation/encoding/crc32c.ts";
+import { crc32c } from "node:zlib";
 import { lz4Compress, lz4Decompress } from "../../../src/foundation/encoding/lz4.ts";
 import {
   BackupEntriesWriter,

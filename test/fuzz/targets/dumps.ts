@@ -2,7 +2,8 @@
 import { deepStrictEqual, equal, ok } from "node:assert";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { sealed, unsealed } from "../../../src/storage/rdb/dump-footer.ts";
-import { dumpOf, restoredFrom } from "../../../src/storage/rdb/dump-payload.ts";
+import { dumpOf } from "../../../src/storage/rdb/dump-payload.ts";
+import { restoredFrom } from "../../support/decoders.ts";
 import { dumpOfLibraries, librariesFrom } from "../../../src/storage/rdb/libraries-dump.ts";
 import { bytesOfNumber } from "../../../src/storage/rdb/little-endian.ts";
 import { listpackOf } from "../../../src/storage/rdb/packed-lists.ts";

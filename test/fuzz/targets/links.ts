@@ -1,7 +1,8 @@
 /** What nodes send each other: link frames with their codecs, gossip, and structured values. Only a `WireError` may be thrown. */
 import { deepStrictEqual, equal } from "node:assert";
 import * as fc from "fast-check";
-import { decodeRaftMessage, encodeRaftMessage } from "../../../src/consensus/raft-codec/raft-codec.ts";
+import { encodeRaftMessage } from "../../../src/consensus/raft-codec/raft-codec.ts";
+import { decodeRaftMessage } from "../../support/decoders.ts";
 import { decodeMap, encodeMap } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { bootNonce } from "../../../src/foundation/base/ids.ts";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";

@@ -1,6 +1,6 @@
 /** Each limit that Redis does not have, in each form of transaction and script: the writes around the refused command must not stay. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { sha1 } from "../../../src/foundation/base/sha1.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { fleet } from "../../control/reshard/split-fleet.ts";
 import { ErrorReply } from "../../support/resp-client.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from "vitest";
 import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
-import { sha1 } from "../../../src/foundation/base/sha1.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { BoundKeys } from "../../../src/library/eventual-api/bound-keys.ts";
 import { LocalKeyspaces } from "../../../src/library/eventual-api/local-keyspaces.ts";
 import { encodeRequest } from "../../support/resp-client.ts";

@@ -2,7 +2,8 @@
 import { Buffer } from "node:buffer";
 import { describe, expect, it } from "vitest";
 import { crc64 } from "../../../src/storage/rdb/crc64.ts";
-import { dumpOf, restoredFrom } from "../../../src/storage/rdb/dump-payload.ts";
+import { dumpOf } from "../../../src/storage/rdb/dump-payload.ts";
+import { restoredFrom } from "../../support/decoders.ts";
 import { NO_TTL } from "../../../src/storage/shard/log-op.ts";
 import type { StoredValue } from "../../../src/storage/store/value-table.ts";
 import { CallDriver } from "../../execution/commands/call-driver.ts";

@@ -2,7 +2,8 @@
 // @tier main-compute
 import { expect, it } from "vitest";
 import { sealed } from "../../../src/storage/rdb/dump-footer.ts";
-import { dumpOf, restoredFrom, restoringFrom } from "../../../src/storage/rdb/dump-payload.ts";
+import { dumpOf, restoringFrom } from "../../../src/storage/rdb/dump-payload.ts";
+import { restoredFrom } from "../../support/decoders.ts";
 import { librariesFrom } from "../../../src/storage/rdb/libraries-dump.ts";
 import { Stream } from "../../../src/storage/store/collections/stream.ts";
 import { streamId } from "../../../src/storage/store/collections/stream-id.ts";

@@ -1,7 +1,8 @@
 /** Dumps of strings, against those that Redis 7.2 has written. */
 import { Buffer } from "node:buffer";
 import { describe, expect, it, test } from "vitest";
-import { dumpOf, restoredFrom } from "../../../src/storage/rdb/dump-payload.ts";
+import { dumpOf } from "../../../src/storage/rdb/dump-payload.ts";
+import { restoredFrom } from "../../support/decoders.ts";
 
 const bytes = (hex: string): string => Buffer.from(hex, "hex").toString("latin1");
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";
 import { bootNonce, logIndex, nodeId } from "../../../src/foundation/base/ids.ts";
-import { sha1 } from "../../../src/foundation/base/sha1.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import { UNTOLD } from "../../../src/storage/shard/change.ts";
 import { UNVERSIONED_RULES, unlimitedRules } from "../../../src/storage/shard/current-entry.ts";

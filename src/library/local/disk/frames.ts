@@ -11,7 +11,7 @@
 import { Buffer } from "node:buffer";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import { crc32c } from "../../../foundation/encoding/crc32c.ts";
+import { crc32c } from "node:zlib";
 
 const MAGIC = Buffer.from("CREMALS1");
 export const FILE_HEADER_BYTES = 32;

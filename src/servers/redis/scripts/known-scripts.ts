@@ -7,7 +7,7 @@ import { type CommandCount, countsOf } from "../../../execution/commands/replies
 import { usesOnlyDeclaredKeys } from "../../../execution/scripts/key-analysis.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../../../foundation/base/limits.ts";
-import { sha1 } from "../../../foundation/base/sha1.ts";
+import { hash } from "node:crypto";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 
 const SHA1_DIGITS = 40;
@@ -53,7 +53,7 @@ export class KnownScripts {
     // To compare a text is quicker than to hash it.
     if (this.#latest?.source !== source) this.#latest = this.#bySource.get(source);
     if (this.#latest !== undefined) return this.#latest.name;
-    const script = { name: sha1(source), source, shards: new Set<ShardId>() };
+    const script = { name: hash("sha1", Buffer.from(source, "latin1")), source, shards: new Set<ShardId>() };
     this.#byName.set(script.name, script);
     this.#bySource.set(source, script);
     this.#bytes += source.length;

@@ -2,7 +2,7 @@
  * Chooses the primary that is reported to a client. A connection pool is closed whenever the answer changes, so all sentinels and workers
  * must give a host the same answer. Rendezvous hashing does that without shared state, and moves few hosts when a node comes or goes.
  */
-import { sha1 } from "../../../foundation/base/sha1.ts";
+import { hash } from "node:crypto";
 import type { SentinelNode } from "../../admin/sentinel-api.ts";
 
 /** Libraries that resolve the primary for each connection, and do not compare the answers. */
@@ -22,7 +22,7 @@ export function choosePrimary<Node extends SentinelNode>(
   let chosen: Node | null = null;
   let highest = "";
   for (const node of inZoneOf(host, primaries)) {
-    const score = sha1(`${node.id} ${key}`);
+    const score = hash("sha1", `${node.id} ${key}`);
     if (score <= highest) continue;
     chosen = node;
     highest = score;

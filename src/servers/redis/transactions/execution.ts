@@ -8,7 +8,7 @@ import { type ReplyForm, replyArray } from "../../../execution/commands/replies/
 import { scriptForm } from "../../../execution/commands/replies/script-reply.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../../foundation/base/ids.ts";
-import { sha1 } from "../../../foundation/base/sha1.ts";
+import { hash } from "node:crypto";
 import { isFurtherLimit, rolledBack } from "../../../storage/shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, TransactionCondition } from "../../../storage/shard/shard-api.ts";
@@ -169,7 +169,7 @@ function run(request: Request): void {
 // becomes one step that is a script, which sees the earlier writes of the transaction while all shards are locked.
 
 const source = "return redis.pcall(unpack(ARGV))";
-const NAME = sha1(source);
+const NAME = hash("sha1", source);
 
 /** Adds the step for `request` to its transaction. */
 function recordListing(request: Request): void {

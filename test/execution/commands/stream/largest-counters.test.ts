@@ -1,7 +1,8 @@
 /** A client sets the counters of a stream to their maximum, then increments them. Snapshots and DUMP must still hold them. */
 import { expect, it } from "vitest";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
-import { dumpOf, restoredFrom } from "../../../../src/storage/rdb/dump-payload.ts";
+import { dumpOf } from "../../../../src/storage/rdb/dump-payload.ts";
+import { restoredFrom } from "../../../support/decoders.ts";
 import {
   decodeSnapshotChunk,
   encodeSnapshotChunk,

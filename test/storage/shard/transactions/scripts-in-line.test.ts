@@ -5,7 +5,7 @@ import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table
 import { LuaScripts } from "../../../../src/execution/scripts/lua-scripts.ts";
 import { logIndex, shardId } from "../../../../src/foundation/base/ids.ts";
 import { LateResult } from "../../../../src/foundation/base/late-result.ts";
-import { sha1 } from "../../../../src/foundation/base/sha1.ts";
+import { sha1 } from "../../../support/script-name.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
 import { CacheMachine } from "../../../../src/storage/shard/cache-machine.ts";
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { crc32c } from "../../../../src/foundation/encoding/crc32c.ts";
+import { crc32c } from "node:zlib";
 import { encodeBackupHeader } from "../../../../src/streams/backup/format/backup-codec.ts";
 import {
   BackupFault,

@@ -4,10 +4,10 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
-import { sha1 } from "../support/script-name.ts";
 import { pick } from "../fuzz/commands/generator.ts";
 import { amount } from "../support/amount.ts";
 import { encodeRequest, RespTestClient } from "../support/resp-client.ts";
+import { sha1 } from "../support/script-name.ts";
 import { sharedCluster, TestCluster } from "./harness.ts";
 
 const loneNode = sharedCluster(1, { "slow-request": "0" });

@@ -13,6 +13,7 @@ import { waitUntil } from "../integration/wait-until.ts";
 import { amount } from "../support/amount.ts";
 import { RespClient } from "../support/resp-client.ts";
 import { LAST_RELEASE, NEW_RELEASE, oldRelease } from "./old-release.ts";
+import { ORDERED_KEYS, OrderedLoad } from "./ordered-load.ts";
 import { ReadBackLoad } from "./read-back-load.ts";
 
 /** Small and quiet: there are many starts, and two cores for all. */
@@ -25,6 +26,7 @@ const NEEDED = `need release ${NEW_RELEASE} or newer`;
 class Clients {
   readonly #writes: WriteLoad;
   readonly #readsBack: ReadBackLoad;
+  readonly #ordered: OrderedLoad;
   readonly #ports: readonly number[];
 
   constructor(ports: readonly number[]) {
@@ -32,6 +34,7 @@ class Clients {
     const options = { ports, workers: 3, depth: 4, resend: true };
     this.#writes = new WriteLoad(options).start();
     this.#readsBack = new ReadBackLoad(options).start();
+    this.#ordered = new OrderedLoad({ ...options, depth: ORDERED_KEYS, pauseMs: 10 }).start();
   }
 
   /** They get on with it, and a value that travels apart from small ones comes from any node to any other. */
@@ -55,14 +58,16 @@ class Clients {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#writes.stop(), this.#readsBack.stop()]);
+    await Promise.all([this.#writes.stop(), this.#readsBack.stop(), this.#ordered.stop()]);
   }
 
   async end(nodes: readonly NodeProcess[]): Promise<void> {
     await this.stop();
-    for (const { refused, unknown } of [this.#writes, this.#readsBack])
+    for (const { refused, unknown } of [this.#writes, this.#readsBack, this.#ordered])
       expect({ refused, unknown }).toEqual({ refused: [], unknown: [] });
     expect(this.#readsBack.stale).toEqual([]);
+    expect(this.#ordered.disorders).toEqual([]);
+    expect(this.#ordered.acknowledgedCount).toBeGreaterThan(100);
     for (const { respPort } of nodes) expect(await this.#writes.verify(respPort)).toEqual([]);
   }
 }

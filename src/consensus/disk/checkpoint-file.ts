@@ -10,9 +10,9 @@
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
+import { crc32c } from "node:zlib";
 import { freeBuffer } from "../../foundation/base/buffers/free-buffer.ts";
 import { errorCode, isError } from "../../foundation/base/system-error.ts";
-import { crc32c } from "node:zlib";
 import { lz4Compress, lz4Decompress, lz4Store } from "../../foundation/encoding/lz4.ts";
 
 export const CHECKPOINT_FORMAT = 1;

@@ -3,10 +3,11 @@
  * read strings and write them back longer are strictly serializable; elements that move between lists are neither lost nor
  * doubled; and a key that is renamed repeatedly appears exactly once in every key listing.
  */
+
+import { hash } from "node:crypto";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import { hash } from "node:crypto";
 import { faultError } from "../../requests/contracts/promised-reply.ts";
 import type { Router } from "../../requests/routing/router.ts";
 import type { RunScriptOp } from "../../storage/shard/ops/scripts.ts";

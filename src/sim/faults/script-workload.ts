@@ -4,10 +4,11 @@
  * conditions never resolves null, that no two increments of a counter return the same sum, that no replaced function runs, and
  * that a snapshot for a backup holds each transaction that was acknowledged before it.
  */
+
+import { hash } from "node:crypto";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import { hash } from "node:crypto";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import { atReadBarrier } from "../../requests/replica/read-barrier.ts";
 import { MEMBERS_AT_ONCE_MAX } from "../../storage/shard/execution/arguments.ts";

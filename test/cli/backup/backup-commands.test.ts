@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough, Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { crc32c } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { CommandFailed } from "../../../cli/command-failed.ts";
 import { ClusterHttp } from "../../../cli/operator/cluster-http.ts";
@@ -16,7 +17,6 @@ import { readCommandLine } from "../../../cli/operator/command-line.ts";
 import { PLAIN } from "../../../cli/terminal/colours.ts";
 import { UsageError } from "../../../cli/usage-error.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
-import { crc32c } from "node:zlib";
 import { decodeBackupFrame, encodeBackupHeader } from "../../../src/streams/backup/format/backup-codec.ts";
 import { encodeItem } from "../../../src/streams/backup/history/history-item.ts";
 import {

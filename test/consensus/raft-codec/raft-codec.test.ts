@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Entry } from "../../../src/consensus/raft/entry.ts";
-import { decodeRaftMessage } from "../../support/decoders.ts";
 import { logIndex, term as toTerm } from "../../../src/foundation/base/ids.ts";
 import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
+import { decodeRaftMessage } from "../../support/decoders.ts";
 import { encode, FROM, messages, TO } from "./raft-arbitraries.ts";
 
 describe("the raft codec", () => {

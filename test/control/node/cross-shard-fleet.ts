@@ -2,8 +2,8 @@
 
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
-import { sha1 } from "../../support/script-name.ts";
 import type { Reply } from "../../../src/storage/shard/reply.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 

@@ -1,9 +1,9 @@
 /** Scripts on a whole cluster: carried out once, and alike on all replicas, while nodes die and new ones are filled. */
 import { expect, test } from "vitest";
-import { sha1 } from "../../support/script-name.ts";
 import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import type { Router } from "../../../src/requests/routing/router.ts";
 import type { Reply } from "../../../src/storage/shard/reply.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 

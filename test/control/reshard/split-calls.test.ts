@@ -2,11 +2,11 @@
 // @tier full-compute
 import { expect, test } from "vitest";
 import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
-import { sha1 } from "../../support/script-name.ts";
 import { CremaCache } from "../../../src/library/api/crema-cache.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { needsOtherShards } from "../../../src/storage/shard/reply.ts";
 import { amount } from "../../support/amount.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { fleet, halved, KEYS } from "./split-fleet.ts";
 

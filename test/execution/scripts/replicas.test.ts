@@ -7,9 +7,9 @@ import { describe, expect, it } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";
 import { bootNonce, logIndex, nodeId, shardId } from "../../../src/foundation/base/ids.ts";
-import { sha1 } from "../../support/script-name.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 
 const NODE = nodeId("00000000000000aa");

@@ -1,8 +1,8 @@
 /** Backup files with damage under valid checksums: in the framing, in the compressed block, and in the entries. */
 import { equal } from "node:assert";
+import { crc32c } from "node:zlib";
 import { shardId } from "../../../src/foundation/base/ids.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
-import { crc32c } from "node:zlib";
 import { lz4Compress, lz4Decompress } from "../../../src/foundation/encoding/lz4.ts";
 import {
   BackupEntriesWriter,

@@ -2,7 +2,6 @@
 import { deepStrictEqual, equal } from "node:assert";
 import * as fc from "fast-check";
 import { encodeRaftMessage } from "../../../src/consensus/raft-codec/raft-codec.ts";
-import { decodeRaftMessage } from "../../support/decoders.ts";
 import { decodeMap, encodeMap } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { bootNonce } from "../../../src/foundation/base/ids.ts";
 import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
@@ -39,6 +38,7 @@ import { CLUSTER, mapOf } from "../../fleet/cluster/example-map.ts";
 import { anyPacket, anyState } from "../../network/swim/arbitraries.ts";
 import { sessionCommand } from "../../storage/shard-codec/command-arbitraries.ts";
 import { query } from "../../storage/shard-codec/query-arbitraries.ts";
+import { decodeRaftMessage } from "../../support/decoders.ts";
 import { shown, survives } from "../inputs/checks.ts";
 import { bytesOf, Dice, textOf } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";

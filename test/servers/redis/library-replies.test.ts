@@ -1,8 +1,8 @@
 /** Replies that libraries rely on, and that a cluster has to gather from several nodes or shards. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { sha1 } from "../../support/script-name.ts";
 import { CremaNode } from "../../../src/index.ts";
 import { RespClient } from "../../support/resp-client.ts";
+import { sha1 } from "../../support/script-name.ts";
 
 describe.each([1, 4])("two nodes with %i shards", (shards) => {
   const nodes: CremaNode[] = [];

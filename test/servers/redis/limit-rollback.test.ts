@@ -1,8 +1,8 @@
 /** Each limit that Redis does not have, in each form of transaction and script: the writes around the refused command must not stay. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { sha1 } from "../../support/script-name.ts";
 import { fleet } from "../../control/reshard/split-fleet.ts";
 import { ErrorReply } from "../../support/resp-client.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";
 
 const MIB = 1024 * 1024;

@@ -3,10 +3,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from "vitest";
 import { ANY_SHARD } from "../../../src/foundation/base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
-import { sha1 } from "../../support/script-name.ts";
 import { BoundKeys } from "../../../src/library/eventual-api/bound-keys.ts";
 import { LocalKeyspaces } from "../../../src/library/eventual-api/local-keyspaces.ts";
 import { encodeRequest } from "../../support/resp-client.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 import { printable, readTranscript } from "./transcript.ts";
 

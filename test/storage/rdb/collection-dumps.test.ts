@@ -3,10 +3,10 @@ import { Buffer } from "node:buffer";
 import { describe, expect, it } from "vitest";
 import { crc64 } from "../../../src/storage/rdb/crc64.ts";
 import { dumpOf } from "../../../src/storage/rdb/dump-payload.ts";
-import { restoredFrom } from "../../support/decoders.ts";
 import { NO_TTL } from "../../../src/storage/shard/log-op.ts";
 import type { StoredValue } from "../../../src/storage/store/value-table.ts";
 import { CallDriver } from "../../execution/commands/call-driver.ts";
+import { restoredFrom } from "../../support/decoders.ts";
 
 const TEXTS = `["0" "12" "127" "-128" "-4096" "4096" "-32768" "40000" "-8388608" "2147483647" "9223372036854775807" "007" "1.5" "" "${"y".repeat(70)}"]`;
 const LONG = `["${"z".repeat(9_000)}" "b"]`;

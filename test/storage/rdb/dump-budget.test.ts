@@ -3,12 +3,12 @@
 import { expect, it } from "vitest";
 import { sealed } from "../../../src/storage/rdb/dump-footer.ts";
 import { dumpOf, restoringFrom } from "../../../src/storage/rdb/dump-payload.ts";
-import { restoredFrom } from "../../support/decoders.ts";
 import { librariesFrom } from "../../../src/storage/rdb/libraries-dump.ts";
 import { Stream } from "../../../src/storage/store/collections/stream.ts";
 import { streamId } from "../../../src/storage/store/collections/stream-id.ts";
 import { finish } from "../../../src/storage/store/work.ts";
 import { compressed, repeatedList, streamWithName } from "../../fuzz/inputs/dump-payloads.ts";
+import { restoredFrom } from "../../support/decoders.ts";
 
 const MEGABYTE = "a".repeat(1_000_000);
 

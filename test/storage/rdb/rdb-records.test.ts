@@ -6,7 +6,6 @@ import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { sealed } from "../../../src/storage/rdb/dump-footer.ts";
 import { dumpOf, restoringFrom } from "../../../src/storage/rdb/dump-payload.ts";
-import { restoredFrom } from "../../support/decoders.ts";
 import { lengthText, stringText } from "../../../src/storage/rdb/rdb-encoding.ts";
 import { type RdbRecord, readRdb, UnreadableRdb } from "../../../src/storage/rdb/rdb-records.ts";
 import { streamCommands } from "../../../src/storage/rdb/stream-commands.ts";
@@ -15,6 +14,7 @@ import { packLzf } from "../../../src/storage/store/collections/lzf.ts";
 import type { Stream } from "../../../src/storage/store/collections/stream.ts";
 import { finish } from "../../../src/storage/store/work.ts";
 import { amount } from "../../support/amount.ts";
+import { restoredFrom } from "../../support/decoders.ts";
 
 const LONG = "x".repeat(70);
 const YEAR_2100 = 4_102_444_800_000;

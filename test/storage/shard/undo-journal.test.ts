@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";
 import { bootNonce, logIndex, nodeId } from "../../../src/foundation/base/ids.ts";
-import { sha1 } from "../../support/script-name.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import { UNTOLD } from "../../../src/storage/shard/change.ts";
 import { UNVERSIONED_RULES, unlimitedRules } from "../../../src/storage/shard/current-entry.ts";
@@ -12,6 +11,7 @@ import { isLimitReply } from "../../../src/storage/shard/metering/limit-replies.
 import { NEEDS_OTHER_SHARDS } from "../../../src/storage/shard/reply.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { recordEffects } from "../../support/replicated-effects.ts";
+import { sha1 } from "../../support/script-name.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { watchMachine } from "../../support/watch-machine.ts";
 

@@ -10,8 +10,8 @@
  */
 import { Buffer } from "node:buffer";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { CremaError } from "../../../foundation/base/errors.ts";
 import { crc32c } from "node:zlib";
+import { CremaError } from "../../../foundation/base/errors.ts";
 
 const MAGIC = Buffer.from("CREMALS1");
 export const FILE_HEADER_BYTES = 32;

@@ -5,9 +5,9 @@
  */
 
 import { closeSync, constants, fdatasyncSync, openSync, readFileSync, writeSync } from "node:fs";
+import { crc32c } from "node:zlib";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { errorCode } from "../../../foundation/base/system-error.ts";
-import { crc32c } from "node:zlib";
 import { lostEndMessage, type MarkFile } from "../../../storage/log-files/log-end.ts";
 import type { FrameFile } from "./frame-file.ts";
 

@@ -3,11 +3,11 @@
  * is not told to send it again.
  */
 
+import { hash } from "node:crypto";
 import { type CommandCount, countsOf } from "../../../execution/commands/replies/script-reply.ts";
 import { usesOnlyDeclaredKeys } from "../../../execution/scripts/key-analysis.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../../../foundation/base/limits.ts";
-import { hash } from "node:crypto";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 
 const SHA1_DIGITS = 40;

@@ -3,12 +3,12 @@
  * nothing may happen if a watched key has changed.
  */
 
+import { hash } from "node:crypto";
 import { isSizeLimit } from "../../../execution/commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { scriptForm } from "../../../execution/commands/replies/script-reply.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD } from "../../../foundation/base/ids.ts";
-import { hash } from "node:crypto";
 import { isFurtherLimit, rolledBack } from "../../../storage/shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, TransactionCondition } from "../../../storage/shard/shard-api.ts";

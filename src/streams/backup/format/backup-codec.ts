@@ -15,13 +15,13 @@
  */
 // @public
 import { Buffer } from "node:buffer";
+import { crc32c } from "node:zlib";
 import { databaseOf, NAME_BYTES_MAX } from "../../../foundation/base/databases.ts";
 import { readKey } from "../../../foundation/base/field-codec.ts";
 import type { ClusterId, ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
-import { crc32c } from "node:zlib";
 import { readShardId } from "../../../foundation/encoding/id-codec.ts";
 import { lz4Compress, lz4Decompress } from "../../../foundation/encoding/lz4.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";

@@ -2,12 +2,12 @@
 import { expect, it } from "vitest";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
 import { dumpOf } from "../../../../src/storage/rdb/dump-payload.ts";
-import { restoredFrom } from "../../../support/decoders.ts";
 import {
   decodeSnapshotChunk,
   encodeSnapshotChunk,
 } from "../../../../src/storage/shard-codec/snapshot-codec.ts";
 import { drained, restored } from "../../../storage/shard/shard-driver.ts";
+import { restoredFrom } from "../../../support/decoders.ts";
 import { CallDriver, linesOf } from "../call-driver.ts";
 
 const SEQUENCES = {

@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
 import { shardId } from "../../../../src/foundation/base/ids.ts";
-import { sha1 } from "../../../support/script-name.ts";
 import { SharedCache } from "../../../library/api/shared-cache.ts";
+import { sha1 } from "../../../support/script-name.ts";
 import { SCRIPT_ORDER } from "../../../support/script-order.ts";
 import { VirtualCluster } from "../../../support/virtual-cluster.ts";
 

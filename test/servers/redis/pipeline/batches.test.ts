@@ -135,6 +135,20 @@ test("on one shard, a blocked client is served between the commands of a run", a
   expect(await serve(cluster, popped)).toEqual([["jobs", "one"]]);
 });
 
+test("on slow disks, pipelines on the same keys through all nodes take a few rounds each", async () => {
+  const syncMeanMs = 100;
+  const { cluster, node } = await fleet(8, { machines: 3, options: { shards: 16 }, durable: true });
+  const connects = await Promise.all(cluster.members.map((member) => redisOf(member.node)));
+  const sends = await Promise.all(connects.map((connect) => pipelining(cluster, connect)));
+  const writes = tagsOf(node).map((tag) => `INCR ${tag}shared`);
+  for (const machine of [1, 2, 3]) cluster.disk(machine).setConditions({ syncMeanMs, slowRate: 0 });
+  for (let round = 0; round < 3; round++) {
+    const startMs = cluster.clock.nowMs();
+    expect(errorsIn(await serve(cluster, Promise.all(sends.map((send) => send(...writes)))))).toEqual([]);
+    expect(cluster.clock.nowMs() - startMs).toBeLessThan(25 * syncMeanMs);
+  }
+});
+
 describe("a key that a transaction has locked", async () => {
   const { cluster, node } = await fleet(5, { machines: 3, options: { shards: 3 } });
   const connect = await redisOf(node);

@@ -3,12 +3,12 @@
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../../../src/execution/scripts/lua-scripts.ts";
 import { bootNonce, logIndex, nodeId, shardId } from "../../../../src/foundation/base/ids.ts";
-import { sha1 } from "../../../support/script-name.ts";
 import { CacheMachine } from "../../../../src/storage/shard/cache-machine.ts";
 import type { EntryRules } from "../../../../src/storage/shard/current-entry.ts";
 import type { LogOp } from "../../../../src/storage/shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../../../src/storage/shard/reply.ts";
 import { NEWEST_RULES } from "../../../support/entry-rules.ts";
+import { sha1 } from "../../../support/script-name.ts";
 import { SCRIPT_ORDER } from "../../../support/script-order.ts";
 
 export const MIB = 2 ** 20;

@@ -5,7 +5,6 @@ import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table
 import { LuaScripts } from "../../../../src/execution/scripts/lua-scripts.ts";
 import { logIndex, shardId } from "../../../../src/foundation/base/ids.ts";
 import { LateResult } from "../../../../src/foundation/base/late-result.ts";
-import { sha1 } from "../../../support/script-name.ts";
 import { ByteWriter } from "../../../../src/foundation/encoding/byte-writer.ts";
 import { CacheMachine } from "../../../../src/storage/shard/cache-machine.ts";
 import {
@@ -22,6 +21,7 @@ import {
   encodeSnapshotChunk,
 } from "../../../../src/storage/shard-codec/snapshot-codec.ts";
 import { NEWEST_RULES } from "../../../support/entry-rules.ts";
+import { sha1 } from "../../../support/script-name.ts";
 import { SCRIPT_ORDER } from "../../../support/script-order.ts";
 import { BOOT, drained, NODE, setCommand } from "../shard-driver.ts";
 

@@ -1,5 +1,5 @@
-import { describe, expect, it } from "vitest";
 import { crc32c } from "node:zlib";
+import { describe, expect, it } from "vitest";
 import { encodeBackupHeader } from "../../../../src/streams/backup/format/backup-codec.ts";
 import {
   BackupFault,

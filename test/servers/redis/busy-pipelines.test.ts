@@ -15,12 +15,21 @@ function send(client, commands) {
 describe.skipIf(servers.isMissing).each(servers.all)("$name", (server) => {
   test("a ZRANGE of 200,000 members among writes costs none of them its reply", async () => {
     const fill = "for i = ARGV[1], ARGV[1] + 9999 do redis.call('ZADD', KEYS[1], i, i) end";
-    for (let from = 0; from < 200_000; from += 10_000) await server.ask("EVAL", fill, "1", "board", `${from}`);
+    for (let from = 0; from < 200_000; from += 10_000)
+      await server.ask("EVAL", fill, "1", "board", `${from}`);
     const client = await server.connect(1);
     const writes = KEYS.map((key) => `SET text:${key} 1`);
     for (const round of [0, 1]) {
-      const replies = await send(client, [...writes, "ZRANGE board 0 -1", `ZADD board 0 new${round}`, ...writes]);
-      expect(replies.splice(KEYS.length, 2).map((reply) => reply.length ?? reply)).toEqual([200_000 + round, 1]);
+      const replies = await send(client, [
+        ...writes,
+        "ZRANGE board 0 -1",
+        `ZADD board 0 new${round}`,
+        ...writes,
+      ]);
+      expect(replies.splice(KEYS.length, 2).map((reply) => reply.length ?? reply)).toEqual([
+        200_000 + round,
+        1,
+      ]);
       expect(replies).toEqual([...writes, ...writes].map(() => OK));
     }
   }, 60_000);

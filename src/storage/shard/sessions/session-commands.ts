@@ -11,6 +11,7 @@ import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
 import { overwritesUnfenced } from "../migration/unfenced-overwrite.ts";
 import { selectRecord } from "../open-key.ts";
 import { EncodedWrite } from "../ops/encoded-write.ts";
+import type { Query } from "../query.ts";
 import { FAULTS, type LateReply, MISPLACED, MISPLACED_BEFORE, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { concernsAllShards, isRefusedWhenRetired, isStale } from "../split/split-routing.ts";
@@ -152,7 +153,8 @@ export class SessionCommands {
 function decoded<Op extends LogOp | null>(op: Op): Op {
   if (op?.type === "pipeline") {
     const requests = op.batch.requests.map(
-      (each) => ({ ...each, command: decoded(each.command) }) as BatchRequest,
+      (each) =>
+        ({ ...each, command: decoded(each.command), query: decodedQuery(each.query) }) as BatchRequest,
     );
     return { ...op, ...withBatch({ ...op.batch, requests }) };
   }
@@ -163,4 +165,11 @@ function decoded<Op extends LogOp | null>(op: Op): Op {
   const { type, key, value, ttlMs, by, condition, expectedVersion, returnOld }: EncodedWrite = op;
   if (type === "set") return { type, key, value, ttlMs, condition, expectedVersion, returnOld } as Op;
   return (type === "increment" ? { type, key, by } : { type, key, ttlMs, condition }) as Op;
+}
+
+/** As {@link decoded}, for a read of a pipeline. */
+function decodedQuery(query: Query | null): Query | null {
+  if (query instanceof EncodedCall) query.decode();
+  if (query?.type === "get") return { type: query.type, key: query.key };
+  return query?.type === "get-many" ? { type: query.type, keys: query.keys } : query;
 }

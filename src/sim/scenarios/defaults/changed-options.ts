@@ -99,5 +99,6 @@ async function joinWithEmptyDisks(
   const seeds: readonly Address[] = [first.name];
   fleet.boot(first, []);
   for (const machine of others) fleet.boot(machine, seeds);
-  await world.whole("nodes with empty directories join their seed", WHOLE_LIMIT_MS);
+  const tookMs = await world.whole("nodes with empty directories join their seed", WHOLE_LIMIT_MS);
+  world.measure("healthy (ms)", tookMs);
 }

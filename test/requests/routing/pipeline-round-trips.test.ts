@@ -50,10 +50,12 @@ async function open(mode) {
   cluster.network.setConditions({ delayMs: ROUND_TRIP_MS / 2, jitterMs: 0 });
   const run = async (role, pipelines) => {
     const send = (...commands) => serve(cluster, connections[role](...commands));
-    await send(mode === "READONLY" ? mode : "READWRITE", "SET warm up");
+    // A connection sends runs once one of its pipelines has had to wait.
+    await send("READWRITE", "GET warm", "SET warm up", mode === "READONLY" ? mode : "READWRITE");
     const { counters } = nodes[role].router;
-    const { leasedReads } = counters;
-    for (let tries = 0; mode === "leases" && counters.leasedReads === leasedReads; tries++) {
+    // A replica is confirmed, or gets its lease, only after a first read.
+    const readsAtOnce = () => counters.leasedReads + counters.localReads;
+    for (let tries = 0, before = readsAtOnce(); mode !== "default" && readsAtOnce() === before; tries++) {
       expect(tries).toBeLessThan(100);
       await send("GET warm");
     }
@@ -78,13 +80,9 @@ for (const role of ["leader", "follower"]) {
     `on a ${role}, writes between reads of %s add no round trips`,
     async (name) => {
       const usual = await fleets.default.run(role, [PIPELINES[name]]);
-      // Only the leader answers PTTL, and it learns of a commit one round trip after the follower.
-      const roundTrips = role === "follower" && name === "the general path" ? 2 : 1;
-      expect(await fleets.READONLY.run(role, [PIPELINES[name]])).toEqual({ ...usual, roundTrips });
-      expect(await fleets.leases.run(role, [PIPELINES[name]])).toEqual(usual);
-      // A linearizable read keeps its order with all writes, which may wait once in each pipeline.
-      const waits = name === "the general path" || name === "several keys";
-      expect(usual.roundTrips).toBe(waits ? 2 * roundTrips : roundTrips);
+      expect(usual.roundTrips).toBe(1);
+      for (const mode of ["READONLY", "leases"])
+        expect(await fleets[mode].run(role, [PIPELINES[name]]), mode).toEqual(usual);
     },
   );
 
@@ -99,18 +97,21 @@ for (const role of ["leader", "follower"]) {
   });
 }
 
-test("a write waits for the read of a large value, which stays out of the log", async () => {
-  for (const [bytes, roundTrips] of [
-    [4_096, 1],
-    [4_097, 2],
-  ]) {
-    const value = "v".repeat(bytes);
-    await fleets.default.run("follower", [[`SET taken ${value}`]]);
-    expect(await fleets.default.run("follower", [["GET taken", "DEL taken"]])).toEqual({
-      roundTrips,
-      replies: [[value, 1]],
-    });
-  }
+test("the first mixed pipeline of a connection takes one further round trip", async () => {
+  const { cluster, nodes } = fleets.default;
+  const send = (await redisOf(nodes.follower))();
+  const startMs = cluster.clock.nowMs();
+  await serve(cluster, send(...PIPELINES["other keys"]));
+  expect(Math.round((cluster.clock.nowMs() - startMs) / ROUND_TRIP_MS)).toBe(2);
+});
+
+test("a write does not wait for the read of a large value", async () => {
+  const value = "v".repeat(100_000);
+  await fleets.default.run("follower", [[`SET taken ${value}`]]);
+  expect(await fleets.default.run("follower", [["GET taken", "DEL taken"]])).toEqual({
+    roundTrips: 1,
+    replies: [[value, 1]],
+  });
 });
 
 test.each(["default", "leases"])("a write through a follower takes one round trip: %s", async (mode) => {

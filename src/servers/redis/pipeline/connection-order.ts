@@ -30,7 +30,7 @@ export type Path =
 /** The shard or key family within which a path keeps the order. `ANY_SHARD` keeps none. */
 export type Sequence = ShardId | string;
 
-/** A connection stops using runs after this many in a row whose requests would have fitted one wave. */
+/** A connection stops using runs after this many in a row whose requests had one path, and would have fitted one wave. */
 const NEEDLESS_RUNS_MAX = 4;
 
 export class ConnectionOrder {
@@ -81,7 +81,11 @@ export class ConnectionOrder {
   add(map: ShardMap | null, path: Path, sequence: Sequence, isCheckedRead: boolean): void {
     if (path === "none") return;
     const isFirst = this.#path === "none";
-    if (this.#run !== null && !isFirst && !this.#fits(map, path, sequence, isCheckedRead)) this.expectRuns();
+    const isMixed =
+      this.#run !== null &&
+      !isFirst &&
+      (path !== this.#path || !this.#fits(map, path, sequence, isCheckedRead));
+    if (isMixed) this.expectRuns();
     this.#map = map;
     this.#path = path;
     this.#sequence = isFirst || sequence === this.#sequence ? sequence : ANY_SHARD;

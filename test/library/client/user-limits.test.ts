@@ -40,7 +40,7 @@ const words = (text: string): string[] => text.trim().split(/\s+/);
 /** A new operation, query or method belongs either here or in the rules of `src/servers/client-access`. */
 const REFUSED_OPS = words(`
   append ask begin-copy begin-token-era call-function change-libraries clear clear-all copy-batch discard-copy drop-waits evict fenced
-  forget-scripts get-delete get-expire hold increment-float load-script mark-absent merge persist publish put-value raise-counters
+  forget-scripts get-delete get-expire hold increment-float load-script mark-absent merge persist pipeline publish put-value raise-counters
   record-changes relay-session remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
   set-placement set-range split swap-databases sweep-leases sweep-locks take-digest
 `);
@@ -54,7 +54,7 @@ const REFUSED_METHODS = words(`
   cluster.map-offer cluster.movesMax cluster.orphaned
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.recovery-vote cluster.report cluster.reports cluster.stops
   keys-used log.terms make-room node.accept-loss node.active-clients node.backup node.backup-collections node.backup-records
-  node.client-command node.clocks node.cross-shard-prefixes node.delays
+  node.client-command node.clocks node.cluster-options node.cross-shard-prefixes node.delays
   node.events node.eventual-ids node.eventual-page node.export-problems node.figures node.find-client node.growth node.has-disk node.health
   node.hot-keys node.locks node.monitor node.named-clients node.replica-progress node.sentinel node.set-expiring node.settings node.settle-pause
   node.splits node.starting-nodes node.stop-step node.trouble node.usage node.who quarantine.append quarantine.copy quarantine.health quarantine.skip raft.backlog relay.echo relay.reaches

@@ -138,8 +138,6 @@ test("both paths give the same replies, and count and log their commands alike",
   // Tracking rules the byte path out.
   const ignoring = await (await connect(node.respPort)).ask("CLIENT", "ID");
   await general.ask("CLIENT", "TRACKING", "ON", "OPTIN", "REDIRECT", `${ignoring}`);
-  // In Redis' order, a pipeline leaves the byte path at its first write to another shard.
-  await bytes.ask("CLIENT", "ORDER", "SHARD");
   await loadScripts(bytes);
   const random = new Random(0, 48);
   const setCalls = () => infoNumber(bytes, "commandstats", /cmdstat_set:calls=(\d+)/);

@@ -72,9 +72,9 @@ it("with --eviction none writes beyond --max-entries are refused as OOM, others 
   const node = cluster.launch({ "max-entries": "100", eviction: "none" });
   await node.untilReady();
   const client = await RespClient.open(node.respPort);
-  // The shards of a transaction check the limit at the same time, so a pipeline that runs as one can exceed it.
-  await client.ask("CLIENT", "ORDER", "SHARD");
-  const replies = await pipelined(150, (at) => client.send("SET", `key:${at}`, "1"));
+  // The shards of a batch check the limit at the same time, so a pipeline can exceed it.
+  const replies = [];
+  for (let at = 0; at < 150; at++) replies.push(await client.send("SET", `key:${at}`, "1"));
   expect(replies.filter((reply) => reply === "OK")).toHaveLength(100);
   const refused = replies.filter((reply) => reply instanceof RespError);
   expect(refused).toHaveLength(50);

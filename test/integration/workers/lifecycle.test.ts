@@ -222,7 +222,6 @@ it("a stop under load answers every request that was read, although the workers 
   await machine.untilReady();
   await untilSpread(machine, 2);
   const client = await connectTo(machine, 1);
-  await client.send("CLIENT", "ORDER", "SHARD");
   // The scripts must be pending at the signal, and finish within the server's time limit for a graceful close.
   const steps = Math.ceil(100_000 / slowdown());
   const slow = `local n = 0 for i = 1, ${steps} do n = n + i end return redis.call('INCR', KEYS[1])`;

@@ -100,6 +100,10 @@ export class Run implements PipelineRun {
   }
 
   addSteps(steps: readonly TransactionStep[], sink: ReplySink): void {
+    const { commands, prefixes } = this.#deps;
+    const isSpread = steps.some(({ shard }) => shard !== steps[0]?.shard);
+    if (isSpread && steps.some(({ command }) => command !== null))
+      prefixes.note(keysOfSteps(steps, commands) ?? []);
     const request = new SpanningRequest(steps, sink);
     for (const [position, step] of steps.entries()) {
       const start = this.#writer.length;
@@ -109,7 +113,7 @@ export class Run implements PipelineRun {
   }
 
   addTransaction(steps: readonly TransactionStep[], sink: ReplySink): boolean {
-    const { commands, prefixes } = this.#deps;
+    const { commands } = this.#deps;
     const op = { type: "transaction", steps, conditions: [] } as const;
     const shard = steps[0]?.shard ?? ANY_SHARD;
     const isSpread = steps.some((step) => step.shard !== shard);
@@ -125,7 +129,6 @@ export class Run implements PipelineRun {
     )
       return false;
     if (!isSpread) return this.add(shard, true, encodeTransaction, op, sink);
-    prefixes.note(keys);
     this.addSteps(steps, sink);
     return true;
   }

@@ -5,7 +5,7 @@
 
 import { knownShardMap } from "../../../execution/commands/shared/scatter-gather.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
-import { ANY_SHARD } from "../../../foundation/base/ids.ts";
+import { ANY_SHARD, NO_SHARD } from "../../../foundation/base/ids.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { AdaptiveWindow, type WindowRule } from "../../../foundation/scheduler/adaptive-window.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
@@ -356,7 +356,7 @@ export class RequestQueue implements RequestOwner {
     const map = path === "none" ? null : knownShardMap(client.shardApi);
     request.path = path;
     request.shard = typeof sequence === "string" ? ANY_SHARD : sequence;
-    const isChecked = path === "read" && (map?.count ?? 1) > 1 && isCheckable(entry);
+    const isChecked = path === "read" && (map?.count ?? 1) > 1 && sequence !== NO_SHARD && isCheckable(entry);
     const effort = map === null ? null : this.#effortInRun(request);
     // An exclusive request may change how replies are written.
     const isAdmitted =

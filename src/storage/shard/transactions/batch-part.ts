@@ -284,7 +284,8 @@ function runRequest(asked: Asked, request: BatchRequest, index: number, isSepara
 
 /** Whether no limit can refuse the write, once its leader has admitted it. Only such writes can make up a request across shards. */
 export function isNeverRefused(step: Step): boolean {
-  return isBounded(step) || step.command?.type === "set-many";
+  const { command } = step;
+  return command?.type === "set" ? !command.returnOld : isBounded(step) || command?.type === "set-many";
 }
 
 /** Counts the keys of a read that another replica runs as used, because any replica may have to choose what to evict. */

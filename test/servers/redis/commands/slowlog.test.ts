@@ -82,8 +82,8 @@ describe("SLOWLOG", () => {
   });
 
   test("what only waited behind a slow request of the same pipeline is not slow", async () => {
-    // In the default order, a read that is answered before an earlier one runs again.
-    await client.ask("CLIENT", "ORDER", "SHARD");
+    // A linearizable read that is answered before an earlier one would run again.
+    await client.ask("READONLY");
     await askSlowly(
       [
         ["GET", "slow"],

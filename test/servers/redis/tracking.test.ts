@@ -280,16 +280,16 @@ describe("nothing stale stays with a client", () => {
 
   test("that always has another script under way", async () => {
     // Only scripts that may use any key, and have kept to their shard, run side by side.
+    const script = (result) => `if ARGV[1] then redis.call('GET', ARGV[1]) end return ${result}`;
     for (let run = 0; run < 16; run++)
-      for (const result of [1, 2])
-        await client.ask("EVAL", `if ARGV[1] then redis.call(ARGV[1]) end return ${result}`, "1", "b");
+      for (const result of [1, 2]) await client.ask("EVAL", script(result), "1", "b");
     await client.ask("GET", "a");
     fixture.door.answers = "held";
-    client.write('EVAL "if ARGV[1] then redis.call(ARGV[1]) end return 1" 1 b\r\n');
+    client.write(`EVAL "${script(1)}" 1 b\r\n`);
     await expect.poll(() => fixture.door.waiting).toBe(1);
     for (const follower of fixture.door.followers)
       follower.changed({ type: "put", key: "a", value: "1", revision: 1 });
-    client.write('EVAL "if ARGV[1] then redis.call(ARGV[1]) end return 2" 1 b\r\n');
+    client.write(`EVAL "${script(2)}" 1 b\r\n`);
     await expect.poll(() => fixture.door.waiting).toBe(2);
     fixture.door.release();
     expect([await client.reply(), await client.reply(), await client.reply()]).toEqual([

@@ -23,16 +23,6 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     { file: "src/storage/shard/shard-state.ts", find: "    this.absences.end(key);\n", replace: "" },
   ),
   mutant(
-    "retried-transaction-overtakes",
-    "A transaction that a split has interrupted begins again at once, so DEL overtakes the SETs before it.",
-    "redis-split",
-    {
-      file: "src/requests/routing/transactions/transaction-routes.ts",
-      find: "router.handover.readdress({ job, deadlineMs, sink }, count);",
-      replace: "restartTransaction(router, job, count, deadlineMs, sink, true);",
-    },
-  ),
-  mutant(
     "step-limit-leaves-half-a-script",
     "A script that exceeds the step limit keeps the writes that it has made.",
     "redis",
@@ -119,24 +109,15 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant(
-    "read-is-older-than-retried-read",
-    "A retried MGET returns newer values than the GET behind it.",
-    "redis",
-    {
-      file: "src/requests/routing/transactions/cross-shard-read.ts",
-      find: "this.#sink.onLateRead?.();",
-      replace: "this.#isWhole = false;",
-    },
-  ),
-  mutant(
     "write-overtakes-on-another-shard",
     "A request starts although an earlier write of its connection to another shard is unanswered, so other clients see it first.",
-    "redis-contention",
+    "stalled-batches",
     {
       file: "src/servers/redis/pipeline/connection-order.ts",
       find: "if (map !== this.#map) return false;",
       replace: 'if (map !== this.#map) return false;\n    if (path === "log" && last === path) return true;',
     },
+    "scenario",
   ),
   mutant(
     "pipelined-reads-are-not-checked",

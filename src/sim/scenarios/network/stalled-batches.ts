@@ -96,13 +96,16 @@ async function lockBefore(
   world: ScenarioWorld,
   [first, second, other]: readonly [Client, Client, Client],
 ): Promise<void> {
-  const end = await first.stall("end", "MULTI", "APPEND 0:text x", "INCR 1:locked", "EXEC");
+  const end = await first.stall("end", "MULTI", "APPEND 0:text x", "INCR 1:locked", "INCR 1:also", "EXEC");
+  const spread = second.begin(["INCR 1:also", "INCR 2:later"], 1);
   const pipeline = second.begin(["INCR 1:locked", "INCR 1:later"], 1);
   await world.pass(ARRIVAL_MS);
   await other.expect(["GET 1:later"], null);
+  await other.expect(["GET 2:later"], null);
   const batch = other.begin(["MULTI", "INCR 1:locked", "INCR 2:free", "EXEC"], [3, 1]);
   await world.pass(ARRIVAL_MS);
   end.send();
+  await spread();
   await pipeline();
   await batch();
 }

@@ -1,7 +1,8 @@
 /** CLIENT TRACKING: what clients are told that keep what they read. */
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import type { Change } from "../../../src/streams/changes/change-tap.ts";
 import { OK, type RespTestClient, Status } from "../../support/resp-client.ts";
+import { FakeDoor } from "./fake-door.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 let fixture: RespDoorFixture;
@@ -279,17 +280,19 @@ describe("nothing stale stays with a client", () => {
   });
 
   test("that always has another script under way", async () => {
-    // Only scripts that may use any key, and have kept to their shard, run side by side.
-    const script = (result) => `if ARGV[1] then redis.call('GET', ARGV[1]) end return ${result}`;
+    // Scripts of a tracking client run side by side on the only shard.
+    const { shardMap } = fixture.door;
+    fixture.door.shardMap = new FakeDoor({ shards: 1 }).shardMap;
+    onTestFinished(() => void Object.assign(fixture.door, { shardMap }));
     for (let run = 0; run < 16; run++)
-      for (const result of [1, 2]) await client.ask("EVAL", script(result), "1", "b");
+      for (const result of [1, 2]) await client.ask("EVAL", `return ${result}`, "1", "b");
     await client.ask("GET", "a");
     fixture.door.answers = "held";
-    client.write(`EVAL "${script(1)}" 1 b\r\n`);
+    client.write('EVAL "return 1" 1 b\r\n');
     await expect.poll(() => fixture.door.waiting).toBe(1);
     for (const follower of fixture.door.followers)
       follower.changed({ type: "put", key: "a", value: "1", revision: 1 });
-    client.write(`EVAL "${script(2)}" 1 b\r\n`);
+    client.write('EVAL "return 2" 1 b\r\n');
     await expect.poll(() => fixture.door.waiting).toBe(2);
     fixture.door.release();
     expect([await client.reply(), await client.reply(), await client.reply()]).toEqual([

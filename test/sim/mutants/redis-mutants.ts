@@ -132,12 +132,13 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
   mutant(
     "locked-write-takes-the-next-reply",
     "Below a memory limit, a write of a batch that waits for a key lock gets the reply of the write behind it.",
-    "redis-store",
+    "stalled-batches",
     {
       file: "src/requests/replica/capacity/growth-gate.ts",
       find: "split: () => whenDecided(sink.split(), decided)",
       replace: "split: () => whenDecided(sink, decided)",
     },
+    "scenario",
   ),
   mutant(
     "overwrite-is-no-change",

@@ -211,11 +211,6 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
     options: { ...SMALL, nodes: 3, shards: 3, clients: 0, chaosMs: 6_000, faults: ["redis", "heavy-tail"] },
   },
   "stalled-batches": { patience: 1, scenario: "stalled-batches", options: {} },
-  /** The same on nodes with a memory limit. */
-  "redis-store": {
-    patience: 2,
-    options: { ...SMALL, shards: 3, clients: 0, chaosMs: 6_000, faults: ["redis", "memory-limit"] },
-  },
   /** The same while shards split. */
   "redis-split": {
     patience: 4,

@@ -25,7 +25,7 @@ export const stalledBatches: Scenario = {
   shards: [3],
   host: { logEntriesMax: LOG_ENTRIES, logBytesMin: 256, checkpointLogBytes: 256, checkpointIntervalMs: 100 },
   async run(world) {
-    await world.found(3);
+    await world.found(3, () => ({ maxMemoryBytes: 2 ** 28, evictionPolicy: "none" }));
     const ports = new Map<FleetLife, RedisPort>();
     const clients = (): readonly [Client, Client, Client] =>
       world.random.shuffle([...world.fleet.lives]).map((life) => {
@@ -96,7 +96,16 @@ async function lockBefore(
   world: ScenarioWorld,
   [first, second, other]: readonly [Client, Client, Client],
 ): Promise<void> {
-  const end = await first.stall("end", "MULTI", "APPEND 0:text x", "INCR 1:locked", "INCR 1:also", "EXEC");
+  const end = await first.stall(
+    "end",
+    "MULTI",
+    "APPEND 0:text x",
+    "INCR 1:locked",
+    "INCR 1:also",
+    "INCR 1:typed",
+    "EXEC",
+  );
+  const sums = Promise.all([second.increment("1:typed", 1), second.increment("1:unlocked", 10)]);
   const spread = second.begin(["INCR 1:also", "INCR 2:later"], 1);
   const pipeline = second.begin(["INCR 1:locked", "INCR 1:later"], 1);
   await world.pass(ARRIVAL_MS);
@@ -107,6 +116,8 @@ async function lockBefore(
   end.send();
   await spread();
   await pipeline();
+  await world.settled(sums, "two calls of one turn are answered", LIMIT_MS);
+  world.demand((await sums).join() === "2,10", "each of them gets its own reply");
   await batch();
 }
 
@@ -139,6 +150,10 @@ class Client {
       const last = textOf((await sent).at(-1) ?? null);
       this.#world.demand(last === textOf(expected), promise, () => last);
     };
+  }
+
+  increment(key: string, by: number): Promise<unknown> {
+    return this.#port.life.node.cache.increment(this.#placed(key), by);
   }
 
   /** Sends a pipeline, and resolves when the node has got as far as an operation of `type`. */

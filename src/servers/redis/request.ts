@@ -335,7 +335,7 @@ export class Request extends CommandCall implements CommandContext {
 
   fail(error: CremaError): void {
     if (this.settled) return;
-    if (this.followsWrite) {
+    if (this.followsWrite && !this.#precedesWrite) {
       // The client has asked only for a local read, which a replica may answer although the shard has no leader.
       this.followsWrite = false;
       this.steps = null;
@@ -349,6 +349,13 @@ export class Request extends CommandCall implements CommandContext {
       describeCommand(this.client, this.entry),
     );
     this.#settle();
+  }
+
+  /** Whether its run has a later write, which a second attempt could see. */
+  get #precedesWrite(): boolean {
+    for (let at = this.next; at !== null && this.inRun !== null; at = at.next)
+      if (at.inRun === this.inRun && at.writes) return true;
+    return false;
   }
 
   #raiseReadFloors(): void {

@@ -135,4 +135,8 @@ test("after READONLY, a read behind a refused write of its key is answered witho
     expect(JSON.stringify(refusal)).toMatch(/no majority/);
     expect(values).toEqual(["old", "old"]);
   }
+  // A second attempt of this read could see the write behind it.
+  const commands = ["SET key new", "GET key", "SET key newer"];
+  await serve(cluster, connections.follower("READWRITE", "GET key", "SET key new", "READONLY"));
+  expect(JSON.stringify((await serve(cluster, connections.follower(...commands)))[1])).toMatch(/no majority/);
 });

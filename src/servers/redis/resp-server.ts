@@ -351,7 +351,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     if (sentinel === undefined) this.#sampler = setInterval(() => this.#sample(), SAMPLE_INTERVAL_MS).unref();
   }
 
-  /** For the rates and the peak memory in INFO. It also ends the monitors of other members that have gone. */
+  /** Samples the rates and the peak memory for INFO. It also ends the monitors of other members that have gone. */
   #sample(): void {
     this.#remoteMonitors.sweep();
     const { samples, admin, clock } = this.services;

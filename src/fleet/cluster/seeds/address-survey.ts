@@ -15,7 +15,7 @@ import { SeedPoller, type SeedPollerDeps } from "./seed-poller.ts";
 /** The names among the seeds are looked up this often. */
 const RESOLVE_MS = 10_000;
 
-/** What the survey knows of one address. */
+/** The survey's findings for one address. */
 export interface SurveyEntry {
   /** The time at which the probe in progress began. */
   askedAtMs?: number | undefined;

@@ -33,7 +33,7 @@ const ELEMENT_BYTES = 32;
 const NOT_DECODED: readonly string[] = [];
 
 export interface ByteRequestOwner {
-  /** What has taken the latest request. The server may have no such path any more when the reply arrives. */
+  /** The byte interface that has taken the latest request. The server may have no such path any more when the reply arrives. */
   readonly requests: ByteRequests | null;
   readonly queue: RequestQueue;
   /** Copies the reply of `request` to the output, if all earlier replies are there. Returns its size, or 0 if it was not copied. */

@@ -53,7 +53,7 @@ export class KeyLock implements LockRequest {
   /** Claims before it that must be released first. */
   blockers = 0;
   readonly followers: KeyLock[] = [];
-  /** What its command carries. Batches count nothing, because their senders bound them. */
+  /** The bytes that its command carries. Batches count nothing, because their senders bound them. */
   bytes: number;
   hasCalls: boolean;
   /** Whether this is the prepared part of a batch. */

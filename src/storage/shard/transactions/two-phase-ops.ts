@@ -36,7 +36,7 @@ export interface PrepareOp extends Part {
   readonly options?: PartOptions;
   /** Set for the part of a batch. It never waits, and its reply is "yes" or a refusal by `OUTCOME`. */
   readonly batch?: BatchPart;
-  /** For such a part: the number that its sender has reserved for `end`. Whichever command applies the part stores the reply there. */
+  /** The number that the sender of a batch part has reserved for `end`. Whichever command applies the part stores the reply there. */
   readonly endNumber?: CommandNumber;
 }
 

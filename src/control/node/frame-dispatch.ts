@@ -112,7 +112,7 @@ export function dispatchFrames(node: LinkedMember): void {
     const { address: from, clusterId } = remote;
     if (dialled !== null) node.lookout.foreignAt(dialled);
     node.orphanWatch.replacementSighted();
-    node.membership.foreignClusterMet({ clusterId, from, seeks: null, dialled });
+    node.otherClusters.met({ clusterId, from, seeks: null, dialled });
   };
   links.onClusterHeard = (remote) => {
     if (remote.clusterId !== null) node.membership.spokenTo(remote.address, remote.clusterId);

@@ -8,7 +8,7 @@ import {
   encodeMapCommand,
 } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { decodeAcceptorState } from "../../../src/fleet/cluster/founding/codec.ts";
-import type { FoundingValue } from "../../../src/fleet/cluster/founding/founding.ts";
+import type { FoundingValue } from "../../../src/fleet/cluster/founding/messages.ts";
 import type { MapCommand } from "../../../src/fleet/cluster/map-command.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
 import { CLUSTER, identityOf, idOf, mapOf } from "./example-map.ts";

@@ -4,16 +4,16 @@
  */
 
 import type { MemberIdentity } from "../../../src/fleet/cluster/cluster-map.ts";
+import { type AcceptorState, EMPTY_ACCEPTOR_STATE } from "../../../src/fleet/cluster/founding/acceptor.ts";
 import { FOUNDING_ANSWER, FOUNDING_MESSAGE } from "../../../src/fleet/cluster/founding/codec.ts";
-import {
-  type AcceptorState,
-  EMPTY_ACCEPTOR_STATE,
-  Founding,
-  type FoundingAction,
-  type FoundingMessage,
-  type FoundingOptions,
-  type FoundingValue,
-} from "../../../src/fleet/cluster/founding/founding.ts";
+import { Founding } from "../../../src/fleet/cluster/founding/founding.ts";
+import type {
+  FoundingAction,
+  FoundingMessage,
+  FoundingOptions,
+  FoundingValue,
+} from "../../../src/fleet/cluster/founding/messages.ts";
+import { SeedList } from "../../../src/fleet/cluster/founding/seed-list.ts";
 import type { Address } from "../../../src/foundation/base/address.ts";
 import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
 import { bootNonce, type ClusterId, isHex64, nodeId } from "../../../src/foundation/base/ids.ts";
@@ -46,6 +46,7 @@ export interface Process {
   readonly slot: number;
   readonly identity: MemberIdentity;
   readonly founding: Founding;
+  readonly seeds: SeedList;
   /** The newest cluster version of its program. */
   readonly speaks: number;
   readonly reports: Report[];
@@ -133,20 +134,22 @@ export class FoundingWorld {
       speaks: CLUSTER_VERSION_MAX,
       ...changes,
     };
-    let hasListened = false;
+    let hasListened = listenMs === 0;
+    const list = new SeedList(seeds);
     const founding = new Founding({
       self: identity,
-      seeds,
+      seeds: list,
       options,
       random: this.random.fork(),
       nowMs: this.nowMs,
       acceptor,
-      ...(listenMs > 0 ? { mayFound: () => hasListened } : {}),
+      mayFound: () => hasListened,
     });
     const process: Process = {
       slot,
       identity,
       founding,
+      seeds: list,
       speaks: options.speaks,
       reports: [],
       questions: [],
@@ -233,7 +236,7 @@ export class FoundingWorld {
         this.founded.set(action.value.clusterId, action.value);
         return;
       case "join":
-        this.#join(process, action.address, action.clusterId);
+        this.#join(process, action.address);
         return;
       case "report":
         process.reports.push(action);
@@ -245,15 +248,15 @@ export class FoundingWorld {
     const question = JSON.stringify(FOUNDING_MESSAGE.encode(call.message));
     const fail = (delayMs: number, reason: string): void =>
       this.after(delayMs, () => {
-        from.founding.onFailure(call.id, reason, this.nowMs);
+        from.founding.onFailure(call.to, reason, this.nowMs);
         this.drive(from);
       });
-    if (this.#isLost(from, call.to)) {
+    if (this.#isLost(from, call.to.address)) {
       fail(CALL_TIMEOUT_MS, "no answer in time");
       return;
     }
     this.after(this.#delayMs(), () => {
-      const to = this.#processAt(call.to);
+      const to = this.#processAt(call.to.address);
       if (to === null) {
         fail(this.#delayMs(), "connection refused");
         return;
@@ -270,14 +273,14 @@ export class FoundingWorld {
       this.#told(to, question);
       this.#told(from, answer);
       this.drive(to);
-      if (this.#isLost(from, call.to)) {
+      if (this.#isLost(from, call.to.address)) {
         fail(CALL_TIMEOUT_MS, "no answer in time");
         return;
       }
       this.after(this.#delayMs(), () => {
         if (!from.alive) return;
         from.founding.onAnswer(
-          call.id,
+          call.to,
           FOUNDING_ANSWER.decode(JSON.parse(answer)),
           to === from,
           this.nowMs,
@@ -298,12 +301,13 @@ export class FoundingWorld {
     });
   }
 
-  /** Admitted when the other belongs to the cluster, and a majority of those who founded it runs it. */
-  #join(process: Process, address: Address, clusterId: ClusterId): void {
+  /** Admitted when the other belongs to a cluster, and a majority of those who founded it runs it. */
+  #join(process: Process, address: Address): void {
     const other = this.#processAt(address);
+    const clusterId = other?.clusterId ?? null;
     const reachable = other !== null && !this.#isLost(process, address);
     const isNewEnough = process.speaks >= (this.founded.get(clusterId)?.clusterVersion ?? 0);
-    const admitted = reachable && other.clusterId === clusterId && isNewEnough && this.hasQuorum(clusterId);
+    const admitted = reachable && clusterId !== null && isNewEnough && this.hasQuorum(clusterId);
     this.after(reachable ? this.#delayMs() : JOIN_TIMEOUT_MS, () => {
       if (!process.alive) return;
       if (admitted) process.clusterId = clusterId;

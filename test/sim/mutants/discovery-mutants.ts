@@ -28,8 +28,8 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/fleet/cluster/founding/seed-list.ts",
-        find: "this.#seeds.length === 0 && !this.isProvided;",
-        replace: "this.#seeds.length === 0;",
+        find: "this.#entries.length === 0 && !this.isProvided;",
+        replace: "this.#entries.length === 0;",
       },
     ],
     world: "disjoint-lists",

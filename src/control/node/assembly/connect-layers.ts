@@ -130,7 +130,7 @@ function raftListener(node: NodeLayers): ConsensusListener["raft"] {
 function controlListener(node: NodeLayers, initial: InitialShards): ConsensusListener["control"] {
   const { membership, control } = node;
   return {
-    formerBoots: () => membership.formerBoots,
+    formerBoots: () => membership.memory.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
       node.liveOptions.follow(map);

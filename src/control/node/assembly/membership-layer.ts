@@ -19,7 +19,7 @@ import { FormerCluster } from "../joining/former-cluster.ts";
 import { Invitations } from "../joining/invitations.ts";
 import { JoinCheck } from "../joining/join-check.ts";
 import { OtherClusters } from "../joining/other-clusters.ts";
-import { ownStart, SeedlessStarts } from "../joining/seedless-starts.ts";
+import { SeedlessStarts } from "../joining/seedless-starts.ts";
 import { MemberAddresses } from "../membership/member-addresses.ts";
 import { Membership } from "../membership/membership.ts";
 import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
@@ -102,6 +102,7 @@ export function createMembershipLayer({
     new AddressSurvey({
       ...member,
       fixedSeeds: fixedSeeds(options),
+      bootstrapExpect: options.bootstrapExpect,
       providers: ports.seedProviders ?? [],
       port: ports.providedPort ?? DEFAULT_CLUSTER_PORT,
       random: random.membership,
@@ -119,11 +120,7 @@ export function createMembershipLayer({
     { ...member, hooks, joinCheck, survey, onRefusal },
     random.otherClusters,
   );
-  const loneStarts = new SeedlessStarts({
-    gossip,
-    own: () => ownStart({ options, control, ownAddress }),
-    onChange: () => memberAddresses.watch(),
-  });
+  const loneStarts = new SeedlessStarts({ ...member, ownAddress, onChange: () => memberAddresses.watch() });
   const seeking = { ...member, ownAddress, isBack, lookout, loneStarts, otherClusters };
   const memberAddresses: MemberAddresses = new MemberAddresses(seeking);
   const memberEvents = new MemberEvents(member);

@@ -56,7 +56,6 @@ export class ClusterProbe {
   #places = new Map<string, Place>();
   #timer: Timer | null = null;
   #closed = false;
-  readonly counters = { looks: 0 };
 
   constructor(parts: ClusterProbeDeps) {
     this.#parts = parts;
@@ -123,7 +122,6 @@ export class ClusterProbe {
         .find(({ address, meta }) => sameAddress(address, place.address) && meta.clusterId === clusterId())
         ?.id ?? null;
     if (place.foreignUntilMs > nowMs && place.resident === null) return;
-    this.counters.looks++;
     gossip.look(place.address, place.resident ?? self);
   }
 }

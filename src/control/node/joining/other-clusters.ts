@@ -134,7 +134,8 @@ export class OtherClusters {
   /** A member of another cluster was met. This node may give up its own cluster for that one. */
   met(encounter: Encounter): void {
     const { clusterId, from, seeks, dialled } = encounter;
-    const { options, survey } = this.#node;
+    const { lifecycle, options, survey } = this.#node;
+    if (lifecycle.isClosed) return;
     this.#announce(clusterId, from);
     if (options.bootstrap === "force") return;
     const isSeed = survey.addresses.some((seed) => sameAddress(seed, dialled ?? from));

@@ -4,7 +4,6 @@
  * joins later learns it too.
  */
 
-import type { Gossip } from "../../../consensus/host/gossip.ts";
 import { readAddress, writeAddress } from "../../../fleet/cluster/cluster-codec.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
@@ -17,23 +16,10 @@ const KEY_PREFIX = "alone/";
 const KEY_ADDRESS_MAX = 56;
 /** More are the habit of somebody who never names seeds: the newest are watched. */
 const PLACES_MAX = 16;
-const NOBODY = new Uint8Array(0);
 
-export interface SeedlessStartsDeps {
-  readonly gossip: Pick<Gossip, "broadcast">;
-  /** Where this node is, and whether it is started without seeds; null: it cannot tell, or has no cluster to tell. */
-  readonly own: () => { readonly address: Address; readonly isLone: boolean } | null;
+export interface SeedlessStartsDeps extends Pick<Member, "control" | "gossip" | "options"> {
+  readonly ownAddress: OwnAddress;
   readonly onChange: () => void;
-}
-
-/** null: `node` cannot tell how it was started, or has no cluster to tell. */
-export function ownStart(
-  node: Pick<Member, "options" | "control"> & { readonly ownAddress: OwnAddress },
-): ReturnType<SeedlessStartsDeps["own"]> {
-  const { port, seeds, bootstrap } = node.options;
-  // In a later life than the first the options are not those of the command line.
-  if (node.control.clusterId === null || port === 0 || bootstrap === "never") return null;
-  return { address: node.ownAddress.value, isLone: seeds.length === 0 };
 }
 
 export class SeedlessStarts {
@@ -51,13 +37,15 @@ export class SeedlessStarts {
 
   /** This node has entered its cluster, or has moved: tells the others if they know it otherwise. */
   tell(): void {
-    const own = this.#parts.own();
-    if (own === null) return;
-    const key = keyOf(own.address);
-    if (this.#places.has(key) === own.isLone) return;
+    const { control, options, ownAddress } = this.#parts;
+    // In a later life than the first the options are not those of the command line.
+    if (control.clusterId === null || options.port === 0 || options.bootstrap === "never") return;
+    const key = KEY_PREFIX + formatAddress(ownAddress.value).slice(0, KEY_ADDRESS_MAX);
+    const isLone = options.seeds.length === 0;
+    if (this.#places.has(key) === isLone) return;
     const writer = new ByteWriter(64);
-    if (own.isLone) writeAddress(writer, own.address);
-    const payload = own.isLone ? writer.take() : NOBODY;
+    if (isLone) writeAddress(writer, ownAddress.value);
+    const payload = writer.take();
     this.#parts.gossip.broadcast(key, payload);
     this.#learn(key, payload);
   }
@@ -77,8 +65,4 @@ export class SeedlessStarts {
     if (this.#places.size > PLACES_MAX && oldest !== undefined) this.#places.delete(oldest);
     this.#parts.onChange();
   }
-}
-
-function keyOf(address: Address): string {
-  return KEY_PREFIX + formatAddress(address).slice(0, KEY_ADDRESS_MAX);
 }

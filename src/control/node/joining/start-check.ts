@@ -175,7 +175,7 @@ export class StartCheck {
     const open = this.#open;
     if (open === null || "staysClosed" in decision) return;
     this.#open = null;
-    if (timelines.check?.verdict === null && !survey.isListed)
+    if (timelines.check?.verdict === null && !survey.seeds.isResolved)
       node.log("warn", `starting without a check for a later recovery: ${this.#providerProblems.join("; ")}`);
     timelines.opened();
     open();
@@ -197,7 +197,8 @@ export class StartCheck {
       options: node.options,
       own: map && this.#ownCluster(map, addresses),
       addresses,
-      isListed: survey.isListed || (map !== null && node.clock.nowMs() - this.#startMs >= LOOKUP_MS.seeds),
+      isListed:
+        survey.seeds.isResolved || (map !== null && node.clock.nowMs() - this.#startMs >= LOOKUP_MS.seeds),
       groupSeed: survey.groupSeed,
       unusedDirectories: this.#unusedDirectories,
     });
@@ -216,7 +217,7 @@ export class StartCheck {
     this.#isConfirmed ||= isBack
       ? addresses.some(({ isSeed, found }) => isSeed && found === "member")
       : hasCompany;
-    const isListed = survey.isListed && check?.awaitsFirstWorker !== true;
+    const isListed = survey.seeds.isResolved && check?.awaitsFirstWorker !== true;
     // Members of a successor reach this node at its old address while it listens.
     const isSurveyed =
       listening.isOver &&
@@ -286,7 +287,7 @@ export class StartCheck {
     const pace = this.#isSettled && this.#doubtfulSeeds.length === 0 ? "settled" : "waiting";
     const pauseMs = PAUSE_MS[node.otherClusters.isChecking ? "brief" : pace];
     this.#timer?.cancel();
-    if (node.lifecycle.isClosed || (this.#isSettled && !survey.hasSeeds)) return;
+    if (node.lifecycle.isClosed || (this.#isSettled && survey.seeds.isEmpty)) return;
     this.#timer = node.clock.setTimer(pauseMs, () => this.#round());
   }
 

@@ -30,7 +30,7 @@ export function startNode(node: StartupDeps, ports: Pick<NodePorts, "past" | "st
 function restore(node: StartupDeps, ports: Pick<NodePorts, "past" | "store">): void {
   const { lifecycle, control } = node;
   const { past, store } = ports;
-  const recorded = node.membership.born();
+  const recorded = node.membership.memory.born();
   if (past !== undefined) {
     control.resume(past);
     // The ports live as long as the node, and must not keep the replayed logs in memory.

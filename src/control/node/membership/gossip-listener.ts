@@ -26,7 +26,7 @@ export interface ListeningMember extends Member {
   readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
   readonly portWatch: PortWatch;
-  readonly membership: Pick<Membership, "spokenTo" | "foreignClusterMet">;
+  readonly membership: Pick<Membership, "spokenTo">;
   readonly shutdown: Pick<Shutdown, "leaveGossiped" | "isClusterStopping">;
   readonly orphanWatch: { replacementSighted(): void };
 }
@@ -71,7 +71,7 @@ export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event:
     }
     case "foreign-cluster":
       node.orphanWatch.replacementSighted();
-      node.membership.foreignClusterMet({ ...event, dialled: null });
+      node.otherClusters.met({ ...event, dialled: null });
       return;
     case "cluster-heard":
       node.membership.spokenTo(event.from, event.clusterId);

@@ -12,7 +12,6 @@ import { Relocation } from "../../../fleet/cluster/relocation.ts";
 import { Returning } from "../../../fleet/cluster/returning.ts";
 import type { AddressSurvey } from "../../../fleet/cluster/seeds/address-survey.ts";
 import type { StoreVersion } from "../../../fleet/cluster/store-version.ts";
-import type { LogLevel, NodeEvent } from "../../../fleet/member/node-events.ts";
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
@@ -30,7 +29,6 @@ import type { NodeHooks } from "../assembly/base-layer.ts";
 import type { FormerCluster } from "../joining/former-cluster.ts";
 import type { JoinCheck } from "../joining/join-check.ts";
 import { refuseOldCluster } from "../joining/old-clusters.ts";
-import type { Encounter } from "../joining/other-clusters.ts";
 import { StartCheck } from "../joining/start-check.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
@@ -70,6 +68,7 @@ export interface MembershipDeps {
 }
 
 export class Membership {
+  readonly memory: NodeMemory;
   readonly witness: LossWitness;
   readonly timelines: Timelines;
   readonly startingNodes: StartingNodes;
@@ -77,7 +76,6 @@ export class Membership {
   /** null: this node trusts no seed provider. */
   #listed: ListedMembers | null = null;
   readonly #parts: MembershipDeps;
-  readonly #memory: NodeMemory;
   readonly #notes: MemberNotes;
   readonly #joining: Joining;
   readonly #relocation: Relocation;
@@ -91,7 +89,7 @@ export class Membership {
     const past = ports.past?.node ?? null;
     const identity = (): MemberIdentity => node.identity();
     this.#parts = parts;
-    this.#memory = new NodeMemory(ports.store, node, past, storeVersion);
+    this.memory = new NodeMemory(ports.store, node, past, storeVersion);
     const notes = new MemberNotes(ports.notes ?? new VolatileNoteFile(), (text) => node.log("warn", text));
     this.#notes = notes;
     const onRemoved = (members: readonly Address[]): void => this.outcast(members);
@@ -99,7 +97,7 @@ export class Membership {
     this.#joining = new Joining({
       identity,
       survey,
-      options: { ...options, shards: options.shards === "auto" ? options.shardsMin : options.shards },
+      options,
       speaks,
       clock,
       listening,
@@ -107,14 +105,18 @@ export class Membership {
       random: random.fork(),
       calls,
       control,
-      acceptor: past?.founding == null ? null : decodeAcceptorState(past.founding),
-      keepPromise: ports.store.durable ? (state) => this.#memory.promised(state) : null,
+      acceptor: past?.founding == null ? undefined : decodeAcceptorState(past.founding),
+      keepPromise: ports.store.durable ? (state) => this.memory.promised(state) : null,
       members: () => places.met(),
-      onReport: (report) => this.#reported(report),
+      onReport: ({ code, seed, level, message }) => {
+        if (seed !== undefined && (code === "seed-unreachable" || code === "seed-reachable"))
+          node.events.emit({ type: code, seed, reason: message });
+        node.log(level, message);
+      },
       checkCluster: async (address) => {
         await refuseOldCluster(calls, address);
         await this.timelines.refuseSuperseded(address);
-        await joinCheck.beforeJoin(address, !survey.hasSeeds);
+        await joinCheck.beforeJoin(address, survey.seeds.isEmpty);
       },
       checkMap: (map, address) => joinCheck.beforeEntering(map, address),
       checkFounder: joinCheck.lacksDisk ? (address) => joinCheck.beforeFounding(address) : null,
@@ -197,20 +199,6 @@ export class Membership {
     if (this.isNew && !this.#parts.node.lifecycle.isClosed) this.#notes.update({ newMember: undefined });
   }
 
-  get formerBoots(): readonly BootNonce[] {
-    return this.#memory.formerBoots;
-  }
-
-  /** Writes this life down; resolves when the next one will know of it. */
-  born(): Promise<void> {
-    return this.#memory.born();
-  }
-
-  /** @see NodeMemory.testWrite */
-  testWrite(): Promise<void> | null {
-    return this.#memory.testWrite();
-  }
-
   /** Seeks a cluster, or tells the one it belongs to that it is back. */
   enter(isBack: boolean): void {
     this.#entered = true;
@@ -236,12 +224,6 @@ export class Membership {
     if (!this.#parts.node.lifecycle.isClosed) this.#joining.spokenTo(from, clusterId);
   }
 
-  /** A member of another cluster was met. The node may give up its own cluster for that one. */
-  foreignClusterMet(encounter: Encounter): void {
-    const { lifecycle, otherClusters } = this.#parts.node;
-    if (!lifecycle.isClosed) otherClusters.met(encounter);
-  }
-
   /** Has the cluster map follow this node's identity. */
   identityChanged(): void {
     this.#relocation.look();
@@ -256,7 +238,7 @@ export class Membership {
   /** This node has entered `clusterId`. */
   entered(clusterId: ClusterId, founded: boolean): void {
     const { node, ports } = this.#parts;
-    this.#memory.entered(clusterId);
+    this.memory.entered(clusterId);
     node.links.identityChanged();
     node.gossip.updateMeta({ clusterId });
     node.lookout.look();
@@ -269,13 +251,13 @@ export class Membership {
     }
     node.events.emit({ type: founded ? "founded" : "joined", clusterId });
     // A restore reports it if it finds no backup.
-    if (founded && this.#parts.survey.hasSeeds && !node.options.restoreFrom)
+    if (founded && !this.#parts.survey.seeds.isEmpty && !node.options.restoreFrom)
       node.events.emit({ type: "cold-start", clusterId });
   }
 
   mapChanged(map: ClusterMap, previous: ClusterMap | null): void {
     const { node } = this.#parts;
-    this.#memory.learned(map);
+    this.memory.learned(map);
     this.startingNodes.mapChanged(map, previous);
     node.moves.mapChanged(map);
     node.eventual.membersChanged();
@@ -338,7 +320,7 @@ export class Membership {
 
   /** Whether `boot` is this life or an earlier one. */
   #hasBeen(boot: BootNonce): boolean {
-    return boot === this.#parts.node.boot || this.#memory.formerBoots.includes(boot);
+    return boot === this.#parts.node.boot || this.memory.formerBoots.includes(boot);
   }
 
   #displaced(by: string): void {
@@ -350,14 +332,6 @@ export class Membership {
       .close()
       .catch((error: unknown) => node.log("error", `failed to close the node: ${String(error)}`));
     node.hooks.onDisplaced(reason);
-  }
-
-  #reported(
-    event: NodeEvent | { readonly type: "log"; readonly level: LogLevel; readonly message: string },
-  ): void {
-    const { node } = this.#parts;
-    if (event.type === "log") node.log(event.level, event.message);
-    else node.events.emit(event);
   }
 }
 

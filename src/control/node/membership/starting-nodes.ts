@@ -103,7 +103,7 @@ export class StartingNodes {
           !control.isRemoved(id),
       );
     if (isJoining || control.isAdmitting) return "a node is joining";
-    if (!this.#survey.hasSeeds) return null;
+    if (this.#survey.seeds.isEmpty) return null;
     if (!this.#isLooking && clock.nowMs() - this.#lookup.endedAtMs >= LOOKUP_PAUSE_MS) this.#lookUp();
     const { evidence, beganAtMs } = this.#lookup;
     return evidence ?? (this.#isLooking && clock.nowMs() - beganAtMs < LOOKUP_WAIT_MS ? false : null);

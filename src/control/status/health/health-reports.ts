@@ -125,7 +125,7 @@ const STALLED = "its disk does not confirm writes";
 
 interface WriteProbeDeps extends Pick<Member, "clock" | "lifecycle"> {
   readonly standing: StandingView;
-  readonly membership: { testWrite(): Promise<void> | null };
+  readonly membership: { readonly memory: { testWrite(): Promise<void> | null } };
 }
 
 /** Tests the log store with a write, because an idle node would not notice a stalled disk. At most one write is in progress. */
@@ -144,7 +144,7 @@ class WriteProbe {
     if (standing.storeFailure !== null) return "its log store has failed";
     if (standing.diskFull !== null && !standing.takesRemovals) return "its disk is full";
     if (clock.nowMs() < this.#validUntilMs) return this.#result;
-    const write = lifecycle.isEnding || standing.diskFull !== null ? null : membership.testWrite();
+    const write = lifecycle.isEnding || standing.diskFull !== null ? null : membership.memory.testWrite();
     if (write === null) return standing.diskStalled ? STALLED : null;
     const startedAtMs = clock.nowMs();
     this.#validUntilMs = Number.POSITIVE_INFINITY;

@@ -44,7 +44,7 @@ export class FoundingBallot {
   }
 
   /** Everybody who promised, this node first, the rest by id. */
-  voters(founder: MemberIdentity): MemberIdentity[] {
+  voters(founder: MemberIdentity): [MemberIdentity, ...MemberIdentity[]] {
     const others = [...this.#promises.values()].filter(({ nodeId }) => nodeId !== founder.nodeId);
     return [founder, ...others.sort((left, right) => (left.nodeId < right.nodeId ? -1 : 1))];
   }

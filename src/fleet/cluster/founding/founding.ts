@@ -8,7 +8,7 @@
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import { BACKOFF, backoffMs } from "../../../foundation/base/backoff.ts";
 import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
-import { type ClusterId, randomClusterId } from "../../../foundation/base/ids.ts";
+import type { ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import { type AcceptorState, FoundingAcceptor } from "./acceptor.ts";
@@ -22,109 +22,76 @@ import {
   type FoundingSender,
   type FoundingValue,
   isVoterOf,
+  newValue,
   versionOfMessage,
 } from "./messages.ts";
 import { FoundingProbes, isUnheard, isVacant, type ProbedAddress } from "./probes.ts";
 import { FoundingProposer } from "./proposer.ts";
 import { FoundingReports, NO_DATA_MEMBER, whyOnlyJoining } from "./reports.ts";
-import { SeedList, sameSeeds } from "./seed-list.ts";
-
-export { type AcceptorState, EMPTY_ACCEPTOR_STATE } from "./acceptor.ts";
-
-export type {
-  FoundingAction,
-  FoundingAnswer,
-  FoundingMessage,
-  FoundingOptions,
-  FoundingValue,
-} from "./messages.ts";
+import { addressesOf, type SeedList, sameSeeds } from "./seed-list.ts";
 
 /** Members met by gossip that are asked; one that has told of a cluster stays among them. */
 const MET_MAX = 8;
 /** Questions of one kind under way to one address. More are not asked: the driver ends every call in bounded time. */
 const OPEN_CALLS_MAX = 16;
+/** A founding that goes well is over before this: what it waits for meanwhile is not worth a line. */
+const QUIET_MS = 1_000;
 
 export interface FoundingStart {
   readonly self: MemberIdentity;
-  /** As configured, parsed. */
-  readonly seeds: readonly Address[];
-  /** The seeds come from providers: nothing is founded before {@link Founding.seedsListed}. */
-  readonly isProvided?: boolean;
+  /** The survey's list. {@link Founding.advance} must be called after it has changed. */
+  readonly seeds: SeedList;
   readonly options: FoundingOptions;
   readonly random: Random;
   readonly nowMs: number;
-  /** What this node promised before: it must not forget when the seeds change, nor over a restart with the same id. */
-  readonly acceptor?: AcceptorState;
+  /** The promises of an earlier process with the same id. */
+  readonly acceptor?: AcceptorState | undefined;
   /** Runs before any answer that depends on the state leaves. Must keep it or throw, or hold back answers and actions. */
   readonly onPersist?: (state: AcceptorState) => void;
-  /** This node belongs to a cluster since an earlier life: it founds nothing, joins nothing, and only answers. */
-  readonly settled?: boolean;
-  /** Asked before this node founds a cluster or votes for one, unless by force. Absent: it may, and a lone node founds at once. */
-  readonly mayFound?: () => boolean;
+  /** Asked before this node founds a cluster or votes for one, unless by force. */
+  readonly mayFound: () => boolean;
 }
 
 /** `probing` asks the seeds; `joining` waits for the driver's attempt; `settled` belongs to a cluster. */
 type Phase = "probing" | "joining" | "settled";
 
-interface OpenCall {
-  readonly at: string;
-  readonly type: FoundingMessage["type"];
-}
-
 export class Founding {
-  readonly #self: MemberIdentity;
   readonly #options: FoundingOptions;
   readonly #random: Random;
   readonly #seeds: SeedList;
   readonly #probes: FoundingProbes;
   /** Members of some cluster, met by gossip, at addresses that are no seeds': asked whether it is ours, never counted. */
   readonly #met: FoundingProbes;
+  /** The addresses that have spoken to this node. Each counts once, so that one which cannot be asked does not block a founding. */
+  readonly #speakers = new Set<string>();
   readonly #acceptor: FoundingAcceptor;
-  readonly #proposer: FoundingProposer;
-  readonly #reports: FoundingReports;
-  readonly #calls = new Map<number, OpenCall>();
+  readonly #reports = new FoundingReports((report) => this.#actions.push(report));
+  readonly #mayFound: () => boolean;
+  #self: MemberIdentity;
+  #sender: FoundingSender;
+  #proposer: FoundingProposer;
   #actions: FoundingAction[] = [];
   #phase: Phase = "probing";
-  #lastCallId = 0;
   /** An answer from this very process arrived once: the seed list names this node. */
   #named = false;
+  #quietUntilMs: number | null;
   #joinAtMs = Number.NEGATIVE_INFINITY;
   #joinsTried = 0;
   /** A decided value without this node among its voters: worth one attempt, after which the seeds are asked again. */
   #announced: FoundingValue | null = null;
-  readonly #mayFound: () => boolean;
-  /** Every provider has answered. */
-  #isListed: boolean;
 
-  constructor(start: FoundingStart) {
-    this.#self = start.self;
-    this.#options = start.options;
-    this.#random = start.random;
-    this.#seeds = new SeedList(start.seeds, start.isProvided === true ? start.options.bootstrapExpect : null);
-    this.#isListed = !this.#seeds.isProvided;
-    this.#probes = new FoundingProbes(start.random, start.nowMs);
-    this.#met = new FoundingProbes(start.random, start.nowMs);
-    this.#acceptor = new FoundingAcceptor(start.acceptor, start.onPersist);
-    this.#mayFound = (start.options.bootstrap === "force" ? undefined : start.mayFound) ?? (() => true);
-    this.#reports = new FoundingReports(start.nowMs, (report) => this.#actions.push(report));
-    this.#proposer = new FoundingProposer({
-      self: start.self,
-      sender: this.#sender,
-      seeds: this.#seeds,
-      probes: this.#probes,
-      acceptor: this.#acceptor,
-      options: start.options,
-      random: start.random,
-      ask: (at, message) => this.#ask(at, message),
-      onDecided: (value) => this.#learn(value),
-    });
-    if (start.settled === true) {
-      this.#settle();
-    } else if (this.#isAlone && this.#mayFound !== start.mayFound) {
-      this.#foundAlone();
-    } else {
-      this.#probes.setAddresses(this.#seeds.addresses, start.nowMs);
-    }
+  constructor({ self, seeds, options, random, nowMs, acceptor, onPersist, mayFound }: FoundingStart) {
+    this.#self = self;
+    this.#sender = { nodeId: self.nodeId, boot: self.boot, seeds: seeds.texts };
+    this.#options = options;
+    this.#random = random;
+    this.#seeds = seeds;
+    this.#probes = new FoundingProbes(random, nowMs);
+    this.#met = new FoundingProbes(random, nowMs);
+    this.#acceptor = new FoundingAcceptor(acceptor, onPersist);
+    this.#mayFound = mayFound;
+    this.#quietUntilMs = nowMs + QUIET_MS;
+    this.#proposer = this.#newProposer();
   }
 
   /** Nothing is left to do here unless `joinFailed` is called: this node founded, joined, or is being admitted. */
@@ -137,34 +104,22 @@ export class Founding {
     return this.#phase === "probing" && !this.#clusterKnown();
   }
 
-  /** The seed list, as founding messages carry it. */
-  get seedTexts(): readonly string[] {
-    return this.#seeds.texts;
-  }
-
-  /** For a successor of this object, made because the seeds changed. */
   get acceptorState(): AcceptorState {
     return this.#acceptor.state;
   }
 
-  /** The providers list `seeds` now. `isComplete`: each of them has answered at least once. */
-  seedsListed(seeds: readonly Address[], isComplete: boolean, nowMs: number): void {
-    if (this.#phase === "settled") return;
-    this.#seeds.replace(seeds);
-    this.#isListed = isComplete;
-    // With nobody to probe, no later step would report this.
-    if (seeds.length === 0)
-      this.#reports.waiting(`waiting: ${whyOnlyJoining(this.#seeds, this.#options, isComplete)}`);
-    this.#probes.setAddresses(this.#seeds.addresses, nowMs);
-    this.advance(nowMs);
+  /** Begins again, because this node's address or fixed seeds have changed. Its promises still bind it. */
+  restart(self: MemberIdentity, nowMs: number): void {
+    this.#self = self;
+    this.#sender = { ...this.#sender, seeds: this.#seeds.texts };
+    this.#named = false;
+    this.#probes.setAddresses([], nowMs);
+    this.#proposer = this.#newProposer();
   }
 
-  /** The addresses behind `seed` now. Until a name was looked up once, nothing is founded. */
-  seedsResolved(seed: Address, addresses: readonly Address[], nowMs: number): void {
-    this.#seeds.resolve(seed, addresses);
-    if (this.#phase === "settled") return;
-    this.#probes.setAddresses(this.#seeds.addresses, nowMs);
-    this.advance(nowMs);
+  /** This node belongs to a cluster: it founds nothing, joins nothing, and only answers. */
+  settle(): void {
+    this.#phase = "settled";
   }
 
   /**
@@ -172,17 +127,18 @@ export class Founding {
    * the cluster of these seeds lives: one that was given the same list is believed like a seed.
    */
   membersMet(addresses: readonly Address[], nowMs: number): void {
-    if (this.#phase === "settled") return;
-    const asked = new Map<string, Address>();
     // An address that has become a seed is answered as a seed, and would stay unheard here.
-    for (const each of this.#met.all)
-      if (each.heard !== null || (isUnheard(each) && this.#probes.get(each.text) === null))
-        asked.set(each.text, each.address);
-    for (const address of addresses) {
-      const text = formatAddress(address);
-      if (asked.size < MET_MAX && this.#probes.get(text) === null) asked.set(text, address);
-    }
-    this.#met.setAddresses(asked, nowMs);
+    const isNoSeed = (address: Address): boolean => this.#probes.get(formatAddress(address)) === null;
+    const kept = this.#met.all.filter(
+      (each) => each.heard !== null || (isUnheard(each) && isNoSeed(each.address)),
+    );
+    const added = addresses.filter(
+      (address) => isNoSeed(address) && !kept.some((each) => sameAddress(each.address, address)),
+    );
+    this.#met.setAddresses(
+      [...kept.map(({ address }) => address), ...added].slice(0, Math.max(MET_MAX, kept.length)),
+      nowMs,
+    );
   }
 
   /**
@@ -191,71 +147,60 @@ export class Founding {
    */
   spokenTo(from: Address, clusterId: ClusterId, nowMs: number): void {
     const text = formatAddress(from);
-    if (this.#phase === "settled" || this.#probes.get(text) !== null) return;
-    if (this.#met.get(text) === null && this.#met.size >= MET_MAX) return;
-    const each = this.#met.get(text) ?? this.#met.add(text, from, nowMs);
-    if (this.#foundsAlone && each.heard === null) {
-      each.heard = clusterId;
-      this.#reports.owned(from, clusterId);
-    }
-    this.#step(nowMs);
+    if (this.#phase === "settled" || this.#speakers.has(text) || this.#speakers.size >= MET_MAX) return;
+    this.#speakers.add(text);
+    const each = this.#met.add(from, nowMs);
+    if (!this.#foundsAlone || each.heard !== null) return;
+    each.heard = clusterId;
+    this.#reports.owned(from, clusterId);
   }
 
   /** To be called at {@link nextDeadlineMs} at the latest. */
   advance(nowMs: number): void {
     if (this.#phase !== "probing") return;
-    for (const probes of [this.#probes, this.#met])
-      for (const each of probes.takeDue(nowMs)) this.#ask(each, { type: "probe", from: this.#sender });
+    if (this.#sender.seeds !== this.#seeds.texts) this.restart(this.#self, nowMs);
+    if (this.#options.bootstrap !== "force") {
+      this.#probes.setAddresses(this.#seeds.entries.flatMap(addressesOf), nowMs);
+      for (const each of [...this.#probes.takeDue(nowMs), ...this.#met.takeDue(nowMs)])
+        this.#ask(each, { type: "probe", from: this.#sender });
+    } else this.#foundAlone();
     this.#step(nowMs);
   }
 
   nextDeadlineMs(): number {
     if (this.#phase !== "probing") return Number.POSITIVE_INFINITY;
-    const joinAtMs = this.#clusterKnown() ? this.#joinAtMs : Number.POSITIVE_INFINITY;
-    return Math.min(this.#probes.nextDueMs, this.#met.nextDueMs, this.#proposer.nextDeadlineMs, joinAtMs);
+    const ownMs = this.#clusterKnown() ? this.#joinAtMs : (this.#quietUntilMs ?? Number.POSITIVE_INFINITY);
+    return Math.min(this.#probes.nextDueMs, this.#met.nextDueMs, this.#proposer.nextDeadlineMs, ownMs);
   }
 
   /**
    * `self`: the connection led to this very process. `speaks`: the newest cluster version that this program and the one that answers
    * speak.
    */
-  onAnswer(callId: number, answer: FoundingAnswer, self: boolean, nowMs: number, speaks: number): void {
-    const at = this.#endCall(callId);
-    if (at === null || this.#phase === "settled") return;
-    at.speaks = speaks;
-    if (this.#met.get(at.text) === at) {
-      this.#met.answered(at, answer, self, nowMs);
-      const isOurs =
-        this.#foundsAlone || sameSeeds(answer.from.seeds, this.#seeds.texts) || this.#isSeedOf(answer.from);
-      if (answer.type === "cluster" && isOurs) this.#heardOfCluster(at, answer);
-      this.#step(nowMs);
-      return;
-    }
+  onAnswer(at: ProbedAddress, answer: FoundingAnswer, self: boolean, nowMs: number, speaks: number): void {
+    const probes = this.#endCall(at);
+    if (probes === null) return;
     const { boot } = answer.from.identity;
-    const ourselves = self || boot === this.#self.boot;
-    this.#probes.answered(at, answer, ourselves, nowMs);
-    this.#reports.reachable(this.#seeds.seedsBehind(at.text));
-    if (ourselves) {
-      this.#named = true;
-    } else {
-      this.#probes.noticed(boot, nowMs);
+    at.speaks = speaks;
+    probes.answered(at, answer, self || boot === this.#self.boot, nowMs);
+    if (probes === this.#met) {
+      if (answer.type === "cluster" && this.#isOurs(answer)) this.#heardOfCluster(at, answer);
+    } else if (at.self) this.#named = true;
+    else {
+      probes.noticed(boot, nowMs);
       if (answer.type === "cluster") this.#heardOfCluster(at, answer);
       if (this.#phase === "probing") this.#proposer.onAnswer(at, answer, nowMs, speaks);
     }
+    this.#reportSeeds(at);
     this.#step(nowMs);
   }
 
-  onFailure(callId: number, reason: string, nowMs: number): void {
-    const at = this.#endCall(callId);
-    if (at === null || this.#phase === "settled") return;
+  onFailure(at: ProbedAddress, reason: string, nowMs: number): void {
+    if (this.#endCall(at) === null) return;
     at.failure = reason;
     // A member without data may be all that was left of its cluster.
     if (at.from?.identity.weight === 0 && isVacant(at)) at.heard = null;
-    if (this.#met.get(at.text) === at) return;
-    for (const seed of this.#seeds.seedsBehind(at.text)) {
-      const failures = this.#seeds.addressesOf(seed).map((text) => this.#probes.get(text)?.failure ?? null);
-      if (failures.every((failure) => failure !== null)) this.#reports.unreachable(seed, reason);
-    }
+    this.#reportSeeds(at);
     this.#step(nowMs);
   }
 
@@ -274,7 +219,7 @@ export class Founding {
     const from = { identity: this.#self, seeds: this.#seeds.texts, mayFound };
     const { decided } = this.#acceptor.state;
     if (clusterId !== null) {
-      this.#settle();
+      this.settle();
       const value = decided?.clusterId === clusterId ? readableBy(speaks, decided) : null;
       return { type: "cluster", from, clusterId, member: true, value };
     }
@@ -303,8 +248,18 @@ export class Founding {
     return actions;
   }
 
-  get #sender(): FoundingSender {
-    return { nodeId: this.#self.nodeId, boot: this.#self.boot, seeds: this.#seeds.texts };
+  #newProposer(): FoundingProposer {
+    return new FoundingProposer({
+      self: this.#self,
+      sender: this.#sender,
+      seeds: this.#seeds,
+      probes: this.#probes,
+      acceptor: this.#acceptor,
+      options: this.#options,
+      random: this.#random,
+      ask: (at, message) => this.#ask(at, message),
+      onDecided: (value) => this.#learn(value),
+    });
   }
 
   #answer(message: FoundingMessage, from: FoundingResponder, nowMs: number, speaks: number): FoundingAnswer {
@@ -341,37 +296,29 @@ export class Founding {
   /** All that can follow from what is known now. */
   #step(nowMs: number): void {
     if (this.#phase !== "probing") return;
-    if (this.#clusterKnown()) {
-      this.#proposer.stop();
-      this.#enter(nowMs);
-      return;
-    }
-    if (this.#met.isWaiting) return;
-    if ((this.#isAlone || this.#mayPropose) && !this.#mayFound()) {
-      this.#proposer.stop();
-      return;
-    }
-    if (this.#isAlone) {
-      this.#foundAlone();
-      return;
-    }
-    if (this.#mayPropose) {
-      this.#proposer.step(nowMs);
-      if (this.#clusterKnown()) {
-        this.#enter(nowMs);
-        return;
-      }
-      this.#reports.mismatches(this.#proposer.mismatches(nowMs), this.#seeds.texts);
-    }
-    this.#reports.waitingAt(nowMs, () => this.#obstacle(nowMs));
+    if (nowMs >= (this.#quietUntilMs ?? nowMs)) this.#quietUntilMs = null;
+    if (!this.#clusterKnown() && !this.#met.all.some(isUnheard)) this.#propose(nowMs);
+    if (!this.#clusterKnown()) return;
+    this.#proposer.stop();
+    this.#enter(nowMs);
   }
 
-  /** Nobody has to be asked; unless this node has accepted a value once, which may be decided elsewhere. */
-  get #isAlone(): boolean {
-    const { bootstrap } = this.#options;
-    const { accepted, decided } = this.#acceptor.state;
-    if (bootstrap !== "auto") return bootstrap === "force";
-    return this.#seeds.isEmpty && (accepted === null || decided !== null);
+  #propose(nowMs: number): void {
+    const isAuto = this.#options.bootstrap === "auto";
+    // A value that this node has accepted may be decided elsewhere.
+    const isAlone = isAuto && this.#seeds.isEmpty && this.#acceptor.state.accepted === null;
+    const isFounder = isAlone || (isAuto && this.#named);
+    if (isFounder && !this.#mayFound()) this.#proposer.stop();
+    else if (isAlone) this.#foundAlone();
+    else {
+      if (isFounder) this.#proposer.step(nowMs);
+      if (this.#clusterKnown()) return;
+      if (isFounder) this.#reports.mismatches(this.#proposer.mismatches(nowMs), this.#seeds.texts);
+      const onlyJoining =
+        this.#self.weight === 0 ? NO_DATA_MEMBER : whyOnlyJoining(this.#seeds, this.#options);
+      const obstacle = isFounder ? this.#proposer.obstacle(nowMs) : onlyJoining;
+      if (obstacle !== null && this.#quietUntilMs === null) this.#reports.waiting(`waiting: ${obstacle}`);
+    }
   }
 
   /** No other process has a say in what this one founds. */
@@ -380,61 +327,45 @@ export class Founding {
     return this.#named && Math.max(this.#seeds.slotCount, this.#options.bootstrapExpect) === 1;
   }
 
-  /** A node of weight 0 takes no part in a ballot, so its seeds may differ from those of the founders that list it. */
-  #isSeedOf({ seeds }: FoundingResponder): boolean {
-    if (this.#self.weight > 0) return false;
+  /** Whether the cluster of a member that is no seed is that of this node's seeds. Addresses are used again by other fleets. */
+  #isOurs({ from: { seeds }, clusterId }: Extract<FoundingAnswer, { type: "cluster" }>): boolean {
+    if (this.#foundsAlone || sameSeeds(seeds, this.#seeds.texts)) return true;
+    if (this.#witnesses().some(({ heard }) => heard === clusterId)) return true;
+    // A node of weight 0 takes no part in a ballot, so its seeds may differ from those of the founders that list it.
     const own = [formatAddress(this.#self.address), ...this.#seeds.texts];
-    return seeds.some((seed) => own.includes(seed));
+    return this.#self.weight === 0 && seeds.some((seed) => own.includes(seed));
   }
 
-  get #mayPropose(): boolean {
-    return this.#options.bootstrap === "auto" && this.#named && this.#isListed;
-  }
-
-  #obstacle(nowMs: number): string | null {
-    if (this.#mayPropose && !this.#seeds.isEmpty) return this.#proposer.obstacle(nowMs);
-    if (this.#self.weight === 0) return NO_DATA_MEMBER;
-    return whyOnlyJoining(this.#seeds, this.#options, this.#isListed);
+  /** Returns the addresses that have reported this node's cluster, the seeds first. */
+  #witnesses(): readonly ProbedAddress[] {
+    return [...this.#probes.all, ...this.#met.all].filter(({ heard }) => heard !== null);
   }
 
   #clusterKnown(): boolean {
-    if (this.#acceptor.state.decided !== null || this.#announced !== null) return true;
-    for (const probes of [this.#probes, this.#met])
-      for (const { heard } of probes.all) if (heard !== null) return true;
-    return false;
+    return this.#acceptor.state.decided !== null || this.#announced !== null || this.#witnesses().length > 0;
   }
 
   /** Founds when the decided value names this node, else joins, one candidate after the other. */
   #enter(nowMs: number): void {
     const { decided } = this.#acceptor.state;
     if (decided !== null) {
-      this.#settle();
+      this.settle();
       this.#actions.push({ type: "found", value: decided });
       return;
     }
     if (nowMs < this.#joinAtMs) return;
-    const candidates = this.#joinCandidates();
-    const chosen = candidates[this.#joinsTried % candidates.length];
-    if (chosen === undefined) {
+    const candidates = [...this.#witnesses(), ...(this.#announced?.voters ?? [])].filter(
+      ({ address }) => !sameAddress(address, this.#self.address),
+    );
+    const { address } = candidates[this.#joinsTried % candidates.length] ?? {};
+    if (address === undefined) {
       this.#announced = null;
       this.#joinAtMs = nowMs + BACKOFF.cluster.firstMs;
       return;
     }
     this.#joinsTried++;
     this.#phase = "joining";
-    this.#actions.push({ type: "join", ...chosen });
-  }
-
-  #joinCandidates(): { address: Address; clusterId: ClusterId }[] {
-    const found = new Map<string, { address: Address; clusterId: ClusterId }>();
-    const add = (address: Address, clusterId: ClusterId): void => {
-      found.set(formatAddress(address), { address, clusterId });
-    };
-    for (const probes of [this.#probes, this.#met])
-      for (const { address, heard } of probes.all) if (heard !== null) add(address, heard);
-    const announced = this.#announced;
-    if (announced !== null) for (const { address } of announced.voters) add(address, announced.clusterId);
-    return [...found.values()].filter(({ address }) => !sameAddress(address, this.#self.address));
+    this.#actions.push({ type: "join", address });
   }
 
   #heardOfCluster(at: ProbedAddress, answer: Extract<FoundingAnswer, { type: "cluster" }>): void {
@@ -452,49 +383,31 @@ export class Founding {
     else this.#announced = value;
   }
 
+  /** Decides on a cluster of this node alone, unless an earlier process with its id has decided another one. */
   #foundAlone(): void {
-    const { clusterId, voters } = { clusterId: randomClusterId(this.#random), voters: [this.#self] };
-    const { shardCount, replicationFactor, speaks: clusterVersion, keyHash, restores } = this.#options;
-    const founder = this.#self.nodeId;
-    const value = {
-      clusterId,
-      founder,
-      voters,
-      shardCount,
-      replicationFactor,
-      clusterVersion,
-      ...(keyHash === undefined ? {} : { keyHash }),
-      ...(restores ? { restores } : {}),
-    };
-    this.#acceptor.decide(value);
-    this.#settle();
-    // What an earlier life has decided stands.
-    this.#actions.push({ type: "found", value: this.#acceptor.state.decided ?? value });
+    this.#acceptor.decide(newValue(this.#options, this.#random, [this.#self]));
   }
 
-  #settle(): void {
-    this.#phase = "settled";
-    this.#proposer.stop();
-    this.#probes.setAddresses(new Map(), 0);
-    this.#met.setAddresses(new Map(), 0);
-    this.#calls.clear();
+  /** Reports the seeds that `at` stands for, if it has responded or all their addresses have failed. */
+  #reportSeeds(at: ProbedAddress): void {
+    for (const entry of this.#seeds.entries) {
+      const all = addressesOf(entry).map((address) => this.#probes.get(formatAddress(address)));
+      if (all.includes(at) && (at.failure === null || all.every((each) => each?.failure != null)))
+        this.#reports.reached(entry.seed, at.failure);
+    }
   }
 
-  #ask(at: ProbedAddress, message: FoundingMessage): void {
-    if (at.openCalls >= OPEN_CALLS_MAX) return;
-    at.openCalls++;
-    const id = ++this.#lastCallId;
-    this.#calls.set(id, { at: at.text, type: message.type });
-    this.#actions.push({ type: "call", id, to: at.address, message, needs: versionOfMessage(message) });
+  #ask(to: ProbedAddress, message: FoundingMessage): void {
+    if (to.openCalls >= OPEN_CALLS_MAX) return;
+    to.openCalls++;
+    this.#actions.push({ type: "call", to, message, needs: versionOfMessage(message) });
   }
 
-  #endCall(callId: number): ProbedAddress | null {
-    const call = this.#calls.get(callId);
-    if (call === undefined) return null;
-    this.#calls.delete(callId);
-    const at = this.#probes.get(call.at) ?? this.#met.get(call.at);
-    if (at !== null) at.openCalls = Math.max(0, at.openCalls - 1);
-    return at;
+  /** Returns the table that still has `at`, or null if the result of its call no longer matters. */
+  #endCall(at: ProbedAddress): FoundingProbes | null {
+    at.openCalls--;
+    if (this.#phase === "settled") return null;
+    return [this.#probes, this.#met].find((probes) => probes.get(at.text) === at) ?? null;
   }
 }
 

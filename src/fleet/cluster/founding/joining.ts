@@ -8,23 +8,18 @@ import { CLUSTER_VERSION_FIRST } from "../../../foundation/base/cluster-version.
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
-import type { KeyHashName } from "../../../foundation/base/slots.ts";
+import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import { defineCall } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { ClusterMap, MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import type { AddressSurvey } from "../seeds/address-survey.ts";
+import type { AcceptorState } from "./acceptor.ts";
 import { FOUNDING_ANSWER, FOUNDING_MESSAGE } from "./codec.ts";
-import {
-  type AcceptorState,
-  Founding,
-  type FoundingAction,
-  type FoundingMessage,
-  type FoundingOptions,
-} from "./founding.ts";
+import { Founding } from "./founding.ts";
 import type { Listening } from "./listening.ts";
-import type { FoundingAnswer, FoundingSender } from "./messages.ts";
+import type { FoundingAction, FoundingAnswer, FoundingMessage, FoundingSender } from "./messages.ts";
 import { NO_DATA_MEMBER } from "./reports.ts";
 import { sameSeeds } from "./seed-list.ts";
 
@@ -36,22 +31,10 @@ const FOUNDING = defineCall("cluster.founding", {
   isRepeatable: true,
 });
 
-export type JoiningReport =
-  | { readonly type: "seed-unreachable" | "seed-reachable"; readonly seed: Address; readonly reason: string }
-  | { readonly type: "log"; readonly level: "info" | "warn"; readonly message: string };
-
 export interface JoiningParts {
   readonly identity: () => MemberIdentity;
   readonly survey: AddressSurvey;
-  readonly options: {
-    readonly bootstrap: FoundingOptions["bootstrap"];
-    readonly bootstrapExpect: number;
-    readonly foundingDelayMs: number;
-    readonly shards: number;
-    readonly keyHash: KeyHashName;
-    readonly restoreFrom?: string;
-    readonly replicationFactor: number;
-  };
+  readonly options: NodeOptions;
   /** The newest cluster version that this program speaks. */
   readonly speaks: number;
   readonly clock: Clock;
@@ -62,13 +45,13 @@ export interface JoiningParts {
   readonly random: Random;
   readonly calls: Rpc;
   readonly control: ControlPlane;
-  /** What an earlier life of this node promised; null: nothing. */
-  readonly acceptor: AcceptorState | null;
+  /** @see FoundingStart.acceptor */
+  readonly acceptor: AcceptorState | undefined;
   /** Resolves once a promise outlives this process; until then nobody is told of it. null in memory mode: at once. */
   readonly keepPromise: ((state: AcceptorState) => Promise<void>) | null;
   /** Members of some cluster that gossip has met, alive: the way in when no seed is of use any more. Asked again each time. */
   readonly members: () => readonly Address[];
-  readonly onReport: (report: JoiningReport) => void;
+  readonly onReport: (report: Extract<FoundingAction, { type: "report" }>) => void;
   /** Rejects if this node must not join through `address`. */
   readonly checkCluster: (address: Address) => Promise<void>;
   /** Throws if this node must not enter the cluster whose `map` it has received from `address`. */
@@ -82,42 +65,48 @@ export interface JoiningParts {
   readonly onRefusedForEver: (address: Address) => void;
 }
 
-/** A member of a cluster that spoke to this address. */
-interface Speaker {
-  readonly from: Address;
-  readonly clusterId: ClusterId;
-}
-
-/** More are of no use: one that answers is enough. */
-const SPEAKERS_MAX = 8;
-
 export class Joining {
   readonly #parts: JoiningParts;
-  /** By address, the first ones. */
-  readonly #speakers = new Map<string, Speaker>();
-  /** null before the start: until then this node does not know what it will say of itself. */
-  #founding: Founding | null = null;
+  readonly #founding: Founding;
+  /** Until the start this node does not know what it will say of itself, and only records who speaks to it. */
+  #isRunning = false;
   #timer: Timer | null = null;
-  #joining = false;
-  #membersTried = 0;
   /** The processes that have passed `checkFounder`. */
   readonly #founders = new Set<BootNonce>();
   /** The newest promise that is not kept durably yet, and with it all before. */
   #keeping: Promise<void> | null = null;
-  #closed = false;
   #waitingFor = "this node has not started yet";
 
   constructor(parts: JoiningParts) {
+    const { survey, options, listening, mayFound } = parts;
+    const { bootstrap, bootstrapExpect, foundingDelayMs, shards, replicationFactor, keyHash } = options;
+    const self = founderOf(parts.identity());
+    const onlyJoins =
+      self.weight === 0 || (survey.seeds.isProvided && bootstrap === "auto" && bootstrapExpect === 0);
     this.#parts = parts;
-    parts.survey.onSeeds = (isByProviders) => (isByProviders ? this.#listed() : this.#renew());
-    parts.survey.onResolved = (seed, addresses) => {
-      this.#founding?.seedsResolved(seed, addresses, parts.clock.nowMs());
-      this.drive();
-    };
+    this.#founding = new Founding({
+      self,
+      seeds: survey.seeds,
+      options: {
+        bootstrap: onlyJoins ? "never" : bootstrap,
+        bootstrapExpect,
+        foundingDelayMs,
+        shardCount: shards === "auto" ? options.shardsMin : shards,
+        replicationFactor,
+        speaks: parts.speaks,
+        ...(keyHash === "crc16" ? { keyHash } : {}),
+        ...(options.restoreFrom ? { restores: true } : {}),
+      },
+      random: parts.random,
+      nowMs: parts.clock.nowMs(),
+      acceptor: parts.acceptor,
+      mayFound: () => listening.isOver && mayFound(),
+      onPersist: (state) => this.#keep(state),
+    });
+    survey.onChange = () => this.drive();
     parts.calls.handle(FOUNDING, (message, from, _timeoutMs, _login, speaks) => {
-      const { listening } = parts;
       const isStranger = parts.control.clusterId === null && message.from.boot !== parts.identity().boot;
-      if (isStranger) parts.survey.askedBy(message.from.seeds);
+      if (isStranger) survey.askedBy(message.from.seeds);
       const isBallot = message.type === "prepare" || message.type === "accept";
       const checked = message.type === "prepare" ? this.#checkFounder(from.address, message.from) : null;
       // Whoever has a say in a founding has listened, too.
@@ -125,7 +114,7 @@ export class Joining {
         ? Promise.all([checked, listening.over]).then(() => this.#answer(message, speaks))
         : this.#answer(message, speaks);
     });
-    void parts.listening.over.then(() => this.drive());
+    void listening.over.then(() => this.drive());
   }
 
   /** What stands between this node and a cluster, for people. */
@@ -138,94 +127,42 @@ export class Joining {
 
   /** This node runs, and knows of no cluster. */
   get isSeeking(): boolean {
-    return !this.#closed && this.#parts.control.clusterId === null && this.#founding?.isSeeking === true;
+    return this.#isRunning && this.#parts.control.clusterId === null && this.#founding.isSeeking;
   }
 
   /** A member of `clusterId` speaks to this address, though this node has no cluster. @see Founding.spokenTo */
   spokenTo(from: Address, clusterId: ClusterId): void {
-    if (this.#parts.control.clusterId !== null || this.#closed) return;
-    const key = formatAddress(from);
-    if (this.#speakers.has(key) || this.#speakers.size >= SPEAKERS_MAX) return;
-    this.#speakers.set(key, { from, clusterId });
-    this.#founding?.spokenTo(from, clusterId, this.#parts.clock.nowMs());
+    this.#founding.spokenTo(from, clusterId, this.#parts.clock.nowMs());
     this.drive();
   }
 
   start(): void {
     this.#waitingFor = "this node is checking whether an existing cluster expects a member at its address";
-    this.#founding = this.#newFounding();
-    this.#parts.survey.start(this.#parts.control.clusterId === null ? "fast" : "slow");
-    this.drive();
+    this.#isRunning = true;
+    this.moved();
   }
 
   /** This node has another address: it says so to whoever asks, and the names of the seeds are looked up now. */
   moved(): void {
-    if (this.#founding === null || this.#closed) return;
-    this.#parts.survey.start(this.#parts.control.clusterId === null ? "fast" : "slow");
-    this.#renew();
+    const { survey, control, identity, clock } = this.#parts;
+    if (!this.#isRunning) return;
+    this.#founding.restart(founderOf(identity()), clock.nowMs());
+    survey.start(control.clusterId === null ? "fast" : "slow");
+    this.drive();
   }
 
   close(): void {
-    this.#closed = true;
+    this.#isRunning = false;
     this.#timer?.cancel();
-  }
-
-  /** Begins again with the present seeds and address, unless this node belongs to a cluster already. */
-  #renew(): void {
-    if (this.#parts.control.clusterId !== null || this.#founding === null) return;
-    this.#founding = this.#newFounding();
-    this.drive();
-  }
-
-  #listed(): void {
-    const { survey, clock } = this.#parts;
-    this.#founding?.seedsListed(survey.seeds, survey.poller?.isComplete !== false, clock.nowMs());
-    this.drive();
   }
 
   #answer(message: FoundingMessage, speaks: number): FoundingAnswer | Promise<FoundingAnswer> {
     const { control, clock } = this.#parts;
-    if (this.#founding === null || this.#closed)
+    if (!this.#isRunning)
       throw new CremaError("CREMA_NOT_READY", "this node is starting or closed", { retryable: true });
     const answer = this.#founding.handle(message, control.clusterId, clock.nowMs(), speaks);
     this.drive();
     return this.#keeping === null ? answer : this.#keeping.then(() => answer);
-  }
-
-  #newFounding(): Founding {
-    const { identity, options, speaks, random, clock, survey, listening, mayFound } = this.#parts;
-    const { bootstrap, bootstrapExpect, foundingDelayMs, shards, replicationFactor, keyHash } = options;
-    const isProvided = survey.poller !== null;
-    // All founders must build the same map, so this node leaves out the fields that founding messages do not carry.
-    const { nodeId, boot, address, name, zone, weight, respPort, httpPort } = identity();
-    const onlyJoins = weight === 0 || (isProvided && bootstrap === "auto" && bootstrapExpect === 0);
-    const acceptor = this.#founding?.acceptorState ?? this.#parts.acceptor;
-    const founding = new Founding({
-      self: { nodeId, boot, address, name, zone, weight, respPort, httpPort },
-      seeds: survey.seeds,
-      isProvided,
-      options: {
-        bootstrap: onlyJoins ? "never" : bootstrap,
-        bootstrapExpect,
-        foundingDelayMs,
-        shardCount: shards,
-        replicationFactor,
-        speaks,
-        ...(keyHash === "crc16" ? { keyHash } : {}),
-        ...(options.restoreFrom ? { restores: true } : {}),
-      },
-      random: random.fork(),
-      nowMs: clock.nowMs(),
-      settled: this.#parts.control.clusterId !== null,
-      mayFound: () => listening.isOver && mayFound(),
-      onPersist: (state) => this.#keep(state),
-      // What was promised under the old list of seeds, or in an earlier life, still binds.
-      ...(acceptor === null ? {} : { acceptor }),
-    });
-    if (survey.poller?.isComplete === true) founding.seedsListed(survey.seeds, true, clock.nowMs());
-    for (const { from, clusterId } of this.#speakers.values())
-      founding.spokenTo(from, clusterId, clock.nowMs());
-    return founding;
   }
 
   #keep(state: AcceptorState): void {
@@ -240,61 +177,54 @@ export class Joining {
 
   /** Takes the next steps. It must be called when the result of `mayFound` may have changed. */
   drive(): void {
+    const { clock, control, members } = this.#parts;
     const founding = this.#founding;
-    if (this.#closed || founding === null) return;
-    if (!founding.done) founding.membersMet(this.#parts.members(), this.#parts.clock.nowMs());
-    founding.advance(this.#parts.clock.nowMs());
+    if (!this.#isRunning) return;
+    if (control.clusterId !== null) founding.settle();
+    if (!founding.done) founding.membersMet(members(), clock.nowMs());
+    founding.advance(clock.nowMs());
     const actions = founding.takeActions();
     // What follows from a promise waits for it: our own counts in our own ballot.
-    if (this.#keeping === null) this.#actAll(founding, actions);
-    else if (actions.length > 0) void this.#keeping.then(() => this.#actAll(founding, actions));
-    this.#arm();
-  }
-
-  /** `founding` has asked for `actions`, and gets the answers to its calls even if it has been replaced since. */
-  #actAll(founding: Founding, actions: readonly FoundingAction[]): void {
-    for (const action of actions) if (!this.#closed) this.#act(founding, action);
-  }
-
-  #arm(): void {
+    if (this.#keeping === null) this.#act(actions);
+    else if (actions.length > 0) void this.#keeping.then(() => this.#act(actions));
     this.#timer?.cancel();
-    this.#timer = null;
-    const atMs = this.#founding?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY;
-    if (this.#closed || !Number.isFinite(atMs)) return;
-    const delayMs = Math.max(1, atMs - this.#parts.clock.nowMs());
-    this.#timer = this.#parts.clock.setTimer(delayMs, () => this.drive());
+    const delayMs = Math.max(1, founding.nextDeadlineMs() - clock.nowMs());
+    if (this.#isRunning && Number.isFinite(delayMs))
+      this.#timer = clock.setTimer(delayMs, () => this.drive());
   }
 
-  #act(founding: Founding, action: FoundingAction): void {
-    switch (action.type) {
-      case "call":
-        this.#call(founding, action);
-        return;
-      case "found":
-        this.#found(action.value);
-        return;
-      case "join":
-        void this.#join(action.address);
-        return;
-      case "report":
-        this.#report(action);
+  #act(actions: readonly FoundingAction[]): void {
+    const { control, onReport } = this.#parts;
+    for (const action of actions) {
+      if (!this.#isRunning || control.clusterId !== null) return;
+      if (action.type === "call") this.#call(action);
+      else if (action.type === "join") void this.#join(action.address);
+      else if (action.type === "report") {
+        this.#waitingFor = action.message;
+        onReport(action);
+      } else {
+        const { clusterId, voters } = action.value;
+        const message = `founding cluster ${clusterId} with ${voters.length === 1 ? "this node alone" : `${voters.length} nodes`}`;
+        this.#act([{ type: "report", level: "info", message }]);
+        control.found(action.value);
+      }
     }
   }
 
-  #call(founding: Founding, { id, to, message, needs }: Extract<FoundingAction, { type: "call" }>): void {
+  #call({ to, message, needs }: Extract<FoundingAction, { type: "call" }>): void {
     const { calls, clock } = this.#parts;
     const failed = (error: unknown): void => {
-      founding.onFailure(id, error instanceof Error ? error.message : String(error), clock.nowMs());
+      this.#founding.onFailure(to, error instanceof Error ? error.message : String(error), clock.nowMs());
       this.drive();
     };
-    calls.callAddress(to, FOUNDING, message, { needs }).then(({ value, self, speaks }) => {
+    calls.callAddress(to.address, FOUNDING, message, { needs }).then(({ value, self, speaks }) => {
       const answered = (): void => {
-        founding.onAnswer(id, value, self, clock.nowMs(), speaks);
+        this.#founding.onAnswer(to, value, self, clock.nowMs(), speaks);
         this.drive();
       };
       const { identity, seeds, mayFound } = value.from;
       const checked =
-        value.type === "none" && mayFound ? this.#checkFounder(to, { ...identity, seeds }) : null;
+        value.type === "none" && mayFound ? this.#checkFounder(to.address, { ...identity, seeds }) : null;
       if (checked === null) answered();
       else checked.then(answered, failed);
     }, failed);
@@ -308,73 +238,38 @@ export class Joining {
     address: Address,
     { boot, seeds }: Pick<FoundingSender, "boot" | "seeds">,
   ): Promise<void> | null {
-    const { checkFounder, identity } = this.#parts;
-    const founding = this.#founding;
+    const { checkFounder, identity, survey } = this.#parts;
     if (checkFounder === null || boot === identity().boot || this.#founders.has(boot)) return null;
-    if (!this.isSeeking || founding?.acceptorState.promised !== null) return null;
-    if (!sameSeeds(seeds, founding.seedTexts)) return null;
+    if (!this.isSeeking || this.#founding.acceptorState.promised !== null) return null;
+    if (!sameSeeds(seeds, survey.seeds.texts)) return null;
     return checkFounder(address).then(() => void this.#founders.add(boot));
   }
 
-  #found(value: Parameters<ControlPlane["found"]>[0]): void {
-    // A change of address or seeds replaces `#founding`, while a decision or a join of the former one may still be under way.
-    if (this.#parts.control.clusterId !== null) return;
-    const alone = value.voters.length === 1;
-    this.#report({
-      type: "report",
-      level: "info",
-      message: `founding cluster ${value.clusterId} with ${alone ? "this node alone" : `${value.voters.length} nodes`}`,
-    });
-    this.#parts.control.found(value);
-  }
-
   async #join(address: Address): Promise<void> {
-    if (this.#joining || this.#closed) return;
-    this.#joining = true;
+    const { checkCluster, checkMap, clock, control, onRefusedForEver } = this.#parts;
     try {
-      await this.#joinThrough(address);
+      await checkCluster(address);
+      await control.join(address, (map) => checkMap(map, address));
     } catch (error) {
-      if (error instanceof CremaError && error.code === "CREMA_REMOVED")
-        this.#parts.onRefusedForEver(address);
-      const reason = error instanceof CremaError || error instanceof Error ? error.message : String(error);
-      this.#waitingFor = `joining through ${formatAddress(address)}: ${reason}`;
-      await this.#joinThroughMember();
-      if (this.#parts.control.clusterId === null)
-        this.#founding?.joinFailed(reason, this.#parts.clock.nowMs());
-    } finally {
-      this.#joining = false;
-      this.drive();
-    }
-  }
-
-  /**
-   * A seed that told of its cluster may be gone for good before it could take this node in. Whom gossip met through it can do so,
-   * too. One of them is tried each time the seed was of no use; only then, for then nothing is founded meanwhile.
-   */
-  async #joinThroughMember(): Promise<void> {
-    const members = this.#parts.members();
-    const address = members[this.#membersTried++ % Math.max(1, members.length)];
-    if (address === undefined || this.#closed || this.#parts.control.clusterId !== null) return;
-    try {
-      await this.#joinThrough(address);
-    } catch (error) {
+      if (error instanceof CremaError && error.code === "CREMA_REMOVED") onRefusedForEver(address);
       const reason = error instanceof Error ? error.message : String(error);
       this.#waitingFor = `joining through ${formatAddress(address)}: ${reason}`;
+      if (control.clusterId === null) this.#founding.joinFailed(reason, clock.nowMs());
     }
+    this.drive();
   }
+}
 
-  async #joinThrough(address: Address): Promise<void> {
-    const { checkCluster, checkMap, control } = this.#parts;
-    await checkCluster(address);
-    await control.join(address, (map) => checkMap(map, address));
-  }
-
-  #report(report: Extract<FoundingAction, { type: "report" }>): void {
-    this.#waitingFor = report.message;
-    const { code, seed, level, message } = report;
-    if ((code === "seed-unreachable" || code === "seed-reachable") && seed !== undefined) {
-      this.#parts.onReport({ type: code, seed, reason: message });
-    }
-    this.#parts.onReport({ type: "log", level, message });
-  }
+/** All founders must build the same map, so a founder leaves out the fields that founding messages do not carry. */
+function founderOf({
+  nodeId,
+  boot,
+  address,
+  name,
+  zone,
+  weight,
+  respPort,
+  httpPort,
+}: MemberIdentity): MemberIdentity {
+  return { nodeId, boot, address, name, zone, weight, respPort, httpPort };
 }

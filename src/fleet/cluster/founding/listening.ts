@@ -10,41 +10,24 @@ import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 const TURNS = 5;
 
 export class Listening {
+  isOver = false;
   /** Resolves when the moment is over; never when this is closed before. */
   readonly over: Promise<void>;
-  readonly #clock: Clock;
-  readonly #turnMs: number;
-  #turnsLeft: number;
   #timer: Timer | null = null;
-  #resolve: () => void = () => {};
 
   /** Begins at once. 0: there is nothing to listen for. */
   constructor(clock: Clock, durationMs: number) {
-    this.#clock = clock;
-    this.#turnMs = durationMs / TURNS;
-    this.#turnsLeft = durationMs > 0 ? TURNS : 0;
     this.over = new Promise((resolve) => {
-      this.#resolve = resolve;
+      const listen = (turnsLeft: number): void => {
+        this.isOver = turnsLeft === 0;
+        if (this.isOver) resolve();
+        else this.#timer = clock.setTimer(durationMs / TURNS, () => listen(turnsLeft - 1));
+      };
+      listen(durationMs > 0 ? TURNS : 0);
     });
-    this.#next();
-  }
-
-  get isOver(): boolean {
-    return this.#turnsLeft === 0;
   }
 
   close(): void {
     this.#timer?.cancel();
-  }
-
-  #next(): void {
-    if (this.#turnsLeft === 0) {
-      this.#resolve();
-      return;
-    }
-    this.#timer = this.#clock.setTimer(this.#turnMs, () => {
-      this.#turnsLeft--;
-      this.#next();
-    });
   }
 }

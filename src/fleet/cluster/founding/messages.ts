@@ -4,8 +4,15 @@
  */
 import type { Address } from "../../../foundation/base/address.ts";
 import { CLUSTER_VERSION_FIRST, CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
-import type { BootNonce, ClusterId, NodeId } from "../../../foundation/base/ids.ts";
+import {
+  type BootNonce,
+  type ClusterId,
+  type NodeId,
+  randomClusterId,
+} from "../../../foundation/base/ids.ts";
+import type { Random } from "../../../foundation/base/random.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
+import type { ProbedAddress } from "./probes.ts";
 
 /** The number of one attempt. Ordered by round, then by node: no two proposers share one. @see Paxos Made Simple §2.2 */
 export interface Ballot {
@@ -98,20 +105,19 @@ export type FoundingAnswer =
     };
 
 /**
- * What the driver is to do. `call`: ask and report `onAnswer` or `onFailure` with the id. `found`: start the system
+ * What the driver is to do. `call`: ask and report `onAnswer` or `onFailure`. `found`: start the system
  * group with exactly these voters; this node is one of them. `join`: have this node admitted. `report`: for people.
  */
 export type FoundingAction =
   | {
       readonly type: "call";
-      readonly id: number;
-      readonly to: Address;
+      readonly to: ProbedAddress;
       readonly message: FoundingMessage;
       /** The cluster version that a program must speak to be asked. */
       readonly needs: number;
     }
   | { readonly type: "found"; readonly value: FoundingValue }
-  | { readonly type: "join"; readonly address: Address; readonly clusterId: ClusterId }
+  | { readonly type: "join"; readonly address: Address }
   | {
       readonly type: "report";
       readonly level: "info" | "warn";
@@ -120,20 +126,25 @@ export type FoundingAction =
       readonly message: string;
     };
 
-export interface FoundingOptions {
+export interface FoundingOptions
+  extends Pick<FoundingValue, "shardCount" | "keyHash" | "restores" | "replicationFactor"> {
   readonly bootstrap: "auto" | "never" | "force";
   /** Found only once this many seeds answer; 0 = a majority of the seed list. */
   readonly bootstrapExpect: number;
   /** How long a seed must be silent before it is left out, in milliseconds. */
   readonly foundingDelayMs: number;
-  readonly shardCount: number;
-  /** Absent: xxhash64. */
-  readonly keyHash?: "crc16";
-  /** The cluster serves nothing until it has restored a backup. */
-  readonly restores?: true;
-  readonly replicationFactor: number;
   /** The newest cluster version that this program speaks. */
   readonly speaks: number;
+}
+
+/** Returns a new cluster of `voters`, the first of which is its founder. */
+export function newValue(
+  { bootstrap: _, bootstrapExpect: __, foundingDelayMs: ___, speaks, ...shape }: FoundingOptions,
+  random: Random,
+  voters: readonly [MemberIdentity, ...MemberIdentity[]],
+  clusterVersion: number = speaks,
+): FoundingValue {
+  return { clusterId: randomClusterId(random), founder: voters[0].nodeId, voters, clusterVersion, ...shape };
 }
 
 /** Below, equal to or above zero, as `left` is below, equal to or above `right`. */

@@ -2,7 +2,7 @@
  * What is known of each seed address: who answered there last and when, and when to ask again.
  * Asking is quick while things change and slows down while nothing does; any newcomer makes it quick again.
  */
-import type { Address } from "../../../foundation/base/address.ts";
+import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
@@ -51,12 +51,8 @@ export class FoundingProbes {
     this.#newsAtMs = nowMs;
   }
 
-  get all(): IterableIterator<ProbedAddress> {
-    return this.#byText.values();
-  }
-
-  get size(): number {
-    return this.#byText.size;
+  get all(): readonly ProbedAddress[] {
+    return [...this.#byText.values()];
   }
 
   get(text: string): ProbedAddress | null {
@@ -64,16 +60,16 @@ export class FoundingProbes {
   }
 
   /** Exactly these addresses are to be probed from now on. */
-  setAddresses(addresses: ReadonlyMap<string, Address>, nowMs: number): void {
-    for (const text of this.#byText.keys()) if (!addresses.has(text)) this.#byText.delete(text);
-    for (const [text, address] of addresses) {
-      if (!this.#byText.has(text)) this.add(text, address, nowMs);
-    }
+  setAddresses(addresses: readonly Address[], nowMs: number): void {
+    const texts = new Set(addresses.map(formatAddress));
+    for (const text of this.#byText.keys()) if (!texts.has(text)) this.#byText.delete(text);
+    for (const address of addresses) this.add(address, nowMs);
   }
 
-  /** One more, to be asked at once. */
-  add(text: string, address: Address, nowMs: number): ProbedAddress {
-    const added: ProbedAddress = {
+  /** Returns the entry of `address`. A new one is asked at once. */
+  add(address: Address, nowMs: number): ProbedAddress {
+    const text = formatAddress(address);
+    const added: ProbedAddress = this.#byText.get(text) ?? {
       text,
       address,
       sinceMs: nowMs,
@@ -89,12 +85,6 @@ export class FoundingProbes {
     };
     this.#byText.set(text, added);
     return added;
-  }
-
-  /** Somebody has not answered the first question yet, which may still come or fail. */
-  get isWaiting(): boolean {
-    for (const each of this.#byText.values()) if (isUnheard(each)) return true;
-    return false;
   }
 
   /** Addresses to be asked now; one with an open call is left until that ends. */
@@ -153,9 +143,7 @@ export class FoundingProbes {
 
   /** Returns an address at which an unsupported release has answered not long ago. */
   unsupported(nowMs: number): ProbedAddress | undefined {
-    return [...this.#byText.values()].find(
-      (each) => each.speaks < CLUSTER_VERSION_MIN && isFresh(each, nowMs),
-    );
+    return this.all.find((each) => each.speaks < CLUSTER_VERSION_MIN && isFresh(each, nowMs));
   }
 
   /** For how long nothing was heard from `text`, in milliseconds. */

@@ -12,7 +12,6 @@
 import { formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import { assert } from "../../../foundation/base/assert.ts";
 import { backoffMs } from "../../../foundation/base/backoff.ts";
-import { randomClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { unsupportedRelease } from "../../../network/transport/handshake.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
@@ -28,8 +27,10 @@ import {
   type FoundingResponder,
   type FoundingSender,
   type FoundingValue,
+  newValue,
 } from "./messages.ts";
 import { type FoundingProbes, isVacant, type ProbedAddress } from "./probes.ts";
+import { NOT_LISTED } from "./reports.ts";
 import { type SeedList, sameSeeds } from "./seed-list.ts";
 
 /** A ballot that lacks a majority this long is given up. */
@@ -101,7 +102,7 @@ export class FoundingProposer {
   obstacle(nowMs: number): string | null {
     const { seeds, probes, options, acceptor } = this.#parts;
     if (this.#deadValue !== null) return this.#deadValue;
-    if (!seeds.isResolved) return "the seed names have not been resolved yet";
+    if (!seeds.isResolved) return NOT_LISTED;
     const old = probes.unsupported(nowMs);
     if (old !== undefined) return unsupportedRelease(old.address, old.speaks).message;
     const founders = this.#founders(nowMs);
@@ -284,18 +285,7 @@ export class FoundingProposer {
   #choose(ballot: FoundingBallot, nowMs: number): FoundingValue | null {
     const { self, options, random } = this.#parts;
     const bound = ballot.boundValue;
-    if (bound === null) {
-      return {
-        clusterId: randomClusterId(random),
-        founder: self.nodeId,
-        voters: ballot.voters(self),
-        shardCount: options.shardCount,
-        replicationFactor: options.replicationFactor,
-        clusterVersion: ballot.clusterVersion,
-        ...(options.keyHash === undefined ? {} : { keyHash: options.keyHash }),
-        ...(options.restores ? { restores: true } : {}),
-      };
-    }
+    if (bound === null) return newValue(options, random, ballot.voters(self), ballot.clusterVersion);
     const living = this.#founders(nowMs).map(({ identity }) => identity);
     const gone = bound.voters.filter((voter) =>
       living.some(({ address, nodeId }) => sameAddress(address, voter.address) && nodeId !== voter.nodeId),

@@ -6,67 +6,40 @@ import type { ClusterId } from "../../../foundation/base/ids.ts";
 import type { FoundingAction, FoundingOptions, FoundingResponder } from "./messages.ts";
 import type { SeedList } from "./seed-list.ts";
 
-/** A founding that goes well is over before this: what it waits for meanwhile is not worth a line. */
-const QUIET_MS = 1_000;
+type Report = Extract<FoundingAction, { type: "report" }>;
 
 export class FoundingReports {
-  readonly #emit: (report: FoundingAction) => void;
-  readonly #startedMs: number;
-  readonly #unreachable = new Set<string>();
-  #waiting: string | null = null;
-  #mismatch = "";
-  #owner: ClusterId | null = null;
+  readonly #emit: (report: Report) => void;
+  /** The state that was last reported for each topic. A topic without an entry has nothing to report. */
+  readonly #states = new Map<string, string>();
 
-  constructor(nowMs: number, emit: (report: FoundingAction) => void) {
+  constructor(emit: (report: Report) => void) {
     this.#emit = emit;
-    this.#startedMs = nowMs;
   }
 
-  /** No address behind `seed` answers. */
-  unreachable(seed: Address, reason: string): void {
-    const text = formatAddress(seed);
-    if (this.#unreachable.has(text)) return;
-    this.#unreachable.add(text);
-    const message = `seed ${text} cannot be reached: ${reason}`;
-    this.#emit({ type: "report", level: "warn", code: "seed-unreachable", seed, message });
-  }
-
-  reachable(seeds: readonly Address[]): void {
-    for (const seed of seeds) {
-      const text = formatAddress(seed);
-      if (!this.#unreachable.delete(text)) continue;
-      this.#emit({
-        type: "report",
-        level: "info",
-        code: "seed-reachable",
+  /** Reports why no address behind `seed` answers, or with null that one does. */
+  reached(seed: Address, failure: string | null): void {
+    const topic = `seed ${formatAddress(seed)}`;
+    if (failure === null)
+      this.#report(topic, "", "info", `${topic} is reachable`, { code: "seed-reachable", seed });
+    else
+      this.#report(topic, "down", "warn", `${topic} cannot be reached: ${failure}`, {
+        code: "seed-unreachable",
         seed,
-        message: `seed ${text} is reachable`,
       });
-    }
   }
 
   /** The address of this node belongs to a cluster, as the member at `from` says. */
   owned(from: Address, clusterId: ClusterId): void {
-    if (this.#owner === clusterId) return;
-    this.#owner = clusterId;
     const message =
       `cluster ${clusterId} expects a member at this address, according to ${formatAddress(from)}: ` +
       "joining it instead of founding a new cluster (use --bootstrap force to override)";
-    this.#emit({ type: "report", level: "info", message });
+    this.#report("owner", clusterId, "info", message, {});
   }
 
   /** What stands between this node and a cluster. */
   waiting(message: string): void {
-    if (message === this.#waiting) return;
-    this.#waiting = message;
-    this.#emit({ type: "report", level: "info", code: "waiting", message });
-  }
-
-  /** As {@link waiting}, but quiet while a founding may simply be under way. */
-  waitingAt(nowMs: number, obstacle: () => string | null): void {
-    if (nowMs - this.#startedMs < QUIET_MS) return;
-    const message = obstacle();
-    if (message !== null) this.waiting(`waiting: ${message}`);
+    this.#report("waiting", message, "info", message, { code: "waiting" });
   }
 
   /** Nodes at seed addresses that would found by another list than `own`. */
@@ -75,28 +48,36 @@ export class FoundingReports {
       ({ identity, seeds }) => `${formatAddress(identity.address)} has [${seeds.join(", ")}]`,
     );
     const text = lists.sort().join("; ");
-    if (text === this.#mismatch) return;
-    this.#mismatch = text;
-    if (text === "") {
-      this.#emit({ type: "report", level: "info", message: "all seeds now have the same seed list" });
-      return;
-    }
     const message =
       "CREMA_SEED_MISMATCH: cannot found a cluster while seed lists differ: this node " +
       `has [${own.join(", ")}], ${text}. Give every founding node the same list`;
-    this.#emit({ type: "report", level: "warn", code: "seed-mismatch", message });
+    if (text === "") this.#report("lists", text, "info", "all seeds now have the same seed list", {});
+    else this.#report("lists", text, "warn", message, { code: "seed-mismatch" });
+  }
+
+  #report(
+    topic: string,
+    state: string,
+    level: Report["level"],
+    message: string,
+    more: Partial<Report>,
+  ): void {
+    if (state === (this.#states.get(topic) ?? "")) return;
+    this.#states.set(topic, state);
+    this.#emit({ ...more, type: "report", level, message });
   }
 }
 
 /** What a node of weight 0 waits for while it knows no cluster. */
 export const NO_DATA_MEMBER =
   "no member that holds data is known, and a node of weight 0 founds no cluster: start a node with a weight above 0";
+export const NOT_LISTED = "not every seed provider or name has answered yet";
 
-/** Why a node proposes no founding. `isListed`: all its providers have answered. */
-export function whyOnlyJoining(seeds: SeedList, options: FoundingOptions, isListed: boolean): string {
+/** Why a node proposes no founding. */
+export function whyOnlyJoining(seeds: SeedList, options: FoundingOptions): string {
   const none = "no seed belongs to a cluster";
   if (seeds.isEmpty) return "this node may only join a cluster, and has no seeds";
-  if (!isListed) return "not every seed provider has answered yet";
+  if (!seeds.isResolved) return NOT_LISTED;
   if (seeds.isProvided && options.bootstrapExpect === 0)
     return `${none}, and founding one from a seed provider needs --bootstrap-expect`;
   if (options.bootstrap === "never") return `${none}, and this node may only join one`;

@@ -2,17 +2,15 @@
  * The configured seeds and the addresses behind them. The list decides how many processes may have a say in a founding,
  * so it is counted conservatively: never fewer slots than there can be processes.
  */
-import { type Address, formatAddress } from "../../../foundation/base/address.ts";
+import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import type { BootNonce } from "../../../foundation/base/ids.ts";
 
 interface ConfiguredSeed {
   readonly seed: Address;
-  readonly text: string;
-  /** By text, the seed itself until its name was resolved. */
-  addresses: ReadonlyMap<string, Address>;
+  /** The addresses that a lookup has found last. It is null before the first lookup of a name, and empty if none has succeeded. */
+  found: readonly Address[] | null;
   /** How many processes it can stand for: never shrinks, so that a name that loses records cannot shrink a majority. */
   slots: number;
-  resolved: boolean;
 }
 
 /** Tells which process answered at an address (by its text), or null. */
@@ -24,77 +22,61 @@ export type ProcessAt = (address: string) => BootNonce | null;
  */
 export class SeedList {
   /** Lower case, sorted, without duplicates: equal for equal lists, however they were written down. */
-  readonly texts: readonly string[];
+  texts: readonly string[];
   /** The list comes from providers: it changes, and differs between nodes. @see docs/decisions/0006-cluster-founding.md */
   readonly isProvided: boolean;
-  #seeds: readonly ConfiguredSeed[] = [];
+  #entries: readonly ConfiguredSeed[] = [];
+  #isComplete = false;
 
   /** `expected`: for a list from providers, the nodes needed to found. Such nodes compare this number instead of their lists. */
   constructor(seeds: readonly Address[], expected: number | null = null) {
     this.isProvided = expected !== null;
-    this.replace(seeds);
-    this.texts = this.isProvided
-      ? [`a provider with --bootstrap-expect ${expected}`]
-      : this.#seeds.map(({ text }) => text).sort();
+    this.texts = [`a provider with --bootstrap-expect ${expected}`];
+    this.replace(seeds, !this.isProvided);
   }
 
-  /** Takes a new list from the providers. What is known of the seeds that stay is kept. */
-  replace(seeds: readonly Address[]): void {
-    const before = new Map(this.#seeds.map((each) => [each.text, each]));
+  /** Takes a new list, and keeps what is known of the seeds that stay. `isComplete` says that every provider has answered. */
+  replace(seeds: readonly Address[], isComplete: boolean): void {
+    const before = new Map(this.#entries.map((each) => [formatAddress(each.seed), each]));
     const after = new Map<string, ConfiguredSeed>();
     for (const { host, port } of seeds) {
       const seed = { host: host.toLowerCase(), port };
       const text = formatAddress(seed);
-      const resolved = isIpAddress(seed.host);
-      after.set(
-        text,
-        before.get(text) ?? { seed, text, addresses: new Map([[text, seed]]), slots: 1, resolved },
-      );
+      after.set(text, before.get(text) ?? { seed, found: isIpAddress(host) ? [seed] : null, slots: 1 });
     }
-    this.#seeds = [...after.values()];
+    this.#entries = [...after.values()];
+    this.#isComplete = isComplete;
+    if (!this.isProvided) this.texts = [...after.keys()].sort();
+  }
+
+  get entries(): readonly Readonly<ConfiguredSeed>[] {
+    return this.#entries;
   }
 
   /** The node was given no seeds. A provider that lists nobody yet is still a seed. */
   get isEmpty(): boolean {
-    return this.#seeds.length === 0 && !this.isProvided;
+    return this.#entries.length === 0 && !this.isProvided;
   }
 
   /** Processes that may have a say: a majority of this number founds. */
   get slotCount(): number {
-    return this.#seeds.reduce((sum, { slots }) => sum + slots, 0);
+    return this.#entries.reduce((sum, { slots }) => sum + slots, 0);
   }
 
-  /** Every name was looked up at least once. Before that the slots are not known. */
+  /** Every provider has answered, and every name was looked up at least once. Before that the slots are not known. */
   get isResolved(): boolean {
-    return this.#seeds.every(({ resolved }) => resolved);
+    return this.#isComplete && this.#entries.every(({ found }) => found !== null);
   }
 
-  /** Distinct addresses behind all seeds, by text. */
-  get addresses(): ReadonlyMap<string, Address> {
-    const all = new Map<string, Address>();
-    for (const { addresses } of this.#seeds) for (const [text, address] of addresses) all.set(text, address);
-    return all;
-  }
-
-  /** What a look-up of `seed` found now. Nothing found keeps what was known. */
+  /** Records what a lookup of `seed` has found. A lookup that finds nothing keeps what was known. */
   resolve(seed: Address, addresses: readonly Address[]): void {
-    const text = formatAddress({ host: seed.host.toLowerCase(), port: seed.port });
-    const known = this.#seeds.find((each) => each.text === text);
+    const known = this.#entries.find((each) => sameAddress(each.seed, seed));
     if (known === undefined) return;
-    known.resolved = true;
-    if (addresses.length === 0) return;
-    known.addresses = new Map(addresses.map((address) => [formatAddress(address), address]));
-    known.slots = Math.max(known.slots, machinesAmong([...known.addresses.values()]));
-  }
-
-  /** The seeds that `address` stands for. */
-  seedsBehind(address: string): Address[] {
-    return this.#seeds.filter(({ addresses }) => addresses.has(address)).map(({ seed }) => seed);
-  }
-
-  /** Addresses of `seed`, by text. */
-  addressesOf(seed: Address): readonly string[] {
-    return [...(this.#seeds.find((each) => each.seed === seed)?.addresses.keys() ?? [])];
+    known.found = addresses.length > 0 ? addresses : (known.found ?? []);
+    // An IPv4 and an IPv6 address may be one machine.
+    const texts = [...new Set(known.found.map(formatAddress))];
+    const familySix = texts.filter((text) => text.startsWith("[")).length;
+    known.slots = Math.max(known.slots, familySix, texts.length - familySix);
   }
 
   /**
@@ -102,20 +84,17 @@ export class SeedList {
    * nor as many processes as it has slots have answered.
    */
   unanswered(processAt: ProcessAt): string[] {
-    const open: string[] = [];
-    for (const { addresses, slots } of this.#seeds) {
-      const silent = [...addresses.keys()].filter((text) => processAt(text) === null);
-      const answered = new Set([...addresses.keys()].map(processAt).filter((boot) => boot !== null));
-      if (silent.length > 0 && answered.size < slots) open.push(...silent);
-    }
-    return open;
+    return this.#entries.flatMap((entry) => {
+      const texts = addressesOf(entry).map(formatAddress);
+      const answered = new Set(texts.map(processAt).filter((boot) => boot !== null));
+      return answered.size < entry.slots ? texts.filter((text) => processAt(text) === null) : [];
+    });
   }
 }
 
-/** Counts the machines behind the distinct addresses of one name. An IPv4 and an IPv6 address may be one machine. */
-export function machinesAmong(addresses: readonly Address[]): number {
-  const familySix = addresses.filter(({ host }) => host.includes(":")).length;
-  return Math.max(familySix, addresses.length - familySix);
+/** Returns the addresses behind a seed. A name that has led nowhere stands for itself. */
+export function addressesOf({ seed, found }: Readonly<ConfiguredSeed>): readonly Address[] {
+  return found === null || found.length === 0 ? [seed] : found;
 }
 
 /** Whether two normalised lists are equal. */

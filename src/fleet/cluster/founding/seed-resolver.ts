@@ -1,5 +1,5 @@
 /**
- * What the seeds stand for, seen from this node. A look-up that fails takes nothing away: the last answer stays.
+ * What the seeds stand for, seen from this node.
  *
  * And a node must recognise its own name. Debian, Ubuntu and cloud-init write `127.0.1.1 <own name>` into the hosts file, so the name
  * that leads the others to this node leads this node to an address where nobody listens. It would take itself for a stranger to its
@@ -8,7 +8,6 @@
 
 import {
   type Address,
-  formatAddress,
   isLoopbackHost,
   isWildcardHost,
   sameAddress,
@@ -17,7 +16,7 @@ import type { Machine } from "../../../foundation/ports/machine.ts";
 import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { probe } from "../seeds/address-probe.ts";
-import { isIpAddress, SeedList, sameSeeds } from "./seed-list.ts";
+import { isIpAddress, type SeedList, sameSeeds } from "./seed-list.ts";
 
 /** On the machine itself an answer takes no time. */
 const ANSWER_WITHIN_MS = 1_000;
@@ -30,13 +29,11 @@ export interface SeedResolverParts {
   readonly bound: Address;
   /** What it tells others to dial. */
   readonly advertised: () => Address;
-  readonly seeds: () => readonly Address[];
+  readonly seeds: SeedList;
 }
 
 export class SeedResolver implements Resolver {
   readonly #parts: SeedResolverParts;
-  /** The last answer for each seed, by its text. */
-  readonly #known = new Map<string, readonly Address[]>();
   /** One of the seeds leads here. */
   #isAsked = false;
   /** It is known which. */
@@ -64,27 +61,16 @@ export class SeedResolver implements Resolver {
    */
   askedBy(theirs: readonly string[]): boolean {
     if (this.#isFound || this.#judging > 0) return false;
-    const seeds = this.#parts.seeds();
-    this.#isAsked ||= sameSeeds(theirs, new SeedList(seeds).texts);
+    const { texts, entries } = this.#parts.seeds;
+    this.#isAsked ||= sameSeeds(theirs, texts);
     return (
-      this.#isAsked && seeds.some((seed) => this.#mayBeOwn(seed) && this.#leadsAstray(this.#knownOf(seed)))
+      this.#isAsked &&
+      entries.some(({ seed, found }) => this.#mayBeOwn(seed) && this.#leadsAstray(found ?? []))
     );
   }
 
-  /** Forgets the answers for seeds that a provider no longer lists. */
-  prune(): void {
-    const listed = new Set(this.#parts.seeds().map(formatAddress));
-    for (const text of this.#known.keys()) if (!listed.has(text)) this.#known.delete(text);
-  }
-
-  async #lookUp(seed: Address): Promise<readonly Address[]> {
-    const found = await this.#parts.resolver.resolve(seed).catch(() => []);
-    if (found.length > 0) this.#known.set(formatAddress(seed), found);
-    return this.#knownOf(seed);
-  }
-
-  #knownOf(seed: Address): readonly Address[] {
-    return this.#known.get(formatAddress(seed)) ?? [];
+  #lookUp(seed: Address): Promise<readonly Address[]> {
+    return this.#parts.resolver.resolve(seed).catch(() => []);
   }
 
   #mayBeOwn({ host, port }: Address): boolean {
@@ -126,9 +112,9 @@ export class SeedResolver implements Resolver {
 
   /** No other name of the list leads to a place of this machine where nobody answers. */
   async #isOnlyDeserted(seed: Address): Promise<boolean> {
-    const others = this.#parts.seeds().filter((other) => !sameAddress(other, seed) && this.#mayBeOwn(other));
     const doubtful = await Promise.all(
-      others.map(async (other) => {
+      this.#parts.seeds.entries.map(async ({ seed: other }) => {
+        if (sameAddress(other, seed) || !this.#mayBeOwn(other)) return false;
         const found = await this.#lookUp(other);
         return found.length === 0 || (this.#leadsAstray(found) && (await this.#isDeserted(found)));
       }),

@@ -7,7 +7,7 @@
 
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
-import { isIpAddress, machinesAmong } from "../founding/seed-list.ts";
+import { addressesOf, isIpAddress, SeedList } from "../founding/seed-list.ts";
 import { SeedResolver, type SeedResolverParts } from "../founding/seed-resolver.ts";
 import { type AddressFinding, probe } from "./address-probe.ts";
 import { SeedPoller, type SeedPollerDeps } from "./seed-poller.ts";
@@ -30,6 +30,7 @@ export interface AddressSurveyDeps
   extends Omit<SeedResolverParts, "seeds">,
     Omit<SeedPollerDeps, "onChange"> {
   readonly fixedSeeds: readonly Address[];
+  readonly bootstrapExpect: number;
 }
 
 /** The seeds of one node, the addresses behind them, and what runs there. */
@@ -37,57 +38,43 @@ export class AddressSurvey {
   /** null: this node has no seed providers. */
   readonly poller: SeedPoller | null;
   /** The fixed seeds, and those that the providers list. */
-  seeds: readonly Address[];
-  /** Called when `seeds` has changed, by the providers or by {@link addSeeds}. */
-  onSeeds: (isByProviders: boolean) => void = () => {};
-  onResolved: (seed: Address, addresses: readonly Address[]) => void = () => {};
+  readonly seeds: SeedList;
+  /** Called when `seeds`, or the addresses behind one of them, may have changed. */
+  onChange: () => void = () => {};
   /** Called when all seeds have been looked up. `initial` holds the addresses of the fixed seeds that are new since the last call. */
   onAllResolved: (addresses: readonly Address[], initial: readonly Address[]) => void = () => {};
   readonly #deps: AddressSurveyDeps;
   readonly #resolver: SeedResolver;
-  readonly #behind = new WeakMap<Address, readonly Address[]>();
   readonly #entries = new Map<string, SurveyEntry>();
   #fixedSeeds: readonly Address[];
   /** The seeds that the last call of `onAllResolved` covered. */
-  #resolvedSeeds: readonly Address[] = [];
+  #reported: SeedList["entries"] = [];
   #timer: Timer | null = null;
   #isClosed = false;
 
   constructor(deps: AddressSurveyDeps) {
     this.#deps = deps;
     this.#fixedSeeds = deps.fixedSeeds;
-    this.seeds = deps.fixedSeeds;
-    this.#resolver = new SeedResolver({ ...deps, seeds: () => this.seeds });
+    this.seeds = new SeedList(deps.fixedSeeds, deps.providers.length > 0 ? deps.bootstrapExpect : null);
+    this.#resolver = new SeedResolver({ ...deps, seeds: this.seeds });
     const onChange = (): void => this.#setSeeds(this.#fixedSeeds);
     this.poller =
       deps.providers.length === 0 ? null : new SeedPoller({ ...deps, random: deps.random.fork(), onChange });
   }
 
-  get hasSeeds(): boolean {
-    return this.seeds.length > 0 || this.poller !== null;
-  }
-
-  /** The addresses behind the seeds. A name that has led nowhere stands for itself, and one that is being looked up is left out. */
+  /** The addresses behind the seeds, except the names that are being looked up. */
   get addresses(): readonly Address[] {
-    return this.seeds.flatMap((seed) => {
-      const found = isIpAddress(seed.host) ? [seed] : this.#behind.get(seed);
-      return found?.length === 0 ? seed : (found ?? []);
-    });
-  }
-
-  /** Whether every provider has answered, and every name has been looked up. */
-  get isListed(): boolean {
-    const isResolved = this.seeds.every((seed) => isIpAddress(seed.host) || this.#behind.has(seed));
-    return isResolved && this.poller?.isComplete !== false;
+    return this.seeds.entries.filter(({ found }) => found !== null).flatMap(addressesOf);
   }
 
   /** The seed that may lead to machines which it does not show yet, or null: a provider, the only name, or a name of several machines. */
   get groupSeed(): string | null {
-    const isOnly = new Set(this.seeds.map(formatAddress)).size === 1;
-    const name = this.seeds
-      .filter(({ host }) => !isIpAddress(host) && host !== "localhost")
-      .find((seed) => isOnly || machinesAmong(this.#behind.get(seed) ?? []) > 1);
-    return this.#deps.providers[0]?.name ?? (name === undefined ? null : formatAddress(name));
+    const { entries } = this.seeds;
+    const name = entries.find(
+      ({ seed: { host }, slots }) =>
+        !isIpAddress(host) && host !== "localhost" && (entries.length === 1 || slots > 1),
+    );
+    return this.#deps.providers[0]?.name ?? (name === undefined ? null : formatAddress(name.seed));
   }
 
   /** Announces this node's address to the providers, and looks the names up now and periodically. */
@@ -99,7 +86,7 @@ export class AddressSurvey {
 
   /** Adds fixed seeds, and returns a function that withdraws them. */
   addSeeds(seeds: readonly Address[]): () => void {
-    const added = seeds.filter((seed) => !this.seeds.some((known) => sameAddress(known, seed)));
+    const added = seeds.filter((seed) => !this.#fixedSeeds.some((known) => sameAddress(known, seed)));
     if (added.length === 0) return () => {};
     this.#setSeeds([...this.#fixedSeeds, ...added]);
     return () => this.#setSeeds(this.#fixedSeeds.filter((seed) => !added.includes(seed)));
@@ -146,40 +133,41 @@ export class AddressSurvey {
 
   #setSeeds(fixedSeeds: readonly Address[]): void {
     if (this.#isClosed) return;
-    const isByProviders = fixedSeeds === this.#fixedSeeds;
     this.#fixedSeeds = fixedSeeds;
-    this.seeds = [...fixedSeeds, ...(this.poller?.addresses ?? [])];
-    this.#resolver.prune();
+    this.seeds.replace([...fixedSeeds, ...(this.poller?.addresses ?? [])], this.poller?.isComplete ?? true);
     this.#resolvePeriodically();
-    this.onSeeds(isByProviders);
+    this.onChange();
   }
 
   #resolvePeriodically(): void {
     this.#timer?.cancel();
-    if (this.#isClosed || !this.hasSeeds) return;
+    if (this.#isClosed || this.seeds.isEmpty) return;
     this.#timer = this.#deps.clock.setTimer(RESOLVE_MS, () => this.#resolvePeriodically());
     void this.#resolveAll();
   }
 
   /** Looks up each name separately, so that a slow one delays no other. */
   async #resolveAll(): Promise<void> {
-    const { seeds } = this;
-    const found = await Promise.all(
-      seeds.map(async (seed) => {
+    const { entries } = this.seeds;
+    await Promise.all(
+      entries.map(async ({ seed }) => {
         // A provider may list hundreds of addresses, which stand for themselves.
-        if (this.poller !== null && isIpAddress(seed.host)) return [seed];
-        const addresses = await this.#resolver.resolve(seed);
-        this.#behind.set(seed, addresses);
-        if (!this.#isClosed) this.onResolved(seed, addresses);
-        return addresses;
+        if (this.poller !== null && isIpAddress(seed.host)) return;
+        this.seeds.resolve(seed, await this.#resolver.resolve(seed));
+        if (!this.#isClosed) this.onChange();
       }),
     );
-    // A slow lookup must not bring back an older list.
-    if (this.#isClosed || seeds !== this.seeds) return;
-    const initial = this.#fixedSeeds
-      .filter((seed) => !this.#resolvedSeeds.includes(seed))
-      .flatMap((seed) => found[seeds.indexOf(seed)] ?? []);
-    this.#resolvedSeeds = seeds;
-    this.onAllResolved(found.flat(), initial);
+    // A list that has been replaced meanwhile is reported by its own lookup.
+    if (this.#isClosed || entries !== this.seeds.entries) return;
+    const initial = entries.filter(
+      (each) =>
+        !this.#reported.includes(each) &&
+        !this.poller?.addresses.some((listed) => sameAddress(listed, each.seed)),
+    );
+    this.#reported = entries;
+    this.onAllResolved(
+      entries.flatMap(({ found }) => found ?? []),
+      initial.flatMap(({ found }) => found ?? []),
+    );
   }
 }

@@ -10,7 +10,7 @@ import type {
   FoundingAnswer,
   FoundingMessage,
   FoundingValue,
-} from "../../../../src/fleet/cluster/founding/founding.ts";
+} from "../../../../src/fleet/cluster/founding/messages.ts";
 import { CLUSTER_VERSION_MAX } from "../../../../src/foundation/base/cluster-version.ts";
 import { clusterId } from "../../../../src/foundation/base/ids.ts";
 import { WireError } from "../../../../src/foundation/encoding/wire-error.ts";

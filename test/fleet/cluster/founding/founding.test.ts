@@ -1,11 +1,9 @@
 // @tier main-compute
 import { describe, expect, it } from "vitest";
 import { FoundingBallot } from "../../../../src/fleet/cluster/founding/ballot.ts";
-import {
-  Founding,
-  type FoundingAnswer,
-  type FoundingValue,
-} from "../../../../src/fleet/cluster/founding/founding.ts";
+import { Founding } from "../../../../src/fleet/cluster/founding/founding.ts";
+import type { FoundingAnswer, FoundingValue } from "../../../../src/fleet/cluster/founding/messages.ts";
+import { SeedList } from "../../../../src/fleet/cluster/founding/seed-list.ts";
 import { CLUSTER_VERSION_MAX } from "../../../../src/foundation/base/cluster-version.ts";
 import { bootNonce, clusterId } from "../../../../src/foundation/base/ids.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
@@ -364,7 +362,7 @@ describe("seed lists", () => {
     const world = new FoundingWorld(1, { seed: 16 });
     const alias = { host: "10.9.9.9", port: 7946 };
     const process = world.start(0, { seeds: [addressOf(0), alias] });
-    process.founding.seedsResolved(alias, [addressOf(0)], world.nowMs);
+    process.seeds.resolve(alias, [addressOf(0)]);
     world.runFor(60_000);
     expect(process.founded).toBeNull();
   });
@@ -380,15 +378,14 @@ describe("a name among the seeds", () => {
     world.runFor(10_000);
     expect(process.questions).toContain("probe");
     expect(process.founded).toBeNull();
-    process.founding.seedsResolved(self, [addressOf(0)], world.nowMs);
+    process.seeds.resolve(self, [addressOf(0)]);
     world.drive(process);
     expect(world.runUntil(settled(world, 1), 1_500)).toBe(true);
   });
 
   it("with three addresses counts three, so that one of them alone founds nothing", () => {
     const world = new FoundingWorld(3, { seed: 18 });
-    const resolve = (process: Process): void =>
-      process.founding.seedsResolved(name, world.seeds, world.nowMs);
+    const resolve = (process: Process): void => process.seeds.resolve(name, world.seeds);
     resolve(world.start(0, { seeds: [name] }));
     world.runFor(600_000);
     expect(world.founded.size).toBe(0);
@@ -402,7 +399,7 @@ describe("a name among the seeds", () => {
   it("with an address of each family counts one", () => {
     const world = new FoundingWorld(1, { seed: 19 });
     const process = world.start(0, { seeds: [name] });
-    process.founding.seedsResolved(name, [{ host: "::1", port: 7946 }, addressOf(0)], world.nowMs);
+    process.seeds.resolve(name, [{ host: "::1", port: 7946 }, addressOf(0)]);
     world.drive(process);
     expect(world.runUntil(settled(world, 1), 100)).toBe(true);
   });
@@ -433,7 +430,14 @@ describe("the acceptor", () => {
     clusterVersion: CLUSTER_VERSION_MAX,
   };
   const ballot = (round: number) => ({ round, nodeId: identityOf(2).nodeId });
-  const start = { self: identityOf(1), seeds, options, random: new Random(1, 1), nowMs: 0 };
+  const start = {
+    self: identityOf(1),
+    seeds: new SeedList(seeds),
+    options,
+    random: new Random(1, 1),
+    nowMs: 0,
+    mayFound: () => true,
+  };
 
   it("keeps its promise, also in a successor made from its state", () => {
     const states: unknown[] = [];
@@ -522,10 +526,10 @@ describe("the acceptor", () => {
     for (const bootstrap of ["auto", "force"] as const) {
       const founding = new Founding({
         ...start,
-        seeds: [],
+        seeds: new SeedList([]),
         options: { ...start.options, bootstrap },
-        settled: true,
       });
+      founding.settle();
       founding.advance(10_000);
       expect(founding.takeActions()).toEqual([]);
       expect(founding.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY);
@@ -534,14 +538,15 @@ describe("the acceptor", () => {
 
   it("does not found alone when it has accepted what may be decided elsewhere", () => {
     const acceptor = { promised: ballot(1), accepted: { ballot: ballot(1), value }, decided: null };
-    const founding = new Founding({ ...start, seeds: [], acceptor });
+    const founding = new Founding({ ...start, seeds: new SeedList([]), acceptor });
     founding.advance(10_000);
     expect(founding.takeActions().some(({ type }) => type === "found")).toBe(false);
   });
 
   it("alone, founds what an earlier life had decided and not begun", () => {
     const acceptor = { promised: null, accepted: null, decided: value };
-    const founding = new Founding({ ...start, seeds: [], acceptor });
+    const founding = new Founding({ ...start, seeds: new SeedList([]), acceptor });
+    founding.advance(0);
     expect(founding.takeActions()).toContainEqual({ type: "found", value });
   });
 
@@ -563,18 +568,20 @@ describe("the acceptor", () => {
     const { address } = identityOf(7);
     founding.membersMet([address], 0);
     founding.advance(0);
-    const call = founding.takeActions().find((action) => action.type === "call" && action.to === address);
+    const call = founding
+      .takeActions()
+      .find((action) => action.type === "call" && action.to.address === address);
     if (call?.type !== "call") throw new Error("the member was not asked");
     const from = { identity: identityOf(7), seeds: list, mayFound: true };
     const answer = { type: "cluster", from, clusterId: value.clusterId, member: true, value: null } as const;
-    founding.onAnswer(call.id, answer, false, 1, CLUSTER_VERSION_MAX);
+    founding.onAnswer(call.to, answer, false, 1, CLUSTER_VERSION_MAX);
   };
 
   it("promises nothing and joins when gossip has met a member with the same seed list, though no seed knows it", () => {
     const founding = new Founding(start);
     meetMember(founding, texts);
     expect(founding.takeActions()).toContainEqual(
-      expect.objectContaining({ type: "join", address: identityOf(7).address, clusterId: value.clusterId }),
+      expect.objectContaining({ type: "join", address: identityOf(7).address }),
     );
     const answer = founding.handle(
       { type: "prepare", from: sender(2), ballot: ballot(1) },
@@ -606,6 +613,20 @@ describe("the acceptor", () => {
       CLUSTER_VERSION_MAX,
     );
     expect(answer).toMatchObject({ type: "promised" });
+  });
+
+  it("joins through a met member with other seeds if a seed has named its cluster and is gone", () => {
+    const founding = new Founding(start);
+    founding.advance(0);
+    const { to } = founding.takeActions().findLast(({ type }) => type === "call");
+    const from = { identity: identityOf(3), seeds: texts, mayFound: true };
+    const answer = { type: "cluster", from, clusterId: value.clusterId, member: true, value: null };
+    founding.onAnswer(to, answer, false, 0, CLUSTER_VERSION_MAX);
+    expect(founding.takeActions()).toContainEqual({ type: "join", address: to.address });
+    founding.joinFailed("connect ECONNREFUSED", 0);
+    meetMember(founding, []);
+    founding.advance(5_000);
+    expect(founding.takeActions()).toContainEqual({ type: "join", address: identityOf(7).address });
   });
 
   it("promises nothing while it knows of a cluster that has not admitted it", () => {

@@ -41,7 +41,6 @@ test.each([
     random: new Random(1, 0),
     calls: { handle() {}, callAddress: () => new Promise(() => {}) },
     control,
-    acceptor: null,
     keepPromise: () => new Promise((resolve) => writes.push(resolve)),
     members: () => [],
     onReport() {},

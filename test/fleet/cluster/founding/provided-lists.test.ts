@@ -2,6 +2,7 @@
 
 import { expect, it } from "vitest";
 import { Founding } from "../../../../src/fleet/cluster/founding/founding.ts";
+import { SeedList } from "../../../../src/fleet/cluster/founding/seed-list.ts";
 import { CLUSTER_VERSION_MAX } from "../../../../src/foundation/base/cluster-version.ts";
 import { Random } from "../../../../src/foundation/base/random.ts";
 
@@ -21,15 +22,16 @@ function founders(lists, { expected = () => 2, fault = () => null, isComplete = 
       replicationFactor: 3,
       speaks: CLUSTER_VERSION_MAX,
     };
+    const seeds = new SeedList([], options.bootstrapExpect);
+    seeds.replace(list.map(address), isComplete);
     const node = new Founding({
       self,
-      seeds: [],
-      isProvided: true,
+      seeds,
+      mayFound: () => true,
       options,
       random: new Random(1, Number(key)),
       nowMs: 0,
     });
-    node.seedsListed(list.map(address), isComplete, 0);
     nodes.set(Number(key), node);
   }
   const founded = [];
@@ -39,12 +41,12 @@ function founders(lists, { expected = () => 2, fault = () => null, isComplete = 
       for (const action of node.takeActions()) {
         if (action.type === "found") founded.push(number);
         if (action.type !== "call") continue;
-        const to = Number(action.to.host.split(".")[3]);
+        const to = Number(action.to.address.host.split(".")[3]);
         const failure = fault(to, action.message.type) ?? (nodes.has(to) ? null : "connect ECONNREFUSED");
-        if (failure !== null) node.onFailure(action.id, failure, nowMs);
+        if (failure !== null) node.onFailure(action.to, failure, nowMs);
         else
           node.onAnswer(
-            action.id,
+            action.to,
             nodes.get(to).handle(action.message, null, nowMs, CLUSTER_VERSION_MAX),
             to === number,
             nowMs,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { VolatileLogStore } from "../../../../src/consensus/host/volatile-log-store.ts";
+import { addressesOf, SeedList } from "../../../../src/fleet/cluster/founding/seed-list.ts";
 import { SeedResolver } from "../../../../src/fleet/cluster/founding/seed-resolver.ts";
 import { type Address, formatAddress } from "../../../../src/foundation/base/address.ts";
 import { LinkWorld } from "../../../network/transport/link-world.ts";
@@ -19,6 +20,7 @@ function resolverAt(
 ) {
   const node = world.node(1, { host, cluster: null });
   const answers = new Map(Object.entries(hosts));
+  const seedList = new SeedList(list);
   const resolver = new SeedResolver({
     resolver: {
       resolve: async ({ host: name, port }) => {
@@ -30,11 +32,12 @@ function resolverAt(
     machine: { names, addresses: () => [{ host, isInternal: false }] },
     bound: { host, port: PORT },
     advertised: () => ({ host, port: PORT }),
-    seeds: () => list,
+    seeds: seedList,
   });
   const hostBehind = async (name: string): Promise<string | undefined> => {
-    const [found] = await world.settled(resolver.resolve({ host: name, port: PORT }));
-    return found?.host;
+    const entry = seedList.entries.find(({ seed }) => seed.host === name);
+    seedList.resolve(entry.seed, await world.settled(resolver.resolve(entry.seed)));
+    return addressesOf(entry)[0].host;
   };
   return { world, answers, resolver, hostBehind };
 }

@@ -43,7 +43,7 @@ export interface CommandContext extends ReplySink {
   writeKey(key: string, command: LogOp, form: ReplyForm): void;
   /** The same for a shard that is known, which may be `ANY_SHARD`. */
   readOn(shard: ShardId, query: Query, form: ReplyForm): void;
-  /** Whether its reads may use `ShardApi.readLeased` now. */
+  /** Whether its reads may be confirmed by a `lease` now. */
   readonly mayOvertake?: boolean;
   writeOn(shard: ShardId, command: LogOp, form: ReplyForm): void;
   /**

@@ -277,7 +277,7 @@ export class CacheApi {
   lookUpHere(key: string): StoredValue | null | undefined {
     const binaryKey = binaryFromText(key);
     const query: Query = { type: "get-versioned", key: binaryKey };
-    const reply = this.#shardApi.readHere(this.#shardOf(binaryKey), query);
+    const reply = this.#shardApi.readNow(this.#shardOf(binaryKey), query, "local");
     return reply === undefined ? undefined : storedOrNull(reply);
   }
 
@@ -516,7 +516,7 @@ export class CacheApi {
   /** A GET under a read lease, which needs no promise. Returns undefined if the read has to wait. */
   #getLeased(key: string, options: CallOptions): Reply | undefined {
     if (this.connecting !== null || options !== NO_OPTIONS || !this.#shardApi.usesLeases) return undefined;
-    const reply = this.#shardApi.readLeased?.(this.#shardOf(key), { type: "get", key }, true);
+    const reply = this.#shardApi.readNow(this.#shardOf(key), { type: "get", key }, "linearizable");
     if (reply instanceof ErrorReply) throw faultError(reply);
     return reply;
   }
@@ -538,7 +538,7 @@ export class CacheApi {
     if (this.connecting !== null) return undefined;
     const binaryKey = binaryFromText(key);
     const shard = this.#shardOf(binaryKey);
-    const reply = this.#shardApi.readHere(shard, { type: "get", key: binaryKey });
+    const reply = this.#shardApi.readNow(shard, { type: "get", key: binaryKey }, "local");
     if (reply instanceof ErrorReply) throw faultError(reply);
     return reply;
   }

@@ -499,12 +499,12 @@ export class ClusterClient {
 }
 
 export const NO_REPLICAS: Replicas = Object.freeze({
-  answerHere: (_shard, _query, _floor, sink) => sink.dropped("not-leader"),
   answers: () => {},
   appliedIndex: () => 0,
   canReadLocally: () => false,
   group: () => undefined,
   isCurrent: () => false,
+  localReadIndex: () => null,
   leased: () => undefined,
   onLocalRead: null,
   machine: () => undefined,
@@ -514,10 +514,8 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   proposeBatch: (_shard, { count }, sink) => refuseAll(count, sink),
   read: (_shard, _query, sink) => sink.dropped("not-leader"),
   readBatch: (_shard, queries, sink) => refuseAll(queries.length, sink),
-  readStrings: () => false,
-  readIfHere: () => undefined,
+  readNow: () => undefined,
   reportsLocalReads: () => false,
-  readSoon: () => false,
   sample: null,
   usesLeases: false,
 } satisfies Replicas);

@@ -14,8 +14,10 @@ import type { SetOp } from "../../storage/shard/ops/set.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { type Reply, refusal } from "../../storage/shard/reply.ts";
 import type {
+  Confirmation,
   Consistency,
   KeysQuestion,
+  ReadRole,
   ReplySink,
   TransactionCondition,
   TransactionStep,
@@ -73,13 +75,20 @@ export class BoundKeys implements RequestApi {
     else answer(this.#write(command, { timeoutMs }), sink);
   }
 
-  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
-    if (shard !== NO_SHARD) this.#shardApi.read(shard, query, consistency, timeoutMs, sink);
+  read(
+    shard: ShardId,
+    query: Query,
+    consistency: Consistency,
+    timeoutMs: number,
+    sink: ReplySink,
+    role?: ReadRole,
+  ): void {
+    if (shard !== NO_SHARD) this.#shardApi.read(shard, query, consistency, timeoutMs, sink, role);
     else answer(this.#read(query, { timeoutMs }), sink);
   }
 
-  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
-    return shard === NO_SHARD ? undefined : this.#shardApi.readLeased?.(shard, query, followsWrites);
+  readNow(shard: ShardId, query: Query, by: Confirmation): Reply | undefined {
+    return shard === NO_SHARD ? undefined : this.#shardApi.readNow?.(shard, query, by);
   }
 
   transact(
@@ -107,10 +116,6 @@ export class BoundKeys implements RequestApi {
     if (shard !== NO_SHARD) return this.#shardApi.wait(shard, call, forMs, timeoutMs, sink);
     sink.reply(REFUSED);
     return { stop: () => {}, leave: () => true };
-  }
-
-  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
-    this.#shardApi.readStats(shard, timeoutMs, sink);
   }
 
   wallMs(): number {

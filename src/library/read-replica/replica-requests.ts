@@ -27,6 +27,7 @@ import { needsOtherShards, type Reply, refusal } from "../../storage/shard/reply
 import type { CopyRules } from "../../storage/shard/scripts/script-runner.ts";
 import {
   type CommandInvocation,
+  type Confirmation,
   type Consistency,
   type KeysQuestion,
   NO_WAIT,
@@ -107,14 +108,11 @@ export class ReplicaRequests implements EmbeddedApi {
     else this.#incrementalQueries.add(long, { answered: (reply) => sink.reply(reply), dropped: () => {} });
   }
 
-  readHere(shard: ShardId, query: Query): Reply {
+  readNow(shard: ShardId, query: Query, by: Confirmation): Reply | undefined {
+    if (by !== "local") return undefined;
     const refused = this.#admit([query]);
     if (refused !== null) throw refused;
     return this.#answer(shard, query, this.#nowMs);
-  }
-
-  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
-    this.read(shard, { type: "stats" }, "local", timeoutMs, sink);
   }
 
   readAcrossShards(questions: readonly KeysQuestion[], _timeoutMs: number, sink: ReplySink): void {

@@ -25,8 +25,6 @@ export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
   readonly deadlineMs?: number | undefined;
   /** Whether so many replies wait for the requester's link that a further large one should not be computed yet. */
   readonly isCongested?: boolean;
-  /** Whether this is a local read that a replica of any age may answer. */
-  readonly allowsStale?: boolean;
   /** Whether this is a read whose caller no longer waits. */
   isAbandoned?(): boolean;
   /** Called when a read that takes long has been queued. Sending it again would only repeat the work. */

@@ -1,13 +1,14 @@
-import type { ArgumentBytes, ArgumentEncoder, SpanWriter } from "../../foundation/base/argument-bytes.ts";
+import type { SpanWriter } from "../../foundation/base/argument-bytes.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import type {
+  Confirmation,
   KeysQuestion,
   ReplySink,
   ShardApi,
-  StringSource,
+  StringsRead,
   TransactionCondition,
   TransactionStep,
   WaitingCall,
@@ -39,8 +40,6 @@ export interface RequestApi extends ShardApi {
     timeoutMs: number,
     sink: ReplySink,
   ): WaitingCall;
-  /** Runs a `stats` query for a backup. It works even on a node that refuses other requests, so that its data can be saved. */
-  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
 }
 
 /** Sends consecutive requests of a connection together, on any shards. @see docs/decisions/0083-order-across-shards.md */
@@ -96,18 +95,16 @@ export interface ReadChecker {
 
 /** The API for a program in the same process, which can get a synchronous result. */
 export interface EmbeddedApi extends RequestApi {
-  /** Whether {@link ShardApi.readLeased} is worth trying. */
+  /** Whether a linearizable {@link ShardApi.readNow} is worth trying. */
   readonly usesLeases?: boolean | undefined;
-  /**
-   * Runs a `local` read on this node's replica synchronously. Returns undefined if there is no filled replica, or if it is too old or behind
-   * replies that this node has given, so that `read` has to wait or to ask another node. Throws the errors with which `read` fails at once. Counts in the
-   * metrics like `read`, unless it returns undefined.
-   */
-  readHere(shard: ShardId, query: Query): Reply | undefined;
+  readNow(shard: ShardId, query: Query, by: Confirmation): Reply | undefined;
 }
 
-/** Requests on one shard, taken as the bytes that a client has sent. `readStrings` is a local read. A `send` that returns false has had no effect. */
-export interface ByteRequests extends StringSource {
+/** Requests on one shard, taken as the bytes that a client has sent. A `send` that returns false has had no effect. */
+export interface ByteRequests {
+  readonly usesLeases: boolean;
+  /** As {@link ShardApi.readNow}. The reply to a read whose values it has copied is null. */
+  readNow(shard: ShardId, read: Query | StringsRead, by: Confirmation): Reply | undefined;
   /** Whether the other members and {@link ShardApi.shardMap} may be used now. */
   readonly isReady: boolean;
   /** Sends the write or linearizable read that `encode` makes of `source`. The sink is never called before this returns. */
@@ -123,12 +120,4 @@ export interface ByteRequests extends StringSource {
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
   /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */
   raiseReadFloor(shard: ShardId): void;
-  /** The reads that use a lease. Absent while read leases are off. */
-  readonly leased?: LeasedByteReads | undefined;
-}
-
-/** The byte form of {@link ShardApi.readLeased}, for a connection whose earlier requests all have their replies. */
-export interface LeasedByteReads extends StringSource {
-  /** The reply may be a `PackedReply`. */
-  readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined;
 }

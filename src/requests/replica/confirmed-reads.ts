@@ -12,7 +12,7 @@ import { ExpiredFirst } from "../../storage/shard/expired-first.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { querySpec } from "../../storage/shard/query-table.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
-import type { LocalStringSink } from "../../storage/shard/shard-api.ts";
+import type { StringsRead } from "../../storage/shard/shard-api.ts";
 import { isMisplacedQuery } from "./misplaced-query.ts";
 import { awaitsRepair } from "./repair-gate.ts";
 import { ShardMachine } from "./shard-machine.ts";
@@ -61,13 +61,8 @@ export function answerConfirmed(cache: CacheMachine, query: Query, nowMs: number
   return reply instanceof ExpiredFirst ? undefined : reply;
 }
 
-/** Answers a confirmed GET or MGET like {@link answerConfirmed}, but copies the values to `to`. @see StringSource */
-export function copyConfirmed(
-  cache: CacheMachine,
-  args: ArgumentBytes,
-  nowMs: number,
-  to: LocalStringSink,
-): boolean {
+/** Answers a confirmed GET or MGET like {@link answerConfirmed}, but copies the values. */
+export function copyConfirmed(cache: CacheMachine, { args, to }: StringsRead, nowMs: number): boolean {
   if ((cache.hasTransactions || cache.fence !== null) && needsLeader(cache, stringsQuery(args))) return false;
   return cache.readStrings(args, nowMs, to);
 }

@@ -8,8 +8,6 @@ import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink } from "../../consensus/host/state-machine.ts";
 import { eraOf, wasForced } from "../../consensus/raft/forced.ts";
-import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
-import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { groupOfShard, logIndex } from "../../foundation/base/ids.ts";
 import { STALE_MS_MAX } from "../../foundation/base/staleness.ts";
@@ -18,12 +16,7 @@ import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
 import { halvingsIn } from "../../foundation/sharding/layout-version.ts";
-import type {
-  AttemptFailure,
-  AttemptSink,
-  BatchSink,
-  EncodedCommands,
-} from "../../requests/contracts/attempt.ts";
+import type { AttemptSink, BatchSink, EncodedCommands } from "../../requests/contracts/attempt.ts";
 import { type CacheMachine, ExpiredFirst } from "../../storage/shard/cache-machine.ts";
 import type { KeyCopy } from "../../storage/shard/cross-shard/key-copy.ts";
 import type { SweepLeasesOp } from "../../storage/shard/locks/lease-ops.ts";
@@ -35,7 +28,7 @@ import type { LockNewsQuery, WaitNewsQuery } from "../../storage/shard/queries/l
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import { markedShortOfMemory } from "../../storage/shard/scripts/short-of-memory.ts";
-import type { LocalStringSink } from "../../storage/shard/shard-api.ts";
+import { type Confirmation, isLocal, type StringsRead } from "../../storage/shard/shard-api.ts";
 import type { SplitOp } from "../../storage/shard/split/split-ops.ts";
 import { isRefusedWhenRetired } from "../../storage/shard/split/split-routing.ts";
 import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
@@ -56,12 +49,12 @@ import { needsBackup, type WriteHold } from "./write-hold.ts";
 /** What requests need of the replicas on their way. A client has none. */
 export type Replicas = Pick<
   ShardService,
-  | "answerHere"
   | "answers"
   | "appliedIndex"
   | "canReadLocally"
   | "group"
   | "isCurrent"
+  | "localReadIndex"
   | "leased"
   | "onLocalRead"
   | "machine"
@@ -71,9 +64,7 @@ export type Replicas = Pick<
   | "proposeBatch"
   | "read"
   | "readBatch"
-  | "readStrings"
-  | "readIfHere"
-  | "readSoon"
+  | "readNow"
   | "reportsLocalReads"
   | "sample"
   | "usesLeases"
@@ -242,56 +233,76 @@ export class ShardService {
     proposeSingly(this, shard, commands, sink);
   }
 
-  /** As {@link read} for each of `queries`. With `isLocal` they need no confirmation, as in {@link answerHere}. */
-  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink, isLocal = false): void {
-    if (isLocal) {
-      for (const query of queries) {
-        const reply = this.readIfHere(shard, query, 0);
-        if (reply === undefined) this.answerHere(shard, query, 0, sink.split());
-        else sink.answered(reply, this.appliedIndex(shard));
-      }
-      return;
-    }
+  /**
+   * Answers `query` from a state that `by` confirms. A linearizable read needs the leader, whose leadership a quorum or a lease confirms
+   * first. A local read needs the entry at `floor`, and waits for it if this replica has it in its log.
+   */
+  read(shard: ShardId, query: Query, sink: AttemptSink, by: Confirmation = "linearizable", floor = 0): void {
     const group = this.group(shard);
-    if (group === undefined || group.isHalted || awaitsRepair(group.machine) || !queries.every(isKeyRead)) {
-      for (const query of queries) this.read(shard, query, sink.split());
-      return;
+    if (group === undefined || group.isHalted || (!isLocal(by) && refusesQuery(group.machine, query)))
+      sink.dropped(refusalBy(group));
+    else if (isLocal(by)) {
+      const granted = (): void => this.#answerLocally(shard, query, sink, by, floor);
+      if (group.raft.lastIndex < floor) sink.dropped("not-leader");
+      else if (this.appliedIndex(shard) < floor)
+        group.readAfter(logIndex(floor), { granted, dropped: (why) => sink.dropped(why) });
+      else this.#afterCommitted(group, granted);
+    } else if (query.type === "wait-news" || query.type === "lock-news") hold(group, query, sink);
+    else {
+      const reply = by === "lease" ? this.readNow(shard, query, by) : undefined;
+      if (reply === undefined) group.read(new LeaderRead(this, shard, query, sink));
+      else sink.answered(reply, this.appliedIndex(shard));
     }
-    new BatchRead(this, shard, queries, sink, (query, own) =>
-      new LeaderRead(this, shard, query, own).granted(),
-    ).start(group);
+  }
+
+  /** As {@link read} for each of `queries`. */
+  readBatch(
+    shard: ShardId,
+    queries: readonly Query[],
+    sink: BatchSink,
+    by: Confirmation = "linearizable",
+  ): void {
+    const group = this.group(shard);
+    if (group !== undefined && isLocal(by))
+      this.#afterCommitted(group, () => {
+        for (const query of queries) {
+          const reply = this.readNow(shard, query, by);
+          if (reply === undefined) this.#answerLocally(shard, query, sink.split(), by, 0);
+          else sink.answered(reply, this.appliedIndex(shard));
+        }
+      });
+    else if (
+      group === undefined ||
+      group.isHalted ||
+      awaitsRepair(group.machine) ||
+      !queries.every(isKeyRead)
+    )
+      for (const query of queries) this.read(shard, query, sink.split(), by);
+    else
+      new BatchRead(this, shard, queries, sink, (query, own) =>
+        new LeaderRead(this, shard, query, own).granted(),
+      ).start(group);
+  }
+
+  /**
+   * The synchronous form of {@link read}. It returns undefined, with no effect, if the read has to wait or takes long, and null if it has
+   * copied the values of a {@link StringsRead}. Only a lease can confirm a linearizable read at once.
+   */
+  readNow(shard: ShardId, read: Query | StringsRead, by: Confirmation, floor = 0): Reply | undefined {
+    const reply = isLocal(by) ? this.#localReply(shard, read, by, floor) : this.leased(shard)?.read(read);
+    if (reply === undefined) return undefined;
+    const sample = isLocal(by) ? null : this.sample;
+    if (read.type === "strings" && sample === null && !this.reportsLocalReads()) return reply;
+    const query = read.type === "strings" ? stringsQuery(read.args) : read;
+    sample?.noteQuery(query);
+    this.onLocalRead?.(shard, query);
+    return reply;
   }
 
   /** The answer to `query` is looked up now. */
   answers(query: Query): void {
     this.#turns.begins("query", query.type);
     this.sample?.noteQuery(query);
-  }
-
-  /** A linearizable read at the leader: a quorum or a lease confirms the leadership first. With `acceptsFollower`, any holder of a lease may answer. */
-  read(shard: ShardId, query: Query, sink: AttemptSink & { readonly acceptsFollower?: boolean }): void {
-    const group = this.group(shard);
-    if (group === undefined || group.isHalted || refusesQuery(group.machine, query)) {
-      sink.dropped(refusalBy(group));
-      return;
-    }
-    if (query.type === "wait-news" || query.type === "lock-news") {
-      hold(group, query, sink);
-      return;
-    }
-    if (sink.acceptsFollower === true && this.#answerLeased(shard, query, sink)) return;
-    group.read(new LeaderRead(this, shard, query, sink));
-  }
-
-  #answerLeased(shard: ShardId, query: Query, sink: AttemptSink): boolean {
-    const replica = isKeyRead(query) ? this.leased(shard) : undefined;
-    const cache = replica?.open();
-    const reply = cache && replica?.answer(query, cache);
-    if (cache === undefined || reply === undefined) return false;
-    this.answers(query);
-    this.onLocalRead?.(shard, query);
-    sink.answered(reply, cache.appliedIndex);
-    return true;
   }
 
   /** Whether this node's replica has ever been filled: before that its state says nothing. */
@@ -323,137 +334,93 @@ export class ShardService {
     return this.machine(shard)?.cache.appliedIndex ?? 0;
   }
 
-  /** What this replica holds, as it is; may be stale, never uncommitted. Only if {@link canReadLocally}. */
-  readLocal(shard: ShardId, query: Query): Reply {
-    const reply = this.readIfHere(shard, query, 0, true);
-    if (reply === undefined)
-      throw new CremaError("CREMA_INTERNAL", `the replica of shard ${shard} on this node has no data yet`);
-    return reply;
-  }
-
   /**
-   * {@link readLocal} if {@link canReadLocally} and the entry at `floor` is applied here, and what its disk held, with one look for the replica;
-   * else undefined. Likewise for a query that takes long: see {@link answerHere}. Unless it `allowsStale`, the replica must be current.
+   * Returns the entry that a local read needs for a caller who was told of `floor`, or null unless this replica holds it and is current enough.
+   * Word that the entry is committed then follows at once, as long as there is a leader.
    */
-  readIfHere(shard: ShardId, query: Query, floor: number, allowsStale = false): Reply | undefined {
+  localReadIndex(shard: ShardId, by: Confirmation, floor: number): number | null {
     const group = this.group(shard);
-    const machine = group === undefined ? undefined : this.#machineAt(group, floor, true);
-    if (group === undefined || machine === undefined) return undefined;
-    // One reading of the clock serves both the bound and the expiry.
-    const nowMs = allowsStale || leadsAlone(group) ? undefined : this.#clock.nowMs();
-    if (nowMs !== undefined && !this.#isConfirmed(machine, nowMs)) return undefined;
-    const { cache } = machine;
-    return cache.takesLong(query) ? undefined : this.#readNow(shard, group, cache, query, nowMs);
+    if (group === undefined || !wasFilled(group) || group.raft.lastIndex < floor) return null;
+    return by === "stale" || this.isCurrent(shard) ? neededBy(group, floor) : null;
   }
 
-  /** As {@link readIfHere} for the state of a key. It may have any age, because nobody is shown it before it has been checked. */
+  /** Returns the state of a key for a trial of cross-shard execution. It may have any age, because nobody is shown it before it has been checked. */
   copyHere(shard: ShardId, key: string, floor: number): KeyCopy | undefined {
     const group = this.group(shard);
-    const cache = group && this.#machineAt(group, floor, true)?.cache;
+    const cache = group && this.#machineAt(group, floor)?.cache;
     if (group === undefined || cache?.fence?.admits(key) === false) return undefined;
     return cache?.copyOfKey(key, group.machineClock.nowMs());
   }
 
-  /** As {@link readIfHere} for a GET or MGET, whose values it copies to `to`. @see StringSource */
-  readStrings(shard: ShardId, args: ArgumentBytes, floor: number, to: LocalStringSink): boolean {
+  /**
+   * Runs a local read after this turn's Raft work if the leader has just learned of a commit. A follower may already have acknowledged
+   * that write, and its client can get a read to the leader before the turn has ended.
+   */
+  #afterCommitted({ isDirty, isLeader, raft }: RaftGroup<Reply>, read: () => void): void {
+    if (isDirty && isLeader && raft.applied < raft.commit) this.#clock.defer(read);
+    else read();
+  }
+
+  /** Answers a local read, over several turns if that takes long. A leader that is not known to be current asks its quorum first. */
+  #answerLocally(shard: ShardId, query: Query, sink: AttemptSink, by: Confirmation, floor: number): void {
     const group = this.group(shard);
-    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
-    if (group === undefined || cache === undefined) return false;
-    if (cache.fence !== null && isMisplacedQuery(cache, stringsQuery(args))) return false;
-    const nowMs =
+    const machine = group && this.#machineAt(group, floor);
+    if (group === undefined || machine === undefined) sink.dropped(refusalBy(group));
+    else if (by !== "stale" && !this.#isCurrent(group, machine)) this.read(shard, query, sink);
+    else if (!refusedAsMisplaced(machine.cache, query, sink)) {
+      const { cache } = machine;
+      this.#turns.begins("query", query.type);
+      const long = cache.longAnswerAt(query, group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache));
+      const reply = long === null ? this.#queryAt(group, cache, query) : null;
+      if (reply !== undefined) this.onLocalRead?.(shard, query);
+      if (long !== null) this.longReads.add(long, sink);
+      else if (reply === undefined) sink.dropped("not-leader");
+      else sink.answered(reply, cache.appliedIndex);
+    }
+  }
+
+  #localReply(shard: ShardId, read: Query | StringsRead, by: Confirmation, floor: number): Reply | undefined {
+    const group = this.group(shard);
+    const machine = group && this.#machineAt(group, floor);
+    if (group === undefined || machine === undefined) return undefined;
+    // One reading of the clock serves both the bound and the expiry.
+    const nowMs = by === "stale" || leadsAlone(group) ? undefined : this.#clock.nowMs();
+    if (nowMs !== undefined && !this.#isConfirmed(machine, nowMs)) return undefined;
+    const { cache } = machine;
+    if (read.type !== "strings")
+      return cache.takesLong(read) || isMisplacedQuery(cache, read)
+        ? undefined
+        : this.#queryAt(group, cache, read, nowMs);
+    if (cache.fence !== null && isMisplacedQuery(cache, stringsQuery(read.args))) return undefined;
+    const machineMs =
       cache.nextExpiryMs() === null
         ? 0
-        : Math.max(group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache) ?? 0);
-    if (!cache.readStrings(args, nowMs, to)) return false;
-    if (this.reportsLocalReads()) this.onLocalRead?.(shard, stringsQuery(args));
-    return true;
-  }
-
-  /** Answers as {@link readIfHere}, over several turns if that takes long. A leader that is not known to be current asks its quorum first. */
-  answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
-    const group = this.group(shard);
-    const machine = group === undefined ? undefined : this.#machineAt(group, floor, true);
-    if (group === undefined || machine === undefined) {
-      sink.dropped(refusalBy(group));
-      return;
-    }
-    if (sink.allowsStale !== true && !this.#isCurrent(group, machine)) {
-      this.read(shard, query, sink);
-      return;
-    }
-    const { cache } = machine;
-    if (refusedAsMisplaced(cache, query, sink)) return;
-    const nowMs = group.machineClock.nowMs();
-    const long = cache.longAnswerAt(query, nowMs, this.#doubtedUntilMs(group, cache));
-    if (long !== null) {
-      this.longReads.add(long, sink);
-      if (this.onLocalRead !== null) this.onLocalRead(shard, query);
-      return;
-    }
-    const reply = this.#readNow(shard, group, cache, query);
-    if (reply === undefined) sink.dropped("not-leader");
-    else sink.answered(reply, cache.appliedIndex);
-  }
-
-  /** Answers by the committed entries alone, as a linearizable read must: a key that only a clock hides could return under the next leader. */
-  answerCommitted(shard: ShardId, query: Query, sink: AttemptSink): void {
-    const machine = this.machine(shard);
-    if (machine !== undefined && this.answerSpecially(machine, query, null, sink)) return;
-    const reply = machine?.cache.query(query, null);
-    if (reply === undefined || reply instanceof ExpiredFirst) sink.dropped(refusalBy(this.group(shard)));
-    else sink.answered(reply, this.appliedIndex(shard));
+        : Math.max(group.machineClock.nowMs(nowMs), this.#doubtedUntilMs(group, cache) ?? 0);
+    return cache.readStrings(read.args, machineMs, read.to) ? null : undefined;
   }
 
   /** As {@link machineAt}. A replica that has not reached the last merge lacks the keys of its child, and may not know that. */
-  #machineAt(group: RaftGroup<Reply>, floor: number, allowsStale = false): ShardMachine | undefined {
+  #machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undefined {
     const machine = machineAt(group, floor);
-    if (machine === undefined || !(allowsStale || this.#isCurrent(group, machine))) return undefined;
     const halvings = halvingsIn(this.newestLayout);
-    return halvings > 0 && machine.cache.merger.state.halvings < halvings ? undefined : machine;
+    return machine === undefined || (halvings > 0 && machine.cache.merger.state.halvings < halvings)
+      ? undefined
+      : machine;
   }
 
-  /** A local read. Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
-  #readNow(
-    shard: ShardId,
-    group: RaftGroup<Reply>,
-    cache: CacheMachine,
-    query: Query,
-    nowMs?: number,
-  ): Reply | undefined {
-    if (isMisplacedQuery(cache, query)) return undefined;
+  /** Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
+  #queryAt(group: RaftGroup<Reply>, cache: CacheMachine, query: Query, nowMs?: number): Reply | undefined {
     const reply =
       cache.nextExpiryMs() === null
         ? cache.query(query, null)
         : cache.queryAt(query, group.machineClock.nowMs(nowMs), this.#doubtedUntilMs(group, cache));
-    if (reply instanceof ExpiredFirst) return undefined;
-    if (this.onLocalRead !== null) this.onLocalRead(shard, query);
-    return reply;
+    return reply instanceof ExpiredFirst ? undefined : reply;
   }
 
   /** After a restart, keys that expire before this machine time may be gone already. null: the replica's clock is not in doubt. */
   #doubtedUntilMs(group: RaftGroup<Reply>, cache: CacheMachine): number | null {
     const suspectedMs = this.suspectedMs(cache);
     return suspectedMs === null || group.isReadyLeader ? null : suspectedMs;
-  }
-
-  /** Refuses a misplaced `query`, or begins to answer one that takes long; else returns false, and the sink hears nothing. */
-  answerSpecially(machine: ShardMachine, query: Query, nowMs: number | null, sink: AttemptSink): boolean {
-    if (refusedAsMisplaced(machine.cache, query, sink)) return true;
-    const answer = machine.cache.longAnswer(query, nowMs);
-    if (answer !== null) this.longReads.add(answer, sink);
-    return answer !== null;
-  }
-
-  /**
-   * Answers as {@link readIfHere} once the entry at `floor` is applied here. False, and the sink hears nothing, unless this replica holds
-   * it: then word that it is committed follows at once, as long as there is a leader.
-   */
-  readSoon(shard: ShardId, query: Query, floor: number, sink: AttemptSink): boolean {
-    const group = this.group(shard);
-    if (group === undefined || !wasFilled(group) || group.raft.lastIndex < floor) return false;
-    if (sink.allowsStale !== true && !this.isCurrent(shard)) return false;
-    group.readAfter(logIndex(neededBy(group, floor)), new ReplicaRead(this, shard, query, floor, sink));
-    return true;
   }
 
   removeExpired(group: RaftGroup<Reply>, items: readonly ExpiryItem[], sink: OutcomeSink<Reply>): void {
@@ -601,32 +568,6 @@ function neededBy({ heldAtStart, raft }: RaftGroup<Reply>, floor: number): numbe
   return Math.max(floor, Math.min(heldAtStart, raft.lastIndex));
 }
 
-/** One read that waits for this replica. */
-class ReplicaRead implements ReadSink {
-  readonly #service: ShardService;
-  readonly #shard: ShardId;
-  readonly #query: Query;
-  readonly #floor: number;
-  readonly #sink: AttemptSink;
-
-  constructor(service: ShardService, shard: ShardId, query: Query, floor: number, sink: AttemptSink) {
-    this.#service = service;
-    this.#shard = shard;
-    this.#query = query;
-    this.#floor = floor;
-    this.#sink = sink;
-  }
-
-  granted(): void {
-    this.#service.answers(this.#query);
-    this.#service.answerHere(this.#shard, this.#query, this.#floor, this.#sink);
-  }
-
-  dropped(why: AttemptFailure): void {
-    this.#sink.dropped(why);
-  }
-}
-
 /** One read at the leader, from permission to answer. */
 class LeaderRead implements ReadSink, OutcomeSink<Reply> {
   readonly #service: ShardService;
@@ -654,7 +595,7 @@ class LeaderRead implements ReadSink, OutcomeSink<Reply> {
       return;
     }
     const nowMs = group.machineClock.nowMs();
-    if (this.#service.answerSpecially(machine, this.#query, nowMs, this.#sink)) return;
+    if (this.#answersSpecially(machine, nowMs)) return;
     const reply = machine.cache.query(this.#query, nowMs);
     if (reply instanceof ExpiredFirst) this.#service.removeExpired(group, reply.items, this);
     else this.#sink.answered(reply, machine.cache.appliedIndex);
@@ -662,14 +603,27 @@ class LeaderRead implements ReadSink, OutcomeSink<Reply> {
 
   /**
    * An entry is committed that was stamped after the read was asked. So machine time has passed all that had expired by then, and what
-   * this replica holds now is newer than the question.
+   * this replica holds now is newer than the question. Only committed entries count: a key that a clock hides could return under the next leader.
    */
   answered(): void {
-    this.#service.answerCommitted(this.#shard, this.#query, this.#sink);
+    const machine = this.#service.machine(this.#shard);
+    if (machine !== undefined && this.#answersSpecially(machine, null)) return;
+    const reply = machine?.cache.query(this.#query, null);
+    if (reply === undefined || reply instanceof ExpiredFirst)
+      this.#sink.dropped(refusalBy(this.#service.group(this.#shard)));
+    else this.#sink.answered(reply, this.#service.appliedIndex(this.#shard));
   }
 
   /** Whatever became of the removal, the read changed nothing: it can be asked again. */
   dropped(why: ProposalFailure): void {
     this.#sink.dropped(why === "unknown" ? "not-leader" : why);
+  }
+
+  /** Refuses a misplaced query, or begins to answer one that takes long; else returns false, and the sink hears nothing. */
+  #answersSpecially({ cache }: ShardMachine, nowMs: number | null): boolean {
+    if (refusedAsMisplaced(cache, this.#query, this.#sink)) return true;
+    const answer = cache.longAnswer(this.#query, nowMs);
+    if (answer !== null) this.#service.longReads.add(answer, this.#sink);
+    return answer !== null;
   }
 }

@@ -11,8 +11,10 @@ import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import type {
+  Confirmation,
   Consistency,
   KeysQuestion,
+  ReadRole,
   ReplySink,
   ShardApi,
   TransactionCondition,
@@ -56,12 +58,19 @@ export class CurrentRequestApi implements RequestApi {
     this.current.write(shard, command, timeoutMs, sink);
   }
 
-  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
-    this.current.read(shard, query, consistency, timeoutMs, sink);
+  read(
+    shard: ShardId,
+    query: Query,
+    consistency: Consistency,
+    timeoutMs: number,
+    sink: ReplySink,
+    role?: ReadRole,
+  ): void {
+    this.current.read(shard, query, consistency, timeoutMs, sink, role);
   }
 
-  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
-    return this.current.readLeased?.(shard, query, followsWrites);
+  readNow(shard: ShardId, query: Query, by: Confirmation): Reply | undefined {
+    return this.current.readNow?.(shard, query, by);
   }
 
   transact(
@@ -85,10 +94,6 @@ export class CurrentRequestApi implements RequestApi {
     sink: ReplySink,
   ): WaitingCall {
     return this.current.wait(shard, call, forMs, timeoutMs, sink);
-  }
-
-  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
-    this.current.readStats(shard, timeoutMs, sink);
   }
 
   wallMs(): number {

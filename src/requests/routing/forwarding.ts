@@ -5,7 +5,7 @@
  */
 
 import type { LeaderTable } from "../../fleet/cluster/leader-table.ts";
-import { groupOfShard, logIndex, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
+import { groupOfShard, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -30,19 +30,12 @@ import { ACCEPTED, AcceptedReads, TIME_LEFT } from "./accepted-reads.ts";
 import { BatchResponder } from "./batches/batch-responder.ts";
 import { BATCH_REQUESTS_MAX, RequestBatch } from "./batches/request-batch.ts";
 import { OutstandingRequests } from "./outstanding-requests.ts";
-import type { PendingRequest, RequestKind } from "./pending-request.ts";
+import { CONFIRMATIONS, type PendingRequest, type RequestKind } from "./pending-request.ts";
 import { partsOf } from "./response-parts.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
 import { NO_ROUND, RoundFences } from "./round-fences.ts";
 
-const KINDS: readonly RequestKind[] = [
-  "write",
-  "read",
-  "local-read",
-  "zone-read",
-  "leased-read",
-  "stale-read",
-];
+const KINDS = Object.keys(CONFIRMATIONS) as readonly RequestKind[];
 /** Added to the kind of a request that says to which trace it belongs. */
 const TRACED = 0x80;
 /** Flag in the kind byte: the round number follows. */
@@ -87,7 +80,7 @@ export interface RequestEncoder {
 }
 
 /** Where received requests go: the replicas, or a filter in front of them. */
-export type RequestTarget = Pick<Replicas, "answerHere" | "propose" | "proposeBatch" | "read" | "readBatch">;
+export type RequestTarget = Pick<Replicas, "propose" | "proposeBatch" | "read" | "readBatch">;
 
 /** A batch stands for each of its requests. */
 type Sent = PendingRequest | RequestBatch;
@@ -223,8 +216,8 @@ export class Forwarding {
       this.#serveBatch(target, origin, number, reader, isFenced, isLocal);
       return;
     }
-    const needs =
-      kind === "zone-read" ? { shard, floor: reader.varint(), layoutVersion: reader.varint() } : null;
+    const floor = kind === "zone-read" ? reader.varint() : 0;
+    const layoutVersion = kind === "zone-read" ? reader.varint() : 0;
     const payload = reader.raw(reader.remaining);
     const answer = new RemoteAnswer(origin, number);
     const query = kind === "write" || isFenced ? null : decodeQuery(payload);
@@ -236,29 +229,13 @@ export class Forwarding {
     } else if (query === null) {
       answer.isDivisible = checkedCommand(payload).type === "call";
       target.propose(shard, payload, answer);
+    } else if (kind === "zone-read" && !servesZone(this.#shards, shard, layoutVersion)) {
+      answer.dropped("not-leader");
     } else {
       answer.isDivisible = query.type === "call";
-      answer.acceptsFollower = kind === "leased-read";
-      answer.allowsStale = kind === "stale-read";
-      if (kind === "read" || answer.acceptsFollower) target.read(shard, query, answer);
-      else if (needs === null) this.#afterCommitted(shard, () => target.answerHere(shard, query, 0, answer));
-      else
-        admitZoneRead(this.#shards, needs, answer, () =>
-          target.answerHere(shard, query, needs.floor, answer),
-        );
+      target.read(shard, query, answer, CONFIRMATIONS[kind], floor);
     }
     this.counters.served++;
-  }
-
-  /**
-   * Runs a local read after this turn's Raft work if the leader has just learned of a commit. A follower may already have acknowledged
-   * that write, and its client can get a read to the leader before the turn has ended.
-   */
-  #afterCommitted(shard: ShardId, read: () => void): void {
-    const group = this.#shards.group(shard);
-    if (group?.isDirty === true && group.isLeader && group.raft.applied < group.raft.commit)
-      this.#clock.defer(read);
-    else read();
   }
 
   onResponseFrame(channel: Channel, body: Uint8Array): void {
@@ -418,8 +395,7 @@ export class Forwarding {
     } else if (origin.isRead) {
       const queries = readQueries(reader, count);
       reader.expectEnd();
-      if (isLocal) this.#afterCommitted(shard, () => target.readBatch(shard, queries, sink, true));
-      else target.readBatch(shard, queries, sink);
+      target.readBatch(shard, queries, sink, isLocal ? "local" : "linearizable");
     } else {
       target.proposeBatch(shard, checkedCommands(reader.raw(reader.remaining), count), sink);
     }
@@ -537,9 +513,6 @@ class RemoteAnswer implements AttemptSink, Answer {
   failure: AttemptFailure | null = null;
   bytes = 0;
   isDivisible = false;
-  /** @see ShardService.read */
-  acceptsFollower = false;
-  allowsStale = false;
   readonly hasMore = false;
   isAccepted = false;
   deadlineMs: number | undefined = undefined;
@@ -595,22 +568,8 @@ class RemoteAnswer implements AttemptSink, Answer {
   }
 }
 
-/**
- * The replica's side of a read that stays in its zone. @see zone-reads.ts
- *
- * Calls `answer` once the entry at `floor` is applied, or else refuses through `sink`. A replica without a leader
- * refuses, because it may be cut off from the writes.
- */
-function admitZoneRead(
-  shards: Replicas,
-  { shard, floor, layoutVersion }: { shard: ShardId; floor: number; layoutVersion: number },
-  sink: AttemptSink,
-  answer: () => void,
-): void {
-  const group = shards.group(shard);
+/** Whether this replica may answer a read that stays in its zone. One without a leader may be cut off from the writes. @see zone-reads.ts */
+function servesZone(shards: Replicas, shard: ShardId, layoutVersion: number): boolean {
   const hasLayout = layoutVersion === 0 || shards.machine(shard)?.cache.layoutVersion === layoutVersion;
-  if (group === undefined || group.raft.leader === null || group.raft.lastIndex < floor || !hasLayout)
-    sink.dropped("not-leader");
-  else if (shards.appliedIndex(shard) >= floor) answer();
-  else group.readAfter(logIndex(floor), { granted: answer, dropped: (why) => sink.dropped(why) });
+  return hasLayout && shards.group(shard)?.raft.leader != null;
 }

@@ -5,7 +5,7 @@
 
 import type { Replicas } from "../replica/shard-service.ts";
 import type { BatchQueue } from "./batches/batch-queue.ts";
-import { isLocalRead, type PendingRequest } from "./pending-request.ts";
+import { CONFIRMATIONS, isLocalRead, type PendingRequest } from "./pending-request.ts";
 import { ReadFloor } from "./read-floor.ts";
 
 export class LocalReads {
@@ -26,11 +26,13 @@ export class LocalReads {
 
   /** Whether `request` will be answered by the replica here, or else handed out by {@link takeLate}. */
   awaitReplica(request: PendingRequest): boolean {
-    const { shard, query } = request;
-    if (query === null || !this.#shards.readSoon(shard, query, this.floor.index, request)) return false;
+    const { shard, query, kind } = request;
+    const index = this.#shards.localReadIndex(shard, CONFIRMATIONS[kind], this.floor.index);
+    if (query === null || index === null) return false;
     request.inFlight++;
     request.uncertain++;
     this.#awaiting.push(request);
+    this.#shards.read(shard, query, request, CONFIRMATIONS[kind], index);
     return true;
   }
 

@@ -19,8 +19,19 @@ import type { QuorumLoss } from "./group-quorum.ts";
 
 export type { CommandNumber };
 
-/** `zone-read`: one attempt of a local read at a replica in the own zone. It is never in a lane. `stale-read`: a local read of any age. */
-export type RequestKind = "write" | "read" | "local-read" | "zone-read" | "leased-read" | "stale-read";
+/**
+ * The kinds of request in their order on the wire, and what confirms each read. `zone-read` and `leased-read` are attempts at a replica in the
+ * own zone, and never in a lane.
+ */
+export const CONFIRMATIONS = Object.freeze({
+  write: "linearizable",
+  read: "linearizable",
+  "local-read": "local",
+  "zone-read": "local",
+  "leased-read": "lease",
+  "stale-read": "stale",
+} as const);
+export type RequestKind = keyof typeof CONFIRMATIONS;
 
 /** Whether a request of a lane may be answered by any replica. */
 export function isLocalRead(kind: RequestKind): boolean {
@@ -123,10 +134,6 @@ export class PendingRequest implements AttemptSink {
   asRouted(): RoutedRequest {
     const { kind, shard, command, query, deadlineMs, isOrdered } = this;
     return { kind, shard, command, query, deadlineMs, isOrdered, sink: this.sink, number: null };
-  }
-
-  get allowsStale(): boolean {
-    return this.kind === "stale-read";
   }
 
   /** Whether it outlives its deadline while it may have been applied. @see ReplySink.overdue */

@@ -3,7 +3,7 @@
  * the router checks limits, and chooses how a request travels.
  */
 
-import type { ArgumentBytes, SpanWriter } from "../../foundation/base/argument-bytes.ts";
+import type { SpanWriter } from "../../foundation/base/argument-bytes.ts";
 import { CremaError, notReady } from "../../foundation/base/errors.ts";
 import {
   ANY_SHARD,
@@ -23,14 +23,17 @@ import { hasLongValue } from "../../storage/shard/long-strings/op-values.ts";
 import { hasReference } from "../../storage/shard/long-strings/references.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
-import type {
-  Consistency,
-  KeysQuestion,
-  LocalStringSink,
-  ReplySink,
-  TransactionCondition,
-  TransactionStep,
-  WaitingCall,
+import {
+  type Confirmation,
+  type Consistency,
+  isLocal,
+  type KeysQuestion,
+  type ReadRole,
+  type ReplySink,
+  type StringsRead,
+  type TransactionCondition,
+  type TransactionStep,
+  type WaitingCall,
 } from "../../storage/shard/shard-api.ts";
 import type { SingleOp, Step } from "../../storage/shard/transactions/step.ts";
 import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
@@ -43,7 +46,13 @@ import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";
 import { Lanes, SWEEP_MS } from "./lanes.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import { Downloads, mayReturnLongString } from "./long-strings/downloads.ts";
-import { barredError, type CommandNumber, closedError, overloadError } from "./pending-request.ts";
+import {
+  barredError,
+  type CommandNumber,
+  closedError,
+  overloadError,
+  type RequestKind,
+} from "./pending-request.ts";
 import { Pipelines } from "./pipelines/pipelines.ts";
 import { ReadChecks } from "./read-checks.ts";
 import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
@@ -66,15 +75,6 @@ import {
 
 /** Requests of this node without an answer, at most; more answer busy. */
 export const OUTSTANDING_MAX = 100_000;
-
-/**
- * Where a read is answered.
- *
- * - `nearest`: the replica on this node, or else the nearest one, without confirmation.
- * - `zone`: a replica in this zone that holds a lease. The request travels alone.
- * - `confirmed`: the lane batches the read, and takes the replica on this node or the leader, after a confirmation or under a lease.
- */
-type ReadSource = "nearest" | "zone" | "confirmed";
 
 const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
 
@@ -143,7 +143,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       transact: (...args) => restartTransaction(this, ...args),
     });
     this.handover = this.#lanes.handover;
-    this.#leased = new LeasedReads(node.shards, this.#lanes, clock, this.counters);
+    this.#leased = new LeasedReads(node.shards, this.#lanes, clock);
     this.readChecks = new ReadChecks(node, this.#lanes, this);
     const layout = this.#layout;
     this.writes = {
@@ -277,39 +277,59 @@ export class Router implements EmbeddedApi, ByteRequests {
     lane?.localReads.floor.admits(lane.lastReadIndex);
   }
 
-  readStrings(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
-    if (this.#sourceOf(shard, null, "local") !== "nearest") return false;
-    if (!this.#node.shards.readStrings(shard, args, this.floorOf(shard), to)) return false;
+  /** A local read is confirmed after all if the replicas may lack a transaction that this node has acknowledged. */
+  read(
+    shard: ShardId,
+    query: Query,
+    consistency: Consistency,
+    timeoutMs: number,
+    caller: ReplySink,
+    role?: ReadRole,
+  ): void {
+    const sink =
+      role === undefined && mayReturnLongString(query)
+        ? this.#downloads.completing(caller, timeoutMs, (leftMs) =>
+            this.read(shard, query, consistency, leftMs, caller),
+          )
+        : caller;
     this.counters.reads++;
-    this.counters.localReads++;
-    return true;
+    const isExempt = role === "backup" && !this.#closed && (this.#barred ?? this.refusal) !== null;
+    let refused = (isExempt ? null : this.#refusal()) ?? queryLimitError(query);
+    const isNearest = consistency !== "linearizable" && !this.#promised.concerns(shard, query);
+    if (shard === ANY_SHARD)
+      refused ??= this.#startSpread({ command: null, query }, isNearest, timeoutMs, sink);
+    if (refused !== null) sink.fail(refused);
+    if (refused !== null || shard === ANY_SHARD) return;
+    const reply = isNearest ? this.#readHere(shard, query, consistency) : undefined;
+    const kind = !isNearest ? "read" : consistency === "stale" ? "stale-read" : "local-read";
+    const isOrdered = role !== "step";
+    if (reply !== undefined) sink.reply(reply);
+    else if (!isOrdered || consistency === "stale" || !this.#batchRead(shard, kind, query, timeoutMs, sink)) {
+      const deadlineMs = this.#clock.nowMs() + timeoutMs;
+      this.#lanes.add({ kind, shard, command: null, query, deadlineMs, sink, number: null, isOrdered });
+    }
   }
 
-  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, caller: ReplySink): void {
-    const sink = mayReturnLongString(query)
-      ? this.#downloads.completing(caller, timeoutMs, (leftMs) =>
-          this.read(shard, query, consistency, leftMs, caller),
-        )
-      : caller;
-    this.#startRead(shard, query, consistency, timeoutMs, sink, this.#refusal(), true);
+  readNow(shard: ShardId, read: Query | StringsRead, by: Confirmation): Reply | undefined {
+    const query = read.type === "strings" ? null : read;
+    if (isLocal(by)) {
+      const refused = query && (this.#refusal() ?? queryLimitError(query));
+      if (refused !== null) throw refused;
+      if (this.#promised.concerns(shard, query)) return undefined;
+    } else {
+      if (!this.usesLeases || shard === ANY_SHARD || this.outstanding >= OUTSTANDING_MAX) return undefined;
+      // The caller's next step, `read`, reports a refusal.
+      if (query !== null && (this.#refusal() ?? queryLimitError(query)) !== null) return undefined;
+      if (!this.#leased.admits(shard, by === "lease" ? null : query)) return undefined;
+    }
+    const reply = this.#readHere(shard, read, by);
+    if (reply === undefined) return undefined;
+    this.counters.reads++;
+    return hasReference(reply) ? this.#node.shards.machine(shard)?.cache.pinned.resolve(reply) : reply;
   }
 
   get usesLeases(): boolean {
     return this.#node.shards.usesLeases;
-  }
-
-  get leased(): LeasedReads | undefined {
-    return this.#node.shards.usesLeases ? this.#leased : undefined;
-  }
-
-  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
-    if (!this.#node.shards.usesLeases || shard === ANY_SHARD) return undefined;
-    // The caller's next step, `read`, reports and counts a refusal.
-    if (this.outstanding >= OUTSTANDING_MAX || (this.#refusal() ?? queryLimitError(query)) !== null)
-      return undefined;
-    const reply = this.#leased.read(shard, query, followsWrites);
-    if (reply !== undefined && this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
-    return reply;
   }
 
   transact(
@@ -333,11 +353,6 @@ export class Router implements EmbeddedApi, ByteRequests {
     if (refused === null && !this.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
       refused = startTransaction(this, job, timeoutMs, sink);
     if (refused !== null) sink.fail(refused);
-  }
-
-  /** As {@link read} for a step of cross-shard execution: it waits for no earlier request, and fails with CREMA_MISPLACED after a split. */
-  readStep(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
-    this.#startRead(shard, query, consistency, timeoutMs, sink, this.#refusal(), false);
   }
 
   /** A shard has said that it has the layout `version`. */
@@ -389,23 +404,6 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** Returns to `shard` what the blocking command `args` took for a client that has gone. */
   putBack(shard: ShardId, args: readonly string[], answer: Reply): void {
     this.#waits.of(shard).putBack(args, answer);
-  }
-
-  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
-    const refused = (this.#barred ?? this.refusal) === null || this.#closed ? this.#refusal() : null;
-    this.#startRead(shard, { type: "stats" }, "linearizable", timeoutMs, sink, refused, true);
-  }
-
-  readHere(shard: ShardId, query: Query): Reply | undefined {
-    const refused = this.#refusal() ?? queryLimitError(query);
-    if (refused !== null) throw refused;
-    if (this.#sourceOf(shard, query, "local") !== "nearest") return undefined;
-    const reply = this.#readIfHere(shard, query);
-    if (reply === undefined) return undefined;
-    this.counters.reads++;
-    this.counters.localReads++;
-    if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
-    return hasReference(reply) ? this.#node.shards.machine(shard)?.cache.pinned.resolve(reply) : reply;
   }
 
   /** Makes this node known to every shard that it may write to. To be called until it is, which it remembers. */
@@ -474,79 +472,34 @@ export class Router implements EmbeddedApi, ByteRequests {
     return lane === undefined ? 0 : lane.localReads.floor.index;
   }
 
-  /**
-   * Chooses the source of every read that a lease on this node has not answered at once. `query` is null if it is not decoded, and may
-   * then concern any key. A local read is confirmed after all if the replicas may lack a transaction that this node has acknowledged.
-   */
-  #sourceOf(shard: ShardId, query: Query | null, consistency: Consistency): ReadSource {
-    const promised = this.#promised;
-    if (
-      consistency !== "linearizable" &&
-      (query === null ? promised.isEmpty : !promised.concerns(shard, query))
-    )
-      return "nearest";
-    const mayStayInZone = query !== null && shard !== ANY_SHARD && this.#node.readsLeasedInZone?.() === true;
-    return mayStayInZone && this.#lanes.of(shard).readsInZone(query) ? "zone" : "confirmed";
-  }
-
-  /** Sends a read to its source, unless there is a `refusal`. @see PendingRequest.isOrdered */
-  #startRead(
-    shard: ShardId,
-    query: Query,
-    consistency: Consistency,
-    timeoutMs: number,
-    sink: ReplySink,
-    refusal: CremaError | null,
-    isOrdered: boolean,
-  ): void {
-    this.counters.reads++;
-    let refused = refusal ?? queryLimitError(query);
-    const source = refused === null ? this.#sourceOf(shard, query, consistency) : null;
-    if (shard === ANY_SHARD)
-      refused ??= this.#startSpread({ command: null, query }, source === "nearest", timeoutMs, sink);
-    if (refused !== null) sink.fail(refused);
-    if (refused !== null || shard === ANY_SHARD) return;
-    const allowsStale = consistency === "stale";
-    const reply = source === "nearest" ? this.#readIfHere(shard, query, allowsStale) : undefined;
-    if (reply !== undefined) {
-      this.counters.localReads++;
-      if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
-      sink.reply(reply);
-      return;
-    }
-    if (
-      isOrdered &&
-      source !== "zone" &&
-      !allowsStale &&
-      this.#batchRead(shard, query, source === "nearest", timeoutMs, sink)
-    ) {
-      this.#lanes.countBatched();
-      return;
-    }
-    const kind = source !== "nearest" ? "read" : allowsStale ? "stale-read" : "local-read";
-    const deadlineMs = this.#clock.nowMs() + timeoutMs;
-    this.#lanes.add({ kind, shard, command: null, query, deadlineMs, sink, number: null, isOrdered });
-  }
-
-  /** Adds a read to an open batch. Returns false, with no effect, if it has to be sent singly. */
-  #batchRead(shard: ShardId, query: Query, isLocal: boolean, timeoutMs: number, sink: ReplySink): boolean {
+  /** Adds a read to an open batch. Returns false, with no effect, if it has to be sent singly, as one to a replica in this zone has. */
+  #batchRead(shard: ShardId, kind: RequestKind, query: Query, timeoutMs: number, sink: ReplySink): boolean {
     const batches = this.#batchesOf(shard);
     if (batches === null) return false;
-    const { batcher } = this.#lanes;
-    if (!isLocal) return batcher.read(batches, query, timeoutMs, sink);
-    return (
-      this.#lanes.of(shard).sendsLocalReadsToLeader && batcher.readLocal(batches, query, timeoutMs, sink)
-    );
+    const lane = this.#lanes.of(shard);
+    const isForLeader = kind === "read" ? !lane.readsInZone(query) : lane.sendsLocalReadsToLeader;
+    const isAdded = isForLeader && this.#lanes.batcher.read(batches, kind === "read", query, timeoutMs, sink);
+    if (isAdded) this.#lanes.countBatched();
+    return isAdded;
   }
 
-  #readIfHere(shard: ShardId, query: Query, allowsStale = false): Reply | undefined {
+  /** Returns the reply of the replica on this node, if it can give it at once. */
+  #readHere(shard: ShardId, read: Query | StringsRead, by: Confirmation): Reply | undefined {
     const { shards } = this.#node;
     const { version } = this.#layout;
     // A replica that has yet to split still has the keys of its child.
     const needsLayout =
-      version !== 0 && query.type !== "get" && mergeOf({ command: null, query }) !== undefined;
+      version !== 0 &&
+      read.type !== "strings" &&
+      read.type !== "get" &&
+      mergeOf({ command: null, query: read }) !== undefined;
     if (needsLayout && shards.machine(shard)?.cache.layoutVersion !== version) return undefined;
-    return shards.readIfHere(shard, query, this.floorOf(shard), allowsStale);
+    const reply = shards.readNow(shard, read, by, this.floorOf(shard));
+    if (reply === undefined) return undefined;
+    if (isLocal(by)) this.counters.localReads++;
+    else this.counters.leasedReads++;
+    if (this.tracer !== null) this.#spanOf(read.type, shard)?.ended(null);
+    return reply;
   }
 
   /** Without a look at limits: what was begun is to be finished. */

@@ -12,8 +12,10 @@ import { querySpec } from "../../storage/shard/query-table.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type {
   CommandInvocation,
+  Confirmation,
   Consistency,
   KeysQuestion,
+  ReadRole,
   ReplySink,
   TransactionCondition,
   TransactionStep,
@@ -63,8 +65,23 @@ export class MeteredRequests implements EmbeddedApi {
     this.#inner.write(shard, command, timeoutMs, this.#timed(shard, true, command, sink));
   }
 
-  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
-    this.#inner.read(shard, query, consistency, timeoutMs, this.#timed(shard, false, query, sink));
+  /** A read with a `role` is not recorded, because it is not a user's request. */
+  read(
+    shard: ShardId,
+    query: Query,
+    consistency: Consistency,
+    timeoutMs: number,
+    sink: ReplySink,
+    role?: ReadRole,
+  ): void {
+    this.#inner.read(
+      shard,
+      query,
+      consistency,
+      timeoutMs,
+      role === undefined ? this.#timed(shard, false, query, sink) : sink,
+      role,
+    );
   }
 
   transact(
@@ -105,17 +122,12 @@ export class MeteredRequests implements EmbeddedApi {
     });
   }
 
-  /** This read is not recorded, because backups use it and it is not a user's request. */
-  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
-    this.#inner.readStats(shard, timeoutMs, sink);
-  }
-
   /** A read of the local replica takes less time than reading the clock twice, so it counts as taking none. */
-  readHere(shard: ShardId, query: Query): Reply | undefined {
+  readNow(shard: ShardId, query: Query, by: Confirmation): Reply | undefined {
     const recorder = this.#recorder;
     let reply: Reply | undefined;
     try {
-      reply = this.#inner.readHere(shard, query);
+      reply = this.#inner.readNow(shard, query, by);
     } catch (error) {
       if (error instanceof CremaError) recordOutcome(recorder, localRead(shard, query), 0, error);
       throw error;
@@ -126,12 +138,6 @@ export class MeteredRequests implements EmbeddedApi {
 
   get usesLeases(): boolean | undefined {
     return this.#inner.usesLeases;
-  }
-
-  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
-    const reply = this.#inner.readLeased?.(shard, query, followsWrites);
-    if (reply !== undefined) this.#recordInstant(shard, query);
-    return reply;
   }
 
   #recordInstant(shard: ShardId, query: Query): void {

@@ -16,6 +16,7 @@ import type { TicketName } from "../../storage/shard/locks/lock-records.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
+import type { Confirmation } from "../../storage/shard/shard-api.ts";
 import { batchOf } from "../../storage/shard/transactions/keys-of.ts";
 import type { TransactionId } from "../../storage/shard/transactions/transaction-id.ts";
 import { decodeSessionOp } from "../../storage/shard-codec/log-op-codec.ts";
@@ -72,23 +73,16 @@ export class UserRequests implements RequestTarget {
     else proposeSingly(this, shard, commands, sink);
   }
 
-  read(shard: ShardId, query: Query, sink: AttemptSink): void {
+  read(shard: ShardId, query: Query, sink: AttemptSink, by?: Confirmation, floor?: number): void {
     const intercept = this.#checkRead(shard, query);
-    if (intercept === null) this.#node.shards.read(shard, query, sink);
+    if (intercept === null) this.#node.shards.read(shard, query, sink, by, floor);
     else intercept(sink);
   }
 
-  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink, isLocal = false): void {
+  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink, by?: Confirmation): void {
     if (queries.every((query) => this.#checkRead(shard, query) === null))
-      this.#node.shards.readBatch(shard, queries, sink, isLocal);
-    else if (isLocal) for (const query of queries) this.answerHere(shard, query, 0, sink.split());
-    else for (const query of queries) this.read(shard, query, sink.split());
-  }
-
-  answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
-    const intercept = this.#checkRead(shard, query);
-    if (intercept === null) this.#node.shards.answerHere(shard, query, floor, sink);
-    else intercept(sink);
+      this.#node.shards.readBatch(shard, queries, sink, by);
+    else for (const query of queries) this.read(shard, query, sink.split(), by);
   }
 
   #checkRead(shard: ShardId, query: Query): Interception | null {

@@ -16,11 +16,12 @@ import { NO_MARK, type PipelineRun } from "../../requests/contracts/request-api.
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { EncodingLimits, Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
-import type {
-  CommandInvocation,
-  CommandNumber,
-  Consistency,
-  ShardApi,
+import {
+  type CommandInvocation,
+  type CommandNumber,
+  type Consistency,
+  readUnordered,
+  type ShardApi,
 } from "../../storage/shard/shard-api.ts";
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import type { StringValue } from "../../storage/store/value-table.ts";
@@ -223,8 +224,7 @@ export class Request extends CommandCall implements CommandContext {
   readOn(shard: ShardId, query: Query, form: ReplyForm): void {
     this.form = form;
     this.holdKeys();
-    const reply = this.mayOvertake ? this.shardApi.readLeased?.(shard, query, false) : undefined;
-    if (reply !== undefined) this.reply(reply);
+    if (this.mayOvertake) readUnordered(this.shardApi, shard, query, "lease", this.timeoutMs, this);
     else
       this.shardApi.read(shard, query, this.writes ? "linearizable" : this.consistency, this.timeoutMs, this);
   }

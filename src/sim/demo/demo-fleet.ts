@@ -118,7 +118,7 @@ export class DemoFleet {
   }
 
   #valueAt(life: FleetLife): string | null {
-    const value = life.node.shards.readIfHere(SHARD, { type: "get", key: STORY_KEY }, 0, true);
+    const value = life.node.shards.readNow(SHARD, { type: "get", key: STORY_KEY }, "stale");
     return typeof value === "string" ? textFromBinary(value) : null;
   }
 }

@@ -217,7 +217,7 @@ export class ReplicaWorkload implements CheckedWorkload {
 function sumOf({ requests }: ReadReplica, keys: readonly string[]): number | null {
   try {
     return keys.reduce(
-      (sum, key) => sum + Number(requests.readHere(requests.shardOf(key), { type: "get", key })),
+      (sum, key) => sum + Number(requests.readNow(requests.shardOf(key), { type: "get", key }, "local")),
       0,
     );
   } catch (error) {

@@ -156,9 +156,7 @@ function demandHidden(
 /** Whether the replica shows `key` at any age, as it must be asked while it has no leader. */
 function shows({ node }: FleetLife, key: string): boolean {
   try {
-    return (
-      typeof node.shards.readIfHere(node.router.shardOf(key), { type: "get", key }, 0, true) === "string"
-    );
+    return typeof node.shards.readNow(node.router.shardOf(key), { type: "get", key }, "stale") === "string";
   } catch (error) {
     if (error instanceof CremaError) return false;
     throw error;

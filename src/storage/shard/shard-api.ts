@@ -23,7 +23,7 @@ export type { CommandInvocation, CommandNumber, LocalStringSink };
 export interface ReplySink {
   /** Marks a request for Crema's own bookkeeping, whose keys are left out of the hot keys. */
   readonly isAuxiliary?: boolean;
-  /** Whether the parts of a read across shards may use {@link ShardApi.readLeased}. */
+  /** Whether the parts of a read across shards may be confirmed by a `lease`. */
   readonly mayOvertake?: boolean;
   /** Identifies a connection. Its requests stay in order if a split divides their shard, and it sends none beside a transaction across shards. */
   readonly origin?: object | undefined;
@@ -46,17 +46,18 @@ export interface ReplySink {
    * For a linearizable read that the local replica is about to answer: lets the sink copy the values to its own output. If this returns true,
    * the query is not run, and `reply` follows at once with null.
    */
-  copyFrom?(source: StringSource, shard: ShardId): boolean;
+  copyFrom?(source: (read: StringsRead) => boolean): boolean;
   /** For a blocking call: its caller sends nothing else until the reply, so later requests of this process may overtake it. */
   readonly runsAlone?: true;
   /** For `await-turn`: called instead of `reply` if the shard may have reserved the key. The caller must call `release` when it is done. */
   onTurn?(release: () => void): void;
 }
 
-/** Answers GET and MGET from the bytes of the request and of the local replica. */
-export interface StringSource {
-  /** Returns false if the read needs a query. The caller must then discard what `to` has received. */
-  readStrings(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
+/** A GET or MGET in its received bytes, whose values are copied to `to`. If it is not answered, the caller must discard what `to` has received. */
+export interface StringsRead {
+  readonly type: "strings";
+  readonly args: ArgumentBytes;
+  readonly to: LocalStringSink;
 }
 
 /** Returns the {@link ReplySink.overdue} of `sink`, if it has one, for a sink that wraps it. */
@@ -69,6 +70,18 @@ export function overdueOf(sink: ReplySink): Pick<ReplySink, "overdue"> {
  * uncommitted or older than a write acknowledged through this node. `stale` reads are local reads of any age.
  */
 export type Consistency = "linearizable" | "local" | "stale";
+
+/**
+ * What confirms a read. `lease` is as current as `linearizable`, but any replica with a read lease may answer it, and it may overtake all
+ * unanswered requests.
+ */
+export type Confirmation = Consistency | "lease";
+
+/**
+ * The purpose of a read that is not a user's. A `step` of cross-shard execution waits for no earlier request, and fails with CREMA_MISPLACED
+ * after a split. A read for a `backup` works even on a node that refuses other requests, so that its data can be saved.
+ */
+export type ReadRole = "step" | "backup";
 
 /** One step of a transaction: exactly one of `command` and `query` is set. */
 export interface TransactionStep extends Step {
@@ -142,12 +155,20 @@ export interface ShardApi {
   readonly locator?: Pick<ShardApi, "shardOf">;
   /** Applies `command` exactly once on `shard`, wherever its leader is. `timeoutMs` covers every hop and retry. */
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void;
-  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void;
+  read(
+    shard: ShardId,
+    query: Query,
+    consistency: Consistency,
+    timeoutMs: number,
+    sink: ReplySink,
+    role?: ReadRole,
+  ): void;
   /**
-   * Returns the reply to a linearizable read if the replica on this node can give it at once under a lease. Otherwise it returns undefined,
-   * and the caller uses {@link read}. The read overtakes unanswered requests; with `followsWrites`, not this node's writes of its keys.
+   * The first step of {@link read} alone, for a caller that wants no callback. It returns the reply if the replica on this node can give it at
+   * once, and otherwise undefined, with no effect. A `linearizable` read needs a lease for that, and overtakes all unanswered requests but this
+   * node's writes of its keys. A `local` read throws the errors with which `read` fails at once.
    */
-  readLeased?(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined;
+  readNow?(shard: ShardId, query: Query, by: Confirmation): Reply | undefined;
   /** null inside a script or transaction, where all requests are atomic already. */
   readonly transact: Transact | null;
   /** null for the same reason. */
@@ -160,16 +181,21 @@ export interface ShardApi {
   randomU32(): number;
 }
 
-/** As {@link ShardApi.read} for a caller whose concurrent requests need no order, except that a read sees the earlier writes of its keys. */
+/** As {@link ShardApi.read} for a caller whose concurrent requests need no more order than {@link ShardApi.readNow} keeps. */
 export function readUnordered(
-  api: Pick<ShardApi, "read" | "readLeased">,
+  api: Pick<ShardApi, "read" | "readNow">,
   shard: ShardId,
   query: Query,
-  consistency: Consistency,
+  by: Confirmation,
   timeoutMs: number,
   sink: ReplySink,
 ): void {
-  const reply = consistency === "linearizable" ? api.readLeased?.(shard, query, true) : undefined;
-  if (reply === undefined) api.read(shard, query, consistency, timeoutMs, sink);
+  const reply = isLocal(by) ? undefined : api.readNow?.(shard, query, by);
+  if (reply === undefined) api.read(shard, query, by === "lease" ? "linearizable" : by, timeoutMs, sink);
   else sink.reply(reply);
+}
+
+/** Whether any replica may answer such a read without asking another. */
+export function isLocal(by: Confirmation): by is "local" | "stale" {
+  return by === "local" || by === "stale";
 }

@@ -116,7 +116,11 @@ async function highestRevision(node: BackupNode): Promise<number> {
   const { router, options } = node;
   const { ids, version } = router.shardMap;
   const replies = await Promise.all(
-    ids.map((shard) => promisedReply((sink) => router.readStats(shard, options.requestTimeoutMs, sink))),
+    ids.map((shard) =>
+      promisedReply((sink) =>
+        router.read(shard, { type: "stats" }, "linearizable", options.requestTimeoutMs, sink, "backup"),
+      ),
+    ),
   );
   if (router.shardMap.version !== version) return highestRevision(node);
   return Math.max(...replies.map((reply) => Number(replyArray(reply)[2])));

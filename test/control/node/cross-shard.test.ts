@@ -11,11 +11,11 @@ test("one element moves between large lists without a copy of either", async () 
     call,
   } = await fleet(1);
   for (const key of [from, to]) await call("rpush", key, ...members(2_000, 500));
-  const read = vi.spyOn(nodes[0].router, "readStep");
+  const read = vi.spyOn(nodes[0].router, "read");
   expect(await cluster.settle(send({ type: "call", args: ["lmove", from, to, "left", "right"] }))).toBe(
     members(1, 500)[0],
   );
-  const asked = read.mock.calls.map(([, query]) => query);
+  const asked = read.mock.calls.filter((call) => call[5] === "step").map(([, query]) => query);
   expect(asked.map(({ type }) => type)).toEqual([
     "copy-small-keys",
     "copy-small-keys",
@@ -187,10 +187,10 @@ test.each([
 test("a loop over SCAN finds each key once, with few queries", async () => {
   const { cluster, nodes, script } = await fleet(1);
   await cluster.settle(script("for i = 1, 3000 do redis.call('set', 'page:' .. i, 1) end", []));
-  const read = vi.spyOn(nodes[0].router, "readStep");
+  const read = vi.spyOn(nodes[0].router, "read");
   const loop = `local cursor, found = '0', 0
     repeat local page = redis.call('scan', cursor) cursor, found = page[1], found + #page[2] until cursor == '0'
     return found`;
   expect(await cluster.settle(script(loop, []))).toBe(3_000);
-  expect(read.mock.calls.length).toBeLessThan(30);
+  expect(read.mock.calls.filter((call) => call[5] === "step").length).toBeLessThan(30);
 });

@@ -172,11 +172,11 @@ describe("a script on a node that lacks its shards", () => {
       node.scripts[method] = (shard, order, ...rest) =>
         run(shard, { ...order, execute: (...args) => ++operations && order.execute(...args) }, ...rest);
     }
-    const read = vi.spyOn(node.router, "readStep");
+    const read = vi.spyOn(node.router, "read");
     expect(await cluster.settle(script(source, []))).toBe(count);
     // A restart at every query would take 700 times the count.
     expect(operations).toBeLessThan(20 * count);
-    expect(read.mock.calls.length).toBeLessThan(queriesPerKey * count);
+    expect(read.mock.calls.filter((call) => call[5] === "step").length).toBeLessThan(queriesPerKey * count);
   });
 });
 

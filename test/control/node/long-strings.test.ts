@@ -32,7 +32,7 @@ test("a script across shards changes a long string on another node without a cop
   const { cluster, nodes, keys, send, onKey, script } = await fleet(1);
   const [bits, count, target] = keys;
   await onKey(bits, { type: "set-range", key: bits, offset: 20 * MIB, value: "end" });
-  const read = vi.spyOn(nodes[0].router, "readStep");
+  const read = vi.spyOn(nodes[0].router, "read");
   const source = `local key = KEYS[1]
     redis.call('incr', KEYS[2])
     redis.call('expire', key, 1000)
@@ -44,7 +44,7 @@ test("a script across shards changes a long string on another node without a cop
   expect(await cluster.settle(script(source, [bits, count]))).toBe(
     `0 1 ${length} ${length} 7 ab ${2 ** 26 + 1} 3`,
   );
-  expect(new Set(read.mock.calls.map(([, { type }]) => type))).toEqual(
+  expect(new Set(read.mock.calls.filter((call) => call[5] === "step").map(([, { type }]) => type))).toEqual(
     new Set(["copy-small-keys", "try-calls"]),
   );
 

@@ -147,7 +147,9 @@ test("a replica that a snapshot is about to fill answers no local read before it
   const shard = shardId(0);
   const readable = (): typeof joined => joined.filter(({ node }) => node.shards.canReadLocally(shard));
   const emptyHanded = (): boolean =>
-    readable().some(({ node }) => node.shards.readLocal(shard, { type: "get", key: "key:7" }) === null);
+    readable().some(
+      ({ node }) => node.shards.readNow(shard, { type: "get", key: "key:7" }, "stale") === null,
+    );
   let found = true;
   const whole = await cluster.until(() => {
     found &&= !emptyHanded();

@@ -41,7 +41,7 @@ test.each([
       .catch((error: unknown) => error);
     const shard = node.router.shardOf("jobs");
     await cluster.until(
-      () => node.shards.readLocal(shard, { type: "call", args: ["llen", "jobs"] }) === 1,
+      () => node.shards.readNow(shard, { type: "call", args: ["llen", "jobs"] }, "stale") === 1,
       100,
     );
     if (aborts) controller.abort();

@@ -8,7 +8,7 @@ import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
 import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../../src/network/transport/channel.ts";
 import type { AttemptSink } from "../../../src/requests/contracts/attempt.ts";
-import type { ShardService } from "../../../src/requests/replica/shard-service.ts";
+import { ShardService } from "../../../src/requests/replica/shard-service.ts";
 import { Forwarding, type RequestEncoder } from "../../../src/requests/routing/forwarding.ts";
 import { PendingRequest } from "../../../src/requests/routing/pending-request.ts";
 import { decodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
@@ -159,22 +159,15 @@ test("a node that has refused a write does not let the rest of its round overtak
 });
 
 test("a leader applies a commit that it knows of before it answers a forwarded local read", () => {
-  const channel = new KeepingChannel();
-  const raft = { applied: 7, commit: 8 };
+  const raft = { applied: 7, commit: 8, lastIndex: 8, configuration: { voters: [] } };
   const [readAt, deferred] = [[], []];
-  const shards = {
-    group: () => ({ isLeader: true, isDirty: true, raft }),
-    answerHere: () => readAt.push(raft.applied),
-  };
-  const forwarding = new Forwarding(shards, new LeaderTable(() => {}), {
-    defer: (work) => deferred.push(work),
-  });
-  const query = { type: "get", key: "k" };
-  const request = new PendingRequest({}, "local-read", shardId(3), null, query, 0, {});
-  forwarding.send(channel, request, { encode: (_request, to) => encodeQuery(to, query) });
-  forwarding.onRequestFrame(channel, channel.frames[0]);
+  const group = { isLeader: true, isDirty: true, raft, guard: {} };
+  const shards = new ShardService({ get: () => group }, { defer: (work) => deferred.push(work) });
+  const read = () =>
+    shards.read(shardId(3), { type: "get", key: "k" }, { dropped: () => readAt.push(raft.applied) }, "local");
+  read();
   raft.applied = 8;
   for (const work of deferred.splice(0)) work();
-  forwarding.onRequestFrame(channel, channel.frames[0]);
+  read();
   expect(readAt).toEqual([8, 8]);
 });

@@ -78,13 +78,13 @@ test("a node whose replicas are behind does not commit a function that has been 
   const behind = cluster.members[2];
   await rest();
   const { shards } = behind.node;
-  const { readIfHere } = shards;
+  const { readNow } = shards;
   const stale = loading("return redis.call('INCR', KEYS[1]), redis.call('DEL', KEYS[2])").at(-1);
   let staleReads = 0;
-  shards.readIfHere = (shard, query, floor) =>
+  shards.readNow = (shard, query, ...rest) =>
     query.type === "script-source" && staleReads++ === 0
       ? stale
-      : readIfHere.call(shards, shard, query, floor);
+      : readNow.call(shards, shard, query, ...rest);
   await serve(cluster, add([2], ["FCALL", "add"]));
   expect([staleReads, await serve(cluster, connections[2](["LLEN", KEYS[1]]))]).toEqual([2, [jobs]]);
 });

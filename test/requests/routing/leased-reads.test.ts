@@ -86,7 +86,7 @@ test("a read sees the element that an unapplied push has made a blocked client m
   const sink = { reply() {}, fail() {} };
   router.wait(SHARD, { args: ["BLMOVE", "from", "to", "LEFT", "LEFT", "0"] }, 5_000, 5_000, sink);
   await fleet.clock.runFor(100);
-  const length = () => follower.node.router.readLeased(SHARD, { type: "call", args: ["LLEN", "to"] }, false);
+  const length = () => follower.node.router.readNow(SHARD, { type: "call", args: ["LLEN", "to"] }, "lease");
   expect(length()).toBe(0);
   const pushed = new Promise((reply, fail) =>
     router.write(SHARD, { type: "call", args: ["LPUSH", "from", "x"] }, 5_000, { reply, fail }),
@@ -112,7 +112,7 @@ test("a follower reports a remaining time that is short by at most one message d
   await timed(leader.node.cache.expire("key", 60_000));
   await fleet.clock.runFor(70);
   const [exact, leased] = [leader, follower].map(
-    ({ node }) => node.router.readLeased(SHARD, { type: "get-versioned", key: "key" }, false)[2],
+    ({ node }) => node.router.readNow(SHARD, { type: "get-versioned", key: "key" }, "lease")[2],
   );
   expect(exact - leased).toBeGreaterThanOrEqual(0);
   expect(exact - leased).toBeLessThanOrEqual(3);

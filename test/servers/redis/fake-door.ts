@@ -331,10 +331,6 @@ export class FakeDoor implements RequestApi, ChangeApi {
     return { stop: () => {}, leave: () => {} };
   }
 
-  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
-    this.read(shard, { type: "stats" }, "linearizable", timeoutMs, sink);
-  }
-
   read(shard: ShardId, query: Query, consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
     this.asked.push({ shard, what: query, consistency });
     const failure = this.#failures?.(query, shard);

@@ -1,7 +1,12 @@
 /** What a command does on several shards at one moment. */
 import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import type { KeysQuestion, Transact, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import {
+  type KeysQuestion,
+  readUnordered,
+  type Transact,
+  type TransactionStep,
+} from "../../../storage/shard/shard-api.ts";
 import { extraTimeMs, operationsIn } from "../../../storage/shard/transactions/extra-time.ts";
 import type { SingleOp } from "../../../storage/shard/transactions/step.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -46,13 +51,10 @@ export function reading(
   const { readAcrossShards } = shardApi;
   const isWide = readAcrossShards !== null && consistency === "linearizable";
   return {
-    ask: (part, sink) => {
-      const query = queryFor(part);
-      const reply =
-        context.mayOvertake === true ? shardApi.readLeased?.(part.shard, query, false) : undefined;
-      if (reply === undefined) shardApi.read(part.shard, query, consistency, timeoutMs, sink);
-      else sink.reply(reply);
-    },
+    ask: (part, sink) =>
+      context.mayOvertake === true
+        ? readUnordered(shardApi, part.shard, queryFor(part), "lease", timeoutMs, sink)
+        : shardApi.read(part.shard, queryFor(part), consistency, timeoutMs, sink),
     askAll: isWide
       ? (parts, sink) => {
           const questions = parts.map((part) => ({ shard: part.shard, query: queryFor(part) }));

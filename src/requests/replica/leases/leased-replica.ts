@@ -11,14 +11,14 @@ import { isSkipRecord } from "../../../consensus/host/quarantine/skip-record.ts"
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import type { DataEntry } from "../../../consensus/raft/entry.ts";
 import { CLOCK_RATIO_MAX } from "../../../consensus/raft/leases/lease-host.ts";
-import type { ArgumentBytes } from "../../../foundation/base/argument-bytes.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import { hasReference } from "../../../storage/shard/long-strings/references.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import type { LocalStringSink } from "../../../storage/shard/shard-api.ts";
+import type { StringsRead } from "../../../storage/shard/shard-api.ts";
 import { decodeBatch } from "../../../storage/shard-codec/log-op-codec.ts";
+import { isKeyRead } from "../batched-requests.ts";
 import { answerConfirmed, cacheAt, copyConfirmed, stringsQuery } from "../confirmed-reads.ts";
 import { keysReadBy, WrittenKeys } from "./written-keys.ts";
 
@@ -90,8 +90,17 @@ export class LeasedReplica {
     );
   }
 
-  /** Returns the reply to `query`, or undefined if the read has to wait or needs the leader. */
-  answer(query: Query, cache: CacheMachine): Reply | undefined {
+  /** Checks the lease, and returns the reply to `read`, or undefined if it has to wait or needs the leader. @see ShardService.readNow */
+  read(read: Query | StringsRead): Reply | undefined {
+    const cache = read.type === "strings" || isKeyRead(read) ? this.open() : undefined;
+    if (cache === undefined) return undefined;
+    if (read.type !== "strings") return this.#answer(read, cache);
+    if (!this.isCurrent && this.indexFor(stringsQuery(read.args), cache) > this.group.raft.applied)
+      return undefined;
+    return copyConfirmed(cache, read, cache.nextExpiryMs() === null ? 0 : this.nowMs) ? null : undefined;
+  }
+
+  #answer(query: Query, cache: CacheMachine): Reply | undefined {
     const { raft } = this.group;
     if (this.indexFor(query, cache) > raft.applied) return undefined;
     const nowMs = cache.nextExpiryMs() === null ? 0 : this.nowMs;
@@ -106,12 +115,6 @@ export class LeasedReplica {
     if (!isTimed || !Array.isArray(reply) || reply[2] < 0) return reply;
     // The allowance for drift decides whether the key exists, but is no part of its remaining time.
     return [reply[0], reply[1], reply[2] + nowMs - Math.max(raft.leaderMsAtMost(1), cache.machineTimeMs)];
-  }
-
-  /** As {@link answer} for a GET or MGET, whose values it copies to `to`. @see StringSource */
-  readStrings(args: ArgumentBytes, cache: CacheMachine, to: LocalStringSink): boolean {
-    if (!this.isCurrent && this.indexFor(stringsQuery(args), cache) > this.group.raft.applied) return false;
-    return copyConfirmed(cache, args, cache.nextExpiryMs() === null ? 0 : this.nowMs, to);
   }
 
   #search(cache: CacheMachine): void {

@@ -41,16 +41,19 @@ export class Batcher implements BatchContext {
     return isPlain && batches.add("write", writeCommand, command, timeoutMs, sink, command);
   }
 
-  /** Adds a linearizable read to an open batch. Returns false, with no effect, if it has to be added singly. */
-  read(batches: OpenBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
-    const isSmallRead = isKeyRead(query) && queryBytes(query) <= REQUEST_BYTES_MAX;
-    return isSmallRead && batches.add("read", writeQuery, query, timeoutMs, sink, query);
-  }
-
-  /** Like {@link read}, for a local read that the leader will answer. */
-  readLocal(batches: OpenBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
-    const isSmallRead = isGet(query.type) && queryBytes(query) <= REQUEST_BYTES_MAX;
-    return isSmallRead && batches.add("local-read", writeQuery, query, timeoutMs, sink, query);
+  /** Adds a read to an open batch. Returns false, with no effect, if it has to be added singly. */
+  read(
+    batches: OpenBatches,
+    isLinearizable: boolean,
+    query: Query,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): boolean {
+    const fits =
+      (isLinearizable ? isKeyRead(query) : isGet(query.type)) && queryBytes(query) <= REQUEST_BYTES_MAX;
+    return (
+      fits && batches.add(isLinearizable ? "read" : "local-read", writeQuery, query, timeoutMs, sink, query)
+    );
   }
 
   readonly #flushAll = (): void => {

@@ -209,14 +209,12 @@ export class Attempt {
     // The read would wait for its shard to split, which may wait for the locks of this attempt.
     if (router.shardMap.version !== this.#layoutVersion) return Promise.reject(misplacedError(shard));
     const timeoutMs = Math.max(1, this.#deadlineMs - clock.nowMs());
-    return new Promise((reply, fail) =>
-      router.readStep(shard, query, consistency, timeoutMs, {
-        reply,
-        // The trial copies the collection instead.
-        fail: (error) =>
-          query.type === "try-calls" && error.code === "CREMA_VALUE_TOO_LARGE" ? reply(null) : fail(error),
-      }),
-    );
+    return new Promise((reply, reject) => {
+      // The trial copies the collection instead.
+      const fail = (error: CremaError): void =>
+        query.type === "try-calls" && error.code === "CREMA_VALUE_TOO_LARGE" ? reply(null) : reject(error);
+      router.read(shard, query, consistency, timeoutMs, { reply, fail }, "step");
+    });
   }
 }
 

@@ -9,11 +9,14 @@ import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { hasLongValue } from "../../../storage/shard/long-strings/op-values.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import type {
-  Consistency,
-  ReplySink,
-  TransactionCondition,
-  TransactionStep,
+import {
+  type Confirmation,
+  type Consistency,
+  isLocal,
+  type ReadRole,
+  type ReplySink,
+  type TransactionCondition,
+  type TransactionStep,
 } from "../../../storage/shard/shard-api.ts";
 import { keysOf } from "../../../storage/shard/transactions/keys-of.ts";
 import type { EmbeddedApi } from "../../contracts/request-api.ts";
@@ -43,17 +46,13 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
     this.#clock = clock;
   }
 
-  readHere(shard: ShardId, query: Query): Reply | undefined {
-    return this.#router.readHere(shard, query);
-  }
-
   get usesLeases(): boolean {
     return this.#router.usesLeases;
   }
 
   /** During an upload, the caller falls back to {@link read}, which waits if the upload concerns its keys. */
-  override readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
-    return this.#queue.size === 0 ? this.#router.readLeased(shard, query, followsWrites) : undefined;
+  override readNow(shard: ShardId, query: Query, by: Confirmation): Reply | undefined {
+    return this.#queue.size === 0 || isLocal(by) ? this.#router.readNow(shard, query, by) : undefined;
   }
 
   override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
@@ -71,9 +70,10 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
     consistency: Consistency,
     timeoutMs: number,
     sink: ReplySink,
+    role?: ReadRole,
   ): void {
-    if (this.#queue.size === 0 || consistency !== "linearizable")
-      this.#router.read(shard, query, consistency, timeoutMs, sink);
+    if (this.#queue.size === 0 || consistency !== "linearizable" || role !== undefined)
+      this.#router.read(shard, query, consistency, timeoutMs, sink, role);
     else
       this.#inTurn({ type: "ask", query }, false, timeoutMs, sink, (...rest) =>
         this.#router.read(shard, query, consistency, ...rest),

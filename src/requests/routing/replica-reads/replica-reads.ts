@@ -14,7 +14,7 @@ import type { Raft } from "../../../consensus/raft/raft.ts";
 import { logIndex, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import type { StringSource } from "../../../storage/shard/shard-api.ts";
+import type { StringsRead } from "../../../storage/shard/shard-api.ts";
 import {
   acceptingPacked,
   answerConfirmed,
@@ -266,14 +266,14 @@ export class ReplicaReads implements ReadSink {
   #answer(oldest: WaitingBatch, cache: CacheMachine, isInTurn: boolean): void {
     const { shards, batching, counters } = this.#node;
     const { batch, nowMs, ticket } = oldest;
-    const source: StringSource = { readStrings: (_, args, to) => copyConfirmed(cache, args, nowMs, to) };
+    const source = (read: StringsRead): boolean => copyConfirmed(cache, read, nowMs);
     const reportsUses = (ticket === LEASED || ticket === BEHIND_WRITES) && shards.reportsLocalReads();
     let sliceEndMs = 0;
     while (this.#waiting[0] === oldest) {
       const position = batch.oldestAt;
       let reply: Reply | undefined = null;
       const sink = batch.sinkAt(position);
-      if (sink.copyFrom?.(source, this.#shard) === true) shards.sample?.noteQuery(batch.queryAt(position));
+      if (sink.copyFrom?.(source) === true) shards.sample?.noteQuery(batch.queryAt(position));
       else if (!isInTurn) {
         this.#awaitReplica(oldest);
         return;

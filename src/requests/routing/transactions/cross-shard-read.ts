@@ -6,7 +6,12 @@
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type Reply, replyBytes } from "../../../storage/shard/reply.ts";
-import type { KeysQuestion, ReplySink, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import {
+  type KeysQuestion,
+  type ReplySink,
+  readUnordered,
+  type TransactionStep,
+} from "../../../storage/shard/shard-api.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
 import type { Pipelines } from "../pipelines/pipelines.ts";
 import { isUnchanged, type ReadChecks, type ShardPosition } from "../read-checks.ts";
@@ -25,7 +30,7 @@ const ASKED_KEYS_MAX = 10_000;
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 const MARKED = Object.freeze({ "get-many": "marked-get-many", exists: "marked-exists" } as const);
 
-export interface CrossShardReadDeps extends Pick<RequestApi, "read" | "readLeased" | "transact"> {
+export interface CrossShardReadDeps extends Pick<RequestApi, "read" | "readNow" | "transact"> {
   readonly pipelines: Pick<Pipelines, "transact">;
   nowMs(): number;
 }
@@ -100,8 +105,7 @@ export class CrossShardRead {
     for (let at = first; at < end; at++) {
       const { shard, query } = questions[at] as KeysQuestion;
       const marked = { type: MARKED[query.type], keys: query.keys };
-      const reply = mayOvertake ? this.#shardApi.readLeased?.(shard, marked, false) : undefined;
-      if (reply !== undefined) sinks[at]?.reply(reply);
+      if (mayOvertake) readUnordered(this.#shardApi, shard, marked, "lease", leftMs, sinks[at] as PartSink);
       else this.#shardApi.read(shard, marked, "linearizable", leftMs, sinks[at] as PartSink);
     }
   }

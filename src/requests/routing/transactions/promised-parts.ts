@@ -35,18 +35,14 @@ export class PromisedParts {
     this.#clock = clock;
   }
 
-  /** Whether a replica may lack what callers of this node were told of the keys in `query`. */
-  concerns(shard: ShardId, query: Query): boolean {
+  /** Whether a replica may lack what callers of this node were told of the keys in `query`, which is null if it is not decoded. */
+  concerns(shard: ShardId, query: Query | null): boolean {
     if (this.#keys.size === 0) return false;
-    if (this.#keys.has(shard)) return true;
+    if (query === null || this.#keys.has(shard)) return true;
     if (query.type === "get") return this.#keys.has(query.key);
     if (querySpec(query).readsNoKey === true) return false;
     const keys = keysOfSteps([{ command: null, query }], this.#commands);
     return keys === null || keys.some((key) => this.#keys.has(key));
-  }
-
-  get isEmpty(): boolean {
-    return this.#keys.size === 0;
   }
 
   /** `transaction` has committed: its other shards do their `parts`, however long it takes to reach them. */

@@ -214,7 +214,9 @@ async function contents({
   requestTimeoutMs,
 }: HttpServices): Promise<{ keys: number; bytes: number }> {
   const replies = await askEveryShard(shardApi, (shard) =>
-    promisedReply((sink) => shardApi.readStats(shard, requestTimeoutMs, sink)),
+    promisedReply((sink) =>
+      shardApi.read(shard, { type: "stats" }, "linearizable", requestTimeoutMs, sink, "backup"),
+    ),
   );
   let [keys, bytes] = [0, 0];
   for (const reply of replies) {

@@ -24,8 +24,10 @@ import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { ByteRequests, PipelineApi } from "../../../requests/contracts/request-api.ts";
+import { acceptingPacked } from "../../../requests/replica/confirmed-reads.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
-import type { StringSource } from "../../../storage/shard/shard-api.ts";
+import type { Query } from "../../../storage/shard/query.ts";
+import type { StringsRead } from "../../../storage/shard/shard-api.ts";
 import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -42,7 +44,7 @@ import { admittedShard, isPlain, lastKeyOf } from "./command-check.ts";
 /** Local reads and the commands of a transaction are not timed one by one, so a lower threshold for slow commands needs the general path. */
 const SLOW_MS_MIN = 5;
 
-/** Holds the query of a local read until it is decoded. All connections share it. */
+/** Holds the query of a read until it is decoded. All connections share it. */
 const encodedQuery = new ByteWriter();
 
 export interface BytePathOwner {
@@ -102,11 +104,11 @@ export class BytePath implements ByteRequestOwner {
     return verdict;
   }
 
-  copyReply(request: ByteRequest, source: StringSource, shard: ShardId): number {
+  copyReply(request: ByteRequest, source: (read: StringsRead) => boolean): number {
     if (this.#client.database !== 0 || this.queue.oldest !== request) return 0;
     const start = this.#writer.length;
     if (start > this.#owner.writerBytesMax) return 0;
-    this.#copyStrings(source, shard, request.entry, rescanRequest(request.source, request.offset));
+    this.#copyStrings(source, request.entry, rescanRequest(request.source, request.offset));
     // The queue delivers no request while the output is full, not even the one whose reply has filled it.
     if (this.#writer.length > start) this.#owner.advanceLater();
     return this.#writer.length - start;
@@ -267,12 +269,19 @@ export class BytePath implements ByteRequestOwner {
     args: ArgumentBytes,
     path: Path,
   ): boolean {
-    if (this.queue.oldest !== null) return false;
-    const leased = path === "read" ? requests.leased : undefined;
-    const source = path === "read" ? leased : requests;
-    const isCopied = source !== undefined && command.readsStrings === true && args.database === 0;
-    if (isCopied && this.#answerAtOnce(source, shard, entry, args)) return true;
-    const reply = leased?.readEncoded(shard, command.encode, args);
+    if (this.queue.oldest !== null || (path === "read" && !requests.usesLeases)) return false;
+    const by = path === "read" ? "lease" : "local";
+    const mayCopy =
+      command.readsStrings === true && args.database === 0 && lateMs(this.#client.services) >= SLOW_MS_MIN;
+    if (
+      mayCopy &&
+      this.#copyStrings((read) => requests.readNow(shard, read, by) !== undefined, entry, args)
+    ) {
+      this.#owner.answeredAtOnce(entry);
+      return true;
+    }
+    const query = path === "read" ? queryOf(command, args) : null;
+    const reply = query === null ? undefined : requests.readNow(shard, acceptingPacked(query), by);
     if (reply === undefined) return false;
     const read = new ByteRequest(this.#client, entry, path, shard, this.#arrivedMs, this);
     this.queue.order.add(this.#map, path, shard, false);
@@ -284,12 +293,12 @@ export class BytePath implements ByteRequestOwner {
   /** Starts a read after READONLY at the nearest replica. */
   #readNearest(read: ByteRequest, command: ByteCommand, args: ArgumentBytes): ByteVerdict {
     const { shardApi, requestTimeoutMs } = this.#client.services;
-    encodedQuery.reset();
-    if (!command.encode(args, encodedQuery)) return "declined";
+    const query = queryOf(command, args);
+    if (query === null) return "declined";
     this.queue.order.add(this.#map, read.path, read.shard, false);
     this.#push(read, args);
     try {
-      shardApi.read(read.shard, readQuery(encodedQuery.reader(0)), "local", requestTimeoutMs, read);
+      shardApi.read(read.shard, query, "local", requestTimeoutMs, read);
     } catch (error) {
       read.threw(error);
     }
@@ -311,23 +320,20 @@ export class BytePath implements ByteRequestOwner {
     this.queue.pushStarted(request);
   }
 
-  /** Answers a GET or MGET that has just arrived, and follows no unwritten reply. Returns false, with no effect, if that is not possible now. */
-  #answerAtOnce(source: StringSource, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
-    if (lateMs(this.#client.services) < SLOW_MS_MIN || !this.#copyStrings(source, shard, entry, args))
-      return false;
-    this.#owner.answeredAtOnce(entry);
-    return true;
-  }
-
   /** Copies the reply to a GET or MGET from the local replica to the output. Returns false, with no effect, if the read needs a query. */
-  #copyStrings(source: StringSource, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
+  #copyStrings(source: (read: StringsRead) => boolean, entry: CommandEntry, args: ArgumentBytes): boolean {
     const writer = this.#writer;
     const start = writer.length;
     if (entry.bytes?.hasOnlyKeys === true) writer.array(args.count - 1);
-    const isCopied = args.isPadded && source.readStrings(shard, args, writer);
+    const isCopied = args.isPadded && source({ type: "strings", args, to: writer });
     if (!isCopied) writer.truncate(start);
     return isCopied;
   }
+}
+
+function queryOf(command: ByteCommand, args: ArgumentBytes): Query | null {
+  encodedQuery.reset();
+  return command.encode(args, encodedQuery) ? readQuery(encodedQuery.reader(0)) : null;
 }
 
 function ifShort(effort: number): number | null {

@@ -17,7 +17,7 @@ import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { ByteRequests } from "../../../requests/contracts/request-api.ts";
 import { hasReference } from "../../../storage/shard/long-strings/references.ts";
 import { PackedReply, type Reply } from "../../../storage/shard/reply.ts";
-import type { ReplySink, StringSource } from "../../../storage/shard/shard-api.ts";
+import type { ReplySink, StringsRead } from "../../../storage/shard/shard-api.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
 import type { Path } from "../pipeline/connection-order.ts";
@@ -37,7 +37,7 @@ export interface ByteRequestOwner {
   readonly requests: ByteRequests | null;
   readonly queue: RequestQueue;
   /** Copies the reply of `request` to the output, if all earlier replies are there. Returns its size, or 0 if it was not copied. */
-  copyReply(request: ByteRequest, source: StringSource, shard: ShardId): number;
+  copyReply(request: ByteRequest, source: (read: StringsRead) => boolean): number;
 }
 
 export class ByteRequest extends Request {
@@ -89,9 +89,9 @@ export class ByteRequest extends Request {
     this.enter(this.client.database);
   }
 
-  copyFrom(source: StringSource, shard: ShardId): boolean {
+  copyFrom(source: (read: StringsRead) => boolean): boolean {
     if (this.sent !== NOT_DECODED || this.isOutdated || this.entry.bytes?.readsStrings !== true) return false;
-    this.#plainBytes = this.#bytePath.copyReply(this, source, shard);
+    this.#plainBytes = this.#bytePath.copyReply(this, source);
     return this.#plainBytes > 0;
   }
 

@@ -168,8 +168,7 @@ export class LeaseTrials {
     world.demand(await world.fleet.clock.runUntil(hasMoved, LIMIT_MS), "the key leaves its shard");
     world.fleet.pause(holder, STALL_MS);
     const replica = holder.node.shards.leased(shardOfGroup(group));
-    const cache = replica?.open();
-    const reply = cache && replica?.answer({ type: "get", key: this.#key }, cache);
+    const reply = replica?.read({ type: "get", key: this.#key });
     world.demand(reply === undefined, "a holder does not answer for a key that has left its shard");
     await this.#write(leader);
     await world.settled(ordered, "the order is confirmed", LIMIT_MS);
@@ -238,7 +237,7 @@ export class LeaseTrials {
 
   #read({ node: { router } }: FleetLife, group?: GroupId): unknown {
     const shard = group === undefined ? router.shardOf(this.#key) : shardOfGroup(group);
-    return router.readLeased(shard, { type: "get", key: this.#key }, false);
+    return router.readNow(shard, { type: "get", key: this.#key }, "lease");
   }
 
   #isolate(life: FleetLife): void {

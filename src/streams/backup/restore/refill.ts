@@ -93,7 +93,7 @@ export class Refill {
   async #librariesOf(shard: ShardId): Promise<readonly string[]> {
     const { router, options } = this.#attempt.node;
     const reply = await promisedReply((sink) =>
-      router.readStep(shard, { type: "libraries" }, "linearizable", options.requestTimeoutMs, sink),
+      router.read(shard, { type: "libraries" }, "linearizable", options.requestTimeoutMs, sink, "step"),
     );
     return replyArray(reply).map((library) => String(replyArray(library)[1]));
   }

@@ -332,7 +332,9 @@ describe("keys that nobody uses", () => {
     const { router, shards } = member(cluster, 0).node;
     // TYPE is no use, so looking does not prolong anything.
     const present = (): readonly string[] =>
-      keys.filter((key) => shards.readLocal(router.shardOf(key), { type: "type-of", key }) === "string");
+      keys.filter(
+        (key) => shards.readNow(router.shardOf(key), { type: "type-of", key }, "stale") === "string",
+      );
     expect(present()).toEqual(keys.filter((key) => changed[router.shardOf(key)]));
     await cluster.run(3 * idleTtlMs);
     expect(present()).toEqual([]);

@@ -41,7 +41,7 @@ test("without a majority, reads of any age show a key until its TTL is over and 
   await cluster.run(1_000);
   expect(await readAll()).toEqual(KEYS.map(() => null));
   for (const key of KEYS) {
-    expect(node.shards.readLocal(node.router.shardOf(key), { type: "count" })).toBe(0);
+    expect(node.shards.readNow(node.router.shardOf(key), { type: "count" }, "stale")).toBe(0);
   }
 });
 
@@ -56,7 +56,7 @@ test("an absolute expiry time is reported and compared exactly, after a rename a
   await cluster.run(500);
   for (const { node } of cluster.members) {
     expect(await reloadReplicas(node.groups, node.clock)).toBeNull();
-    expect(node.shards.readLocal(shard, { type: "expiry", key: "{k}" })).toEqual([momentMs]);
+    expect(node.shards.readNow(shard, { type: "expiry", key: "{k}" }, "stale")).toEqual([momentMs]);
   }
   // The TTLs contradict the moments, as they do when a command is delayed.
   const expire = { type: "expire", key: "{k}", condition: "if-later" } as const;
@@ -71,7 +71,8 @@ test("a relative TTL has one expiry time on all nodes", async () => {
   await cluster.settle(node.cache.put("k", "v", { ttlMs: 60_000 }));
   await cluster.run(500);
   const moments = cluster.members.flatMap(
-    ({ node }) => node.shards.readLocal(node.router.shardOf("k"), { type: "expiry", key: "k" }) as number[],
+    ({ node }) =>
+      node.shards.readNow(node.router.shardOf("k"), { type: "expiry", key: "k" }, "stale") as number[],
   );
   expect(new Set(moments).size).toBe(1);
   expect(Math.abs(Number(moments[0]) - sentMs - 60_000)).toBeLessThan(100);

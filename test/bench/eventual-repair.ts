@@ -6,8 +6,8 @@
  * prints the table of decision 0037. In virtual time, so equal in every run.
  */
 import { Replica } from "../../src/keyspaces/eventual/replica.ts";
-import { EventualFleet } from "../../src/sim/eventual-fleet/eventual-fleet.ts";
 import { writer } from "../keyspaces/crdt/stamps.ts";
+import { EventualFleet } from "../sim/eventual-fleet/eventual-fleet.ts";
 
 const KEYS = [10_000, 100_000, 1_000_000];
 const DIFFERENCES = [1, 100, 1_000];

@@ -17,8 +17,8 @@ import {
   type KeyspaceSettings,
   resolveSettings,
 } from "../../src/keyspaces/eventual/settings.ts";
-import { EventualFleet, type FleetMember } from "../../src/sim/eventual-fleet/eventual-fleet.ts";
-import { SeenRecords } from "../../src/sim/eventual-fleet/seen-records.ts";
+import { EventualFleet, type FleetMember } from "./eventual-fleet/eventual-fleet.ts";
+import { SeenRecords } from "./eventual-fleet/seen-records.ts";
 
 const STORY = `${KINDS.values}story`;
 const KEYS = 40;

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { REPAIR_INTERVAL_MS } from "../../../src/keyspaces/eventual/repair.ts";
 import { Replica } from "../../../src/keyspaces/eventual/replica.ts";
-import { EventualFleet, type FleetMember } from "../../../src/sim/eventual-fleet/eventual-fleet.ts";
+import { EventualFleet, type FleetMember } from "../../sim/eventual-fleet/eventual-fleet.ts";
 import { writer } from "../crdt/stamps.ts";
 
 const ID = "vrepair";

@@ -2,9 +2,9 @@
  * What each replica has ever held, and so what must be there in the end: of each key the record that was written last, of all that a surviving replica has
  * held. A deleted key with a value is one that has risen from the dead.
  */
-import type { LwwRecord } from "../../keyspaces/crdt/lww-map.ts";
-import { compareStamps } from "../../keyspaces/crdt/stamp.ts";
-import type { Replica } from "../../keyspaces/eventual/replica.ts";
+import type { LwwRecord } from "../../../src/keyspaces/crdt/lww-map.ts";
+import { compareStamps } from "../../../src/keyspaces/crdt/stamp.ts";
+import type { Replica } from "../../../src/keyspaces/eventual/replica.ts";
 
 export class SeenRecords {
   readonly #id: string;

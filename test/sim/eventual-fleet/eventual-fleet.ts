@@ -2,23 +2,23 @@
  * A fleet of replicas of eventual keyspaces in virtual time: the production code of `src/keyspaces/eventual` on real links, without Raft and gossip beside it.
  * What those would decide, who is a member, the story decides.
  */
-import type { Address } from "../../foundation/base/address.ts";
+import type { Address } from "../../../src/foundation/base/address.ts";
 import {
   type BootNonce,
   type NodeId,
   randomBootNonce,
   randomClusterId,
   randomNodeId,
-} from "../../foundation/base/ids.ts";
-import { Random } from "../../foundation/base/random.ts";
-import { Eventual } from "../../keyspaces/eventual/eventual.ts";
-import type { EventualMember } from "../../keyspaces/eventual/owners.ts";
-import { Replica } from "../../keyspaces/eventual/replica.ts";
-import { FRAME_EVENTUAL } from "../../network/transport/format/frame-types.ts";
-import { PeerLinks } from "../../network/transport/peer-links.ts";
-import { VirtualClock } from "../virtual-clock.ts";
-import { VirtualNetwork } from "../virtual-network.ts";
-import type { VirtualProcess } from "../virtual-process.ts";
+} from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { Eventual } from "../../../src/keyspaces/eventual/eventual.ts";
+import type { EventualMember } from "../../../src/keyspaces/eventual/owners.ts";
+import { Replica } from "../../../src/keyspaces/eventual/replica.ts";
+import { FRAME_EVENTUAL } from "../../../src/network/transport/format/frame-types.ts";
+import { PeerLinks } from "../../../src/network/transport/peer-links.ts";
+import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
+import { VirtualNetwork } from "../../../src/sim/virtual-network.ts";
+import type { VirtualProcess } from "../../../src/sim/virtual-process.ts";
 
 /** One process, as a member under one id. */
 export interface FleetMember {

@@ -116,8 +116,10 @@ export interface ByteRequests {
     timeoutMs: number,
     sink: ReplySink,
   ): boolean;
-  /** Answers `sink` with `reply` and the long strings that it refers to, or calls `repeat` if one is gone. `repeat` is null for a transaction. */
-  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
+  readonly downloads: {
+    /** Returns a sink that fetches the long strings to which a reply refers, or calls `repeat` if one is gone. `repeat` is null for a write. */
+    completing(sink: ReplySink, timeoutMs: number, repeat: (() => void) | null): ReplySink;
+  };
   /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */
   raiseReadFloor(shard: ShardId): void;
 }

@@ -176,7 +176,6 @@ export class Forwarding {
   channelClosed(channel: Channel): void {
     this.#lines.get(channel)?.close();
     this.#lines.delete(channel);
-    this.fences.channelClosed(channel);
     const outstanding = this.#outstanding.get(channel);
     if (outstanding === undefined) return;
     this.#outstanding.delete(channel);
@@ -349,12 +348,7 @@ export class Forwarding {
   }
 
   #outstandingOn(channel: Channel): OutstandingRequests<Sent> {
-    let outstanding = this.#outstanding.get(channel);
-    if (outstanding === undefined) {
-      outstanding = new OutstandingRequests();
-      this.#outstanding.set(channel, outstanding);
-    }
-    return outstanding;
+    return this.#outstanding.getOrInsertComputed(channel, () => new OutstandingRequests());
   }
 
   #serveBatch(

@@ -1,15 +1,22 @@
 /** The lanes of one router, and what they share: batching, the count of outstanding requests, the clock for deadlines, splits and merges. */
-import type { CremaError, CremaErrorCode } from "../../foundation/base/errors.ts";
+import type { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import { AdaptiveWindow } from "../../foundation/scheduler/adaptive-window.ts";
+import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, isMisplaced, isShardSplit, type Reply, SHARD_SPLIT } from "../../storage/shard/reply.ts";
 import type { RequestSpan } from "../contracts/tracing.ts";
 import { Batcher } from "./batches/batcher.ts";
 import type { OpenBatches } from "./batches/open-batches.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { LARGE_WRITES } from "./lane-pace.ts";
-import { deadlineError, misplacedError, PendingRequest, type RoutedRequest } from "./pending-request.ts";
+import {
+  deadlineError,
+  isUndecided,
+  misplacedError,
+  PendingRequest,
+  type RoutedRequest,
+} from "./pending-request.ts";
 import type { RouterDeps } from "./router-deps.ts";
 import { ShardLane } from "./shard-lane.ts";
 import { Handover, type HandoverDeps } from "./splits/handover.ts";
@@ -18,12 +25,11 @@ import { attributeTimeout } from "./stalled-client-error.ts";
 
 /** The interval at which deadlines are checked and stalled lanes tried again. */
 export const SWEEP_MS = 25;
-/** The error codes of a request whose shard has no leader, or loses it meanwhile. */
-const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
-  "CREMA_NO_QUORUM",
-  "CREMA_NO_LEADER",
-  "CREMA_TIMEOUT",
-]);
+/**
+ * A program that awaits reads in a loop never returns to the event loop while they are answered at once, and its node would receive no
+ * writes. After this many reads in one turn, the next goes through the lane.
+ */
+const LEASED_READS_PER_TURN_MAX = 4_096;
 
 export interface LanesDeps extends Pick<HandoverDeps, "clock" | "layout" | "transact"> {
   readonly node: RouterDeps;
@@ -48,6 +54,7 @@ export class Lanes {
   #sweepTimer: Timer | null = null;
   /** The lateness of a client's sweep while it runs, and otherwise 0. */
   #sweepLateMs = 0;
+  #leasedReads = 0;
   #closed = false;
 
   constructor(deps: LanesDeps) {
@@ -66,20 +73,8 @@ export class Lanes {
       onHeld: () => this.#armSweep(),
     });
     this.#laneDeps = {
+      ...node,
       batching: this.batcher,
-      self: node.self,
-      boot: node.boot,
-      isClient: node.isClient,
-      shards: node.shards,
-      commands: node.commands,
-      leaders: node.leaders,
-      forwarding: node.forwarding,
-      replicas: (shard) => node.replicas(shard),
-      zoneReplicas: (shard) => node.zoneReplicas(shard),
-      readsLeasedInZone: node.readsLeasedInZone,
-      channel: (peer) => node.channel(peer),
-      leaderSilent: (shard, leader) => node.leaderSilent(shard, leader),
-      quorumLoss: (shard) => node.quorumLoss(shard),
       finish: this.#finish.bind(this),
       reply: (sink, reply) => {
         this.#inLanes--;
@@ -122,6 +117,23 @@ export class Lanes {
   countBatched(): void {
     this.#inLanes++;
     this.#armSweep();
+  }
+
+  /**
+   * Whether the replica on this node may answer a read under its lease, outside the lane, where it would wait for the writes of other callers.
+   * `ordered` is its query if it must follow this node's writes of its keys. @see docs/decisions/0076-read-leases.md
+   */
+  admitsLeased(shard: ShardId, ordered: Query | null): boolean {
+    const cache = this.#deps.node.shards.machine(shard)?.cache;
+    // During a split or merge, the shard must first confirm the layout by which this node routes.
+    if (cache === undefined || !this.handover.admits(this.of(shard))) return false;
+    if (ordered === null) return true;
+    // The reset is scheduled at half the limit, so most turns need no callback.
+    if (++this.#leasedReads === LEASED_READS_PER_TURN_MAX / 2)
+      this.#deps.clock.defer(() => {
+        this.#leasedReads = 0;
+      });
+    return this.#leasedReads <= LEASED_READS_PER_TURN_MAX && !this.of(shard).mayChange(ordered, cache);
   }
 
   add(request: RoutedRequest): void {
@@ -189,7 +201,7 @@ export class Lanes {
     } else {
       // The session was replaced while its shard confirmed the layout.
       if (isShardSplit(reply)) this.of(request.shard).routedBy = 0;
-      if (UNDECIDED.has(error.code)) node.undecided(request.shard);
+      if (isUndecided(error)) node.undecided(request.shard);
       if (isRefused) node.misplaced?.();
       request.sink.fail(attributeTimeout(error, this.#sweepLateMs));
     }

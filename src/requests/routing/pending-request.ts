@@ -3,7 +3,7 @@
  * A plain object that plays every waiting part itself, so that the way of a request needs no closure and no promise.
  */
 
-import { CremaError } from "../../foundation/base/errors.ts";
+import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
@@ -207,11 +207,23 @@ export function deadlineError(request: PendingRequest): CremaError {
   if (request.uncertain > 0) {
     return new CremaError("CREMA_TIMEOUT", `${what}: no reply within the deadline`, { retryable: true });
   }
-  return new CremaError(
+  return noLeaderError(what);
+}
+
+export function noLeaderError(what: string): CremaError {
+  return retryable(
     "CREMA_NO_LEADER",
     `${what}: no leader could be reached within the deadline; nothing was changed`,
-    { retryable: true },
   );
+}
+
+function retryable(code: CremaErrorCode, message: string, retryAfterMs?: number): CremaError {
+  return new CremaError(code, message, { retryable: true, ...(retryAfterMs && { retryAfterMs }) });
+}
+
+/** Whether `error` shows a shard that decides nothing, so that further requests would only wait as long. */
+export function isUndecided({ code }: CremaError): boolean {
+  return code === "CREMA_TIMEOUT" || code === "CREMA_NO_LEADER" || code === "CREMA_NO_QUORUM";
 }
 
 /** The rules of the user forbid `request`. An earlier attempt may have been applied under the previous rules. `text` is binary. */
@@ -225,48 +237,45 @@ export function resentError(): CremaError {
 }
 
 export function busyError(shard: ShardId): CremaError {
-  return new CremaError(
+  return retryable(
     "CREMA_BUSY",
     `shard ${shard} has too many requests waiting, or is being refilled; try again`,
-    {
-      retryable: true,
-      retryAfterMs: 50,
-    },
+    50,
   );
 }
 
 export function slowedError(shard: ShardId): CremaError {
-  return new CremaError(
+  return retryable(
     "CREMA_BUSY",
     `writes to shard ${shard} are slowed, and crema status names the cause; nothing was changed`,
-    { retryable: true, retryAfterMs: 50 },
+    50,
   );
 }
 
 /** Whoever would have to decide does not answer. */
 export function noQuorumError(shard: ShardId, { voters, answering }: QuorumLoss): CremaError {
   const who = answering.length === 0 ? "none is reachable" : `only ${answering.join(" ")} is reachable`;
-  return new CremaError(
+  return retryable(
     "CREMA_NO_QUORUM",
     `shard ${shard} has no majority: of its voters ${voters.join(" ")} ${who}; nothing was changed, and the shard resumes when a majority is back`,
-    { retryable: true, retryAfterMs: 1_000 },
+    1_000,
   );
 }
 
 /** Nobody else could lead the shard, and its leader has no space to write to. */
 export function diskFullError(shard: ShardId): CremaError {
-  return new CremaError(
+  return retryable(
     "CREMA_DISK_FULL",
     `the disk of the leader of shard ${shard} is full, and no other node can take over; nothing was changed`,
-    { retryable: true, retryAfterMs: 1_000 },
+    1_000,
   );
 }
 
 export function capacityError(shard: ShardId): CremaError {
-  return new CremaError(
+  return retryable(
     "CREMA_CAPACITY",
     `command not allowed: a node that holds shard ${shard} is full, and no keys can be evicted`,
-    { retryable: true, retryAfterMs: 1_000 },
+    1_000,
   );
 }
 
@@ -286,10 +295,7 @@ export function barredError(reason: string | CremaError, request: PendingRequest
 }
 
 export function overloadError(limit: number): CremaError {
-  return new CremaError("CREMA_BUSY", `too many pending requests on this node (limit ${limit})`, {
-    retryable: true,
-    retryAfterMs: 100,
-  });
+  return retryable("CREMA_BUSY", `too many pending requests on this node (limit ${limit})`, 100);
 }
 
 export function misplacedError(shard: ShardId): CremaError {

@@ -11,7 +11,7 @@ export const NO_ROUND = -1;
 
 export class RoundFences {
   /** The latest round of each of a peer's lanes in which a write has failed. */
-  readonly #failed = new Map<Channel, Map<ShardId, number>>();
+  readonly #failed = new WeakMap<Channel, Map<ShardId, number>>();
 
   fence(channel: Channel, shard: ShardId, round: number): void {
     if (round === NO_ROUND || !channel.isOpen) return;
@@ -22,16 +22,6 @@ export class RoundFences {
 
   /** Whether a request of `round` must be refused. Rounds of one lane arrive in ascending order. */
   refuses(channel: Channel, shard: ShardId, round: number): boolean {
-    const rounds = this.#failed.size === 0 || round === NO_ROUND ? undefined : this.#failed.get(channel);
-    const failed = rounds?.get(shard);
-    if (rounds === undefined || failed === undefined) return false;
-    if (round <= failed) return true;
-    rounds.delete(shard);
-    if (rounds.size === 0) this.#failed.delete(channel);
-    return false;
-  }
-
-  channelClosed(channel: Channel): void {
-    this.#failed.delete(channel);
+    return round !== NO_ROUND && round <= (this.#failed.get(channel)?.get(shard) ?? NO_ROUND);
   }
 }

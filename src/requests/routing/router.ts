@@ -56,7 +56,6 @@ import {
 import { Pipelines } from "./pipelines/pipelines.ts";
 import { ReadChecks } from "./read-checks.ts";
 import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
-import { LeasedReads } from "./replica-reads/leased-reads.ts";
 import type { RouterDeps } from "./router-deps.ts";
 import type { Handover } from "./splits/handover.ts";
 import { mergeOf } from "./splits/replan.ts";
@@ -83,10 +82,9 @@ export class Router implements EmbeddedApi, ByteRequests {
   readonly #node: RouterDeps;
   readonly #clock: Clock;
   readonly random: Random;
-  readonly #downloads: Downloads;
+  readonly downloads: Downloads;
   readonly #layout: RoutingLayout;
   readonly #lanes: Lanes;
-  readonly #leased: LeasedReads;
   /** Calls of clients that wait until somebody writes. */
   readonly #waits: BlockingCalls;
   readonly readChecks: ReadChecks;
@@ -122,7 +120,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.commands = node.commands;
     this.#clock = clock;
     this.random = random;
-    this.#downloads = new Downloads({
+    this.downloads = new Downloads({
       router: this,
       clock,
       pinsOf: (shard) => node.shards.machine(shard)?.cache.pinned,
@@ -143,7 +141,6 @@ export class Router implements EmbeddedApi, ByteRequests {
       transact: (...args) => restartTransaction(this, ...args),
     });
     this.handover = this.#lanes.handover;
-    this.#leased = new LeasedReads(node.shards, this.#lanes, clock);
     this.readChecks = new ReadChecks(node, this.#lanes, this);
     const layout = this.#layout;
     this.writes = {
@@ -175,7 +172,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       router: this,
       writes: this.writes,
       lanes: this.#lanes,
-      downloads: this.#downloads,
+      downloads: this.downloads,
       prefixes: this.prefixes,
       completed: this.#done,
     });
@@ -227,7 +224,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       this.transact(alone.job.steps, [], timeoutMs, alone.sink);
       return;
     }
-    const sink = mayReturnLongString(command) ? this.#downloads.completing(caller, timeoutMs, null) : caller;
+    const sink = mayReturnLongString(command) ? this.downloads.completing(caller, timeoutMs, null) : caller;
     if (shard === ANY_SHARD)
       refused ??= this.#startSpread({ command: command as SingleOp, query: null }, false, timeoutMs, sink);
     if (refused !== null) sink.fail(refused);
@@ -268,10 +265,6 @@ export class Router implements EmbeddedApi, ByteRequests {
     return true;
   }
 
-  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void {
-    this.#downloads.complete(reply, timeoutMs, sink, repeat);
-  }
-
   raiseReadFloor(shard: ShardId): void {
     const lane = this.#lanes.find(shard);
     lane?.localReads.floor.admits(lane.lastReadIndex);
@@ -288,7 +281,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   ): void {
     const sink =
       role === undefined && mayReturnLongString(query)
-        ? this.#downloads.completing(caller, timeoutMs, (leftMs) =>
+        ? this.downloads.completing(caller, timeoutMs, (leftMs) =>
             this.read(shard, query, consistency, leftMs, caller),
           )
         : caller;
@@ -320,7 +313,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       if (!this.usesLeases || shard === ANY_SHARD || this.outstanding >= OUTSTANDING_MAX) return undefined;
       // The caller's next step, `read`, reports a refusal.
       if (query !== null && (this.#refusal() ?? queryLimitError(query)) !== null) return undefined;
-      if (!this.#leased.admits(shard, by === "lease" ? null : query)) return undefined;
+      if (!this.#lanes.admitsLeased(shard, by === "lease" ? null : query)) return undefined;
     }
     const reply = this.#readHere(shard, read, by);
     if (reply === undefined) return undefined;
@@ -339,7 +332,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     caller: ReplySink,
   ): void {
     const sink = steps.some(({ command, query }) => mayReturnLongString(command ?? query))
-      ? this.#downloads.completing(caller, timeoutMs, null)
+      ? this.downloads.completing(caller, timeoutMs, null)
       : caller;
     // A connection sends nothing beside a transaction, whereas other callers may rely on the order of the lanes.
     if (
@@ -377,7 +370,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, caller: ReplySink): void {
-    const sink = this.#downloads.completing(caller, timeoutMs, (leftMs) =>
+    const sink = this.downloads.completing(caller, timeoutMs, (leftMs) =>
       this.readAcrossShards(questions, leftMs, caller),
     );
     new CrossShardRead(this, this.readChecks, questions, this.nowMs() + timeoutMs, sink).begin(

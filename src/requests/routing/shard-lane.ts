@@ -21,6 +21,7 @@ import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
+import { NO_SINK } from "../../storage/shard/shard-api.ts";
 import { readQueries } from "../../storage/shard-codec/query-codec.ts";
 import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
@@ -60,8 +61,6 @@ import { ReplicaReads } from "./replica-reads/replica-reads.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
 import { ZoneReads } from "./zone-reads.ts";
-
-const NO_SINK = Object.freeze({ reply: () => {}, fail: () => {} });
 
 /** The request that opens the session of `lane`, which takes the reply itself. */
 function sessionRequest(

@@ -8,7 +8,7 @@ import { groupOfShard, type NodeId, type ShardId } from "../../foundation/base/i
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { ErrorReply, isMisplaced, isShardSplit, type Reply } from "../../storage/shard/reply.ts";
-import type { ReplySink } from "../../storage/shard/shard-api.ts";
+import { NO_SINK } from "../../storage/shard/shard-api.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { PendingRequest, type RequestOwner } from "./pending-request.ts";
 
@@ -55,7 +55,7 @@ export class ZoneReads implements RequestOwner {
     const channel = this.#channel();
     if (channel === null || query === null) return false;
     const kind = request.kind === "read" ? "leased-read" : "zone-read";
-    const attempt = new PendingRequest(this, kind, shard, null, query, deadlineMs, UNUSED_SINK);
+    const attempt = new PendingRequest(this, kind, shard, null, query, deadlineMs, NO_SINK);
     const encode = (_attempt: PendingRequest, to: ByteWriter): void => {
       if (kind === "zone-read") {
         to.varint(floor);
@@ -120,6 +120,3 @@ export class ZoneReads implements RequestOwner {
     return request.finished || request.inFlight > 0 ? null : request;
   }
 }
-
-/** An attempt reports to its owner, which completes the lane's request instead. */
-const UNUSED_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });

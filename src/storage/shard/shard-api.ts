@@ -53,6 +53,9 @@ export interface ReplySink {
   onTurn?(release: () => void): void;
 }
 
+/** The sink of a request whose outcome nobody needs, or whose owner takes it elsewhere. */
+export const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
+
 /** A GET or MGET in its received bytes, whose values are copied to `to`. If it is not answered, the caller must discard what `to` has received. */
 export interface StringsRead {
   readonly type: "strings";

@@ -69,8 +69,8 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/requests/routing/transactions/cross-shard-read.ts",
-        find: "    if (!isCurrent) this.#isWhole = false;\n",
-        replace: "    if (!isCurrent && index < before.index) this.#isWhole = false;\n",
+        find: "    if (!isCurrent) isWhole = false;\n",
+        replace: "    if (!isCurrent && index < before.index) isWhole = false;\n",
       },
     ],
     world: "transactions",

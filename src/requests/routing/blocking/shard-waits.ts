@@ -16,7 +16,7 @@ import type { ShardCommands } from "../../../storage/shard/execution/command-tab
 import type { CommandInvocation } from "../../../storage/shard/execution/shard-context.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { ErrorReply, isShardSplit, type Reply } from "../../../storage/shard/reply.ts";
-import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { NO_SINK, type ReplySink } from "../../../storage/shard/shard-api.ts";
 import { encodeQuery } from "../../../storage/shard-codec/query-codec.ts";
 import { faultError } from "../../contracts/promised-reply.ts";
 import { SILENCE_MS as DROPPED_AFTER_MS } from "../../replica/long-polls.ts";
@@ -37,8 +37,6 @@ const SILENCE_MS = 3_000;
 const PATIENCE_MS = 30_000;
 /** A little less than the silence after which a leader drops all calls of this node. */
 const SUSPECT_AFTER_MS = DROPPED_AFTER_MS - 1_000;
-
-const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
 
 /** The lines of all shards of a node. */
 export interface WaitingLines {
@@ -438,7 +436,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
       null,
       query,
       Number.POSITIVE_INFINITY,
-      NOBODY,
+      NO_SINK,
     );
     this.#askAgain(SILENCE_MS);
     this.#question = request;

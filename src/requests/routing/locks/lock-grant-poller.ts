@@ -7,7 +7,7 @@ import { type BootNonce, groupOfShard, type NodeId, type ShardId } from "../../.
 import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
-import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { NO_SINK } from "../../../storage/shard/shard-api.ts";
 import { encodeQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";
 import type { LaneDeps } from "../lane-deps.ts";
@@ -15,7 +15,6 @@ import { PendingRequest, type RequestOwner } from "../pending-request.ts";
 
 /** The timeout of a query. A leader responds within 1.1 s. */
 const QUERY_TIMEOUT_MS = 1_500;
-const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
 
 export type LockGrantPollerDeps = Omit<LaneDeps, "batching" | "counters" | "finish" | "reply">;
 

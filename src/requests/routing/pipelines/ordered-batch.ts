@@ -17,10 +17,10 @@ import type { Reply } from "../../../storage/shard/reply.ts";
 import { OUTCOME } from "../../../storage/shard/transactions/batch-part.ts";
 import type { TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";
 import { type BatchOrder, VOTE } from "../../../storage/shard/transactions/two-phase-ops.ts";
-import type { CommandNumber } from "../pending-request.ts";
+import { type CommandNumber, isUndecided } from "../pending-request.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { OPEN_SESSION, releaseLocks } from "../transactions/two-phase-coordinator.ts";
-import { isUndecided, type Run, type RunStep } from "./run.ts";
+import type { Run, RunStep } from "./run.ts";
 import { replyLost, type SentPart, type SentParts } from "./sent-parts.ts";
 
 export const DECIDER = shardId(0);

@@ -23,11 +23,12 @@ import {
 } from "../../../storage/shard/transactions/batch-part.ts";
 import type { ByteRequests, PipelineApi, PipelineRun } from "../../contracts/request-api.ts";
 import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
+import { isUndecided } from "../pending-request.ts";
 import type { RouterDeps } from "../router-deps.ts";
 import type { CompletedTransactions } from "../transactions/completed-transactions.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { type BatchOwner, DECIDER, OrderedBatch } from "./ordered-batch.ts";
-import { isUndecided, RUN_STEPS_MAX, Run, type RunDeps } from "./run.ts";
+import { RUN_STEPS_MAX, Run, type RunDeps } from "./run.ts";
 import { SentParts, type SentPartsDeps } from "./sent-parts.ts";
 
 /** A batch takes no further run once it has this much. No part can then exceed its limit. */

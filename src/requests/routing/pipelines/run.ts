@@ -20,6 +20,8 @@ import { encodeStepHeader } from "../../../storage/shard-codec/log-op-codec.ts";
 import type { PipelineRun, RequestApi } from "../../contracts/request-api.ts";
 import { commandBytes, limitError } from "../../replica/request-limits.ts";
 import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
+import { GatheredReplies, PartSink } from "../gathered-replies.ts";
+import { isUndecided } from "../pending-request.ts";
 
 /** A run takes no further request once it has this many steps, or this many bytes. One request may have as much again. */
 export const RUN_STEPS_MAX = PART_REQUESTS_MAX / 4;
@@ -104,11 +106,11 @@ export class Run implements PipelineRun {
     const isSpread = steps.some(({ shard }) => shard !== steps[0]?.shard);
     if (isSpread && steps.some(({ command }) => command !== null))
       prefixes.note(keysOfSteps(steps, commands) ?? []);
-    const request = new SpanningRequest(steps, sink);
+    const request = new GatheredReplies(steps, sink);
     for (const [position, step] of steps.entries()) {
       const start = this.#writer.length;
       writeStep(this.#writer, step);
-      this.#note(step.shard, step.command !== null, start, new StepSink(request, position));
+      this.#note(step.shard, step.command !== null, start, new PartSink(request, position));
     }
   }
 
@@ -178,8 +180,9 @@ export class Run implements PipelineRun {
     this.release();
     const { router } = this.#deps;
     for (const [at, { shard, sink: own }] of this.steps.entries()) {
-      if (own instanceof StepSink && own.position > 0) continue;
-      const { steps, sink } = own instanceof StepSink ? own.request : { steps: null, sink: own };
+      if (own instanceof PartSink && own.position > 0) continue;
+      const steps = own instanceof PartSink ? (own.request.parts as readonly TransactionStep[]) : null;
+      const sink = own instanceof PartSink ? own.request.sink : own;
       const refusal = (steps ?? [{ shard }]).map((step) => lost.get(step.shard)).find(Boolean);
       if (refusal !== undefined) {
         sink.fail(new CremaError(refusal.code, `${REFUSED_BEHIND}: ${refusal.message}`, { retryable: true }));
@@ -219,50 +222,3 @@ function encodeTransaction(op: TransactionOp, to: SpanWriter): true {
 }
 
 const REFUSED_BEHIND = "nothing was changed, because an earlier request to the same shard has failed";
-
-/** Whether `error` shows a shard that decides nothing, so that further requests would only wait as long. */
-export function isUndecided({ code }: CremaError): boolean {
-  return code === "CREMA_TIMEOUT" || code === "CREMA_NO_LEADER" || code === "CREMA_NO_QUORUM";
-}
-
-/** A request that consists of steps, and is answered with all their replies. */
-class SpanningRequest {
-  readonly steps: readonly TransactionStep[];
-  readonly sink: ReplySink;
-  readonly replies: Reply[];
-  /** The number of replies that are missing. It is negative after a failure. */
-  left: number;
-
-  constructor(steps: readonly TransactionStep[], sink: ReplySink) {
-    this.steps = steps;
-    this.sink = sink;
-    this.replies = steps.map(() => null);
-    this.left = steps.length;
-  }
-}
-
-class StepSink implements ReplySink {
-  readonly request: SpanningRequest;
-  readonly position: number;
-
-  constructor(request: SpanningRequest, position: number) {
-    this.request = request;
-    this.position = position;
-  }
-
-  reply(reply: Reply): void {
-    const { request } = this;
-    request.replies[this.position] = reply;
-    if (--request.left === 0) request.sink.reply(request.replies);
-  }
-
-  fail(error: CremaError): void {
-    const { request } = this;
-    if (request.left < 0) return;
-    request.left = -1;
-    const mayHaveWritten = !error.ambiguous && request.steps.some(({ command }) => command !== null);
-    request.sink.fail(
-      mayHaveWritten ? new CremaError(error.code, error.message, { ambiguous: true }) : error,
-    );
-  }
-}

@@ -12,7 +12,7 @@
  */
 
 import { Backoff } from "../../../foundation/base/backoff.ts";
-import { CremaError } from "../../../foundation/base/errors.ts";
+import type { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
@@ -28,12 +28,19 @@ import {
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { isRouted, ownerAfterSplit } from "../../../storage/shard/split/split-routing.ts";
 import { isScript } from "../../../storage/shard/transactions/step.ts";
-import { isLocalRead, misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
+import { GatheredReplies, PartSink } from "../gathered-replies.ts";
+import {
+  isLocalRead,
+  misplacedError,
+  noLeaderError,
+  type PendingRequest,
+  type RoutedRequest,
+} from "../pending-request.ts";
 import type { ShardLane } from "../shard-lane.ts";
 import { attributeTimeout } from "../stalled-client-error.ts";
 import { type Merge, mergeOf, ownerOf, replan } from "./replan.ts";
 import type { RoutingLayout } from "./routing-layout.ts";
-import { mergingSinks, spreadJob } from "./spread-requests.ts";
+import { spreadJob } from "./spread-requests.ts";
 
 const CONFIRMATION_TIMEOUT_MS = 5_000;
 /** The backoff between two polls of a shard that has not split or merged yet. */
@@ -183,7 +190,8 @@ export class Handover {
     this.#hasFollowed = false;
     this.#sweptMs = nowMs;
     const late = (held: Held): boolean => held.request.deadlineMs <= nowMs;
-    if (this.#held.length > 0) this.#fail(late, attributeTimeout(noLeaderError(), lateMs));
+    if (this.#held.length > 0)
+      this.#fail(late, attributeTimeout(noLeaderError("a request during a split or merge"), lateMs));
   }
 
   /** Fails all requests that are in no lane. */
@@ -343,8 +351,9 @@ export class Handover {
 
   #withSinks(requests: readonly RoutedRequest[], merge: Merge, sink: ReplySink): readonly RoutedRequest[] {
     if (requests.length === 1) return requests;
-    const sinks = mergingSinks(requests, merge, sink);
-    return requests.map((request, at) => ({ ...request, sink: sinks[at] as ReplySink }));
+    const reply = (replies: Reply): void => sink.reply(merge(replies as readonly Reply[]));
+    const whole = new GatheredReplies(requests, { reply, fail: (error) => sink.fail(error) });
+    return requests.map((request, at) => ({ ...request, sink: new PartSink(whole, at) }));
   }
 
   /** Runs `request` alone in its family. A further split could otherwise send an earlier write again after it. */
@@ -453,14 +462,4 @@ export class Handover {
 
 function isOrdered(request: RoutedRequest | HeldJob): boolean {
   return "job" in request || request.isOrdered;
-}
-
-function noLeaderError(): CremaError {
-  return new CremaError(
-    "CREMA_NO_LEADER",
-    "no leader could be reached within the deadline; nothing was changed",
-    {
-      retryable: true,
-    },
-  );
 }

@@ -1,39 +1,9 @@
-/** Requests to one shard that a split has spread over several. */
+/** A request to one shard that a split has turned into a transaction. */
 import { CremaError } from "../../../foundation/base/errors.ts";
-import { mayHaveChanged } from "../../../foundation/base/partial-writes.ts";
 import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, TransactionStep } from "../../../storage/shard/shard-api.ts";
 import type { RoutedRequest } from "../pending-request.ts";
-import type { Merge } from "./replan.ts";
-
-/** A sink for each of `requests`. After the last outcome, `sink` gets the merged replies or the first failure. */
-export function mergingSinks(
-  requests: readonly RoutedRequest[],
-  merge: Merge,
-  sink: ReplySink,
-): readonly ReplySink[] {
-  const replies: Reply[] = [];
-  const failures: CremaError[] = [];
-  let left = requests.length;
-  const ended = (): void => {
-    if (--left > 0) return;
-    const failure = failures.find(({ ambiguous }) => ambiguous) ?? failures[0];
-    const isPartial = requests[0]?.kind === "write" && failures.length < requests.length;
-    if (failure === undefined) sink.reply(merge(replies));
-    else sink.fail(isPartial && !failure.ambiguous ? mayHaveChanged(failure) : failure);
-  };
-  return requests.map((_, at) => ({
-    reply(reply) {
-      replies[at] = reply;
-      ended();
-    },
-    fail(error) {
-      failures.push(error);
-      ended();
-    },
-  }));
-}
 
 /** Wraps `request` in a transaction on its former shard. Also returns the sink for that transaction, which calls `onEnd` first. */
 export function spreadJob(

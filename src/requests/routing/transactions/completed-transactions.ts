@@ -2,8 +2,10 @@
  * Transactions that are done everywhere, until their deciding shards have been told that they need not remember them. Nobody waits for that, so
  * many share a command. What is lost on the way is found by {@link OrphanedTransactions}.
  */
+
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import { NO_SINK } from "../../../storage/shard/shard-api.ts";
 import type { TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";
 import type { ForgetOp } from "../../../storage/shard/transactions/two-phase-ops.ts";
 import type { ShardWrites } from "./shard-writes.ts";
@@ -64,9 +66,7 @@ export class CompletedTransactions {
       shard,
       { type: "forget", session, sequences },
       this.#writes.nowMs + PATIENCE_MS,
-      NOBODY,
+      NO_SINK,
     );
   }
 }
-
-const NOBODY = { reply: () => {}, fail: () => {} };

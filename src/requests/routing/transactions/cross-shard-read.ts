@@ -13,6 +13,7 @@ import {
   type TransactionStep,
 } from "../../../storage/shard/shard-api.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
+import { GatheredReplies, PartSink } from "../gathered-replies.ts";
 import type { Pipelines } from "../pipelines/pipelines.ts";
 import { isUnchanged, type ReadChecks, type ShardPosition } from "../read-checks.ts";
 
@@ -46,7 +47,7 @@ type MarkedReply = readonly [
   lastChange?: number,
 ];
 
-export class CrossShardRead {
+export class CrossShardRead implements ReplySink {
   readonly #shardApi: CrossShardReadDeps;
   readonly #known: Positions;
   readonly #questions: readonly KeysQuestion[];
@@ -54,15 +55,10 @@ export class CrossShardRead {
   readonly #rereadUntilMs: number;
   readonly #sink: ReplySink;
   #rounds = 0;
-  /** Of the current round. */
+  /** The answers of the current round so far, their size, and the positions of the shards when it began. */
   #answers: Reply[] = [];
-  #sinks: PartSink[] = [];
-  /** The number of questions that have been sent, and of those that are unanswered. */
-  #asked = 0;
-  #left = 0;
   #bytes = 0;
-  #isWhole = true;
-  #failure: CremaError | null = null;
+  #before: readonly ShardPosition[] = [];
 
   constructor(
     shardApi: CrossShardReadDeps,
@@ -81,67 +77,56 @@ export class CrossShardRead {
 
   /** `mayOvertake`: this round need not wait for other requests of the node. */
   begin(mayOvertake = false): void {
-    const questions = this.#questions;
     this.#rounds++;
-    this.#answers = new Array<Reply>(questions.length).fill(null);
-    this.#asked = 0;
+    this.#answers = [];
     this.#bytes = 0;
-    this.#isWhole = true;
-    // All sinks come first, because an answer at once raises what is known.
-    this.#sinks = questions.map(({ shard }, at) => new PartSink(this, at, this.#known.positionOf(shard)));
+    this.#before = this.#questions.map(({ shard }) => this.#known.positionOf(shard));
     this.#askMore(mayOvertake);
   }
 
   #askMore(mayOvertake: boolean): void {
     const questions = this.#questions;
-    const sinks = this.#sinks;
     const leftMs = this.#leftMs;
-    const first = this.#asked;
-    let end = first;
+    let end = this.#answers.length;
     for (let keys = 0; end < questions.length && keys < ASKED_KEYS_MAX; end++)
       keys += (questions[end] as KeysQuestion).query.keys.length;
-    this.#asked = end;
-    this.#left = end - first;
-    for (let at = first; at < end; at++) {
-      const { shard, query } = questions[at] as KeysQuestion;
+    const asked = new GatheredReplies(questions.slice(this.#answers.length, end), this);
+    for (const [at, { shard, query }] of asked.parts.entries()) {
       const marked = { type: MARKED[query.type], keys: query.keys };
-      if (mayOvertake) readUnordered(this.#shardApi, shard, marked, "lease", leftMs, sinks[at] as PartSink);
-      else this.#shardApi.read(shard, marked, "linearizable", leftMs, sinks[at] as PartSink);
+      if (mayOvertake) readUnordered(this.#shardApi, shard, marked, "lease", leftMs, new PartSink(asked, at));
+      else this.#shardApi.read(shard, marked, "linearizable", leftMs, new PartSink(asked, at));
     }
   }
 
-  /** The question at `at` has its reply. Its shard had reached `before` when this round began. */
-  onPartReply(at: number, before: ShardPosition, reply: Reply): void {
-    const [index, , answer, revision, lastChange] = reply as MarkedReply;
-    this.#answers[at] = answer;
-    if (this.#asked < this.#questions.length) this.#bytes += replyBytes(answer);
-    const isCurrent =
-      index === before.index ||
-      (revision !== undefined && isUnchanged(before.revision, revision, lastChange as number));
-    if (!isCurrent) this.#isWhole = false;
-    const { shard } = this.#questions[at] as KeysQuestion;
-    this.#known.noteReported(shard, { index, revision: revision ?? before.revision });
-    this.#endPart();
-  }
-
-  onPartFailure(error: CremaError): void {
-    this.#failure ??= error;
-    this.#endPart();
-  }
-
-  #endPart(): void {
-    if (--this.#left > 0) return;
-    const failure = this.#failure;
-    if (this.#rounds === 1 && (failure !== null || !this.#isWhole)) this.#sink.onLateRead?.();
-    // A transaction follows its keys over a split.
-    if (failure?.code === "CREMA_MISPLACED") this.#transact();
-    else if (failure !== null) this.#sink.fail(failure);
-    else if (this.#bytes > ANSWER_BYTES_MAX) this.#sink.fail(tooManyBytes());
-    else if (this.#isWhole && this.#asked < this.#questions.length) this.#askMore(false);
-    else if (this.#isWhole) this.#sink.reply(this.#answers);
+  reply(replies: Reply): void {
+    const answers = this.#answers;
+    const hasMore = answers.length + (replies as readonly Reply[]).length < this.#questions.length;
+    let isWhole = true;
+    for (const [index, , answer, revision, lastChange] of replies as readonly MarkedReply[]) {
+      const before = this.#before[answers.length] as ShardPosition;
+      const { shard } = this.#questions[answers.length] as KeysQuestion;
+      const isCurrent =
+        index === before.index ||
+        (revision !== undefined && isUnchanged(before.revision, revision, lastChange as number));
+      if (!isCurrent) isWhole = false;
+      this.#known.noteReported(shard, { index, revision: revision ?? before.revision });
+      answers.push(answer);
+      if (hasMore) this.#bytes += replyBytes(answer);
+    }
+    if (!isWhole) this.#sink.onLateRead?.();
+    if (this.#bytes > ANSWER_BYTES_MAX) this.#sink.fail(tooManyBytes());
+    else if (isWhole && hasMore) this.#askMore(false);
+    else if (isWhole) this.#sink.reply(answers);
     else if (this.#shardApi.pipelines.transact(this.#steps, this.#leftMs, this.#sinkOfSteps)) return;
     else if (this.#mayReadAgain) this.begin();
     else this.#transact();
+  }
+
+  fail(error: CremaError): void {
+    this.#sink.onLateRead?.();
+    // A transaction follows its keys over a split.
+    if (error.code === "CREMA_MISPLACED") this.#transact();
+    else this.#sink.fail(error);
   }
 
   get #mayReadAgain(): boolean {
@@ -170,26 +155,6 @@ export class CrossShardRead {
 
   get #leftMs(): number {
     return Math.max(1, this.#deadlineMs - this.#shardApi.nowMs());
-  }
-}
-
-class PartSink implements ReplySink {
-  readonly #read: CrossShardRead;
-  readonly #at: number;
-  readonly #before: ShardPosition;
-
-  constructor(read: CrossShardRead, at: number, before: ShardPosition) {
-    this.#read = read;
-    this.#at = at;
-    this.#before = before;
-  }
-
-  reply(reply: Reply): void {
-    this.#read.onPartReply(this.#at, this.#before, reply);
-  }
-
-  fail(error: CremaError): void {
-    this.#read.onPartFailure(error);
   }
 }
 

@@ -28,16 +28,8 @@ export function partsOf(
   if (shard !== undefined && steps.every(isThere) && conditions.every(isThere))
     return [{ shard, steps: [...steps], conditions: [...conditions] }];
   const parts = new Map<ShardId, ShardPart>();
-  let latest: ShardPart | undefined;
-  const partOf = (shard: ShardId): ShardPart => {
-    if (latest?.shard === shard) return latest;
-    latest = parts.get(shard);
-    if (latest === undefined) {
-      latest = { shard, steps: [], conditions: [] };
-      parts.set(shard, latest);
-    }
-    return latest;
-  };
+  const newPart = (shard: ShardId): ShardPart => ({ shard, steps: [], conditions: [] });
+  const partOf = (shard: ShardId): ShardPart => parts.getOrInsertComputed(shard, newPart);
   for (const step of steps) partOf(step.shard).steps.push(step);
   for (const condition of conditions) partOf(condition.shard).conditions.push(condition);
   return [...parts.values()].sort((one, other) => one.shard - other.shard);

@@ -15,10 +15,16 @@ import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { isLimitReply } from "../../../storage/shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
-import { overdueOf, type ReplySink, type TransactionStep } from "../../../storage/shard/shard-api.ts";
+import {
+  NO_SINK,
+  overdueOf,
+  type ReplySink,
+  type TransactionStep,
+} from "../../../storage/shard/shard-api.ts";
 import { optionsField, type PartOptions } from "../../../storage/shard/transactions/part-options.ts";
 import type { TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";
 import { type PrepareOp, VOTE } from "../../../storage/shard/transactions/two-phase-ops.ts";
+import { GatheredReplies, PartSink } from "../gathered-replies.ts";
 import { type CommandNumber, misplacedError } from "../pending-request.ts";
 import { inOrderOf, type ShardPart } from "./shard-parts.ts";
 import type { ShardWrites } from "./shard-writes.ts";
@@ -259,31 +265,18 @@ export class TwoPhaseCoordinator {
 
   /** It has committed: the others do their parts, and their replies make the answer whole. */
   #end(own: readonly Reply[]): void {
-    const replies = new Map([[this.#deciding.shard, own]]);
-    let left = this.#others.length;
-    let lost: CremaError | null = null;
-    const ended = (): void => {
-      if (--left > 0) return;
-      if (lost === null) this.#sink.reply(inOrderOf(this.#steps, replies));
-      else this.#sink.fail(lost);
+    const fail = (): void => this.#sink.fail(repliesLost());
+    const reply = (all: Reply): void => {
+      const ends = all as readonly (readonly Reply[])[];
+      if (ends.every(Array.isArray)) {
+        const replies = new Map(this.#others.map(({ shard }, at) => [shard, ends[at] ?? []]));
+        this.#writes.done(this.#name);
+        this.#sink.reply(inOrderOf(this.#steps, replies.set(this.#deciding.shard, own)));
+      } else fail();
     };
-    for (const { shard } of this.#others)
-      this.#send(
-        shard,
-        { type: "end", id: this.#name, commits: true },
-        {
-          reply: (reply) => {
-            if (Array.isArray(reply)) replies.set(shard, reply as readonly Reply[]);
-            else lost ??= repliesLost();
-            ended();
-            if (left === 0 && lost === null) this.#writes.done(this.#name);
-          },
-          fail: () => {
-            lost ??= repliesLost();
-            ended();
-          },
-        },
-      );
+    const ended = new GatheredReplies(this.#others, { reply, fail });
+    for (const [at, { shard }] of this.#others.entries())
+      this.#send(shard, { type: "end", id: this.#name, commits: true }, new PartSink(ended, at));
   }
 
   /** The caller is told that nobody knows. The keys are freed as soon as somebody does. */
@@ -346,12 +339,10 @@ export class TwoPhaseCoordinator {
   }
 }
 
-const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
-
 /** Ends a transaction that does not commit. */
 export function releaseLocks(writes: ShardWrites, id: TransactionId, shards: Iterable<ShardId>): void {
   for (const shard of shards)
-    writes.send(shard, { type: "end", id, commits: false }, writes.nowMs + FREEING_MS, NOBODY);
+    writes.send(shard, { type: "end", id, commits: false }, writes.nowMs + FREEING_MS, NO_SINK);
 }
 
 /** Whatever became of a part that was to be prepared: nothing has committed, so nothing has changed. */

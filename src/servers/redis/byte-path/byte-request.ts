@@ -15,7 +15,6 @@ import type { RequestOutline } from "../../../foundation/base/argument-bytes.ts"
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { ByteRequests } from "../../../requests/contracts/request-api.ts";
-import { hasReference } from "../../../storage/shard/long-strings/references.ts";
 import { PackedReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, StringsRead } from "../../../storage/shard/shard-api.ts";
 import type { Client } from "../client.ts";
@@ -131,29 +130,24 @@ export class ByteRequest extends Request {
 
   /** Returns the sink that the general path would have given to the shard. */
   #generalSink(): ReplySink {
-    const { client, entry, transaction } = this;
-    const requests = this.#bytePath.requests as ByteRequests;
+    const { entry, transaction } = this;
+    const withLongStrings = (sink: ReplySink, repeat: (() => void) | null = null): ReplySink =>
+      (this.#bytePath.requests as ByteRequests).downloads.completing(sink, this.timeoutMs, repeat);
     this.state = "general";
     this.decode();
     if (transaction !== null) {
       const execution = new Execution(this, this.#commandsOf(transaction));
       execution.awaitSent(transaction.steps.map(({ form }) => form));
-      return withLongStrings(client, requests, execution, null);
+      return withLongStrings(execution);
     }
-    if (entry.name === "evalsha")
-      return withLongStrings(client, requests, awaitSentScript(this, this.shard), null);
-    const completing = withLongStrings(
-      client,
-      requests,
-      this,
-      this.writes || this.inRun !== null ? null : () => this.repeat(),
-    );
+    if (entry.name === "evalsha") return withLongStrings(awaitSentScript(this, this.shard));
+    const completing = withLongStrings(this, this.writes || this.inRun !== null ? null : () => this.repeat());
     const reply = (value: Reply): void => {
       const refusal = entry.bytes?.refusalOf?.(value) ?? null;
       if (refusal === null) completing.reply(value);
       else this.refuse(refusal);
     };
-    return { ...completing, reply };
+    return { reply, fail: (error) => this.fail(error) };
   }
 
   #commandsOf(transaction: ByteTransaction): ReturnType<typeof queuedCommands> {
@@ -169,22 +163,6 @@ function packedForm(form: ReplyForm, { count, page }: PackedReply): ReplyForm {
     (LIST_FORMS.get(form) as ListForm).begin(writer, count);
     // A script has another writer, but its calls never take the byte path.
     (writer as RespWriter).packedBulks(page);
-  };
-}
-
-/** Returns a sink that fetches the long strings to which a reply refers before it passes the reply to `sink`. */
-function withLongStrings(
-  { services }: Client,
-  requests: ByteRequests,
-  sink: ReplySink,
-  repeat: (() => void) | null,
-): ReplySink {
-  return {
-    reply(value) {
-      if (!hasReference(value)) sink.reply(value);
-      else requests.complete(value, services.requestTimeoutMs, sink, repeat);
-    },
-    fail: (error) => sink.fail(error),
   };
 }
 

@@ -222,21 +222,14 @@ export class RequestQueue implements RequestOwner {
 
   /** Forgets the requests that have not started. */
   dropWaiting(): void {
-    const from = this.#cursor;
-    if (from === null) return;
-    for (let at: Request | null = from; at !== null; at = at.next) this.argumentBytes -= at.argumentBytes;
-    let last = this.oldest === from ? null : this.oldest;
-    let kept = 0;
-    for (let at = last; at !== null && at !== from; at = at.next) {
-      last = at;
-      kept++;
-    }
-    if (last === null) this.oldest = null;
-    else last.next = null;
-    this.#tail = last;
+    const kept = this.#started();
+    for (let at = this.#cursor; at !== null; at = at.next) this.argumentBytes -= at.argumentBytes;
+    this.#tail = kept.at(-1) ?? null;
+    if (this.#tail === null) this.oldest = null;
+    else this.#tail.next = null;
     this.#cursor = null;
     this.#awaitsWave = false;
-    this.size = kept;
+    this.size = kept.length;
   }
 
   #append(request: Request): void {

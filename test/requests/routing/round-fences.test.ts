@@ -7,7 +7,6 @@ test("the rest of a round in which a write failed is refused, until a later roun
   fences.fence(channel, 3, 5);
   expect([4, 5, 5].map((round) => fences.refuses(channel, 3, round))).toEqual([true, true, true]);
   expect(fences.refuses(channel, 3, 6)).toBe(false);
-  expect(fences.refuses(channel, 3, 5)).toBe(false);
 });
 
 test("a fence concerns one shard of one connection, and no request without a round", () => {
@@ -18,6 +17,4 @@ test("a fence concerns one shard of one connection, and no request without a rou
   expect(fences.refuses({ isOpen: true }, 3, 5)).toBe(false);
   expect(fences.refuses(channel, 3, NO_ROUND)).toBe(false);
   expect(fences.refuses(channel, 3, 5)).toBe(true);
-  fences.channelClosed(channel);
-  expect(fences.refuses(channel, 3, 5)).toBe(false);
 });

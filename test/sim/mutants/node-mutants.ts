@@ -92,8 +92,8 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/requests/routing/round-fences.ts",
-        find: "    if (round <= failed) return true;\n",
-        replace: "",
+        find: "round !== NO_ROUND && round <=",
+        replace: "round === NO_ROUND && round <",
       },
     ],
     world: "leader-returns",

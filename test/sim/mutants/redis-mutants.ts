@@ -109,6 +109,17 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant(
+    "read-is-older-than-retried-read",
+    "A retried MGET returns newer values than the GET behind it.",
+    "stalled-batches",
+    {
+      file: "src/requests/routing/transactions/cross-shard-read.ts",
+      find: "    if (!isWhole) this.#sink.onLateRead?.();\n",
+      replace: "",
+    },
+    "scenario",
+  ),
+  mutant(
     "write-overtakes-on-another-shard",
     "A request starts although an earlier write of its connection to another shard is unanswered, so other clients see it first.",
     "stalled-batches",

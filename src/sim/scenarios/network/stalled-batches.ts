@@ -39,6 +39,7 @@ export const stalledBatches: Scenario = {
     for (const client of clients()) await client.expect(["MSET 0:warm 1 1:warm 1 2:warm 1"], "OK");
     await abortBetween(world, clients());
     await lockBefore(world, clients());
+    await readLate(world, clients());
     for (const ending of ["sender", "leaders", "restart"] as const) await cross(world, clients, ending);
     world.measure("all steps, ms", world.nowMs - beganMs);
     world.workload.start();
@@ -119,6 +120,20 @@ async function lockBefore(
   await world.settled(sums, "two calls of one turn are answered", LIMIT_MS);
   world.demand((await sums).join() === "2,10", "each of them gets its own reply");
   await batch();
+}
+
+/** An MGET waits for a key, and then shows a later moment than the first reply to the GET behind it. */
+async function readLate(
+  world: ScenarioWorld,
+  [first, second, other]: readonly [Client, Client, Client],
+): Promise<void> {
+  const end = await first.stall("end", "MSET 0:held 1 1:held 1");
+  const reads = second.begin(["MGET 0:flag 1:held", "GET 2:data"], "new");
+  await world.pass(ARRIVAL_MS);
+  await other.expect(["SET 2:data new"], "OK");
+  await other.expect(["SET 0:flag new"], "OK");
+  end.send();
+  await reads();
 }
 
 interface Withheld {

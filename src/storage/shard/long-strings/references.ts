@@ -3,7 +3,6 @@
  * identify the same bytes on every replica. The request therefore takes effect at its usual moment, however long the bytes take to follow.
  * @see docs/decisions/0033-transactions.md
  */
-// @public
 
 import { ErrorReply, type Reply } from "../reply.ts";
 

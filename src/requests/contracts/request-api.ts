@@ -123,3 +123,8 @@ export interface ByteRequests {
   /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */
   raiseReadFloor(shard: ShardId): void;
 }
+
+/** Returns `query`, which came by the byte path, in the form whose reply may be a `PackedReply`. */
+export function acceptingPacked(query: Query): Query {
+  return query.type === "call" ? { type: "call", args: query.args, acceptsPacked: true } : query;
+}

@@ -78,11 +78,6 @@ export function stringsQuery(args: ArgumentBytes): Query {
     : { type: "get-many", keys: args.strings().slice(1) };
 }
 
-/** Returns `query`, which came by the byte path, in the form whose reply may be a `PackedReply`. */
-export function acceptingPacked(query: Query): Query {
-  return query.type === "call" ? { type: "call", args: query.args, acceptsPacked: true } : query;
-}
-
 /** Counts the keys of `queries`, which another replica answers, as used. */
 export function noteUses(cache: CacheMachine | undefined, queries: readonly Query[]): void {
   if (cache === undefined) return;

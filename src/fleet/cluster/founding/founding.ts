@@ -23,9 +23,10 @@ import {
   type FoundingValue,
   isVoterOf,
   newValue,
+  type ProbedAddress,
   versionOfMessage,
 } from "./messages.ts";
-import { FoundingProbes, isUnheard, isVacant, type ProbedAddress } from "./probes.ts";
+import { FoundingProbes, isUnheard, isVacant } from "./probes.ts";
 import { FoundingProposer } from "./proposer.ts";
 import { FoundingReports, NO_DATA_MEMBER, whyOnlyJoining } from "./reports.ts";
 import { addressesOf, type SeedList, sameSeeds } from "./seed-list.ts";

@@ -12,7 +12,6 @@ import {
 } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
-import type { ProbedAddress } from "./probes.ts";
 
 /** The number of one attempt. Ordered by round, then by node: no two proposers share one. @see Paxos Made Simple §2.2 */
 export interface Ballot {
@@ -103,6 +102,29 @@ export type FoundingAnswer =
       readonly reason: RefusalReason;
       readonly promised: Ballot | null;
     };
+
+/** An address that a node without a cluster asks, and what it has answered. */
+export interface ProbedAddress {
+  readonly text: string;
+  readonly address: Address;
+  /** Since when it is known, in milliseconds. */
+  readonly sinceMs: number;
+  /** Who answered last; null before. */
+  from: FoundingResponder | null;
+  answeredAtMs: number;
+  /** The newest cluster version that this program and the last responder speak. */
+  speaks: number;
+  /** It is this very process. */
+  self: boolean;
+  /** The cluster it says it belongs to. Stays until the same address says something else: silence undoes nothing. */
+  heard: ClusterId | null;
+  /** Why the last call failed; null when it did not. */
+  failure: string | null;
+  openCalls: number;
+  nextProbeAtMs: number;
+  /** To be asked even though a call is under way: that one may be waiting for a machine that was not up yet. */
+  urgent: boolean;
+}
 
 /**
  * What the driver is to do. `call`: ask and report `onAnswer` or `onFailure`. `found`: start the system

@@ -4,10 +4,10 @@
  */
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import { CLUSTER_VERSION_MIN } from "../../../foundation/base/cluster-version.ts";
-import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
+import type { BootNonce } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { isRefusal } from "../seeds/address-probe.ts";
-import type { FoundingAnswer, FoundingResponder } from "./messages.ts";
+import type { FoundingAnswer, FoundingResponder, ProbedAddress } from "./messages.ts";
 
 const PROBE_INTERVAL_MIN_MS = 200;
 const PROBE_INTERVAL_MAX_MS = 2_000;
@@ -17,28 +17,6 @@ const PROBE_SLOWDOWN = 10;
 const ANSWER_FRESH_MS = 5_000;
 /** Newcomers noticed; more are possible only when nodes restart all the time. */
 const NOTICED_MAX = 10_000;
-
-export interface ProbedAddress {
-  readonly text: string;
-  readonly address: Address;
-  /** Since when it is known, in milliseconds. */
-  readonly sinceMs: number;
-  /** Who answered last; null before. */
-  from: FoundingResponder | null;
-  answeredAtMs: number;
-  /** The newest cluster version that this program and the last responder speak. */
-  speaks: number;
-  /** It is this very process. */
-  self: boolean;
-  /** The cluster it says it belongs to. Stays until the same address says something else: silence undoes nothing. */
-  heard: ClusterId | null;
-  /** Why the last call failed; null when it did not. */
-  failure: string | null;
-  openCalls: number;
-  nextProbeAtMs: number;
-  /** To be asked even though a call is under way: that one may be waiting for a machine that was not up yet. */
-  urgent: boolean;
-}
 
 export class FoundingProbes {
   readonly #random: Random;

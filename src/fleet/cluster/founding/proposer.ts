@@ -28,8 +28,9 @@ import {
   type FoundingSender,
   type FoundingValue,
   newValue,
+  type ProbedAddress,
 } from "./messages.ts";
-import { type FoundingProbes, isVacant, type ProbedAddress } from "./probes.ts";
+import { type FoundingProbes, isVacant } from "./probes.ts";
 import { NOT_LISTED } from "./reports.ts";
 import { type SeedList, sameSeeds } from "./seed-list.ts";
 

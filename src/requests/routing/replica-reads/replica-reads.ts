@@ -15,8 +15,8 @@ import { logIndex, type NodeId, type ShardId } from "../../../foundation/base/id
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { StringsRead } from "../../../storage/shard/shard-api.ts";
+import { acceptingPacked } from "../../contracts/request-api.ts";
 import {
-  acceptingPacked,
   answerConfirmed,
   cacheAt,
   confirmRead,

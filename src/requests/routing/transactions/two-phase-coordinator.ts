@@ -269,7 +269,7 @@ export class TwoPhaseCoordinator {
     const reply = (all: Reply): void => {
       const ends = all as readonly (readonly Reply[])[];
       if (ends.every(Array.isArray)) {
-        const replies = new Map(this.#others.map(({ shard }, at) => [shard, ends[at] ?? []]));
+        const replies = new Map(this.#others.map(({ shard }, at) => [shard, ends[at] as readonly Reply[]]));
         this.#writes.done(this.#name);
         this.#sink.reply(inOrderOf(this.#steps, replies.set(this.#deciding.shard, own)));
       } else fail();

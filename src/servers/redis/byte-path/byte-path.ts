@@ -23,8 +23,11 @@ import { nameIn } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
-import type { ByteRequests, PipelineApi } from "../../../requests/contracts/request-api.ts";
-import { acceptingPacked } from "../../../requests/replica/confirmed-reads.ts";
+import {
+  acceptingPacked,
+  type ByteRequests,
+  type PipelineApi,
+} from "../../../requests/contracts/request-api.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { StringsRead } from "../../../storage/shard/shard-api.ts";

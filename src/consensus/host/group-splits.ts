@@ -27,7 +27,7 @@ const DERIVED = "split of";
 const DERIVED_BYTES = 1 + DERIVED.length + 4;
 /** Pauses between the first candidacies of a child, whose other replicas open a moment later. */
 const CAMPAIGNS_MS = [5, 10, 20, 40, 80, 160] as const;
-/** A checkpoint that is not there after this time has failed, and is requested again. */
+/** A checkpoint that is not there after this time is requested again, unless it is still being written. */
 const CHECKPOINT_RETRY_MS = 10_000;
 
 /** The operations on a node's Raft groups that splits need. */
@@ -58,7 +58,7 @@ interface Child {
   /** The child's state as an earlier process stored it, or null once the child is open. */
   stored: StoredGroup | null;
   /** The request for the child's first checkpoint, or null until one is made. */
-  checkpoint: { readonly requestedAtMs: number; readonly isTaken: () => boolean } | null;
+  checkpoint: { requestedAtMs: number; readonly isTaken: () => boolean } | null;
 }
 
 export class GroupSplits {
@@ -178,8 +178,11 @@ export class GroupSplits {
     if (group === undefined) return true;
     if (group.raft.applied <= child.index) return false;
     if (!this.#host.durable || child.checkpoint?.isTaken() === true) return true;
-    if (clock.nowMs() - (child.checkpoint?.requestedAtMs ?? -Infinity) >= CHECKPOINT_RETRY_MS)
-      child.checkpoint = { requestedAtMs: clock.nowMs(), isTaken: group.takeCheckpoint() };
+    child.checkpoint ??= { requestedAtMs: clock.nowMs(), isTaken: group.takeCheckpoint() };
+    if (clock.nowMs() - child.checkpoint.requestedAtMs >= CHECKPOINT_RETRY_MS) {
+      child.checkpoint.requestedAtMs = clock.nowMs();
+      group.requestCheckpoint();
+    }
     return false;
   }
 

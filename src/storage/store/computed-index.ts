@@ -21,6 +21,9 @@ interface Entry {
   readonly value: StoredValue;
 }
 
+/** A keyspace is full with so many guards and tag records. A `Map` takes 2^24 entries, of which up to half may be deleted ones. */
+export const INDEXED_KEYS_MAX = 8_000_000;
+
 const RECORD_START = TAG_RECORD_PREFIX.charCodeAt(0);
 const PERMIT_START = SEMAPHORE_PREFIX.charCodeAt(0);
 
@@ -65,13 +68,13 @@ export class ComputedIndex {
   readonly #candidates = new Map<string, TagCandidate>();
   /** Candidates that changed since {@link pinned} was last read. */
   readonly #changed = new Set<TagCandidate>();
-  readonly #permitKeys = new Set<string>();
+  #permitKeys = 0;
   #pinnedBytes = 0;
   #pinnedEntries = 0;
 
   /** Whether any key is named like the permit of a semaphore. If not, no client holds a permit by a key. */
   get hasPermitKeys(): boolean {
-    return this.#permitKeys.size > 0;
+    return this.#permitKeys > 0;
   }
 
   get candidateCount(): number {
@@ -107,7 +110,7 @@ export class ComputedIndex {
   added(key: string, entry: Entry): void {
     const guarded = guardedKeyOf(key);
     if (guarded !== null) this.guardCount = this.#guards.set(guarded, key).size;
-    if (key.charCodeAt(0) === PERMIT_START && key.startsWith(SEMAPHORE_PREFIX)) this.#permitKeys.add(key);
+    if (key.charCodeAt(0) === PERMIT_START && key.startsWith(SEMAPHORE_PREFIX)) this.#permitKeys++;
     if (key.charCodeAt(0) !== RECORD_START || !key.startsWith(TAG_RECORD_PREFIX)) return;
     this.#candidates.set(key, { key, entry, restoredAtMs: Number.NEGATIVE_INFINITY, pinnedBytes: 0 });
     this.changed(key);
@@ -126,7 +129,7 @@ export class ComputedIndex {
   removed(key: string): void {
     const guarded = this.guardCount === 0 ? null : guardedKeyOf(key);
     if (guarded !== null && this.#guards.delete(guarded)) this.guardCount--;
-    if (this.#permitKeys.size !== 0) this.#permitKeys.delete(key);
+    if (this.#permitKeys !== 0 && key.startsWith(SEMAPHORE_PREFIX)) this.#permitKeys--;
     const candidate = this.#candidates.size === 0 ? undefined : this.#candidates.get(key);
     if (candidate === undefined) return;
     this.#pin(candidate, 0);

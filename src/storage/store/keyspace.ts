@@ -152,6 +152,8 @@ export interface Keyspace {
   /** Memory in use on V8's heap, and outside it including free space. Replicas differ in both. */
   readonly heapBytes: number;
   readonly offHeapBytes: number;
+  /** Whether the keyspace is so near a limit of its structures that it must not grow. Replicas differ in this, by less than the margin. */
+  readonly isFull: boolean;
   /** Derived from the keys. */
   readonly computed: ComputedKeys;
   readonly fieldExpiries: FieldExpiries;
@@ -209,6 +211,8 @@ export interface Keyspace {
   /** The revision after which about `share` of the keys were created. An estimate that differs between replicas. */
   revisionBeforeNewest(share: number): number;
   snapshot(): KeyspaceSnapshot;
+  /** The sum of {@link KeyspaceSnapshot.copiedBytes} over the open snapshots. */
+  readonly copiedBytes: number;
   /**
    * Adds the keys of an untrusted block, and returns the creation revision of the last one. They must be absent, and created after all other keys
    * and not after `revisionMax`. Otherwise it throws `CREMA_PROTOCOL`, and the keyspace must be discarded.

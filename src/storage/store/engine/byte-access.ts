@@ -9,7 +9,6 @@ import type { ExpiryHeap } from "./expiry-heap.ts";
 import type { HashIndex } from "./hash-index.ts";
 import type { KeyHasher } from "./key-hasher.ts";
 import {
-  expiryPositionAt,
   heatAt,
   INLINE,
   INLINE_BYTES_MAX,
@@ -64,7 +63,7 @@ export class ByteAccess implements ByteKeyspace {
   }
 
   get expiresAtMs(): number {
-    const position = expiryPositionAt(this.#segment.view, offsetOf(this.#address));
+    const position = this.#parts.expiries.positionOf(this.#segment, offsetOf(this.#address));
     return position === NOT_EXPIRING ? NEVER_MS : this.#parts.expiries.timeAt(position);
   }
 
@@ -131,7 +130,7 @@ export class ByteAccess implements ByteKeyspace {
   setExpiry(expiresAtMs: number, momentMs: number): boolean {
     if (this.#parts.hasSnapshots()) return false;
     const { expiries } = this.#parts;
-    const position = expiryPositionAt(this.#segment.view, offsetOf(this.#address));
+    const position = this.#parts.expiries.positionOf(this.#segment, offsetOf(this.#address));
     if (expiresAtMs !== NEVER_MS) expiries.set(this.#address, position, expiresAtMs, momentMs);
     else if (position !== NOT_EXPIRING) expiries.remove(position);
     return true;

@@ -7,6 +7,7 @@
  * @see docs/decisions/0062-splits-and-merges.md
  */
 import { InvariantError } from "../../../foundation/base/assert.ts";
+import { COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { ComputedKeys } from "../computed-index.ts";
 import type { FieldExpiries } from "../field-expiry-index.ts";
 import type {
@@ -36,6 +37,8 @@ import {
 const HALVES = 2;
 /** Moving a key costs as much as this many bytes of its value. */
 const KEY_COST_BYTES = 256;
+/** Writes outrun a division if they add more than this share of what it examines. */
+const ADDED_SHARE_MAX = 1 / 16;
 
 export class DividedKeyspace implements Keyspace, Halves {
   /** The keys that stay, and those that have not been looked at yet. */
@@ -51,6 +54,8 @@ export class DividedKeyspace implements Keyspace, Halves {
   #frontier: KeyCursor | null;
   /** The number of keys that were added behind the frontier since {@link keepUp}. */
   #added = 0;
+  /** The number of keys that the division has examined, and that were added meanwhile. */
+  readonly #totals = { examined: 0, added: 0 };
 
   /** Takes over `whole` and `target`, which must not be changed directly any more. All keys of `target` were created before those of `whole`. */
   constructor(whole: Keyspace, leaves: (key: string) => boolean, target: Keyspace = whole.createEmpty()) {
@@ -68,6 +73,11 @@ export class DividedKeyspace implements Keyspace, Halves {
     return this.#frontier === null;
   }
 
+  /** Whether keys are added so fast that the shard would grow noticeably before the division ends. */
+  get isOutrun(): boolean {
+    return this.#totals.added > ADDED_SHARE_MAX * this.#totals.examined;
+  }
+
   /** Examines the next keys, about `bytesMax` of them. It invalidates the entries of those that it moves, so it runs between log entries. */
   advance(bytesMax: number): void {
     for (let left = bytesMax; left > 0 && !this.isDivided;) left -= KEY_COST_BYTES + this.#step();
@@ -76,6 +86,7 @@ export class DividedKeyspace implements Keyspace, Halves {
 
   /** Advances by as many keys as were added, so that no rate of writes keeps the division from ending. */
   keepUp(): void {
+    this.#totals.added += this.#added;
     for (; this.#added > 0; this.#added--) this.#step();
   }
 
@@ -101,6 +112,11 @@ export class DividedKeyspace implements Keyspace, Halves {
 
   get offHeapBytes(): number {
     return this.staying.offHeapBytes + this.leaving.offHeapBytes;
+  }
+
+  /** Whether a half is full. A merge unites the halves, and is refused beforehand if they would not fit. */
+  get isFull(): boolean {
+    return this.staying.isFull || this.leaving.isFull;
   }
 
   get expiring(): number {
@@ -216,6 +232,10 @@ export class DividedKeyspace implements Keyspace, Halves {
     return new MergedSnapshot(this.staying.snapshot(), this.leaving.snapshot());
   }
 
+  get copiedBytes(): number {
+    return this.staying.copiedBytes + this.leaving.copiedBytes;
+  }
+
   loadBlock(): number {
     throw new InvariantError("invariant broken: a snapshot is restored into an undivided keyspace");
   }
@@ -241,9 +261,10 @@ export class DividedKeyspace implements Keyspace, Halves {
     return this.leaving.owns(entry) ? this.leaving : this.staying;
   }
 
-  /** Examines one key, and returns the bytes that it has copied. */
+  /** Examines one key, and returns the bytes that it has moved. A large value is handed over, not copied. */
   #step(): number {
     const frontier = this.#frontier;
+    this.#totals.examined++;
     if (frontier?.next() === true)
       return this.#leaves(frontier.key) ? this.#move(frontier.key, frontier.entry) : 0;
     this.#frontier = null;
@@ -253,7 +274,8 @@ export class DividedKeyspace implements Keyspace, Halves {
   #move(key: string, entry: Entry): number {
     const { staying, leaving } = this;
     this.insertions++;
-    const bytes = copyKey(staying, key, entry, leaving, entry.createdRevision);
+    const bytes = Math.min(entry.valueBytes, COPIED_BYTES_MAX);
+    copyKey(staying, key, entry, leaving, entry.createdRevision);
     staying.remove(key, entry);
     return bytes;
   }

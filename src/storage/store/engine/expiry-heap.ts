@@ -3,9 +3,9 @@
  * removing an expiry leaves no garbage. The arrays are paged, so the heap grows and shrinks without copying.
  */
 import { DATABASES } from "../../../foundation/base/databases.ts";
-import { NOT_EXPIRING, setExpiryPosition } from "./record.ts";
+import { EXPIRY_POSITIONS, expiryPositionAt, NOT_EXPIRING, setExpiryPosition } from "./record.ts";
 import { databaseAt } from "./record-handles.ts";
-import { offsetOf, type SegmentPool } from "./segment.ts";
+import { offsetOf, type Segment, type SegmentPool } from "./segment.ts";
 
 const ARITY = 4;
 const PAGE_BITS = 12;
@@ -37,17 +37,29 @@ export class ExpiryHeap {
   /** The number of expiring keys in each database. */
   readonly databaseSizes = new Int32Array(DATABASES);
   readonly #pool: SegmentPool;
+  readonly #period: number;
   readonly #pages: Page[] = [];
   #capacity = 0;
   /** The number of expiring keys. Only this class sets it. */
   size = 0;
 
-  constructor(pool: SegmentPool) {
+  /** Records store their position modulo `period`. */
+  constructor(pool: SegmentPool, period = EXPIRY_POSITIONS) {
     this.#pool = pool;
+    this.#period = period;
   }
 
   get allocatedBytes(): number {
     return this.#capacity * ITEM_BYTES;
+  }
+
+  /** Returns the position of the record at `at` of `segment`, or {@link NOT_EXPIRING}. A record that has just moved is known by its former `address`. */
+  positionOf(segment: Segment, at: number, address?: number): number {
+    let position = expiryPositionAt(segment.view, at);
+    if (this.size <= this.#period || position === NOT_EXPIRING) return position;
+    const wanted = address ?? segment.addressOf(at);
+    while (this.addressAt(position) !== wanted) position += this.#period;
+    return position;
   }
 
   timeAt(position: number): number {
@@ -151,6 +163,10 @@ export class ExpiryHeap {
   }
 
   #updateRecord(address: number, position: number): void {
-    setExpiryPosition(this.#pool.segmentOf(address).view, offsetOf(address), position);
+    setExpiryPosition(
+      this.#pool.segmentOf(address).view,
+      offsetOf(address),
+      position < this.#period ? position : position % this.#period,
+    );
   }
 }

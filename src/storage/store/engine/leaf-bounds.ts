@@ -23,6 +23,17 @@ export class LeafBounds {
 
   /** Adds the `length` bytes at `start` as a bound. */
   insert(index: number, bytes: Uint8Array, start: number, length: number): void {
+    loadHead(bytes, start, length);
+    this.#insert(index, wanted, readLatin1(bytes, start, length));
+  }
+
+  /** Adds a copy of the bound at `position` of `source`. */
+  insertFrom(index: number, source: LeafBounds, position: number): void {
+    const head = source.#heads.subarray(position * HEAD_WORDS, (position + 1) * HEAD_WORDS);
+    this.#insert(index, head, source.at(position));
+  }
+
+  #insert(index: number, head: Int32Array, text: string): void {
     const used = this.#texts.length * HEAD_WORDS;
     if (used === this.#heads.length) {
       const heads = new Int32Array(2 * used);
@@ -30,9 +41,8 @@ export class LeafBounds {
       this.#heads = heads;
     }
     this.#heads.copyWithin((index + 1) * HEAD_WORDS, index * HEAD_WORDS, used);
-    loadHead(bytes, start, length);
-    this.#heads.set(wanted, index * HEAD_WORDS);
-    this.#texts.splice(index, 0, readLatin1(bytes, start, length));
+    this.#heads.set(head, index * HEAD_WORDS);
+    this.#texts.splice(index, 0, text);
   }
 
   remove(index: number): void {

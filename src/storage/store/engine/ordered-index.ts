@@ -1,12 +1,13 @@
 /**
- * The keys of a keyspace in byte order: a sorted array of leaves, each with the addresses of up to 256 records. It copies no keys.
+ * The keys of a keyspace in byte order: a sorted table of leaves, each with the addresses of up to 256 records. It copies no keys.
  *
  * A new address is appended to its leaf, and a leaf is sorted only when it is read. A write therefore compares its key with the
  * bounds of leaves, and reads other records only to split a leaf. New keys are placed in batches, during which those bounds stay in the processor's cache.
  * @see docs/decisions/0084-ordered-ranges.md
  */
 import type { KeyCursor, KeyOrder } from "../keyspace.ts";
-import { agreement, isAtLeast, LeafBounds } from "./leaf-bounds.ts";
+import { agreement, isAtLeast } from "./leaf-bounds.ts";
+import { LeafTable } from "./leaf-table.ts";
 import { HEADER_BYTES, keyBytesAt, revisionOffsetAt } from "./record.ts";
 import { keyAt, type RecordEntry } from "./record-handles.ts";
 import { offsetOf, type Segment, type SegmentPool } from "./segment.ts";
@@ -51,9 +52,8 @@ export class OrderedIndex implements KeyOrder {
   exists = false;
   readonly #pool: SegmentPool;
   readonly #keyspace: Indexed;
-  #leaves: Leaf[] = [];
   /** Each leaf holds the keys from its bound up to that of the next leaf. */
-  #bounds = new LeafBounds();
+  #leaves = new LeafTable<Leaf>();
   #leafBytes = 0;
   #build: Build | null = null;
   /** The addresses of the keys that were created after `#placedRevision`. They are in no leaf yet. */
@@ -94,8 +94,7 @@ export class OrderedIndex implements KeyOrder {
 
   drop(): void {
     this.exists = false;
-    this.#leaves = [];
-    this.#bounds = new LeafBounds();
+    this.#leaves = new LeafTable();
     this.#batch = [];
     this.#leafBytes = 0;
     this.#build = null;
@@ -177,7 +176,7 @@ export class OrderedIndex implements KeyOrder {
   }
 
   #leaf(index: number): Leaf {
-    return this.#leaves[index] as Leaf;
+    return this.#leaves.leafAt(index);
   }
 
   #keyOf({ addresses }: Leaf, position: number): string {
@@ -187,12 +186,12 @@ export class OrderedIndex implements KeyOrder {
 
   /** Returns the index of the leaf for a record. */
   #leafOf({ bytes, view }: Segment, at: number): number {
-    return this.#bounds.find(bytes, at + HEADER_BYTES, keyBytesAt(view, at));
+    return this.#leaves.find(bytes, at + HEADER_BYTES, keyBytesAt(view, at));
   }
 
   /** Returns the index of the leaf for a bound. */
   #leafAround(bound: string): number {
-    return firstNotBelow(this.#leaves.length, (index) => this.#bounds.at(index) <= bound) - 1;
+    return firstNotBelow(this.#leaves.length, (index) => this.#leaves.boundAt(index) <= bound) - 1;
   }
 
   /** Returns the number of keys below `bound` in a sorted leaf. */
@@ -210,7 +209,7 @@ export class OrderedIndex implements KeyOrder {
 
   /** Returns the number of bytes in which all keys of a leaf must agree. */
   #sharedIn(index: number): number {
-    return sharedLength(this.#bounds.at(index), this.#bounds.at(index + 1));
+    return sharedLength(this.#leaves.boundAt(index), this.#leaves.boundAt(index + 1));
   }
 
   /** Sorts the addresses from `start` to `end`, whose keys agree in their first `shared` bytes. */
@@ -272,7 +271,7 @@ export class OrderedIndex implements KeyOrder {
     const lower = this.#leaf(index);
     const shared = this.#sharedIn(index);
     const upper = this.#addLeafWithin(index, shared);
-    const bound = this.#bounds.at(index + 1);
+    const bound = this.#leaves.boundAt(index + 1);
     const { addresses, sorted } = lower;
     lower.count = lower.sorted = 0;
     // Loading all records first lets their cache misses overlap.
@@ -310,8 +309,7 @@ export class OrderedIndex implements KeyOrder {
 
   #addLeaf(index: number, bytes: Uint8Array, boundStart: number, boundLength: number): Leaf {
     const leaf = new Leaf();
-    this.#leaves.splice(index, 0, leaf);
-    this.#bounds.insert(index, bytes, boundStart, boundLength);
+    this.#leaves.insert(index, leaf, bytes, boundStart, boundLength);
     this.#leafBytes += LEAF_BYTES + boundLength;
     return leaf;
   }
@@ -324,9 +322,8 @@ export class OrderedIndex implements KeyOrder {
     lower.addresses.set(upper.addresses.subarray(0, upper.count), lower.count);
     if (lower.sorted === lower.count) lower.sorted += upper.sorted;
     lower.count += upper.count;
-    this.#leaves.splice(index, 1);
-    this.#leafBytes -= LEAF_BYTES + this.#bounds.at(index).length;
-    this.#bounds.remove(index);
+    this.#leafBytes -= LEAF_BYTES + this.#leaves.boundAt(index).length;
+    this.#leaves.remove(index);
     return true;
   }
 }

@@ -2,7 +2,7 @@
  * The layout of one key's record in a segment of the key log. It exists in memory only, and is no part of any stored format.
  *
  *     0  u32  length of the key (18 bits), length of an inline value (10 bits), collection flag (1 bit), place of the value (3 bits)
- *     4  u32  position in the expiry heap plus one (24 bits), size of the value area in units of 8 bytes (8 bits)
+ *     4  u32  position in the expiry heap, modulo 2^24 - 1, plus one (24 bits), size of the value area in units of 8 bytes (8 bits)
  *     8  u32  creation revision, relative to the base of the segment
  *    12  i32  heat
  *    16  f64  version
@@ -19,6 +19,8 @@ export const LOCATOR_BYTES = 8;
 /** Longer values lie outside the key log, so that compacting it copies little. */
 export const INLINE_BYTES_MAX = 512;
 export const NOT_EXPIRING = -1;
+/** The number of positions in the expiry heap that a record can tell apart. */
+export const EXPIRY_POSITIONS = 2 ** 24 - 1;
 
 /** The codes for the place of a record's value. `DEAD` marks a removed record. */
 export const DEAD = 0;
@@ -106,7 +108,7 @@ export function setPlace(
   view.setInt32(at, (view.getInt32(at, true) & KEY_MASK) | value, true);
 }
 
-/** Returns the position in the expiry heap, or {@link NOT_EXPIRING}. */
+/** Returns the position in the expiry heap modulo {@link EXPIRY_POSITIONS}, or {@link NOT_EXPIRING}. */
 export function expiryPositionAt(view: DataView, at: number): number {
   return (view.getInt32(at + 4, true) >>> 8) - 1;
 }

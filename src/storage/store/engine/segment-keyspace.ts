@@ -10,7 +10,7 @@ import { InvariantError } from "../../../foundation/base/assert.ts";
 import { DATABASES, databaseOf, NAME_BYTES_MAX } from "../../../foundation/base/databases.ts";
 import { writeLatin1 } from "../../../foundation/base/latin1.ts";
 import { NO_MOMENT } from "../clock-marks.ts";
-import { ComputedIndex } from "../computed-index.ts";
+import { ComputedIndex, INDEXED_KEYS_MAX } from "../computed-index.ts";
 import { FieldExpiryIndex } from "../field-expiry-index.ts";
 import {
   type DetachedKey,
@@ -32,7 +32,6 @@ import { type HashSeed, KeyHasher } from "./key-hasher.ts";
 import { KeyLog } from "./key-log.ts";
 import { OrderedIndex } from "./ordered-index.ts";
 import {
-  expiryPositionAt,
   HEADER_BYTES,
   INLINE_BYTES_MAX,
   inlineStringBytesAt,
@@ -45,7 +44,7 @@ import {
 } from "./record.ts";
 import { databaseAt, keyAt, RecordCursor, RecordEntry, type Records } from "./record-handles.ts";
 import { RecordValues } from "./record-values.ts";
-import { NO_ADDRESS, offsetOf, type Segment, SegmentPool } from "./segment.ts";
+import { NO_ADDRESS, offsetOf, SEGMENTS_BYTES_MAX, type Segment, SegmentPool } from "./segment.ts";
 import { SegmentSnapshot } from "./segment-snapshot.ts";
 
 /** Up to this length a loop copies a key faster than Node.js does. */
@@ -122,6 +121,11 @@ export class SegmentKeyspace implements Keyspace, Records {
       this.values.allocatedBytes +
       this.order.bytes
     );
+  }
+
+  get isFull(): boolean {
+    const { guardCount, candidateCount } = this.computed;
+    return this.#pool.allocatedBytes >= SEGMENTS_BYTES_MAX || guardCount + candidateCount >= INDEXED_KEYS_MAX;
   }
 
   get lastCreated(): number {
@@ -247,19 +251,19 @@ export class SegmentKeyspace implements Keyspace, Records {
   }
 
   expiryOf(entry: RecordEntry): number {
-    const position = expiryPositionAt(entry.locate().view, entry.at);
+    const position = this.#expiries.positionOf(entry.locate(), entry.at);
     return position === NOT_EXPIRING ? NEVER_MS : this.#expiries.timeAt(position);
   }
 
   momentOf(entry: RecordEntry): number {
-    const position = expiryPositionAt(entry.locate().view, entry.at);
+    const position = this.#expiries.positionOf(entry.locate(), entry.at);
     return position === NOT_EXPIRING ? NO_MOMENT : this.#expiries.momentAt(position);
   }
 
   setExpiry(key: string, entry: RecordEntry, expiresAtMs: number, momentMs = NO_MOMENT): void {
     if (this.#snapshots.length !== 0) this.#keep(key, entry);
     const segment = entry.locate();
-    const position = expiryPositionAt(segment.view, entry.at);
+    const position = this.#expiries.positionOf(segment, entry.at);
     if (expiresAtMs !== NEVER_MS)
       this.#expiries.set(segment.addressOf(entry.at), position, expiresAtMs, momentMs);
     else if (position !== NOT_EXPIRING) this.#expiries.remove(position);
@@ -316,6 +320,10 @@ export class SegmentKeyspace implements Keyspace, Records {
     );
     snapshots.push(snapshot);
     return snapshot;
+  }
+
+  get copiedBytes(): number {
+    return this.#snapshots.reduce((sum, snapshot) => sum + snapshot.copiedBytes, 0);
   }
 
   loadBlock(block: KeyBlock, revisionMax: number, heat: number): number {
@@ -391,7 +399,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     if (this.#snapshots.length !== 0) this.#keep(key, entry);
     const segment = entry.locate();
     const { at } = entry;
-    const position = expiryPositionAt(segment.view, at);
+    const position = this.#expiries.positionOf(segment, at);
     if (position !== NOT_EXPIRING) this.#expiries.remove(position);
     if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
     this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), -1);
@@ -419,7 +427,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.#forgetLookup();
     this.#index.move(this.#hashAt(segment, at), from, address);
     if (this.order.exists) this.order.moved(from, segment, at);
-    const position = expiryPositionAt(segment.view, at);
+    const position = this.#expiries.positionOf(segment, at, from);
     if (position !== NOT_EXPIRING) this.#expiries.setAddress(position, address);
     this.values.moved(segment, at);
   }

@@ -18,7 +18,6 @@ import { fieldsOfPacked, isPackable, packCollection, packedHeaderBytesAt } from 
 import { freeze, PreImages } from "./pre-images.ts";
 import {
   DEAD,
-  expiryPositionAt,
   HEADER_BYTES,
   INLINE,
   inlineBytesAt,
@@ -212,7 +211,7 @@ export class SegmentSnapshot implements KeyspaceSnapshot {
     const { view } = segment;
     const at = this.#at;
     const keyBytes = keyBytesAt(view, at);
-    const position = expiryPositionAt(view, at);
+    const position = expiries.positionOf(segment, at);
     writer.beginRecord(
       keyBytes,
       valueBytes,

@@ -17,6 +17,8 @@ const OFFSET_BITS = 15;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
 /** The number of segment ids, which allows 32 GiB per keyspace with full-sized segments. */
 const IDS_MAX = 2 ** (32 - OFFSET_BITS);
+/** A keyspace is full at this size of its segments. The rest of the addresses is for replicas with more garbage, and for writes in flight. */
+export const SEGMENTS_BYTES_MAX = (5 / 8) * IDS_MAX * SEGMENT_BYTES;
 
 /**
  * Buffers of released small segments, by size. Overwriting a few large values releases one every few writes, and V8 starts a full

@@ -3,7 +3,7 @@
  * segments in no particular order, and are overwritten in place while they fit.
  *
  * A block is the address of its record (u32; none if the block is dead), its size and the length of the value (u16 each), then the value.
- * When a fifth of the log is garbage, the live blocks of the emptiest segment move to the end.
+ * When a fifth of the log is garbage, the live blocks of the emptiest segment move to the end. A long log chooses it among a few at a time.
  */
 import { readLatin1 } from "../../../foundation/base/latin1.ts";
 import { type Text, writeText } from "../value-bytes.ts";
@@ -12,11 +12,16 @@ import { aligned, copyRecord, NO_ADDRESS, offsetOf, type Segment, type SegmentPo
 
 const BLOCK_HEADER_BYTES = 8;
 const GARBAGE_BYTES_MIN = 2_048;
+/** One step of compaction looks at no more segments than this, so that its cost is independent of the size of the log. */
+const CANDIDATES_MAX = 256;
+/** If there are further segments, the emptiest candidate must have this share of garbage. Some segment has, because the log has more. */
+const GARBAGE_SHARE_MIN = 1 / 8;
 
 export class ValueLog {
   readonly #pool: SegmentPool;
   /** All segments except the tail. */
   readonly #full = new Set<Segment>();
+  #candidates: Iterator<Segment, undefined> = [].values();
   #tail: Segment | null = null;
   #liveBytes = 0;
   #garbageBytes = 0;
@@ -82,13 +87,22 @@ export class ValueLog {
   /** Empties one segment if there is too much garbage. May move any block, and updates its record. */
   compact(): void {
     if (this.#garbageBytes < GARBAGE_BYTES_MIN || 4 * this.#garbageBytes < this.#liveBytes) return;
-    this.#evacuate(this.#emptiest());
+    const emptiest = this.#emptiest();
+    if (this.#full.size <= CANDIDATES_MAX || garbageShareOf(emptiest) >= GARBAGE_SHARE_MIN)
+      this.#evacuate(emptiest);
   }
 
+  /** Returns the emptiest of the tail and the next candidates. Successive calls go round the log. */
   #emptiest(): Segment {
     let emptiest = this.#tail;
     let garbageShare = emptiest === null ? -1 : garbageShareOf(emptiest);
-    for (const segment of this.#full) {
+    for (let left = Math.min(CANDIDATES_MAX, this.#full.size); left > 0;) {
+      const { value: segment } = this.#candidates.next();
+      if (segment === undefined) {
+        this.#candidates = this.#full.values();
+        continue;
+      }
+      left--;
       if (garbageShareOf(segment) <= garbageShare) continue;
       emptiest = segment;
       garbageShare = garbageShareOf(segment);

@@ -93,10 +93,11 @@ export class ReplicaSplits {
   }
 
   #divideSoon(shard: ShardId): void {
-    if (this.#dividing.has(shard)) return;
+    if (this.#dividing.has(shard) || this.#splitterOf(shard)?.awaitsSnapshot === true) return;
     this.#dividing.add(shard);
     const { background, capacity } = this.#node;
-    background[capacity.needsRelief ? "queueUrgent" : "queue"]("dividing a shard", () => {
+    const isPressing = capacity.needsRelief || this.#splitterOf(shard)?.isOutrun === true;
+    background.queueAs(isPressing ? "pressing" : "urgent", "dividing a shard", () => {
       this.#dividing.delete(shard);
       const splitter = this.#splitterOf(shard);
       const order = splitter && this.#orderFor(shard, splitter);

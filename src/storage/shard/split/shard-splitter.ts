@@ -25,6 +25,8 @@ import { childOf, NO_SPLITS, type SplitOrder, type SplitState } from "./split-st
 
 /** The bytes that one step of the division handles, which takes well under a millisecond. */
 const STEP_BYTES = 64 * 1024;
+/** A checkpoint hurries when it keeps less than this, and the budget of a copy is larger. */
+const COPIED_BYTES_MAX = 48 * 1024 * 1024;
 
 /** The initial state of a child shard. */
 export interface ChildShardState {
@@ -72,6 +74,16 @@ export class ShardSplitter {
 
   get state(): SplitState {
     return this.#shard.split;
+  }
+
+  /** Whether the division should wait for a snapshot, which keeps a copy of each key that moves before it has been read. */
+  get awaitsSnapshot(): boolean {
+    return this.#shard.keyspace.copiedBytes > COPIED_BYTES_MAX;
+  }
+
+  /** @see DividedKeyspace.isOutrun */
+  get isOutrun(): boolean {
+    return this.#division?.keyspace.isOutrun === true;
   }
 
   /** Whether a split to `placement` would take no time. */

@@ -199,7 +199,7 @@ export class AutoSplit {
     const { control, options, clock } = this.#node;
     const { target, mergePhase } = splitOf(map);
     if (mergePhase === "halving" || shardModeOf(map) !== "auto") return;
-    const [reason] = new FleetSnapshot({ map, usage }).plan.suffices(target, limits)
+    const [reason] = new FleetSnapshot({ map, usage }).plan.suffices(target, policyOf(map, limits))
       ? (await this.#deps.splits.mergeProgress(map)).obstacles
       : ["the data has grown"];
     if (reason === undefined) return;

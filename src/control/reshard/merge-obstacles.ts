@@ -4,7 +4,7 @@ import type { FleetSnapshot } from "../../fleet/cluster/fleet-snapshot.ts";
 import { sizeText } from "../../fleet/cluster/loss.ts";
 import { mayHalve } from "../../fleet/cluster/split-commands.ts";
 import { FILL_MAX, FULL } from "../../fleet/placement/usage.ts";
-import { DEFAULT_CACHE_OPTIONS } from "../../storage/shard/options.ts";
+import { SEGMENTS_BYTES_MAX } from "../../storage/store/engine/segment.ts";
 
 export function mergeObstacles(fleet: FleetSnapshot): readonly string[] {
   return [
@@ -27,10 +27,9 @@ export function memoryShortages(fleet: FleetSnapshot): readonly string[] {
   const fillMax = map.split?.mergePhase === undefined ? FILL_MAX : FULL;
   const sizes = fleet.usage.shards;
   const isTooLarge = (parent: number): boolean =>
-    (sizes[parent]?.entries ?? 0) + (sizes[parent + half]?.entries ?? 0) >
-    fillMax * DEFAULT_CACHE_OPTIONS.keysMax;
+    fleet.sizeOf([parent, parent + half]).bytes > fillMax * SEGMENTS_BYTES_MAX;
   const large = sizes.findIndex((_, shard) => shard < half && isTooLarge(shard));
-  if (large >= 0) return [`shard ${large} would have too many keys`];
+  if (large >= 0) return [`shard ${large} would exceed the maximum size of a shard`];
   const shortages = fleet.shortages((_, held) => {
     const children = held.flatMap((shard) => (shard < half ? shard + half : []));
     return { before: fleet.sizeOf(held), after: fleet.sizeOf([...held, ...children]) };

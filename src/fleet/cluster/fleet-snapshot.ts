@@ -4,7 +4,7 @@
  * @see docs/decisions/0064-planner.md
  */
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardId } from "../../foundation/base/ids.ts";
-import { GAIN_MIN, type Resharding } from "../placement/planner.ts";
+import { EVICTING_GAIN_MIN, GAIN_MIN, type Resharding } from "../placement/planner.ts";
 import { systemVoterTarget } from "../placement/system-voters.ts";
 import {
   addUsage,
@@ -273,9 +273,10 @@ export class FleetSnapshot {
 
   /**
    * Whether the machine of `node` holds clearly more of the shards than an even spread would give it, so that a split would free its
-   * memory. `replicas` counts the shard replicas of `node`, including those that are moving away. The answer needs only the map.
+   * memory. `replicas` counts the shard replicas of `node`, including those that are moving away. The answer needs only the map. A
+   * fleet that `evicts` splits at once only if that pays even without one of its machines.
    */
-  exceedsEvenShare(node: NodeId, replicas: number): boolean {
+  exceedsEvenShare(node: NodeId, replicas: number, evicts: boolean): boolean {
     const { map } = this;
     const assignedTo = (nodes: readonly NodeId[], count = map.shardCount): number =>
       map.shards.slice(0, count).filter(({ wanted }) => nodes.some((each) => wanted.includes(each))).length;
@@ -287,7 +288,10 @@ export class FleetSnapshot {
       (assignedTo(workers) + movingAway) / map.shardCount,
       assignedTo(workers, parents) / parents,
     );
-    return share * this.#machineCount >= GAIN_MIN * map.replicationFactor;
+    const [machines, gainMin] = evicts
+      ? [this.#machineCount - 1, EVICTING_GAIN_MIN]
+      : [this.#machineCount, GAIN_MIN];
+    return share * machines >= gainMin * map.replicationFactor;
   }
 
   /** The number of machines that are up and may hold replicas. */

@@ -28,6 +28,11 @@ import {
 export const SPLIT_FILL = 0.5;
 /** More shards must lower the fill by this factor, because each of them costs throughput. */
 export const GAIN_MIN = 1.15;
+/**
+ * A fleet that evicts keys leaves a fifth of its memory unused rather than split, because a miss costs less than slower requests. The
+ * factor includes a margin for shards of unequal sizes.
+ */
+export const EVICTING_GAIN_MIN = 1.27;
 /** An event loop counts as saturated when it is busy for at least this fraction of the time. */
 export const SATURATED = 0.85;
 /** A placement in which some copy finds no machine is rated like one with this fill. */
@@ -38,9 +43,7 @@ const HELD_BACK_FILL = 1.01;
 const AIMED_SHARE = 0.8;
 /** More shards than this for each machine spread the data no better. */
 const SHARDS_PER_MACHINE_MAX = 8;
-/** Shards split above this number of keys, which is a quarter of what a shard can hold. */
-const SPLIT_KEYS = 2_000_000;
-/** Shards that exceed the size or key threshold by this factor split without waiting. */
+/** Shards that exceed their size threshold by this factor split without waiting. */
 const URGENT_FACTOR = 2;
 /** Each doubling of the shards costs up to this factor of throughput, by `npm run bench -- horizontal`. */
 const DOUBLING_COST = 1.3;
@@ -73,6 +76,8 @@ export interface Fleet extends PlanInput {
 export interface ReshardPolicy extends ShardLimits {
   /** The fewest shards that merges can reach. */
   readonly fewestShards: number;
+  /** The number of keys above which shards split. It is set only while the cluster version limits the keys of a shard. */
+  readonly splitKeys?: number;
   /** Whether some shard was split off after a merge. */
   readonly hasRelapsed?: boolean;
   /** Whether a leader is saturated with requests that a split would divide, while other members have spare processor time. */
@@ -80,6 +85,8 @@ export interface ReshardPolicy extends ShardLimits {
   /** The share of its time that the busiest member has recently worked. */
   readonly busy?: number;
 }
+
+type SizeLimits = Pick<ReshardPolicy, "splitSizeBytes" | "splitKeys">;
 
 /** A number of shards that the cluster should have. */
 export interface Resharding {
@@ -99,7 +106,7 @@ export interface FleetPlan extends SizedPlan {
   /** Returns the splits that the fleet needs. If it needs none, returns the merges that it allows. */
   reshardings(policy: ReshardPolicy): readonly Resharding[];
   /** Whether `count` shards would hold the present data without a reason to split. */
-  suffices(count: number, limits: ShardLimits): boolean;
+  suffices(count: number, limits: SizeLimits): boolean;
 }
 
 /** Plans the next steps of `fleet`: repairs and moves as `rows`, and splits and merges as `reshardings`. */
@@ -131,13 +138,13 @@ function splitsOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readon
   if (forMemory !== null) {
     const { peak, missing, lacking } = layouts.placement(count).fit;
     // A machine that has been added may be about to replace another. A split that pays only while both run therefore waits, unless
-    // the data is about to exceed the limits.
+    // the data is about to exceed limits at which writes are refused.
     const isUrgent =
-      fleet.isGrowing === true ||
+      (fleet.isGrowing === true && !layouts.evicts) ||
       layouts.placement(count).overfilling.size > 0 ||
       new Set(missing).size > lacking ||
-      (peak >= FULL && sizes.isCache !== true) ||
-      layouts.lowestPeak("after-loss") * GAIN_MIN <= peak;
+      (peak >= FULL && sizes.isCache !== true && !layouts.evicts) ||
+      layouts.lowestPeak("after-loss") * layouts.gainMin <= peak;
     const reason = `the data takes ${percent(peak)} of the memory that ${present} can use, and the fleet has more`;
     splits.push({ shards: forMemory, cause: "memory", reason, waitMs: isUrgent ? 0 : splitAfterMs });
   }
@@ -149,10 +156,10 @@ function splitsOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readon
   for (const factor of [URGENT_FACTOR, 1]) {
     const excess = sizeExcess(sizes, count, policy) / factor;
     if (excess <= 1) continue;
-    const hasManyKeys = medianShard(sizes.shards).entries > factor * SPLIT_KEYS;
-    const limit = hasManyKeys
-      ? `${factor * SPLIT_KEYS} keys`
-      : `${((factor * policy.splitSizeBytes) / 2 ** 20).toFixed(1)} MiB`;
+    const limit =
+      medianShard(sizes.shards).bytes > factor * policy.splitSizeBytes
+        ? `${((factor * policy.splitSizeBytes) / 2 ** 20).toFixed(1)} MiB`
+        : `${factor * (policy.splitKeys ?? 0)} keys`;
     splits.push({
       shards: count * 2 ** Math.ceil(Math.log2(excess)),
       cause: "size",
@@ -202,10 +209,10 @@ function mergesOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readon
   return merges;
 }
 
-/** Returns the factor by which the median of `count` shards exceeds `--split-size` or the key threshold. */
-function sizeExcess(sizes: FleetSizes, count: number, { splitSizeBytes }: ShardLimits): number {
+/** Returns the factor by which the median of `count` shards exceeds the size at which shards split. */
+function sizeExcess(sizes: FleetSizes, count: number, limits: SizeLimits): number {
   const { bytes, entries } = medianShard(sizesAt(sizes, count));
-  return Math.max(bytes / splitSizeBytes, entries / SPLIT_KEYS);
+  return Math.max(bytes / limits.splitSizeBytes, entries / (limits.splitKeys ?? Number.POSITIVE_INFINITY));
 }
 
 /** Whether a placement is judged as it is, or after the worst loss of one machine. */
@@ -216,6 +223,10 @@ const THRESHOLDS: Readonly<Record<When, number>> = Object.freeze({ now: SPLIT_FI
 
 /** The placements that the fleet would reach with other numbers of shards. Each is planned at most once. */
 class Layouts {
+  /** Whether every machine makes room by evicting keys. */
+  readonly evicts: boolean;
+  /** The factor by which an ideal division must lower the fill to be worth a split. */
+  readonly gainMin: number;
   readonly #fleet: Fleet;
   readonly #alive: Fleet["members"];
   readonly #total: Usage;
@@ -226,6 +237,8 @@ class Layouts {
     this.#fleet = fleet;
     this.#total = fleet.sizes.shards.reduce(addUsage, NO_USAGE);
     this.#alive = fleet.members.filter(({ state, weight }) => state === "alive" && weight > 0);
+    this.evicts = this.#alive.every(({ id }) => fleet.sizes.machines.get(id)?.evicts === true);
+    this.gainMin = this.evicts ? EVICTING_GAIN_MIN : GAIN_MIN;
   }
 
   placement(count: number): SizedPlan {
@@ -251,7 +264,7 @@ class Layouts {
     return peak;
   }
 
-  suffice(count: number, limits: ShardLimits): boolean {
+  suffice(count: number, limits: SizeLimits): boolean {
     if (sizeExcess(this.#fleet.sizes, count, limits) > 1) return false;
     return this.countForMemory(count) === null && this.countForLoss(count) === null;
   }
@@ -262,9 +275,9 @@ class Layouts {
    */
   isNearSplit(count: number): boolean {
     const isNear = (peak: number, when: When): boolean =>
-      peak * PREDICTION_MARGIN > Math.max(THRESHOLDS[when], this.lowestPeak(when) * GAIN_MIN);
+      peak * PREDICTION_MARGIN > Math.max(THRESHOLDS[when], this.#peakWorthASplit(when));
     if (isNear(severity(this.placement(count).fit), "now")) return true;
-    if (this.#alive.length <= this.#fleet.replicationFactor) return false;
+    if (!this.#preparesForLoss) return false;
     // The cheap bound is checked first.
     return (
       isNear(this.#highestPeak(count, "after-loss"), "after-loss") &&
@@ -285,7 +298,7 @@ class Layouts {
    * `count`.
    */
   countForLoss(count: number): number | null {
-    return this.#alive.length > this.#fleet.replicationFactor ? this.#betterCount(count, "after-loss") : null;
+    return this.#preparesForLoss ? this.#betterCount(count, "after-loss") : null;
   }
 
   /** Whether twice as many shards would take enough of the requests from the busiest worker to pay for their smaller log entries. */
@@ -312,6 +325,25 @@ class Layouts {
     );
     const last = members[Math.min(replicationFactor, members.length) - 1];
     return Math.max(0, ...fills, last === undefined ? 0 : this.#fillOf(last.id, largestGroup(sizes)));
+  }
+
+  /** Whether a fill above the limit only means that a few more keys are evicted. */
+  get #isFullCache(): boolean {
+    return this.evicts && this.#fleet.sizes.isCache === true;
+  }
+
+  /** Whether the data must still fit after the loss of a machine. A fleet that evicts keys splits only once the machine is lost. */
+  get #preparesForLoss(): boolean {
+    return !this.evicts && this.#alive.length > this.#fleet.replicationFactor;
+  }
+
+  /**
+   * Returns the fill from which more shards would gain enough. A fleet that evicts keys must also gain more than the memory of one
+   * machine, which may only have come to replace another.
+   */
+  #peakWorthASplit(when: When): number {
+    const peak = this.lowestPeak(when) * this.gainMin;
+    return this.evicts ? Math.max(peak, this.lowestPeak("after-loss") * GAIN_MIN) : peak;
   }
 
   /**
@@ -347,11 +379,17 @@ class Layouts {
       from > threshold && (to * GAIN_MIN <= from || (from > 1 && to <= FULL));
     // The cheap bounds are checked first, because planning a placement is slow in a large fleet.
     const lowest = this.lowestPeak(when);
-    if (!improves(this.#highestPeak(count, when), lowest) || !improves(peakOf(count), lowest)) return null;
+    const worthASplit = this.#peakWorthASplit(when);
+    const mayImprove = (peak: number): boolean =>
+      peak > threshold && (peak >= worthASplit || (peak > 1 && lowest <= FULL && !this.#isFullCache));
+    if (!mayImprove(this.#highestPeak(count, when)) || !mayImprove(peakOf(count))) return null;
     const workers = this.#alive.reduce((sum, { id }) => sum + (machines.get(id)?.workers ?? 1), 0);
     const most = Math.min(SHARDS_MAX, Math.max(SHARDS_PER_MACHINE_MAX * workers, 4 * count));
     const suits = (shards: number, best: number): boolean => {
-      const aim = Math.min(best * GAIN_MIN, best <= FULL ? FULL : Number.POSITIVE_INFINITY);
+      const aim = Math.min(
+        best * this.gainMin,
+        best <= FULL && !this.#isFullCache ? FULL : Number.POSITIVE_INFINITY,
+      );
       return (
         improves(peakOf(count), peakOf(shards)) && peakOf(shards) <= Math.max(threshold * AIMED_SHARE, aim)
       );

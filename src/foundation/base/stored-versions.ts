@@ -108,4 +108,9 @@ export const STORED_SINCE = Object.freeze({
   plainLockKeys: 10,
   /** Every prepared part runs at the machine time of its vote, so its TTLs do not wait for its `end`. */
   partsAtVote: 10,
+  /** A shard takes more than {@link FORMER_KEYS_MAX} keys. */
+  unlimitedKeys: 10,
 });
+
+/** The keys of one shard before `STORED_SINCE.unlimitedKeys`. */
+export const FORMER_KEYS_MAX = 8_000_000;

@@ -32,7 +32,7 @@ export const SHARD_OPTIONS = Object.freeze({
     meaning: "with --shards auto: do not split beyond this many shards",
   }),
   /** With `shards: "auto"`, the accounted size of the median shard above which the shards split. */
-  splitSizeBytes: bytes(1024 * MIB, [MIB, 1024 * 1024 * MIB], {
+  splitSizeBytes: bytes(4 * 1024 * MIB, [MIB, 1024 * 1024 * MIB], {
     flag: "split-size",
     group: "cluster",
     scope: "machine",

@@ -274,7 +274,7 @@ export function diskFullError(shard: ShardId): CremaError {
 export function capacityError(shard: ShardId): CremaError {
   return retryable(
     "CREMA_CAPACITY",
-    `command not allowed: a node that holds shard ${shard} is full, and no keys can be evicted`,
+    `command not allowed: a node that holds shard ${shard} is full, and no keys can be evicted; or the shard has its maximum size, and must be split`,
     1_000,
   );
 }

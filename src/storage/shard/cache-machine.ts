@@ -493,6 +493,11 @@ export class CacheMachine {
     return this.#shard.keyspace.order;
   }
 
+  /** @see Keyspace.isFull */
+  get isFull(): boolean {
+    return this.#shard.keyspace.isFull;
+  }
+
   get heapBytes(): number {
     return this.#shard.keyspace.heapBytes;
   }

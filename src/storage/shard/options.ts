@@ -15,10 +15,6 @@ export interface CacheOptions {
   /** Sequences of one session from its low water to its highest; beyond, commands are refused. Default 65,536. Shared. */
   readonly sessionWindowMax: number;
   /**
-   * Keys of one shard; beyond, commands that would add one are refused. Default and limit 8,000,000. Shared.
-   */
-  readonly keysMax: number;
-  /**
    * Bytes of the commands that claim keys, or wait behind those that do; beyond, a command that would have to wait is refused. Default 64 MiB.
    * Shared.
    */
@@ -31,14 +27,11 @@ export interface CacheOptions {
   readonly reserveIndex: (bytes: number) => boolean;
 }
 
-const KEYS_LIMIT = 8_000_000;
-
 export const DEFAULT_CACHE_OPTIONS: CacheOptions = Object.freeze({
   changeHistoryMax: 1_024,
   changeHistoryBytesMax: 4 * 1024 * 1024,
   sessionsMax: 4_096,
   sessionWindowMax: 65_536,
-  keysMax: KEYS_LIMIT,
   waitingBytesMax: 64 * 1024 * 1024,
   hashSeed: [0, 0] as const,
   onProgress: () => {},
@@ -53,9 +46,6 @@ export function resolveCacheOptions(given: Partial<CacheOptions> = {}): CacheOpt
     if (!Number.isSafeInteger(value) || value < 1) {
       throw new RangeError(`cache option ${name} must be an integer >= 1, got ${value}`);
     }
-  }
-  if (options.keysMax > KEYS_LIMIT) {
-    throw new RangeError(`cache option keysMax must be at most ${KEYS_LIMIT}, got ${options.keysMax}`);
   }
   return Object.freeze(options);
 }

@@ -1,7 +1,7 @@
 import { isGuardValue, TAG_MARK_MS, TAG_MARK_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { databaseOf, nameIn } from "../../foundation/base/databases.ts";
 import { SCRIPTS_KEPT_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
-import { STORED_SINCE } from "../../foundation/base/stored-versions.ts";
+import { FORMER_KEYS_MAX, STORED_SINCE } from "../../foundation/base/stored-versions.ts";
 import { versionFloor } from "../../foundation/base/version-floor.ts";
 import { layoutVersionOf } from "../../foundation/sharding/layout-version.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
@@ -258,9 +258,13 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     return !this.hasRoomFor(1);
   }
 
-  /** Whether so many keys can be added. */
+  /** Whether so many keys can be added. Only entries of earlier cluster versions limit their number. */
   hasRoomFor(keys: number): boolean {
-    return this.keyspace.size + keys <= this.options.keysMax || this.mayOverfill;
+    return (
+      this.entry.allows(STORED_SINCE.unlimitedKeys) ||
+      this.keyspace.size + keys <= FORMER_KEYS_MAX ||
+      this.mayOverfill
+    );
   }
 
   /**

@@ -1,6 +1,8 @@
 /** What all calls have in common: expiry, growth, refusals, and the marks that they leave. */
+
 import { expect, it } from "vitest";
 import { ExpiredFirst } from "../../../src/storage/shard/cache-machine.ts";
+import { lowerFormerKeyLimit } from "../../support/former-key-limit.ts";
 import { CallDriver } from "./call-driver.ts";
 
 it("a leader asks for the removal of an expired collection before it calls it absent", () => {
@@ -80,7 +82,8 @@ it("a leader expects a sorted set of all members of plain ones to be larger than
 });
 
 it("a shard that holds as many keys as it can refuses only new ones", () => {
-  const shard = new CallDriver({ keysMax: 2 });
+  lowerFormerKeyLimit(2);
+  const shard = new CallDriver();
   shard.call("RPUSH l a b");
   shard.call("SADD s a b");
   for (const line of ["HSET h a 1", "SADD t a", "SMOVE s t a", "LMOVE l t LEFT LEFT", "SUNIONSTORE t s"]) {

@@ -1,6 +1,9 @@
 // @tier main-compute
 import { describe, expect, test } from "vitest";
+import { combineLimits } from "../../../src/control/reshard/growth-report.ts";
 import { ReshardTimer } from "../../../src/control/reshard/reshard-timer.ts";
+import { policyOf } from "../../../src/fleet/cluster/rebalancing/placement-plan.ts";
+import { shardLimitsChanges, shardLimitsOf } from "../../../src/fleet/cluster/settings/shard-mode.ts";
 import { planReplicas } from "../../../src/fleet/placement/plan.ts";
 import { planFleet } from "../../../src/fleet/placement/planner.ts";
 import { sizesAt } from "../../../src/fleet/placement/shard-sizes.ts";
@@ -132,11 +135,23 @@ describe("splits", () => {
     expect(follow([...times(10, large), [machines(3), sizes(4, 1.1e9)]]).at(-1)).toBeUndefined();
   });
 
-  test("twice the size, or half of a shard's keys, splits at once and far enough", () => {
+  test("twice the size splits at once and far enough", () => {
     expect(atOnce(machines(3), sizes(1, 2e9))).toBeUndefined();
     expect(atOnce(machines(3), sizes(1, 9e9))).toBe(8);
-    expect(atOnce(machines(3), sizes(1, 1, { entries: 4_000_001 }))).toBe(2);
-    expect(atOnce(machines(3), [...sizes(1, 1, { entries: 7e6 }), ...sizes(15, 1)])).toBeUndefined();
+  });
+
+  test("three machines keep one shard with 4 GiB, however many keys these are", () => {
+    const stored = shardLimitsChanges({}, { ...LIMITS, splitSizeBytes: 2 ** 30 });
+    const upgraded = { shared: { restore: new Map(stored.map(({ name, value }) => [name, value])) } };
+    const proposed = (clusterVersion, limits, bytes, entries) =>
+      planOf(machines(3), sizes(1, bytes, { entries }))
+        .reshardings(policyOf({ shards: [], shardCount: 1, clusterVersion }, limits))
+        .map(({ reason }) => reason);
+    for (const limits of [combineLimits([]), combineLimits([], shardLimitsOf(upgraded))]) {
+      expect(proposed(10, limits, 4 * 2 ** 30, 60e6)).toEqual([]);
+      expect(proposed(10, limits, 4.1 * 2 ** 30, 1)).toEqual(["the shard holds more than 4096.0 MiB"]);
+      expect(proposed(9, limits, 2 ** 28, 3e6)).toEqual(["the shard holds more than 2000000 keys"]);
+    }
   });
 
   test.each([
@@ -262,6 +277,54 @@ describe("fleets over time", () => {
     fleet.join(100);
     fleet.settle().data.even = 66;
     expect(fills(fleet.settle())).toEqual([50, 50, 50, 50]);
+  });
+
+  /** Grows a cache in steps. Its fullest machine never exceeds `fill`, as if it evicted keys. */
+  const grow = (fleet, fill) => {
+    fleet.evicts = true;
+    for (let step = 0; step < 16; step++) {
+      const fullest = Math.max(...fleet.running.map((node) => fleet.fillOf(node)));
+      fleet.data.even = step === 0 ? fleet.data.even || 30 : fleet.data.even * Math.min(1.3, fill / fullest);
+      fleet.settle();
+    }
+    return fleet;
+  };
+  const cache = (count, options = {}) =>
+    new ModelFleet(Array(count).fill(100), 1, { preset: "cache", ...options });
+
+  test.each([
+    [3, 1, 100],
+    [4, 1, 75],
+    [5, 4, 80],
+    [6, 2, 100],
+    [7, 2, 86],
+    [8, 8, 100],
+    [9, 8, 89],
+    [12, 4, 100],
+  ])("a full cache on %i machines has %i shards, which use %i % of the memory", (count, shards, percent) => {
+    const fleet = grow(cache(count), 0.99);
+    expect([fleet.map.shardCount, Math.round((3 * fleet.data.even) / 0.99 / count)]).toEqual([
+      shards,
+      percent,
+    ]);
+  });
+
+  test.each([3, 6, 7, 12])("a machine that visits a growing cache of %i splits nothing", (count) => {
+    const fleet = grow(cache(count, PATIENT), 0.62);
+    const { shardCount } = fleet.map;
+    const [old] = fleet.running;
+    fleet.join(100);
+    fleet.settle().data.even *= 1.2;
+    fleet.settle().stop(old);
+    expect(fleet.settle().map.shardCount).toBe(shardCount);
+  });
+
+  test("a cache that has lost a machine splits then, and regains its copies without evicting", () => {
+    const fleet = grow(cache(6), 0.65);
+    expect(fleet.map.shardCount).toBe(2);
+    fleet.crash(fleet.running[0]);
+    expect(fleet.settle().peak).toBeLessThanOrEqual(1);
+    expect(fleet.voters.flat().every((node) => fleet.isUp(node))).toBe(true);
   });
 
   test("shards that a merge has left on the same machines move apart", () => {

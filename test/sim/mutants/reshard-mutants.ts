@@ -22,7 +22,7 @@ export const RESHARD_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/requests/replica/capacity/capacity.ts",
-        find: "if (relief !== null) this.#paceGrowth(relief);",
+        find: "else this.#paceGrowth(layout);",
         replace: "",
       },
     ],

@@ -294,7 +294,6 @@ describe("the state machine of a shard", () => {
   it("refuses options that make no sense", () => {
     expect(() => new CacheMachine({ sessionsMax: 0 })).toThrow(/sessionsMax/);
     expect(() => new CacheMachine({ changeHistoryMax: 1.5 })).toThrow(/changeHistoryMax/);
-    expect(() => new CacheMachine({ keysMax: 9_000_000 })).toThrow(/keysMax/);
   });
 });
 

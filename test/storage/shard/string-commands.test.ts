@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { lowerFormerKeyLimit } from "../../support/former-key-limit.ts";
 import { faultOf, ShardDriver } from "./shard-driver.ts";
 
 describe("set", () => {
@@ -74,8 +75,14 @@ describe("set", () => {
     expect(shard.set("key", "x".repeat(VALUE_BYTES_MAX))).toBe(1);
   });
 
-  it("refuses a key beyond the shard's limit and still overwrites", () => {
-    const shard = new ShardDriver({ keysMax: 2 });
+  it("takes any number of keys from cluster version 10", () => {
+    lowerFormerKeyLimit(0);
+    expect(new ShardDriver().upgrade().set("a", "1")).toBe(1);
+  });
+
+  it("refuses a key beyond the limit of an earlier version, and still overwrites", () => {
+    lowerFormerKeyLimit(2);
+    const shard = new ShardDriver();
     shard.set("a", "1");
     shard.set("b", "1");
     expect(faultOf(shard.set("c", "1"))).toBe("shard-full");

@@ -19,7 +19,7 @@ import { Replica } from "../../../keyspaces/eventual/replica.ts";
 import { BlockedClientSweep } from "../../../requests/replica/blocked-client-sweep.ts";
 import { Capacity } from "../../../requests/replica/capacity/capacity.ts";
 import { expectedSizes } from "../../../requests/replica/capacity/expected-sizes.ts";
-import { splitRelief } from "../../../requests/replica/capacity/growth-pace.ts";
+import { layoutToRelieve } from "../../../requests/replica/capacity/growth-pace.ts";
 import { OwnUsage } from "../../../requests/replica/capacity/own-usage.ts";
 import { workerShare } from "../../../requests/replica/capacity/worker-share.ts";
 import { ShardClocks } from "../../../requests/replica/clocks/shard-clocks.ts";
@@ -66,7 +66,8 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     memory: ports.memory ?? null,
     processMemory: ports.processMemory ?? null,
     share: (held) => (node.worker === undefined ? 1 : workerShare(node.control.map, node.nodeId, held)),
-    relief: (replicas) => splitRelief(node.control.map, node.nodeId, replicas),
+    layoutToRelieve: (replicas, evicts) => layoutToRelieve(node.control.map, node.nodeId, replicas, evicts),
+    log: node.log,
     limitScale: () => limitScaleOf(node.control.map?.shardCount ?? SHARDS_MAX),
     commands: SHARD_COMMANDS,
     expectedSizes: () => expectedSizes(node.control.map, groups.groups(), transfers.arriving()),

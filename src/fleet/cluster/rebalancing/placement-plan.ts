@@ -1,5 +1,6 @@
 /** Asks the planner about a cluster map. The planner sees machines; this file translates from members and back to their workers. */
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import { FORMER_KEYS_MAX, STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { Machines } from "../../placement/machines.ts";
 import {
   type FleetPlan,
@@ -80,7 +81,10 @@ export function mayReshard(map: ClusterMap): boolean {
 /** Returns the policy for splits and merges, which combines `limits` with the history of the shards in the cluster map. */
 export function policyOf(map: ClusterMap, limits: ShardLimits): ReshardPolicy {
   const hasRelapsed = map.shards.some(({ generation }) => generation !== undefined);
-  return { ...limits, fewestShards: fewestShardsOf(map), hasRelapsed };
+  const policy = { ...limits, fewestShards: fewestShardsOf(map), hasRelapsed };
+  return map.clusterVersion >= STORED_SINCE.unlimitedKeys
+    ? policy
+    : { ...policy, splitKeys: FORMER_KEYS_MAX / 4 };
 }
 
 /** Returns the splits that `--shards auto` would make to gain memory. */

@@ -9,6 +9,8 @@ import type { SettingChange } from "./shared-settings.ts";
 const NAME = "shard-mode";
 /** The value of this setting is five numbers, separated by commas. */
 const LIMITS_NAME = "shard-limits";
+/** Releases up to 0.9.0 stored this split size as their default, so it shows no choice of an operator. */
+const FORMER_SPLIT_SIZE_BYTES = 2 ** 30;
 
 /** With `auto`, the cluster chooses the number of shards. With `pinned`, an operator has fixed it. */
 export type ShardMode = "auto" | "pinned";
@@ -27,7 +29,8 @@ export function shardModeChange(mode: ShardMode): SettingChange {
 export function shardLimitsOf(map: Pick<ClusterMap, "shared">): ShardLimits | undefined {
   const numbers = map.shared?.restore.get(LIMITS_NAME)?.split(",").map(Number);
   if (numbers === undefined) return undefined;
-  const [shardsMin = 0, shardsMax = 0, splitSizeBytes = 0, splitAfterMs = 0, mergeAfterMs = 0] = numbers;
+  const [shardsMin = 0, shardsMax = 0, size = 0, splitAfterMs = 0, mergeAfterMs = 0] = numbers;
+  const splitSizeBytes = size === FORMER_SPLIT_SIZE_BYTES ? SHARD_OPTIONS.splitSizeBytes.default : size;
   return { shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs };
 }
 

@@ -8,7 +8,7 @@
  */
 
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
-import type { NodeEvent } from "../../../fleet/member/node-events.ts";
+import type { LogLevel, NodeEvent } from "../../../fleet/member/node-events.ts";
 import { SPLIT_FILL } from "../../../fleet/placement/planner.ts";
 import { FULL, type MachineCapacity } from "../../../fleet/placement/usage.ts";
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
@@ -20,7 +20,6 @@ import type { CallSpec } from "../../../network/transport/call.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
-import { DEFAULT_CACHE_OPTIONS } from "../../../storage/shard/options.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import { HeatMeter } from "../../../storage/store/heat.ts";
 import { ENGINE_COSTS } from "../../../storage/store/memory-cost.ts";
@@ -32,7 +31,7 @@ import { earlyTargets } from "./expected-sizes.ts";
 import { ExpiringKeys } from "./expiring-keys.ts";
 import { fairShare } from "./fair-share.ts";
 import { GrowthGate } from "./growth-gate.ts";
-import { GrowthPace, type Relief } from "./growth-pace.ts";
+import { GrowthPace } from "./growth-pace.ts";
 import { IdleRemoval } from "./idle-removal.ts";
 import { type HeldBytes, MemoryHeadroom } from "./memory-headroom.ts";
 import { ShardEvictions } from "./shard-evictions.ts";
@@ -69,8 +68,8 @@ export interface CapacityDeps {
   readonly processMemory: DataBounds | null;
   /** Its part of the limits and of the memory, when it holds these shards. Default 1. @see worker-share.ts */
   share?(held: Iterable<ShardId>): number;
-  /** What automatic splits can do for it while it has so many replicas. Default: nothing. */
-  relief?(replicas: number): Relief | null;
+  /** The present layout, if an automatic split would free memory on a node with so many replicas. @see growth-pace.ts */
+  layoutToRelieve?(replicas: number, evicts: boolean): string | null;
   /** @see limit-scale.ts */
   limitScale?(): number;
   /** What lies in its memory beside the shards. */
@@ -83,6 +82,7 @@ export interface CapacityDeps {
   groups(): Iterable<RaftGroup<unknown>>;
   leaderOf(shard: ShardId): NodeId | null;
   emit(event: NodeEvent): void;
+  log(level: LogLevel, message: string): void;
 }
 
 export class Capacity {
@@ -102,7 +102,9 @@ export class Capacity {
   readonly #hints: UseHints;
   readonly #pace = new GrowthPace();
   /** Set while pacing would begin at a higher fill, which a burst can pass between two sweeps. */
-  #awaitedRelief: Relief | null = null;
+  #awaitedRelief: string | null = null;
+  /** The shards whose replicas have reached the limits of the storage engine. */
+  readonly #fullShards = new Set<ShardId>();
   /** Leaders that have not answered yet. */
   readonly #asked = new Set<NodeId>();
   /** Shards whose leaders were asked not to let them grow. */
@@ -279,6 +281,7 @@ export class Capacity {
    * infinite. A node without a limit, and with much free memory, counts such entries together.
    */
   changed(shard: ShardId, cache: CacheMachine, plainBytes = Number.POSITIVE_INFINITY): void {
+    if (cache.isFull || this.#fullShards.size > 0) this.#holdWhileFull(shard, cache.isFull);
     this.#bytesUntilCount -= plainBytes;
     const { isLimited } = this.#limits;
     if (!isLimited && !this.gate.credit.isPaced && (this.#bytesUntilCount > 0 || !this.#memory.isBounded))
@@ -314,10 +317,11 @@ export class Capacity {
     );
     this.gate.credit.allowed = null;
     this.#awaitedRelief = null;
-    const relief = this.#node.relief?.(this.held.replicaCount) ?? null;
-    if (this.counts || relief !== null) {
+    if (this.counts) {
       this.#recount();
-      if (relief !== null) this.#paceGrowth(relief);
+      const layout = this.#node.layoutToRelieve?.(this.held.replicaCount, this.#makesRoom) ?? null;
+      if (layout === null) this.#pace.reset();
+      else this.#paceGrowth(layout);
       this.#keepLimit();
     }
     if (this.limits.idleTtlMs > 0) this.#idle.sweep(this.#node.groups());
@@ -344,13 +348,27 @@ export class Capacity {
     };
   }
 
-  #paceGrowth(relief: Relief): void {
-    const { clock } = this.#node;
-    const shards = [...this.held.all()];
-    const keyFill = Math.max(0, ...shards.map(([, { entries }]) => entries / DEFAULT_CACHE_OPTIONS.keysMax));
-    const fill = Math.max(keyFill, relief.hasSpareMachines ? this.usedShare : 0);
-    this.#awaitedRelief = relief.hasSpareMachines && fill < SPLIT_FILL ? relief : null;
-    const factor = this.#pace.allowedGrowth(fill, this.held, relief.layout, clock.nowMs());
+  /** Refuses the growth of a shard that its storage engine could not hold. Only the leader's replica decides. */
+  #holdWhileFull(shard: ShardId, isFull: boolean): void {
+    const { self, log } = this.#node;
+    if (isFull === this.#fullShards.has(shard)) return;
+    if (isFull) {
+      this.#fullShards.add(shard);
+      this.gate.hold(shard, self, Number.POSITIVE_INFINITY);
+      log(
+        "warn",
+        `shard ${shard} has reached its maximum size, and refuses growth until it is split or keys are removed`,
+      );
+    } else {
+      this.#fullShards.delete(shard);
+      this.gate.release(shard, self);
+    }
+  }
+
+  #paceGrowth(layout: string): void {
+    const fill = this.usedShare;
+    this.#awaitedRelief = fill < SPLIT_FILL ? layout : null;
+    const factor = this.#pace.allowedGrowth(fill, this.held, layout, this.#node.clock.nowMs());
     if (factor !== null)
       this.gate.credit.allowed = { bytes: factor * this.held.bytes, entries: factor * this.held.entries };
   }

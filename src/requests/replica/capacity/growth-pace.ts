@@ -30,25 +30,19 @@ const DURATION_MS_MIN = 30_000;
 const KEYS_PER_MS = 25;
 const BYTES_PER_MS = 20_000;
 
-/** The prospect that automatic splits free memory on one node, judged from the cluster map. */
-export interface Relief {
-  /** Whether the node's machine holds more of the shards than an even spread would give it. */
-  readonly hasSpareMachines: boolean;
-  /** A text that changes whenever the number of shards or machines does. */
-  readonly layout: string;
-}
-
 /**
- * Estimates whether a split would free memory on `self`. `replicas` counts its shard replicas, including those that are moving
- * away. Returns null if the cluster would not split automatically now.
+ * Estimates from the cluster map whether a split would free memory on `self`. `replicas` counts its shard replicas, including those that
+ * are moving away. Returns null if it would not, and otherwise a text that changes with the number of shards or machines.
  */
-export function splitRelief(map: ClusterMap | null, self: NodeId, replicas: number): Relief | null {
+export function layoutToRelieve(
+  map: ClusterMap | null,
+  self: NodeId,
+  replicas: number,
+  evicts: boolean,
+): string | null {
   if (map === null || !mayReshard(map) || isRestoring(map)) return null;
-  const machines = machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
-  return {
-    hasSpareMachines: new FleetSnapshot({ map }).exceedsEvenShare(self, replicas),
-    layout: `${map.shardCount} ${machines}`,
-  };
+  if (!new FleetSnapshot({ map }).exceedsEvenShare(self, replicas, evicts)) return null;
+  return `${map.shardCount} ${machineCount(holdersIn(map).filter(({ state }) => state === "alive"))}`;
 }
 
 interface Episode {
@@ -62,12 +56,17 @@ interface Episode {
 export class GrowthPace {
   #episode: Episode | null = null;
 
+  /** Notes that no split would relieve the node, so that pacing begins anew when one would. */
+  reset(): void {
+    this.#episode = null;
+  }
+
   /**
    * Returns the factor by which the node's shards may grow, or null if growth is not paced. `fill` is the used fraction of the
    * nearest limit that a split would relieve. After pacing has ended, a change of `layout` lets it begin again.
    */
   allowedGrowth(fill: number, held: Holding, layout: string, nowMs: number): number | null {
-    if (fill < RESET_FILL) this.#episode = null;
+    if (fill < RESET_FILL) this.reset();
     if (fill < SPLIT_FILL) return null;
     if (this.#episode === null || (this.#episode.layout !== layout && this.#progress(nowMs) >= 1)) {
       if (fill >= PACED_FILL_MAX) return null;

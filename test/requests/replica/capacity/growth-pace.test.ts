@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { shardModeChange } from "../../../../src/fleet/cluster/settings/shard-mode.ts";
-import { GrowthPace, splitRelief } from "../../../../src/requests/replica/capacity/growth-pace.ts";
+import { GrowthPace, layoutToRelieve } from "../../../../src/requests/replica/capacity/growth-pace.ts";
 
 const HELD = { bytes: 0, entries: 0 };
 
@@ -23,8 +23,26 @@ test("a node that holds all parents of a merge is paced, although the map still 
     settings: {},
     shared: { restore: new Map([[name, value]]) },
   };
-  expect(splitRelief(map, "a", 2).hasSpareMachines).toBe(false);
-  expect(splitRelief({ ...map, split: { target: 2, mergePhase: "halving" } }, "a", 2).hasSpareMachines).toBe(
-    true,
-  );
+  expect(layoutToRelieve(map, "a", 2, false)).toBeNull();
+  expect(layoutToRelieve({ ...map, split: { target: 2, mergePhase: "halving" } }, "a", 2, false)).toBe("4 6");
 });
+
+test.each([
+  [4, false, "1 4"],
+  [4, true, null],
+  [5, true, "1 5"],
+])(
+  "%i machines with one shard, evicting: %s, are paced only if a split will come",
+  (count, evicts, layout) => {
+    const { name, value } = shardModeChange("auto");
+    const map = {
+      members: [..."abcde".slice(0, count)].map((nodeId) => ({ nodeId, state: "alive", weight: 1 })),
+      shards: [{ wanted: [..."abc"] }],
+      shardCount: 1,
+      replicationFactor: 3,
+      settings: {},
+      shared: { restore: new Map([[name, value]]) },
+    };
+    expect(layoutToRelieve(map, "a", 1, evicts)).toBe(layout);
+  },
+);

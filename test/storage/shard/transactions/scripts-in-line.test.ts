@@ -1,6 +1,6 @@
 /** Scripts and functions among the claims of transactions. Entries without limits keep the results of release 0.2.0. */
 
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { SHARD_COMMANDS } from "../../../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../../../src/execution/scripts/lua-scripts.ts";
 import { logIndex, shardId } from "../../../../src/foundation/base/ids.ts";
@@ -21,6 +21,7 @@ import {
   encodeSnapshotChunk,
 } from "../../../../src/storage/shard-codec/snapshot-codec.ts";
 import { NEWEST_RULES } from "../../../support/entry-rules.ts";
+import { lowerFormerKeyLimit } from "../../../support/former-key-limit.ts";
 import { sha1 } from "../../../support/script-name.ts";
 import { SCRIPT_ORDER } from "../../../support/script-order.ts";
 import { BOOT, drained, NODE, setCommand } from "../shard-driver.ts";
@@ -135,21 +136,23 @@ it.each([
   expect(waiting.value).toBe(vote);
 });
 
-describe("at the limit on the keys of a shard", () => {
+describe("at the former limit on the keys of a shard", () => {
+  beforeEach(() => lowerFormerKeyLimit(1));
+
   it("a part that would add a key is refused before the decision", () => {
-    const { run } = openShard(NEWEST_RULES, { keysMax: 1 });
+    const { run } = openShard(unlimitedRules(9));
     run(increment("first"));
     expect(run(prepare(1, increment("second"))).value).toBe(FAULTS["shard-full"]);
   });
 
   it("a prepared part is applied although other writes have filled the shard", () => {
-    const { run, get } = openShard(NEWEST_RULES, { keysMax: 1 });
+    const { run, get } = openShard(unlimitedRules(9));
     for (const command of [prepare(1, increment("prepared")), increment("other"), end(1)]) run(command);
     expect([get("prepared"), get("other")]).toEqual(["1", "1"]);
   });
 
   it("cluster version 4 refuses the step after the decision", () => {
-    const { run } = openShard(unlimitedRules(4), { keysMax: 1 });
+    const { run } = openShard(unlimitedRules(4));
     run(increment("first"));
     expect([run(prepare(1, increment("second"))).value, run(end(1)).value]).toEqual([
       VOTE.yes,

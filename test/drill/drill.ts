@@ -14,7 +14,7 @@ const STORE_FULLNESS = 0.9;
 /** A cache may evict to regain its copies, but must keep this share of the bytes with which it was filled. */
 const CACHE_KEPT_MIN = 0.7;
 
-export interface DrillOptions extends Omit<FleetOptions, "random" | "load" | "signal" | "fail"> {
+export interface DrillOptions extends Omit<FleetOptions, "name" | "random" | "load" | "signal" | "fail"> {
   readonly seed: number;
   readonly steps: readonly string[];
 }
@@ -39,6 +39,7 @@ export class Drill {
     this.#load = new Load(this.#contents, random.fork(), fail);
     this.#fleet = new Fleet({
       ...options,
+      name: options.preset,
       random: random.fork(),
       load: this.#load,
       signal: this.#ended.signal,
@@ -188,7 +189,7 @@ export class Drill {
     const processor = await measure("crema_process_cpu_seconds_total");
     const digests = await measure("crema_replica_digest_seconds_total");
     const beganAtMs = performance.now();
-    await machines[0]?.checkReplicas(this.#ended.signal);
+    await machines[0]?.crema(["check-replicas"], this.#ended.signal);
     const seconds = ((performance.now() - beganAtMs) / 1_000).toFixed(1);
     console.log(
       `The check took ${seconds} s. Processor time of the nodes: ${await processor()} s. Time in digests: ${await digests()} s.`,
@@ -227,6 +228,6 @@ export class Drill {
   }
 }
 
-function printRow(name: string, figures: readonly (string | number)[], peak: string): void {
+export function printRow(name: string, figures: readonly (string | number)[], peak: string): void {
   console.log(`${name.padEnd(11)}${figures.map((figure) => `${figure}`.padStart(10)).join("")}  ${peak}`);
 }

@@ -1,4 +1,5 @@
 /** The machines of one cluster, operated as the manual says. The founder gets a preset, and the others only seeds. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Random } from "../../src/foundation/base/random.ts";
@@ -6,7 +7,7 @@ import type { PresetName } from "../../src/foundation/config/presets.ts";
 import type { ClusterStatus } from "../../src/index.ts";
 import { freePorts } from "../support/free-ports.ts";
 import type { Load } from "./load.ts";
-import { Machine } from "./machine.ts";
+import { Machine, type MachineOptions } from "./machine.ts";
 import type { MemoryGroups } from "./memory-groups.ts";
 
 export const MIB = 2 ** 20;
@@ -15,7 +16,9 @@ const POLL_MS = 400;
 /** The sizes of machines, in percent of the nominal size. The first three have the largest, so the first replacement is smaller than all. */
 const PERCENTS = [100, 99, 98, 97];
 
-export interface FleetOptions {
+export interface FleetOptions extends Pick<MachineOptions, "onTurn"> {
+  /** The start of the machines' names. */
+  readonly name: string;
   readonly preset: PresetName;
   readonly machineMib: number;
   readonly groups: MemoryGroups;
@@ -60,7 +63,7 @@ export class Fleet {
     const seeds = this.machines.flatMap(({ address }) => ["--seed", address]);
     const flags = seeds.length === 0 ? ["--preset", preset] : seeds;
     for (const machine of (await freePorts(count, 3)).map((port) => this.#start(port, flags))) {
-      await this.#until(() => machine.get("/readyz"));
+      await this.until(() => machine.get("/readyz"));
       await this.#checkLimit(machine);
       load.attach(machine.respPort);
     }
@@ -69,7 +72,7 @@ export class Fleet {
   /** Stops a machine once it says that this is safe. A node with a disk stays a member after SIGTERM, so it leaves first if another can take its data. */
   async retire(machine: Machine): Promise<void> {
     const { preset, load, signal } = this.#options;
-    await this.#until(() => machine.get("/safe-to-stop"));
+    await this.until(() => machine.get("/safe-to-stop"));
     await load.detach(machine.respPort);
     await this.#remove(machine);
     this.waitingFor = `the exit of ${machine.name}`;
@@ -80,6 +83,22 @@ export class Fleet {
   async kill(machine: Machine): Promise<void> {
     await this.#remove(machine);
     await Promise.all([machine.end("SIGKILL"), this.#options.load.detach(machine.respPort)]);
+  }
+
+  /** Kills a machine's process, and starts it again with its data directory. */
+  async restart(machine: Machine): Promise<void> {
+    const { groups, load, signal } = this.#options;
+    await this.#remove(machine);
+    const detached = load.detach(machine.respPort);
+    await machine.end("SIGKILL", true);
+    signal.throwIfAborted();
+    const next = this.#launch({
+      ...machine.options,
+      group: groups.create(machine.name, machine.memoryBytes),
+    });
+    await this.until(() => next.get("/readyz"));
+    await detached;
+    load.attach(next.respPort);
   }
 
   /** Freezes the machine that leads the fewest shards. The load goes on through the others. */
@@ -99,10 +118,10 @@ export class Fleet {
     load.attach(machine.respPort);
   }
 
-  /** Waits until every machine is ready, and reports three current copies of every group and no move. Returns whether it had to wait. */
+  /** Waits until every machine is ready, and reports all copies of every group as current, and no move. Returns whether it had to wait. */
   settle(): Promise<boolean> {
     let attempts = 0;
-    return this.#until(async () => {
+    return this.until(async () => {
       attempts++;
       for (const machine of this.machines) {
         this.#checkCopies(await this.status(machine));
@@ -114,7 +133,7 @@ export class Fleet {
 
   /** Waits until every machine holds a shard. The cluster seems settled between the end of a split and its first move. */
   spread(): Promise<void> {
-    return this.#until(async () => {
+    return this.until(async () => {
       const { size } = new Set((await this.status()).shards.flatMap(({ voters }) => voters));
       if (size < this.machines.length) throw new Error(`only ${size} machines hold a shard`);
     });
@@ -155,15 +174,20 @@ export class Fleet {
   }
 
   #start(port: number, flags: readonly string[]): Machine {
-    const { preset, machineMib, groups, logFolder, dataFolder, signal, fail } = this.#options;
+    const { preset, machineMib, groups, logFolder, dataFolder, signal, onTurn, fail } = this.#options;
     signal.throwIfAborted();
-    const name = `${preset}-${this.#started.length + 1}`;
+    const name = `${this.#options.name}-${this.#started.length + 1}`;
     const percent = this.#percents[this.#started.length % PERCENTS.length] ?? 100;
     const memoryBytes = Math.round((machineMib * percent) / 100) * MIB;
     const dataDir = preset === "store" ? join(dataFolder, name) : null;
     const group = groups.create(name, memoryBytes);
     const logFile = join(logFolder, `${name}.log`);
-    const machine = new Machine({ name, memoryBytes, group, port, flags, dataDir, logFile, fail });
+    writeFileSync(logFile, "");
+    return this.#launch({ name, memoryBytes, group, port, flags, dataDir, logFile, onTurn, fail });
+  }
+
+  #launch(options: MachineOptions): Machine {
+    const machine = new Machine(options);
     this.#started.push(machine);
     this.machines.push(machine);
     return machine;
@@ -177,7 +201,7 @@ export class Fleet {
 
   /** Checks that the node has derived its limit from its cgroup, by the manual's rule. V8's heap can lower the limit a little. */
   async #checkLimit(machine: Machine): Promise<void> {
-    const { bytesMax } = await this.#until(async () => {
+    const { bytesMax } = await this.until(async () => {
       const { capacity, nodeId } = await this.status(machine);
       const usage = capacity?.machines.find((each) => each.machine === nodeId);
       if (usage === undefined) throw new Error(`${machine.name} reports no capacity`);
@@ -205,13 +229,18 @@ export class Fleet {
       ).length;
       const isMoving =
         joint || (group !== system && (learners.length > 0 || wanted.some((id) => !voters.includes(id))));
-      if (leader === null || copies < Math.max(COPIES, voters.length) || isMoving || quarantined.length > 0)
+      if (
+        leader === null ||
+        copies < Math.max(Math.min(COPIES, live.length), voters.length) ||
+        isMoving ||
+        quarantined.length > 0
+      )
         throw new Error(`a group has not settled, with ${copies} current copies: ${JSON.stringify(group)}`);
     }
   }
 
   /** Repeats `attempt` until it succeeds. The step's deadline ends the wait through the signal. */
-  async #until<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  async until<Result>(attempt: () => Promise<Result>): Promise<Result> {
     for (;;) {
       try {
         const result = await attempt();

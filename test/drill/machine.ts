@@ -2,6 +2,7 @@
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
+import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { ServerProcess } from "../support/server-process.ts";
 import type { MemoryGroup } from "./memory-groups.ts";
@@ -17,10 +18,13 @@ export interface MachineOptions {
   readonly flags: readonly string[];
   readonly dataDir: string | null;
   readonly logFile: string;
+  /** Receives the long turns of the node's event loop. @see block-probe.mjs */
+  readonly onTurn?: ((usedMs: number, starvedMs: number) => void) | undefined;
   readonly fail: (reason: string) => void;
 }
 
 export class Machine extends ServerProcess {
+  readonly options: MachineOptions;
   readonly name: string;
   readonly memoryBytes: number;
   readonly address: string;
@@ -29,15 +33,25 @@ export class Machine extends ServerProcess {
   readonly #removed: Promise<void>;
   #expectedExit: 0 | "SIGKILL" | null = null;
   #snapshotBytes = 0;
+  #keepsData = false;
 
-  constructor({ name, memoryBytes, group, port, flags, dataDir, logFile, fail }: MachineOptions) {
+  constructor(options: MachineOptions) {
+    const { name, memoryBytes, group, port, flags, dataDir, logFile, onTurn, fail } = options;
+    const probe = onTurn === undefined ? [] : ["--import", "./test/drill/block-probe.mjs"];
     const command = [
-      ...[process.execPath, "lib/crema-node.js", ...flags, "--name", name, "--machine", name],
+      ...[process.execPath, ...probe, "lib/crema-node.js", ...flags, "--name", name, "--machine", name],
       ...["--port", `${port}`, "--resp-port", `${port + 1}`, "--http-port", `${port + 2}`],
       ...(dataDir === null ? [] : ["--data-dir", dataDir]),
     ];
-    writeFileSync(logFile, "");
-    super(name, ["sh", ...group.shellArguments(command)], { env: unitEnvironment(), logFile });
+    let hasLoaded = false;
+    const onLine = (line: string): void => {
+      // The turns before the first event only load the program, while no other node relies on it.
+      hasLoaded ||= line.includes('"event":');
+      const [, usedMs, starvedMs] = /^turn: (\d+) ms used, (\d+) ms starved/.exec(line) ?? [];
+      if (hasLoaded && usedMs !== undefined) onTurn?.(Number(usedMs), Number(starvedMs));
+    };
+    super(name, ["sh", ...group.shellArguments(command)], { env: unitEnvironment(), logFile, onLine });
+    this.options = options;
     this.name = name;
     this.memoryBytes = memoryBytes;
     this.address = `127.0.0.1:${port}`;
@@ -46,14 +60,14 @@ export class Machine extends ServerProcess {
     this.#removed = this.exited.then(async ({ code, signal }) => {
       if (group.hasKilled()) fail(`${name} was killed for memory at ${memoryBytes / 2 ** 20} MiB`);
       else if ((signal ?? code) !== this.#expectedExit) fail(`${name} exited with ${signal ?? code}`);
-      if (dataDir !== null) await rm(dataDir, { recursive: true, force: true });
+      if (dataDir !== null && !this.#keepsData) await rm(dataDir, { recursive: true, force: true });
       group.remove();
     });
   }
 
   /** Returns the body of a response. Rejects with the node's reason unless the status is 200. */
-  async get(path: string): Promise<string> {
-    const response = await fetch(`http://${this.#http}${path}`, { signal: AbortSignal.timeout(15_000) });
+  async get(path: string, signal = AbortSignal.timeout(15_000)): Promise<string> {
+    const response = await fetch(`http://${this.#http}${path}`, { signal });
     const body = await response.text();
     if (!response.ok) throw new Error(`${path} of ${this.name}: ${body.trim()}`);
     return body;
@@ -91,23 +105,24 @@ export class Machine extends ServerProcess {
   /** Removes the node from its cluster with `crema leave`. */
   async leave(signal: AbortSignal): Promise<void> {
     this.#expectedExit = 0;
-    const command = ["lib/crema.js", "leave", "--wait", "5m", "--http", this.#http];
-    await promisify(execFile)(process.execPath, command, { env: unitEnvironment(), signal });
+    await this.crema(["leave", "--wait", "5m"], signal);
   }
 
-  /** Runs `crema check-replicas`. Rejects with its output unless it exits with 0. */
-  async checkReplicas(signal: AbortSignal): Promise<void> {
-    const command = ["lib/crema.js", "check-replicas", "--http", this.#http];
-    await promisify(execFile)(process.execPath, command, { env: unitEnvironment(), signal }).catch(
+  /** Runs `crema` against this node. Rejects with its output unless it exits with 0. */
+  async crema(args: readonly string[], signal: AbortSignal): Promise<void> {
+    const command = ["lib/crema.js", ...args, "--http", this.#http];
+    const env = { ...unitEnvironment(), TMPDIR: dirname(this.options.dataDir ?? this.options.logFile) };
+    await promisify(execFile)(process.execPath, command, { env, signal }).catch(
       ({ message, stdout = "" }: Error & { stdout?: string }) => {
         throw new Error(`${message}${stdout}`);
       },
     );
   }
 
-  /** Resolves when the process, its data directory and its cgroup are gone. */
-  end(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+  /** Resolves when the process and its cgroup are gone, and unless `keepsData` its data directory. */
+  end(signal: "SIGTERM" | "SIGKILL", keepsData = false): Promise<void> {
     this.#expectedExit = signal === "SIGTERM" ? 0 : signal;
+    this.#keepsData = keepsData;
     this.signal(signal);
     return this.#removed;
   }

@@ -6,7 +6,8 @@
 import type { Address } from "../foundation/base/address.ts";
 import { Random } from "../foundation/base/random.ts";
 import type { DataBounds } from "../foundation/ports/machine.ts";
-import { loadKeyHash } from "../foundation/sharding/key-hash.ts";
+import { type KeyHash, loadKeyHash } from "../foundation/sharding/key-hash.ts";
+import { loadLruCache } from "../library/api/near/near-cache.ts";
 import type { Eviction } from "./checkers/evictions.ts";
 import { drawFaults } from "./drawn-faults.ts";
 import { drawHost, drawWays } from "./drawn-surroundings.ts";
@@ -70,8 +71,6 @@ export interface RunHooks {
   readonly onLine?: TraceListener;
 }
 
-const keyHash = await loadKeyHash();
-
 /** A fleet that nothing disturbs is whole within this. */
 const FOUNDING_LIMIT_MS = 60_000;
 /** Machines that start at the same time do so within this. */
@@ -93,11 +92,13 @@ const EXPIRY_TOLERANCE_MS = 10;
 
 /** Runs `options` to the end. Equal options give equal reports. Rejects only when the simulator itself is at fault. */
 export async function runSeed(options: RunOptions, hooks: RunHooks = {}): Promise<RunReport> {
-  return new Run(options, hooks).run();
+  await loadLruCache();
+  return new Run(options, hooks, await loadKeyHash()).run();
 }
 
 class Run {
   readonly #options: RunOptions;
+  readonly #keyHash: KeyHash;
   readonly #fleet: Fleet;
   readonly #random: Random;
   readonly #durable: boolean;
@@ -126,7 +127,10 @@ class Run {
     new PlacementWorkload(),
     new KeyLeaseWorkload(() => this.#fleet),
     new ReplicaWorkload(() => this.#fleet),
-    new ChangeWorkload(() => this.#fleet.lives, keyHash.modulo),
+    new ChangeWorkload(
+      () => this.#fleet.lives,
+      (...given) => this.#keyHash.modulo(...given),
+    ),
     new CrossShardWorkload(() => this.#fleet.nowMs),
     new PublishingWorkload(() => this.#fleet.lives.filter((life) => !this.#fleet.isStray(life))),
   ];
@@ -139,8 +143,9 @@ class Run {
   readonly #evictions = { memory: 0, idle: 0 };
   #strays: StrayClusters | null = null;
 
-  constructor(options: RunOptions, hooks: RunHooks) {
+  constructor(options: RunOptions, hooks: RunHooks, keyHash: KeyHash) {
     this.#options = options;
+    this.#keyHash = keyHash;
     this.#reshards = new ReshardWorkload(options.replicationFactor);
     this.#splits = new SplitWorkload(options.shards);
     this.#random = new Random(Number(options.seed & 0xffff_ffffn), Number(options.seed >> 32n));

@@ -2,7 +2,6 @@
 
 import type { Random } from "../../foundation/base/random.ts";
 import type { Namespace } from "../../library/api/namespace.ts";
-import { loadLruCache } from "../../library/api/near/near-cache.ts";
 import { type CheckedWorkload, eventually, outcomeOf } from "../faults/checked-workload.ts";
 import type { ProgramStep } from "../faults/program-faults.ts";
 import { pick } from "../pick.ts";
@@ -10,8 +9,6 @@ import type { Program } from "../program.ts";
 
 const NAMESPACE = "near";
 const KEYS = ["a", "b", "c"];
-
-await loadLruCache();
 
 export class NearWorkload implements CheckedWorkload {
   readonly options = {

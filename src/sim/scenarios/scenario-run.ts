@@ -5,6 +5,7 @@
  * whole fleet that answers every shard through every node, equal replicas, and a linearizable history of every key.
  */
 import { loadKeyHash } from "../../foundation/sharding/key-hash.ts";
+import { loadLruCache } from "../../library/api/near/near-cache.ts";
 import { describeThrown } from "../judge.ts";
 import { becomesWhole, servesEverywhere } from "../liveness.ts";
 import type { TraceListener } from "../trace.ts";
@@ -17,7 +18,6 @@ export interface ScenarioHooks {
   readonly onLine?: TraceListener;
 }
 
-const keyHash = await loadKeyHash();
 const CLIENTS_LIMIT_MS = 10_000;
 /** A clock that drifts ends the longest time-to-live of the workload so much too early, at most. */
 const EXPIRY_TOLERANCE_MS = 10;
@@ -29,7 +29,8 @@ export async function runScenario(
 ): Promise<ScenarioReport> {
   const scenario = SCENARIOS.find(({ name }) => name === options.scenario);
   if (scenario === undefined) throw new RangeError(`unknown scenario '${options.scenario}'`);
-  const world = new ScenarioWorld(scenario, options.seed, keyHash, hooks.onLine ?? null);
+  await loadLruCache();
+  const world = new ScenarioWorld(scenario, options.seed, await loadKeyHash(), hooks.onLine ?? null);
   try {
     await scenario.run(world);
     await judgeAtEnd(scenario, world);

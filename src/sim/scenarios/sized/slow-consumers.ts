@@ -3,7 +3,6 @@
  * may lose their watches, with an error. The others lose nothing, and no process exceeds its bound.
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
-import { loadLruCache } from "../../../library/api/near/near-cache.ts";
 import type { Watch } from "../../../streams/changes/watch-reader.ts";
 import { type ClientProgram, clientProgram, memberProgram } from "../../program.ts";
 import type { Scenario } from "../scenario.ts";
@@ -18,8 +17,6 @@ const WRITES = 6 * BURST;
 const PROMPT_CLIENTS = 7;
 const PREFIX = "watched:";
 const LIMIT_MS = 30_000;
-
-await loadLruCache();
 
 interface Reading {
   /** The number of changes, which came in order and without a gap unless `outcome` says so. */

@@ -12,7 +12,8 @@ import type { Address } from "./foundation/base/address.ts";
 import { nameArgument, numberArgument } from "./foundation/base/arguments.ts";
 import { CremaError } from "./foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "./foundation/base/ids.ts";
-import { type GivenNodeOptions, parseSeed } from "./foundation/config/options.ts";
+import type { GivenNodeOptions } from "./foundation/config/options.ts";
+import type { SeedProvider } from "./foundation/config/seed-provider.ts";
 import { shardsOf } from "./foundation/sharding/shard-map.ts";
 import type { EventualStorage } from "./keyspaces/eventual/storage.ts";
 import type { CacheValue } from "./library/api/cache-values.ts";
@@ -80,6 +81,8 @@ const FORCE_OPTION = Object.freeze({ force: true });
 export let nodeOf: (running: RunningNode) => CremaNode;
 /** Returns the gauges by which the daemon tunes garbage collection. The package does not export it. */
 export let replicaGaugesOf: (node: CremaNode) => NodeMetrics["gauges"];
+/** Returns what the daemon needs for a stop at a power-off. The package does not export it. */
+export let departureOf: (node: CremaNode) => { canBeSpared(): boolean; stopForGood(): Promise<void> };
 
 /** A cluster member that runs inside this process. */
 export class CremaNode extends CremaCache {
@@ -111,6 +114,10 @@ export class CremaNode extends CremaCache {
   static {
     nodeOf = (running) => new CremaNode(running);
     replicaGaugesOf = (node) => node.#running.node.replicaGauges();
+    departureOf = (node) => ({
+      canBeSpared: () => node.#running.canBeSpared,
+      stopForGood: () => node.#running.shutdown.stopForGood(),
+    });
   }
 
   /** The id of this node. */
@@ -377,16 +384,19 @@ export class CremaNode extends CremaCache {
    * this at the same time. A node that is alone in its cluster and has had no writes abandons it, and joins under a new id. With
    * `force`, this node also discards its data and its preset.
    *
+   * `seeds` takes everything that the option of that name takes. Providers are asked until they list another node, and only during this
+   * call. A program's own provider is not closed.
+   *
    * Rejects with CREMA_CLUSTER_MISMATCH if two of the clusters have data or several members or a preset would be lost, with CREMA_TIMEOUT or CREMA_UNREACHABLE
    * if no node responds, and with CREMA_CLOSED after `leave`. Nothing has changed then, unless the error is `ambiguous`.
    */
   async join(
-    seeds: readonly (string | Address)[],
+    seeds: readonly (string | Address | SeedProvider)[],
     timeoutMs = READY_TIMEOUT_MS,
     options: JoinOptions = {},
   ): Promise<void> {
     return this.#running.join(
-      seeds.map(parseSeed),
+      seeds,
       numberArgument("timeoutMs", timeoutMs),
       checkOptions(options, FORCE_OPTION),
     );

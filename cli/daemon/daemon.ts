@@ -3,7 +3,7 @@
  * Exit codes: 0 left as told, 1 failed or told twice, 2 asked for something impossible.
  */
 
-import { replicaGaugesOf } from "../../src/crema-node.ts";
+import { departureOf, replicaGaugesOf } from "../../src/crema-node.ts";
 import { withoutArguments } from "../../src/foundation/config/seed-source.ts";
 import { CremaNode, formatAddress, type LogEntry, type NodeEvent } from "../../src/index.ts";
 import { eventLevel } from "../event-level.ts";
@@ -66,6 +66,8 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
     log.info(replicaOf.length > 0 ? "stopped" : "stopped before joining a cluster");
     process.exit(0);
   }
+  const departure = departureOf(node);
+  stop.canBeSpared = departure.canBeSpared;
   new MemoryWatch(growth).watch(() => replicaGaugesOf(node));
   if (await Promise.race([untilReady(node), stop.requested.then(() => false)])) {
     await noteDirectory(settings.node, log);
@@ -75,7 +77,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   try {
     // Ordered to leave it takes the time that it needs. A signal ends it, within its budget.
     if (!stop.isSignalled) await Promise.race([node.leave(), stop.signalled]);
-    await node.stop();
+    await (stop.isForGood ? departure.stopForGood() : node.stop());
   } catch (error) {
     log.error(errorFields(error), `graceful shutdown failed: ${(error as Error).message}`);
     process.exit(1);

@@ -4,7 +4,7 @@ import type { NodeEvent } from "../../src/index.ts";
 import { isSecondRequest } from "../repeated-signal.ts";
 import type { Logger } from "./log.ts";
 
-export const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
+export const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGPWR"] as const;
 /** Time for closing the data directory, after the steps that `--drain-timeout` limits. */
 const CLOSE_MS = 5_000;
 /** The final backup may exceed `--drain-timeout` by this much. */
@@ -15,6 +15,10 @@ export class StopRequest {
   readonly requested: Promise<void>;
   /** Resolves at the first signal, also if a stop was requested earlier. */
   readonly signalled: Promise<void>;
+  /** Tells whether the other machines can hold all copies. SIGPWR makes the node leave only then, so a fleet that is powered off keeps its copies. */
+  canBeSpared: () => boolean = () => false;
+  /** Whether this stop leaves the cluster, as with `--leave-on-stop`. */
+  isForGood = false;
   /** Resolves when the node has begun the steps of its stop that have a time limit. */
   readonly #begun: Promise<void>;
   readonly #log: Logger;
@@ -64,6 +68,11 @@ export class StopRequest {
     this.#signalledAtMs = performance.now();
     if (!isFirst) return;
     this.#log.info(`${signal} received: shutting down gracefully; a second signal exits immediately`);
+    if (signal === "SIGPWR") {
+      this.isForGood = this.canBeSpared();
+      if (!this.isForGood)
+        this.#log.info("too few other machines could take this node's copies: stopping as for a restart");
+    }
     this.request();
     this.#resolveSignalled();
   }
@@ -76,22 +85,23 @@ export class StopRequest {
   limitStop(options: Partial<NodeOptions>, end: () => void = killProcess): void {
     const { dataDir, backupTo, drainTimeoutMs, leaveOnStop } = { ...DEFAULT_NODE_OPTIONS, ...options };
     if (dataDir === null) return;
-    // A node that leaves may have to hand over last copies beyond its timeout, and its disk may never return.
-    const drainMs = drainTimeoutMs + (leaveOnStop ? DRAIN_OVERTIME_MS_MAX : 0);
-    const limitMs = drainMs + (backupTo === "" ? 0 : FINAL_BACKUP_MS) + CLOSE_MS;
-    const begun = waitsForMajority(options) ? this.signalled.then(() => this.#begun) : this.signalled;
-    void begun.then(() =>
+    const begun = this.signalled.then(() => (waitsForMajority(options) ? this.#begun : undefined));
+    void begun.then(() => {
+      // A node that leaves may have to hand over last copies beyond its timeout, and its disk may never return.
+      const drainMs = drainTimeoutMs + (leaveOnStop || this.isForGood ? DRAIN_OVERTIME_MS_MAX : 0);
+      const limitMs = drainMs + (backupTo === "" ? 0 : FINAL_BACKUP_MS) + CLOSE_MS;
       setTimeout(() => {
         this.#log.error(
           `not stopped after ${limitMs / 1_000} s, the disk may be stalled: ending the process`,
         );
         end();
-      }, limitMs),
-    );
+      }, limitMs);
+    });
   }
 
   /** In a worker, treats the parent's stop command like a signal. */
-  takeOrder(): void {
+  takeOrder(isForGood = false): void {
+    this.isForGood ||= isForGood;
     this.#resolveSignalled();
   }
 

@@ -73,7 +73,8 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
     },
   });
   process.on("exit", () => supervisor.kill());
-  void stop.requested.then(() => supervisor.stop());
+  stop.canBeSpared = () => supervisor.canBeSpared;
+  void stop.requested.then(() => supervisor.stop(stop.isForGood));
   const code = await supervisor.ended;
   if (code === 0) log.info("stopped");
   process.exit(code);

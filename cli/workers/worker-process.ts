@@ -41,7 +41,7 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
   growth.watch();
   const early: Order[] = [];
   link.onOrder = (order) => {
-    if (order === "stop") process.exit(0);
+    if (order === "stop" || order === "stopForGood") process.exit(0);
     early.push(order);
   };
   const stop = new StopRequest(log);
@@ -55,7 +55,7 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
   }).catch((error: unknown) => startFailed(log, error));
   new MemoryWatch(growth).watch(() => worker.replicaGauges());
   link.onOrder = (order) => {
-    if (order === "stop") stop.takeOrder();
+    if (order === "stop" || order === "stopForGood") stop.takeOrder(order === "stopForGood");
     void follow(worker, order, log);
   };
   for (const order of early) link.onOrder(order);

@@ -5,6 +5,7 @@
 import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import { joinNamed } from "../../control/node/joining/join.ts";
 import { membersLeavingWith } from "../../control/node/lifecycle/going-together.ts";
+import { canBeSpared } from "../../control/node/lifecycle/leave-check.ts";
 import { Lifecycle } from "../../control/node/lifecycle/lifecycle.ts";
 import { NodeSupervisor } from "../../control/node/lifecycle/node-supervisor.ts";
 import { drainOther, ShutdownRequests } from "../../control/node/lifecycle/shutdown-requests.ts";
@@ -33,6 +34,7 @@ import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../../foundation/config/options.ts";
 import { storeNeedsDisk } from "../../foundation/config/presets.ts";
 import { misplacedOption } from "../../foundation/config/replica-options.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { MemoryClaim } from "../../foundation/ports/machine.ts";
 import { shardsOf } from "../../foundation/sharding/shard-map.ts";
 import { Lock } from "../../library/api/locks/lock.ts";
@@ -63,6 +65,7 @@ import { ClusterSettings } from "./cluster-settings.ts";
 import { EventHistory } from "./event-history.ts";
 import { adoptFlags } from "./flags/flag-adoption.ts";
 import { givenFlags } from "./flags/flag-overrides.ts";
+import { listSeeds } from "./listed-seeds.ts";
 import { givenPreset } from "./node-preset.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { ORDERS, OrderLog } from "./order-log.ts";
@@ -269,14 +272,22 @@ export class RunningNode {
   }
 
   /** @see CremaNode.join */
-  join(
-    addresses: readonly Address[],
+  async join(
+    seeds: readonly (string | Address | SeedProvider)[],
     timeoutMs: number,
     options: JoinOptions,
     by = BY_PROGRAM,
   ): Promise<void> {
+    const { clock, providedPort: port } = this.#world;
+    const untilMs = clock.nowMs() + timeoutMs;
+    const addresses = await listSeeds(seeds, { current: () => this.node, port }, timeoutMs);
     const order = ORDERS.join(addresses, options.force === true);
-    return this.#orders.follow(by, order, () => this.#join(addresses, timeoutMs, options));
+    return this.#orders.follow(by, order, () => this.#join(addresses, untilMs - clock.nowMs(), options));
+  }
+
+  /** Whether the other machines can hold all copies of this node's data. */
+  get canBeSpared(): boolean {
+    return canBeSpared(this.node);
   }
 
   /** @see CremaNode.leave */

@@ -12,6 +12,7 @@ import {
   lossByLeaving,
   lossText,
 } from "../../../fleet/cluster/loss.ts";
+import { machineCount } from "../../../fleet/cluster/machine-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import {
@@ -63,6 +64,14 @@ export async function refuseLoss(node: Member, target: NodeId): Promise<void> {
 /** As {@link refuseLoss}, for a program that ends: where all others end as well, or there are none, there is nothing to wait for. */
 export async function refuseLossAtEnd(node: Member): Promise<void> {
   if (!isWholeStop(node)) await refuseLoss(node, node.nodeId);
+}
+
+/** Whether enough other machines are alive to hold every copy without the machine of `node`. */
+export function canBeSpared(node: Member): boolean {
+  const { map } = node.control;
+  if (map === null) return false;
+  const heirs = heirsOf(node, node.nodeId);
+  return machineCount(holdersIn(map).filter(({ nodeId }) => heirs.includes(nodeId))) >= map.replicationFactor;
 }
 
 /** What is lost when `node` goes now; null: nothing. */

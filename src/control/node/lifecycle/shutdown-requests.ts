@@ -29,6 +29,7 @@ export class ShutdownRequests {
   #procedure: Promise<void> | null = null;
   /** The program is ending or the leave is forced, so no leave is refused any more. */
   #acceptsLoss = false;
+  #neverReturns = false;
 
   constructor(deps: ShutdownRequestsDeps) {
     this.#deps = deps;
@@ -67,6 +68,12 @@ export class ShutdownRequests {
     return this.#procedure;
   }
 
+  /** Stops like {@link stop} with `leaveOnStop`. */
+  stopForGood(): Promise<void> {
+    this.#neverReturns = true;
+    return this.stop();
+  }
+
   /** Stops like {@link stop}, but waits only briefly for unreachable members, and logs failures instead of rejecting. */
   async close(): Promise<void> {
     const { log } = this.#deps.current();
@@ -103,7 +110,8 @@ export class ShutdownRequests {
   #stop(): Promise<void> {
     const { lifecycle, current, closeServers } = this.#deps;
     const node = current();
-    const staysMember = node.durable && !node.options.leaveOnStop && !holdsNothing(node);
+    const staysMember =
+      node.durable && !node.options.leaveOnStop && !this.#neverReturns && !holdsNothing(node);
     lifecycle.enter(staysMember ? "stopping" : "draining");
     return (staysMember ? node.stop(closeServers) : node.leave(closeServers)).finally(() =>
       lifecycle.close(),

@@ -251,7 +251,11 @@ export class SeedPoller {
 }
 
 /** Parses a provider's list. Throws on any bad entry, because skipping it could hide a node from a founding. */
-function readAnswer(listed: readonly (string | Address)[], port: number): ReadonlyMap<string, Address> {
+/** Returns the addresses of a provider's answer by their text. Throws `TypeError` for an entry that is none. */
+export function readAnswer(
+  listed: readonly (string | Address)[],
+  port: number,
+): ReadonlyMap<string, Address> {
   if (!Array.isArray(listed)) throw new TypeError("list() must return an array");
   const entries = listed.map((entry: string | Address | null) => {
     const text = typeof entry === "object" && typeof entry?.host === "string" ? formatAddress(entry) : entry;

@@ -44,6 +44,8 @@ export interface WorkerState {
   readonly notServingReason: string | null;
   /** The reason why the worker refuses clients in favour of another cluster, or null. @see OtherClusters */
   readonly gaveWay: string | null;
+  /** Whether the other machines can hold all copies. */
+  readonly canBeSpared: boolean;
 }
 
 /** The state of the whole machine. Every worker reports it, so that it does not matter which one is asked. */
@@ -81,7 +83,7 @@ export type ToParent =
 export type ToWorker =
   | { readonly type: "machine"; readonly state: MachineState }
   /** A shutdown command. With `retire`, the worker hands over to the other workers, and leaves alone. */
-  | { readonly type: "stop" | "leave" | "retire" }
+  | { readonly type: "stop" | "stopForGood" | "leave" | "retire" }
   /** No majority needs any worker of the machine. */
   | { readonly type: "stop-agreed" }
   | { readonly type: "proceed"; readonly step: ShutdownStep }

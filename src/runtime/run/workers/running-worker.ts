@@ -1,6 +1,7 @@
 /** A node that runs as one worker of its machine: it reports to the parent, and follows the parent's commands. */
 // @public
 
+import { canBeSpared } from "../../../control/node/lifecycle/leave-check.ts";
 import { handOverReplicas } from "../../../control/node/lifecycle/retirement.ts";
 import { findMember } from "../../../fleet/cluster/cluster-map.ts";
 import type { Member } from "../../../fleet/member/member.ts";
@@ -71,6 +72,12 @@ export class RunningWorker {
     return this.#running.shutdown.stop();
   }
 
+  /** Stops the worker of a machine that never returns, and resolves when it has closed. */
+  stopForGood(): Promise<void> {
+    this.#isEnding = true;
+    return this.#running.shutdown.stopForGood();
+  }
+
   /** Leaves with its machine, and resolves when it has closed. */
   leave(): Promise<void> {
     this.#isEnding = true;
@@ -122,6 +129,7 @@ export class RunningWorker {
       isListening: this.#link.isListening,
       notReadyReason: node.notReadyReason(),
       notServingReason: node.notServingReason(),
+      canBeSpared: canBeSpared(node),
       gaveWay: node.otherClusters.machineRefusal,
     };
   }

@@ -58,6 +58,7 @@ export class Supervisor {
   /** The workers that have died in the phase `waiting`, and do not serve again yet. */
   readonly #returning = new Set<WorkerSlot>();
   #waitingRestarts = 0;
+  #stopOrder: "stop" | "stopForGood" = "stop";
   #files: AcceptedFiles = {};
   readonly #runId = randomBytes(20).toString("hex");
   #machine: NodeId | null = null;
@@ -79,9 +80,11 @@ export class Supervisor {
     this.#reconcile();
   }
 
-  /** Stops all workers gracefully, as SIGTERM stops a node without workers. */
-  stop(): void {
-    const waits = this.#deps.waitsForMajority === true && (!this.#isEnding || this.#phase === "waiting");
+  /** Stops all workers gracefully, as SIGTERM stops a node without workers. With `isForGood` they leave the cluster. */
+  stop(isForGood = false): void {
+    if (isForGood) this.#stopOrder = "stopForGood";
+    const waits =
+      !isForGood && this.#deps.waitsForMajority === true && (!this.#isEnding || this.#phase === "waiting");
     this.#phase = waits ? "waiting" : "stopping";
     this.#reconcile();
   }
@@ -90,6 +93,11 @@ export class Supervisor {
   kill(): void {
     this.#phase = "stopping";
     for (const slot of this.#slots) slot.kill();
+  }
+
+  /** Whether the other machines can hold all copies. The parent decides this once, because the workers must stop alike. */
+  get canBeSpared(): boolean {
+    return this.#slots.some(({ state }) => state?.canBeSpared === true);
   }
 
   get #dataDir(): string | null {
@@ -271,7 +279,7 @@ export class Supervisor {
     const running = this.#running;
     for (const slot of this.#slots) slot.cancelPause();
     for (const slot of running)
-      slot.order(this.#phase === "leaving" && (slot.isMember || slot.isLeaving) ? "leave" : "stop");
+      slot.order(this.#phase === "leaving" && (slot.isMember || slot.isLeaving) ? "leave" : this.#stopOrder);
     if (this.#deps.waitsForMajority === true) for (const slot of running) slot.order("stop-agreed");
     for (const step of SHUTDOWN_STEPS)
       if (running.every((slot) => slot.hasReached(step))) for (const slot of running) slot.proceed(step);

@@ -15,7 +15,7 @@ import type { Launch, MachineState, ToParent, ToWorker } from "./messages.ts";
 /** The timeout for the other workers to release their clients, beyond the time that their drain may take. */
 const CLOSE_MS = 5_000;
 
-export type Order = "stop" | "leave" | "retire";
+export type Order = "stop" | "stopForGood" | "leave" | "retire";
 
 export class WorkerLink implements WorkerContext, OtherWorkers {
   readonly launch: Launch;

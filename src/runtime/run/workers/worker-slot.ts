@@ -149,7 +149,7 @@ export class WorkerSlot {
   }
 
   /** Sends a shutdown command, at most once to each process. */
-  order(type: "stop" | "stop-agreed" | "leave" | "retire"): void {
+  order(type: "stop" | "stopForGood" | "stop-agreed" | "leave" | "retire"): void {
     this.#sendOnce(type, { type });
   }
 

@@ -2,9 +2,10 @@
  * The package as users install it: few files, which load several times as fast as hundreds, as ES modules. Node.js loads those for
  * `require` too, by the condition `module-sync`; the copy in CommonJS is for Jest. Tests start its programs, too; other tools of development run what `tsc` writes to `dist`.
  */
-import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { chmodSync, copyFileSync } from "node:fs";
+import { join } from "node:path";
 import { type BuildOptions, build, type InputOptions, type OutputOptions, type Plugin } from "rolldown";
+import { CLIENT_ENTRIES, edgeBuild, writeDeclarations } from "./entries.ts";
 import { buildDatabase, DATABASE, isInside, licences } from "./packages-inside.ts";
 import { earlyTimers, inlineLz4, PORTABLE_GLOBALS } from "./portable.ts";
 
@@ -17,15 +18,7 @@ const PROGRAMS = {
 };
 const LIBRARY = {
   index: "src/index.ts",
-  client: "src/client-index.ts",
-  keyv: "src/library/adapters/keyv.ts",
-  opentelemetry: "src/opentelemetry.ts",
-  "express-session": "src/library/adapters/express-session.ts",
-  "fastify-session": "src/library/adapters/fastify-session.ts",
-  "express-rate-limit": "src/library/adapters/express-rate-limit.ts",
-  "rate-limiter-flexible": "src/library/adapters/rate-limiter-flexible.ts",
-  next: "src/library/adapters/next.ts",
-  unstorage: "src/library/adapters/unstorage.ts",
+  ...CLIENT_ENTRIES,
   sqlite: "src/keyspaces/eventual-disk/sqlite-eventual-storage.ts",
   lmdb: "src/keyspaces/eventual-disk/lmdb-eventual-storage.ts",
   testing: "test/conformance/testing.ts",
@@ -74,12 +67,7 @@ const PACKAGE: BuildOptions[] = [
   },
   localBuild("lib", "esm"),
   localBuild("lib/cjs", "cjs"),
-  // One file without modules of Node.js, for the edge runtime of Next.js.
-  {
-    platform: "neutral",
-    input: "src/library/adapters/edge-runtime.ts",
-    output: { file: "lib/edge-runtime.js", format: "esm", comments: false },
-  },
+  edgeBuild("lib"),
   // The dashboard, for browsers.
   {
     platform: "browser",
@@ -91,9 +79,7 @@ const PACKAGE: BuildOptions[] = [
 // One after the other: the other folders lie in the first.
 for (const each of PACKAGE) await build(each);
 await buildDatabase("lib/level");
-writeDeclarations();
-for (const folder of ["lib/cjs", "lib/types"])
-  writeFileSync(join(folder, "package.json"), '{"type":"commonjs"}\n');
+writeDeclarations("lib", { ...LIBRARY, ...LOCAL });
 for (const file of ["index.html", "dashboard.css", "icon.svg"])
   copyFileSync(join("web", file), join("lib/dashboard", file));
 // npm does this when it installs a package, and never again: without it `npx crema` fails here after the next build.
@@ -111,28 +97,4 @@ function localBuild(dir: string, format: "esm" | "cjs"): BuildOptions {
     output: { dir, format, comments: false, dynamicImportInCjs: false },
     plugins: [sharedErrors],
   };
-}
-
-/**
- * Copies the declarations that `tsc` has written, as far as those of the library refer to them. They count as CommonJS, which
- * TypeScript lets every kind of module import. Beside each ES module lies a line that exports them again.
- */
-function writeDeclarations(): void {
-  const copied = new Set<string>();
-  const copy = (file: string): void => {
-    if (copied.has(file)) return;
-    copied.add(file);
-    const target = join("lib/types", relative("dist", file));
-    mkdirSync(dirname(target), { recursive: true });
-    copyFileSync(file, target);
-    for (const [, path = ""] of readFileSync(file, "utf8").matchAll(/(?:from |import\()"(\.[^"]+)\.ts"/g))
-      copy(join(dirname(file), `${path}.d.ts`));
-  };
-  for (const [name, source] of Object.entries({ ...LIBRARY, ...LOCAL })) {
-    copy(join("dist", source.replace(/\.ts$/, ".d.ts")));
-    writeFileSync(
-      join("lib", `${name}.d.ts`),
-      `export * from "./types/${source.replace(/\.ts$/, ".js")}";\n`,
-    );
-  }
 }

@@ -35,14 +35,17 @@ export async function buildDatabase(folder: string): Promise<void> {
     plugins: [licences(folder)],
   });
   cpSync(join(DATABASE_BINARIES, "prebuilds"), join(folder, "prebuilds"), { recursive: true });
-  for (const { name, licence } of DATABASE_LIBRARIES)
-    appendFileSync(
-      join(folder, "LICENSES.txt"),
-      `\n${name}\n\n${readFileSync(join(DATABASE_BINARIES, licence), "utf8")}`,
-    );
+  appendFileSync(join(folder, "LICENSES.txt"), databaseLicences());
   // Who has another platform names a folder with a binary in CLASSIC_LEVEL_PREBUILD, which is made of this name.
   const { name, version } = JSON.parse(readFileSync(join(DATABASE_BINARIES, "package.json"), "utf8"));
   writeFileSync(join(folder, "package.json"), `${JSON.stringify({ name, version, type: "commonjs" })}\n`);
+}
+
+/** Returns the licences of what is compiled into LevelDB's binaries. */
+export function databaseLicences(): string {
+  return DATABASE_LIBRARIES.map(
+    ({ name, licence }) => `\n${name}\n\n${readFileSync(join(DATABASE_BINARIES, licence), "utf8")}`,
+  ).join("");
 }
 
 /** Writes the licences of all packages that have become part of what is built into one file of `folder`. */
@@ -50,19 +53,20 @@ export function licences(folder: string): Plugin {
   return {
     name: "licences",
     writeBundle(_options, bundle) {
-      const packages = new Set<string>();
-      for (const file of Object.values(bundle)) {
-        if (file.type !== "chunk") continue;
-        for (const id of file.moduleIds) {
-          const [path] = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id) ?? [];
-          if (path !== undefined) packages.add(path);
-        }
-      }
-      const texts = [...packages].sort().map((path) => licenceOf(path));
-      writeFileSync(join(folder, "LICENSES.txt"), texts.join("\n"));
-      writeFileSync(join(folder, BUNDLED_LIST), `${JSON.stringify([...packages].sort().map(releaseOf))}\n`);
+      const moduleIds = Object.values(bundle).flatMap((file) =>
+        file.type === "chunk" ? file.moduleIds : [],
+      );
+      writeLicences(folder, moduleIds);
     },
   };
+}
+
+/** Writes the list of the packages to which `moduleIds` belong, and their licences followed by `further`, into `folder`. */
+export function writeLicences(folder: string, moduleIds: readonly string[], further = ""): void {
+  const paths = moduleIds.flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []);
+  const packages = [...new Set(paths)].sort();
+  writeFileSync(join(folder, "LICENSES.txt"), packages.map(licenceOf).join("\n") + further);
+  writeFileSync(join(folder, BUNDLED_LIST), `${JSON.stringify(packages.map(releaseOf))}\n`);
 }
 
 function releaseOf(path: string): string {
@@ -72,7 +76,9 @@ function releaseOf(path: string): string {
 
 function licenceOf(path: string): string {
   const files = readdirSync(path).filter((name) => /^licen[cs]e/i.test(name));
+  const { name, license } = JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
+  // Some packages of the AWS SDK only name their licence, whose text is that of the others.
+  if (files.length === 0 && license === "Apache-2.0") return `${name}\n\nLicence: Apache-2.0\n`;
   if (files.length === 0) throw new Error(`${path} has no licence`);
-  const { name } = JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
   return [name, ...files.map((file) => readFileSync(join(path, file), "utf8"))].join("\n\n");
 }

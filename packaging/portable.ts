@@ -57,7 +57,8 @@ export function inlineLz4(): Plugin {
   };
 }
 
-function replaced(code: string, from: string, to: string): string {
-  if (!code.includes(from)) throw new Error(`cannot inline LZ4: the code no longer contains ${from}`);
+/** Replaces the first `from` in `code`, and fails the build if there is none. */
+export function replaced(code: string, from: string, to: string): string {
+  if (!code.includes(from)) throw new Error(`the build edits code that no longer contains ${from}`);
   return code.replace(from, () => to);
 }

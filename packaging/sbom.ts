@@ -1,6 +1,7 @@
 /**
  * Prints the software bill of materials of the built package, as CycloneDX. `npm sbom --omit dev` is not enough: it omits the bundled
  * packages, which are development dependencies, and also every runtime dependency that a development dependency uses too.
+ * With the argument `executable`, it describes the last build of the executable instead.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -16,6 +17,12 @@ interface Bom {
   readonly dependencies: readonly { readonly ref: string; readonly dependsOn: readonly string[] }[];
 }
 
+interface Library {
+  readonly name: string;
+  readonly version: string;
+  readonly repository: string;
+}
+
 interface LockFile {
   readonly packages: Readonly<
     Record<string, { readonly version: string; readonly dev?: boolean; readonly devOptional?: boolean }>
@@ -27,8 +34,10 @@ const readJson = <T>(file: string): T => JSON.parse(readFileSync(file, "utf8"));
 const installed = Object.entries(readJson<LockFile>("package-lock.json").packages)
   .filter(([path, { dev, devOptional }]) => path !== "" && dev !== true && devOptional !== true)
   .map(([path, { version }]) => `${path.split("node_modules/").at(-1)}@${version}`);
-const bundled = ["lib", "lib/level"].flatMap((folder) => readJson<string[]>(`${folder}/${BUNDLED_LIST}`));
-const shipped = new Set([...installed, ...bundled]);
+const isExecutable = process.argv[2] === "executable";
+const folders = isExecutable ? ["dist/executable/share/crema"] : ["lib", "lib/level"];
+const bundled = folders.flatMap((folder) => readJson<string[]>(`${folder}/${BUNDLED_LIST}`));
+const shipped = new Set(isExecutable ? bundled : [...installed, ...bundled]);
 
 const argv = ["sbom", "--sbom-format", "cyclonedx", "--package-lock-only"];
 const all: Bom = JSON.parse(execFileSync("npm", argv, { encoding: "utf8", maxBuffer: 2 ** 26 }));
@@ -39,13 +48,17 @@ const packages = [...shipped].sort().map((ref) => {
   const properties = bundled.includes(ref) ? [{ name: "cdx:npm:package:bundled", value: "true" }] : [];
   return { ...component, scope: "required", properties };
 });
-const libraries = DATABASE_LIBRARIES.map(({ name, version, repository }) => ({
+const componentOf = ({ name, version, repository }: Library) => ({
   "bom-ref": `${name}@${version}`,
   type: "library",
   name,
   version,
   purl: `pkg:github/${repository}@${version}`,
-}));
+});
+const libraries = DATABASE_LIBRARIES.map(componentOf);
+const runtime = isExecutable
+  ? [componentOf({ name: "node", version: process.version, repository: "nodejs/node" })]
+  : [];
 const dependencies = all.dependencies
   .filter(({ ref }) => shipped.has(ref) || ref === all.metadata.component["bom-ref"])
   .map(({ ref, dependsOn }) => {
@@ -54,5 +67,5 @@ const dependencies = all.dependencies
   });
 
 process.stdout.write(
-  `${JSON.stringify({ ...all, components: [...packages, ...libraries], dependencies }, null, 2)}\n`,
+  `${JSON.stringify({ ...all, components: [...packages, ...libraries, ...runtime], dependencies }, null, 2)}\n`,
 );

@@ -1,4 +1,4 @@
-# A tag such as v0.10.0 pushes the container image, and drafts a release with the npm package and the Helm chart.
+# A tag such as v0.10.0 pushes the container image, and drafts a release with the executable, the npm packages and the Helm chart.
 # Nothing goes to the npm registry, because the name crema-node there does not belong to this project.
 name: release
 
@@ -69,7 +69,7 @@ jobs:
           platforms: linux/amd64
           tags: ${{ steps.names.outputs.image }}:${{ steps.names.outputs.version }}
           push: true
-          # This scan finds the base image and the AWS SDK, but not the bundled packages.
+          # This scan finds the base image, but not the packages in the executable.
           sbom: true
       - name: Attest the provenance of the image
         uses: actions/attest@v4
@@ -82,7 +82,7 @@ jobs:
         with:
           subject-name: ${{ steps.names.outputs.image }}
           subject-digest: ${{ steps.image.outputs.digest }}
-          sbom-path: crema-node-${{ steps.names.outputs.version }}.cdx.json
+          sbom-path: crema-${{ steps.names.outputs.version }}-executable.cdx.json
           push-to-registry: true
       - name: Attest the provenance of the files
         uses: actions/attest@v4
@@ -93,6 +93,11 @@ jobs:
         with:
           subject-path: crema-node-${{ steps.names.outputs.version }}.tgz
           sbom-path: crema-node-${{ steps.names.outputs.version }}.cdx.json
+      - name: Attest the contents of the executable
+        uses: actions/attest@v4
+        with:
+          subject-path: crema-${{ steps.names.outputs.version }}-linux-x64.tar.gz
+          sbom-path: crema-${{ steps.names.outputs.version }}-executable.cdx.json
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." crema-* SHA256SUMS
         env:
           GH_REPO: ${{ github.repository }}

@@ -17,28 +17,20 @@ COPY examples ./examples
 COPY packaging ./packaging
 COPY web ./web
 COPY test/conformance ./test/conformance
-RUN npm run build
-# Keep the AWS SDK, at its locked version, for s3:// backups and aws: seeds.
-RUN for name in @aws-sdk/client-s3 @aws-sdk/client-ec2; do \
-      npm pkg set "dependencies.$name=*" && npm pkg delete "devDependencies.$name" "peerDependencies.$name" || exit 1; \
-    done
-RUN npm prune --omit=dev --ignore-scripts
+COPY LICENSE ./
+RUN npm run pack:executable -- --no-archive
 
-FROM node:26-slim
-ENV NODE_ENV=production
+FROM debian:13-slim
+# The executable contains Node.js, which needs this library.
+RUN apt-get update && apt-get install --yes --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/*
 # glibc then returns freed buffers of 2 MiB or more to the system. Otherwise it keeps hundreds of MiB after large requests.
 ENV MALLOC_MMAP_THRESHOLD_=2097152
 # The first setting would otherwise make glibc shrink and regrow its heap all the time.
 ENV MALLOC_TRIM_THRESHOLD_=16777216
 # Without --data-dir, a store keeps its data below this directory.
 ENV STATE_DIRECTORY=/var/lib/crema
-WORKDIR /opt/crema-node
-COPY --from=build /build/package.json ./package.json
-COPY --from=build /build/node_modules ./node_modules
-COPY --from=build /build/lib ./lib
-RUN chmod 755 lib/crema-node.js lib/crema.js \
- && ln -s /opt/crema-node/lib/crema-node.js /usr/local/bin/crema-node \
- && ln -s /opt/crema-node/lib/crema.js /usr/local/bin/crema \
+COPY --from=build /build/dist/executable /usr/local
+RUN useradd --uid 1000 --user-group --no-create-home --home-dir /var/lib/crema node \
  && install -d -o 1000 -g 1000 -m 700 /var/lib/crema
 
 # Declared after its owner is set. Mount a named volume here, because a new container gets a new anonymous one.
@@ -53,7 +45,7 @@ EXPOSE 7946/tcp 7946/udp 6380/tcp 7980/tcp
 # SIGTERM drains within CREMA_DRAIN_TIMEOUT (25 s): give `docker stop --time`, or its like, more than that.
 STOPSIGNAL SIGTERM
 
-# Half a second of one core each time, and the reason in `docker inspect` when the answer is no.
+# `docker inspect` shows the reason of a failed check.
 HEALTHCHECK --interval=30s --timeout=5s --start-period=60s --retries=3 \
   CMD ["crema", "health", "--timeout", "4s"]
 

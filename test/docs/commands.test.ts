@@ -23,7 +23,7 @@ import { readShell, type ShellCommand } from "./shell.ts";
 
 /** What is not run here, and why. `snippets.test.ts` checks that it is understood. */
 const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
-  [/^npx crema-node .*(10\.0\.0|\.example)/, "needs several machines"],
+  [/^(npx )?crema-node .*(10\.0\.0|\.example)/, "needs several machines"],
   [
     /^npx crema-node .*--password-file/,
     "test/integration/security/users.test.ts and redis-tls.test.ts run it",
@@ -49,7 +49,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npm run (bench|check:long|drill|fuzz|sim:mutants)/, "takes minutes"],
   [/^npx vitest run /, "runs a part of this suite"],
   [/^npm ci($| && npm)/, "whoever runs this test has done it"],
-  [/^npm pack$/, "test/packaging/installed.test.ts runs it"],
+  [/^(npm run pack:executable$|tar |sha256sum |crema secret)/, "test/packaging/executable.test.ts runs it"],
   [/^npm install .*\.tgz$/, "needs a registry; test/packaging/installed.test.ts unpacks and uses the file"],
   [/^node --(cpu|perf-basic)-prof/, "runs until it is stopped, and only adds flags of Node.js"],
   [

@@ -63,7 +63,11 @@ it("the TypeScript of the documents compiles against the types of the package", 
   for (const { name, text } of programs)
     writeFileSync(
       join(folder, `${name}.ts`),
-      text.replaceAll(DOCUMENTED_URL, url).replaceAll(DOCUMENTED_NODE, server.ready.cluster),
+      // test/packaging/client.test.ts uses the package `crema-client` itself.
+      text
+        .replaceAll('"crema-client"', '"crema-node/client"')
+        .replaceAll(DOCUMENTED_URL, url)
+        .replaceAll(DOCUMENTED_NODE, server.ready.cluster),
     );
   writeFileSync(join(folder, "types.ts"), TYPES);
   const compilerOptions = {

@@ -75,7 +75,18 @@ const PROGRAMS: Readonly<Record<string, Check>> = {
 };
 
 /** Programs of others, which this project does not promise anything about. */
-const OTHERS: readonly string[] = ["redis-server", "helm", "kubectl", "perf", "grep", "awk", "sort", "uniq"];
+const OTHERS: readonly string[] = [
+  "redis-server",
+  "helm",
+  "kubectl",
+  "perf",
+  "tar",
+  "sha256sum",
+  "grep",
+  "awk",
+  "sort",
+  "uniq",
+];
 
 /** Throws an error that says why `command` is not understood. */
 export async function checkCommand(command: ShellCommand): Promise<void> {
@@ -101,7 +112,7 @@ async function checkCrema(argv: readonly string[]): Promise<void> {
 }
 
 function checkNpm([verb = "", ...argv]: readonly string[]): void {
-  if (["audit", "ci", "install", "pack"].includes(verb)) return;
+  if (["audit", "ci", "install", "pack", "uninstall"].includes(verb)) return;
   const [name = "", dashes, ...options] = verb === "run" ? argv : [verb, ...argv];
   const script = PACKAGE.scripts[name];
   if (script === undefined) throw new Error(`there is no script ${name}`);

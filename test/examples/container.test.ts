@@ -3,16 +3,7 @@
  * folders of this machine, with the node modules that are here in place of `npm ci`.
  */
 import { execFile, spawn } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-} from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -89,45 +80,16 @@ describe("the Dockerfile", () => {
     }
     symlinkSync(realpathSync(`${ROOT}node_modules`), join(built, "node_modules"));
     const runs = build.filter(({ word }) => word === "RUN").map(({ rest }) => rest);
-    const [install, compile, keepSdk, prune, ...others] = runs;
-    expect([install, prune, others]).toEqual([
-      "npm ci --ignore-scripts",
-      "npm prune --omit=dev --ignore-scripts",
-      [],
-    ]);
-    await run("sh", ["-c", `${compile} && ${keepSdk}`], { cwd: built });
-    // npm decides what remains, and only that is linked.
-    rmSync(join(built, "node_modules"));
-    await run("sh", ["-c", `${prune} --package-lock-only --offline --no-audit`], { cwd: built });
-    const { packages } = JSON.parse(readFileSync(join(built, "package-lock.json"), "utf8"));
-    const kept = Object.keys(packages).filter(
-      (path) => path !== "" && !packages[path].dev && existsSync(join(ROOT, path)),
-    );
-    expect(kept).toContain("node_modules/@aws-sdk/client-ec2");
-    expect(kept).not.toContain("node_modules/vitest");
-    for (const path of kept.filter((each) => !each.includes("/node_modules/"))) {
-      mkdirSync(dirname(join(built, path)), { recursive: true });
-      symlinkSync(join(ROOT, path), join(built, path));
-    }
-
-    const home = image.find(({ word }) => word === "WORKDIR")?.rest ?? "";
-    const installed = join(root, home);
+    const [install, compile, ...others] = runs;
+    expect([install, others]).toEqual(["npm ci --ignore-scripts", []]);
+    await run("sh", ["-c", compile], { cwd: built });
     for (const { from, sources, target } of copies(image)) {
       expect(from).toBe("build");
-      const [source = ""] = sources;
-      mkdirSync(dirname(join(installed, target)), { recursive: true });
-      // Node modules stay links.
-      cpSync(join(root, source), join(installed, target), { recursive: true, verbatimSymlinks: true });
+      cpSync(join(root, sources[0]), join(root, target), { recursive: true, verbatimSymlinks: true });
     }
-    const links = [...(image.find(({ word }) => word === "RUN")?.rest ?? "").matchAll(/ln -s (\S+) (\S+)/g)];
-    expect(links).toHaveLength(2);
-    for (const [, target = "", name = ""] of links) {
-      mkdirSync(dirname(join(root, name)), { recursive: true });
-      symlinkSync(join(root, target), join(root, name));
-    }
+    rmSync(built, { recursive: true });
     for (const command of [jsonOf("ENTRYPOINT")[0], jsonOf("HEALTHCHECK")[0]]) {
-      const path = join(root, "usr/local/bin", command ?? "");
-      const { stdout } = await run(process.execPath, [path, "--version"]);
+      const { stdout } = await run(join(root, "usr/local/bin", command ?? ""), ["--version"]);
       expect(stdout.trim()).toBe(JSON.parse(readSource("package.json")).version);
     }
 
@@ -141,8 +103,7 @@ describe("the Dockerfile", () => {
       AWS_SECRET_ACCESS_KEY: "dummy",
       AWS_EC2_METADATA_DISABLED: "true",
     };
-    // With that flag, packages find their own dependencies only in the image.
-    const node = spawn(process.execPath, ["--preserve-symlinks", program, ...flags], { env });
+    const node = spawn(program, flags, { env });
     onTestFinished(() => void node.kill("SIGKILL"));
     let log = "";
     for await (const line of createInterface(node.stdout)) {
@@ -172,8 +133,7 @@ describe("the Dockerfile", () => {
   it("runs as nobody special, on the Node.js that the package asks for, and opens the ports of crema-node", () => {
     const engine = JSON.parse(readSource("package.json")).engines.node;
     const least = Number(/\d+/.exec(engine)?.[0]);
-    for (const [from] of stages)
-      expect(Number(/^node:(\d+)-/.exec(from?.rest ?? "")?.[1])).toBeGreaterThanOrEqual(least);
+    expect(Number(/^node:(\d+)-/.exec(build[0]?.rest ?? "")?.[1])).toBeGreaterThanOrEqual(least);
     expect(image.find(({ word }) => word === "USER")?.rest).toMatch(/^[1-9]\d*:[1-9]\d*$/);
     const { node } = settingsOf({});
     expect(image.find(({ word }) => word === "EXPOSE")?.rest).toBe(

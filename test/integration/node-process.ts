@@ -12,7 +12,7 @@ import { SHORT_LIFE } from "../support/short-life.ts";
 import { slowdown } from "../support/slowdown.ts";
 import { runtimeOfRelease } from "../upgrade/releases.ts";
 import { LONG } from "./chaos/figures.ts";
-import { packageProgram } from "./package-program.ts";
+import { executableCommand, packageProgram } from "./package-program.ts";
 
 /** Flags every node under test gets unless the test names them itself. */
 const DEFAULT_FLAGS: Readonly<Record<string, string>> = {
@@ -48,8 +48,11 @@ export class NodeProcess extends DaemonProcess {
     const isInsecure = hasPassword && !("secret-file" in flags) && !("replica-of" in flags);
     const command = [
       ...via,
-      ...(runtimeOfRelease(folder) ?? [process.execPath, ...(LONG ? [] : SHORT_LIFE)]),
-      packageProgram(folder, "crema-node"),
+      // The executable preloads no module.
+      ...((via.join().includes("--import") ? null : executableCommand(folder, "crema-node")) ?? [
+        ...(runtimeOfRelease(folder) ?? [process.execPath, ...(LONG ? [] : SHORT_LIFE)]),
+        packageProgram(folder, "crema-node"),
+      ]),
       ...all.flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",
       ...(isInsecure ? ["--insecure"] : []),

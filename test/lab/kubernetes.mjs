@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { CremaClient } from "../../src/client-index.ts";
 import { get, startCluster } from "./kubernetes-cluster.mjs";
-import { createSecret, LAB, run, runSite, SOURCE, sh, step, until } from "./site.mjs";
+import { createSecret, LAB, runSite, SOURCE, sh, step, until } from "./site.mjs";
 import { WriteLoad } from "./write-load.mjs";
 
 const CHART = `${SOURCE}/examples/kubernetes/chart`;
@@ -154,14 +155,10 @@ async function newRelease(password, machines) {
     return verify();
   });
   await step("Kubernetes: connect a CremaClient by the notes", async () => {
-    const program = `
-      import { CremaClient } from "/opt/crema-node/lib/client.js";
-      const client = await CremaClient.connect({ nodes: ["web-cache.default.svc:7946"], secretFile: process.env.CREMA_SECRET_FILE });
-      await client.put("greeting", "hello");
-      console.log(await client.get("greeting"));
-      await client.close();`;
-    const args = ["exec", "web-crema-0", "--", "node", "--input-type=module", "--eval", program];
-    assert.equal(await run("kubectl", args), "hello");
+    const nodes = ["web-cache.default.svc.cluster.local:7946"];
+    await using client = await CremaClient.connect({ nodes, secretFile: "cluster.key" });
+    await client.put("greeting", "hello");
+    assert.equal(await client.consistentGet("greeting"), "hello");
   });
   await step("Kubernetes: lose a machine", async () => {
     await machines.get("m3").lose();

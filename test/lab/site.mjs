@@ -104,7 +104,7 @@ export async function boot(machine, script, cgroups) {
 
 /** Writes a new cluster secret to cluster.key, and returns it with the password of the clients. */
 export async function createSecret() {
-  const crema = `node ${LAB}/root/opt/crema-node/lib/crema.js`;
+  const crema = `${LAB}/root/usr/local/bin/crema`;
   const password = await sh(`${crema} secret >cluster.key; ${crema} password --secret-file cluster.key`);
   return { key: readFileSync("cluster.key", "utf8"), password };
 }

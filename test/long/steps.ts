@@ -24,6 +24,9 @@ export const STEPS: Readonly<Record<string, Step>> = {
     ),
   ],
   "byte-path": () => [atFullSize("test/integration/byte-path")],
+  executable: () => [
+    `npm run --silent pack:executable -- --no-archive && CREMA_EXECUTABLE=dist/executable/bin ${tests("--project '*-timing' --project '*-browser' test/integration")}`,
+  ],
   // A fuzzer uses one processor.
   fuzz: (seed) =>
     [seed, seed + 2 ** 30].map((first) => `npm run --silent fuzz -- --minutes 4 --seed ${first}`),

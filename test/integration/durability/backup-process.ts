@@ -15,7 +15,7 @@ import { ROOT } from "../../architecture/imports.ts";
 import { SHORT_LIFE } from "../../support/short-life.ts";
 import { temporaryFolders } from "../../support/temporary-folders.ts";
 import type { NodeProcess } from "../node-process.ts";
-import { packageProgram } from "../package-program.ts";
+import { executableCommand, packageProgram } from "../package-program.ts";
 
 const PIPELINE_DEPTH = 1_000;
 
@@ -50,9 +50,13 @@ async function run(
   node: NodeProcess,
   argv: readonly string[],
 ): Promise<CommandEnd> {
-  const program = packageProgram(folder, "crema");
+  const [program, ...flags] = executableCommand(folder, "crema") ?? [
+    process.execPath,
+    ...SHORT_LIFE,
+    packageProgram(folder, "crema"),
+  ];
   const env = { ...process.env, ...environment };
-  const child = spawn(process.execPath, [...SHORT_LIFE, program, ...argv, "--http", node.ready.http], {
+  const child = spawn(program, [...flags, ...argv, "--http", node.ready.http], {
     env,
   });
   const ended = once(child, "exit");

@@ -17,6 +17,8 @@ export const CLUSTER_VERSION_FIRST = 1;
 export const SINCE = Object.freeze({
   /** The cluster owns the options whose scope is `cluster`, and leaders refuse writes that a store in memory cannot back up. */
   clusterOptions: 10,
+  /** A shard does not split for the number of its keys. */
+  largeShards: 10,
   /** The operation `pipeline`, and the parts of batches in two-phase commit. */
   batches: 10,
 });

@@ -1,6 +1,6 @@
 /** Asks the planner about a cluster map. The planner sees machines; this file translates from members and back to their workers. */
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import { FORMER_KEYS_MAX, STORED_SINCE } from "../../../foundation/base/stored-versions.ts";
 import { Machines } from "../../placement/machines.ts";
 import {
   type FleetPlan,
@@ -78,13 +78,14 @@ export function mayReshard(map: ClusterMap): boolean {
   return shardModeOf(map) === "auto" && !map.settings.rebalancePaused && map.split?.isPaused !== true;
 }
 
+/** The keys at which a shard splits before `SINCE.largeShards`. It then holds at most four times as many. */
+const FORMER_SPLIT_KEYS = 2_000_000;
+
 /** Returns the policy for splits and merges, which combines `limits` with the history of the shards in the cluster map. */
 export function policyOf(map: ClusterMap, limits: ShardLimits): ReshardPolicy {
   const hasRelapsed = map.shards.some(({ generation }) => generation !== undefined);
   const policy = { ...limits, fewestShards: fewestShardsOf(map), hasRelapsed };
-  return map.clusterVersion >= STORED_SINCE.unlimitedKeys
-    ? policy
-    : { ...policy, splitKeys: FORMER_KEYS_MAX / 4 };
+  return map.clusterVersion >= SINCE.largeShards ? policy : { ...policy, splitKeys: FORMER_SPLIT_KEYS };
 }
 
 /** Returns the splits that `--shards auto` would make to gain memory. */

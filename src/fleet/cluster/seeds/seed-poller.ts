@@ -250,8 +250,7 @@ export class SeedPoller {
   }
 }
 
-/** Parses a provider's list. Throws on any bad entry, because skipping it could hide a node from a founding. */
-/** Returns the addresses of a provider's answer by their text. Throws `TypeError` for an entry that is none. */
+/** Returns the addresses of a provider's list by their text. Throws `TypeError` for a bad entry, because skipping it could hide a node. */
 export function readAnswer(
   listed: readonly (string | Address)[],
   port: number,

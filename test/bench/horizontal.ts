@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- horizontal`: what more machines give, with fixed and automatic numbers of shards. All nodes share the cores of this
- * machine, so each gets the same small processor quota.
+ * `npm run bench -- horizontal`: what more machines give to single and to pipelined commands. All nodes share the cores of this
+ * machine, so each gets the same small processor quota. The busiest node's processor time per request bounds the rate on any machines.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -29,42 +29,41 @@ import { WorkerProcess } from "./worker-process.ts";
 
 const USAGE = `npm run bench -- horizontal [options]
   --nodes LIST     sizes of the fleet; default 3,6,9
-  --shards LIST    numbers of shards, or auto; default auto,1,2,8,16
-  --command NAME   SET or EVAL; default SET
-  --quota SHARE    of a core, for each node; default 0.15
+  --shards LIST    numbers of shards, or auto; default auto
+  --command NAME   SET, GET or EVAL; default SET
+  --quota SHARE    of a core, for each node; default 0.1
   --seconds S      length of one of three measurements; default 3
   --svg DIRECTORY  horizontal.svg goes there`;
-const WARM_UP_SECONDS = 20;
+const PIPELINES = [1, 16] as const;
+const WARM_UP_SECONDS = 10;
 const TIMES = 3;
 /** Short, so that automatic splits show within one round of settling. */
 const SPLIT_AFTER = "3s";
-const SETTLE_SECONDS = 8;
+const SETTLE_SECONDS = 6;
 const SETTLE_ROUNDS_MAX = 5;
 
-interface Row {
+interface Figures {
+  readonly perSecond: number;
+  /** The processor time of the busiest node, and of all nodes, for each request of the cluster. */
+  readonly busiestMicros: number;
+  readonly totalMicros: number;
+}
+
+interface Row extends Figures {
   readonly nodes: number;
   readonly shards: Shards;
+  readonly pipeline: number;
   readonly shardCount: number;
-  readonly perSecond: number;
-  /** Processor time of the busiest node, in relation to the mean of all. */
-  readonly imbalance: number;
 }
 
 const given = understood(() => readArguments(process.argv.slice(2)), USAGE);
 exitInOrder();
 expectBuilt();
-console.log(
-  `${describeMachine(tmpdir())}\n\n| nodes | shards | ${given.command}/s | busiest / mean |\n|---|---|---:|---:|`,
-);
+console.log(`${describeMachine(tmpdir())}\n`);
+console.log(`| nodes | shards | pipeline | ${given.command}/s | gain | busiest node, µs | all nodes, µs |`);
+console.log("|---|---|---|---:|---:|---:|---:|");
 const rows: Row[] = [];
-for (const nodes of given.nodes)
-  for (const shards of given.shards) {
-    const row = await measureRow(nodes, shards);
-    rows.push(row);
-    const name = shards === "auto" ? `auto (${row.shardCount})` : shards;
-    const rate = Math.round(row.perSecond).toLocaleString("en");
-    console.log(`| ${nodes} | ${name} | ${rate} | ${row.imbalance.toFixed(2)} |`);
-  }
+for (const nodes of given.nodes) for (const shards of given.shards) await measureFleet(nodes, shards);
 if (given.svg !== undefined) writePlot(given.svg);
 
 function readArguments(args: string[]) {
@@ -72,15 +71,15 @@ function readArguments(args: string[]) {
     args,
     options: {
       nodes: { type: "string", default: "3,6,9" },
-      shards: { type: "string", default: "auto,1,2,8,16" },
+      shards: { type: "string", default: "auto" },
       command: { type: "string", default: "SET" },
-      quota: { type: "string", default: "0.15" },
+      quota: { type: "string", default: "0.1" },
       seconds: { type: "string", default: "3" },
       svg: { type: "string" },
     },
   });
   const { command } = values;
-  if (command !== "SET" && command !== "EVAL") throw new RangeError("--command must be SET or EVAL");
+  if (!["SET", "GET", "EVAL"].includes(command)) throw new RangeError("--command must be SET, GET or EVAL");
   const quota = Number(values.quota);
   if (!(quota > 0 && quota <= 1)) throw new RangeError("--quota must be above 0 and at most 1");
   return {
@@ -93,7 +92,22 @@ function readArguments(args: string[]) {
   };
 }
 
-async function measureRow(nodes: number, shards: Shards): Promise<Row> {
+/** Prints a row. Its gain is relative to the first row with the same pipeline. */
+function addRow(row: Row): void {
+  rows.push(row);
+  const first = rows.find(({ pipeline }) => pipeline === row.pipeline) ?? row;
+  const figures = [row.perSecond / first.perSecond, row.busiestMicros, row.totalMicros];
+  const cells = [
+    row.nodes,
+    row.shards === "auto" ? `auto (${row.shardCount})` : row.shards,
+    row.pipeline,
+    Math.round(row.perSecond).toLocaleString("en"),
+    ...figures.map((figure) => figure.toFixed(2)),
+  ];
+  console.log(`| ${cells.join(" | ")} |`);
+}
+
+async function measureFleet(nodes: number, shards: Shards): Promise<void> {
   const worker = await WorkerProcess.start("the load", "./load/load-main.ts");
   try {
     const flags = { shards: String(shards), "split-after": SPLIT_AFTER };
@@ -105,7 +119,10 @@ async function measureRow(nodes: number, shards: Shards): Promise<Row> {
       profileDirectory: null,
     });
     try {
-      return { nodes, shards, ...(await measureCluster(cluster, worker, shards)) };
+      for (const pipeline of PIPELINES) {
+        const figures = await measureCluster(cluster, worker, shards, pipeline);
+        addRow({ nodes, shards, pipeline, shardCount: (await cluster.status()).shardCount, ...figures });
+      }
     } finally {
       await cluster.close();
     }
@@ -118,12 +135,13 @@ async function measureCluster(
   cluster: CremaCluster,
   worker: WorkerProcess,
   shards: Shards,
-): Promise<Omit<Row, "nodes" | "shards">> {
+  pipeline: number,
+): Promise<Figures> {
   const work: RespWork = {
     type: "resp",
     command: given.command,
     connections: 384,
-    pipeline: 16,
+    pipeline,
     waitForReplica: "no",
     readOnly: false,
     perSecond: null,
@@ -145,20 +163,17 @@ async function measureCluster(
     const release = limitProcessors(cluster.pids, given.quota);
     return work().finally(release);
   };
-  if (shards === "auto") {
-    await load(SETTLE_SECONDS);
-    await untilSettled(cluster, load);
-  }
   // V8 would need minutes to compile the code within the quota.
   await load(WARM_UP_SECONDS);
-  const measured: { perSecond: number; imbalance: number }[] = [];
+  if (shards === "auto") await untilSettled(cluster, load);
+  const measured: Figures[] = [];
   while (measured.length < TIMES) {
     const { perSecond, serverCores } = await limited(() => load(given.seconds));
-    const mean = serverCores.reduce((sum, cores) => sum + cores, 0) / serverCores.length;
-    measured.push({ perSecond, imbalance: Math.max(...serverCores) / mean });
+    const micros = serverCores.map((cores) => (1e6 * cores) / perSecond);
+    const totalMicros = micros.reduce((sum, each) => sum + each, 0);
+    measured.push({ perSecond, busiestMicros: Math.max(...micros), totalMicros });
   }
-  const median = measured.sort((left, right) => left.perSecond - right.perSecond)[TIMES >> 1];
-  return { shardCount: (await cluster.status()).shardCount, ...(median as (typeof measured)[number]) };
+  return measured.sort((left, right) => left.perSecond - right.perSecond)[TIMES >> 1] as Figures;
 }
 
 /** Saturates the cluster until a whole round has passed without a split. */
@@ -181,22 +196,29 @@ async function untilSettled(
     }).finally(release);
     await Promise.all([loaded, watched]);
     if (!hasSplit) return;
-    await load(SETTLE_SECONDS);
-    await waitUntil("the shards are spread", 60_000, async () =>
-      missingToSettle(await cluster.status(), cluster.nodes.length),
-    );
+    await waitUntil("the shards are spread", 60_000, async () => {
+      const status = await cluster.status();
+      const holders = new Set(status.shards.flatMap(({ voters }) => voters)).size;
+      const spread = Math.min(cluster.nodes.length, status.replicationFactor * status.shardCount);
+      if (status.split !== undefined || holders < spread) return `${holders} nodes hold a shard`;
+      return missingToSettle(status, cluster.nodes.length);
+    });
+    await load(WARM_UP_SECONDS);
   }
   throw new Error("the cluster keeps splitting");
 }
 
 function writePlot(directory: string): void {
-  const lines = given.shards.map((shards) => ({
-    name: shards === "auto" ? "auto" : `${shards} ${shards === 1 ? "shard" : "shards"}`,
-    points: rows
-      .filter((row) => row.shards === shards)
-      .map((row) => ({ size: row.nodes, value: row.perSecond })),
+  const panels = PIPELINES.map((pipeline) => ({
+    label: `${given.command} per second, ${pipeline === 1 ? "single commands" : `pipelines of ${pipeline}`}`,
+    scale: "linear" as const,
+    lines: given.shards.map((shards) => ({
+      name: shards === "auto" ? "auto" : `${shards} ${shards === 1 ? "shard" : "shards"}`,
+      points: rows
+        .filter((row) => row.shards === shards && row.pipeline === pipeline)
+        .map((row) => ({ size: row.nodes, value: row.perSecond })),
+    })),
   }));
-  const panel = { label: `${given.command} per second`, scale: "linear", lines } as const;
   mkdirSync(directory, { recursive: true });
   writeFileSync(
     join(directory, "horizontal.svg"),
@@ -204,7 +226,7 @@ function writePlot(directory: string): void {
       title: `Throughput with ${given.quota} cores for each node`,
       label: "nodes",
       sizeText: String,
-      panels: [panel],
+      panels,
     }),
   );
 }

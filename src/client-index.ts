@@ -39,6 +39,7 @@ export type {
   Leadership,
 } from "./library/api/locks/election.ts";
 export type { LeaseOptions } from "./library/api/locks/held-lease.ts";
+export type { LeaderWatchOptions } from "./library/api/locks/leader-watch.ts";
 export type { Lock, LockOptions, TryLockOptions } from "./library/api/locks/lock.ts";
 export type { SubscribeTarget } from "./library/api/message-api.ts";
 export type {
@@ -79,6 +80,7 @@ export type { EventualOptions, KeyspaceStatus } from "./library/eventual-api/key
 export type { Keyspaces } from "./library/eventual-api/keyspaces.ts";
 export type {
   CallOptions,
+  CasOptions,
   GetOptions,
   IncrementOptions,
   PutOptions,

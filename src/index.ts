@@ -81,6 +81,7 @@ export type {
   Leadership,
 } from "./library/api/locks/election.ts";
 export type { LeaseOptions } from "./library/api/locks/held-lease.ts";
+export type { LeaderWatchOptions } from "./library/api/locks/leader-watch.ts";
 export type { Lock, LockOptions, TryLockOptions } from "./library/api/locks/lock.ts";
 export type { SubscribeTarget } from "./library/api/message-api.ts";
 export type {
@@ -123,6 +124,7 @@ export {
 } from "./library/services/service-types.ts";
 export type {
   CallOptions,
+  CasOptions,
   GetOptions,
   IncrementOptions,
   PutOptions,

@@ -21,6 +21,8 @@ export const SINCE = Object.freeze({
   largeShards: 10,
   /** The operation `pipeline`, and the parts of batches in two-phase commit. */
   batches: 10,
+  /** The operation `renew-all`, and the query `holder-news`. */
+  sharedRenewals: 10,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -110,6 +110,8 @@ export const STORED_SINCE = Object.freeze({
   partsAtVote: 10,
   /** A shard takes more than {@link FORMER_KEYS_MAX} keys. */
   unlimitedKeys: 10,
+  /** A write that keeps the expiry of a key keeps its lease, and a lease forgets a key in the entry that detaches it. */
+  keptLeases: 10,
 });
 
 /** The keys of one shard before `STORED_SINCE.unlimitedKeys`. */

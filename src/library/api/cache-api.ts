@@ -4,6 +4,7 @@
  */
 // @public
 
+import { SPOKEN_VERSIONS, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
 import { packValue, unpackValue } from "../../foundation/encoding/packed-values.ts";
@@ -61,7 +62,7 @@ import {
 import { CollectionCommands } from "./collections/collection-commands.ts";
 import type { Connecting } from "./connecting.ts";
 import { type Guard, runGuarded, withShards } from "./locks/guarded-transaction.ts";
-import { leaseEnded } from "./locks/ticket-holder.ts";
+import { type LeaseHolder, leaseEnded, leaseOf } from "./locks/ticket-holder.ts";
 import {
   conditionsOf,
   guardsOf,
@@ -106,6 +107,8 @@ export class CacheApi {
   readonly writeListeners = new Set<(key: string | null) => void>();
   readonly collections: CollectionCommands;
   readonly pace: ReadPace;
+  /** The version of the cluster, as far as this node or client knows it. */
+  readonly version: VersionGate;
   readonly #shardApi: EmbeddedApi;
   readonly #clock: Pick<Clock, "nowMs">;
   /** Of a call that names none. */
@@ -118,7 +121,9 @@ export class CacheApi {
     shardApi: EmbeddedApi,
     defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
     clock: Pick<Clock, "defer" | "nowMs">,
+    version: VersionGate = { allows: (needed) => needed <= SPOKEN_VERSIONS.max },
   ) {
+    this.version = version;
     this.pace = new ReadPace(clock);
     this.#shardApi = shardApi;
     this.#clock = clock;
@@ -156,16 +161,13 @@ export class CacheApi {
     const command = putCommand(binaryKey, value, options, this.defaultTtlMs);
     if (command.lease === undefined)
       return this.#write(binaryKey, command, options, versionOrNull, PUT_OPTIONS);
-    return this.#putLeased(command, guardsOf([{ type: "put", key, value, lease: options.lease }]), options);
+    return this.#putLeased(command, options, PUT_OPTIONS);
   }
 
-  async #putLeased(
-    command: SetOp,
-    guards: readonly Guard[],
-    options: PutOptions,
-  ): Promise<{ version: number } | null> {
+  async #putLeased(command: SetOp, options: CasOptions, known: object): Promise<{ version: number } | null> {
     const { key } = command;
-    const timeoutMs = this.#timeoutMs(options, PUT_OPTIONS);
+    const timeoutMs = this.#timeoutMs(options, known);
+    const guards = [[leaseOf(options) as LeaseHolder, key] as const];
     const steps = [{ shard: this.#shardOf(key), command, query: null }];
     const replies = await this.#transact(steps, [], guards, { timeoutMs, signal: options.signal });
     if (replies === null) throw leaseEnded();
@@ -293,7 +295,7 @@ export class CacheApi {
 
   /**
    * Stores `value` if the key's version is `expectedVersion` (0: absent). Answers the new version, or null when
-   * another version was found. The expiry stays unless `ttlMs` is given.
+   * another version was found. The lifetime stays unless `ttlMs` or `lease` is given.
    */
   async cas(
     key: string,
@@ -305,9 +307,10 @@ export class CacheApi {
       throw new RangeError(`expectedVersion must be an integer >= 0, got ${expectedVersion}`);
     }
     const { ttlMs: givenTtlMs } = readOptions(options, CAS_OPTIONS);
-    const ttlMs = givenTtlMs === undefined ? KEEP_TTL : checkedTtl(givenTtlMs);
+    const lease = leaseOf(options);
+    const ttlMs = givenTtlMs === undefined && lease === null ? KEEP_TTL : checkedTtl(givenTtlMs ?? 0);
     const binaryKey = binaryFromText(key);
-    const command: LogOp = {
+    const command: SetOp = {
       type: "set",
       key: binaryKey,
       value: stringValueOf(value),
@@ -316,6 +319,7 @@ export class CacheApi {
       expectedVersion,
       returnOld: false,
     };
+    if (lease !== null) return this.#putLeased({ ...command, lease: lease.ticket }, options, CAS_OPTIONS);
     return this.#write(binaryKey, command, options, versionOrNull, CAS_OPTIONS);
   }
 
@@ -323,7 +327,7 @@ export class CacheApi {
   async increment(
     key: string,
     by: number | bigint = 1,
-    given: IncrementOptions = NO_OPTIONS,
+    given: Omit<IncrementOptions, "lease"> = NO_OPTIONS,
     zero: CacheValue = "0",
   ): Promise<number | bigint> {
     const binaryKey = binaryFromText(key);

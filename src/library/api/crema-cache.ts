@@ -10,8 +10,10 @@ import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
+  type CasOptions,
   checkOptions,
   type GetOptions,
+  INCREMENT_OPTIONS,
   type IncrementOptions,
   type PutOptions,
   readOptions,
@@ -25,7 +27,7 @@ import type { Changes } from "../../streams/changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
 import type { Watches } from "../../streams/changes/watches.ts";
 import type { CacheStats } from "./cache-api.ts";
-import type { CacheValue, Versioned } from "./cache-values.ts";
+import { type CacheValue, checkedStep, type Versioned } from "./cache-values.ts";
 import type { CollectionOptions } from "./collections/collection.ts";
 import { Hash } from "./collections/hash.ts";
 import { List } from "./collections/list.ts";
@@ -41,13 +43,14 @@ import { KeyUpdates, type UpdateOptions, type Updater } from "./key-updates.ts";
 import { LiveMap, type LiveMapOptions } from "./live-map.ts";
 import { Election, type ElectionOptions, type Leader, leaderOf } from "./locks/election.ts";
 import { HeldLease, type LeaseOptions } from "./locks/held-lease.ts";
+import { type LeaderWatchOptions, watchLeader } from "./locks/leader-watch.ts";
 import { Lock, type LockOptions, type TryLockOptions } from "./locks/lock.ts";
 import { Namespace, type NamespaceOptions } from "./namespace.ts";
 import { NearCaches } from "./near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./rate-limit.ts";
 import type { Operation, ResultsOf } from "./transaction-operations.ts";
 import { decodeText } from "./typed-watch.ts";
-import { decodeExactText, decodePacked } from "./value-codec.ts";
+import { decodeExactText, decodePacked, ValueCodec } from "./value-codec.ts";
 import type { StandardSchema } from "./value-schema.ts";
 
 /** What answers the calls. */
@@ -151,13 +154,13 @@ export abstract class CremaCache {
 
   /**
    * Stores `value` if the key has `expectedVersion` (0: the key does not exist), and otherwise returns null. Keeps the
-   * expiry unless `ttlMs` is given.
+   * expiry and the lease unless `ttlMs` or `lease` is given.
    */
   cas(
     key: string,
     expectedVersion: number,
     value: CacheValue,
-    options?: CallOptions & { readonly ttlMs?: number | undefined },
+    options?: CasOptions,
   ): Promise<{ version: number } | null> {
     return this.#source().cache.cas(key, expectedVersion, value, options);
   }
@@ -174,7 +177,17 @@ export abstract class CremaCache {
 
   /** Adds `by` (default 1) to an integer; a missing key counts as 0. Returns the sum, as a bigint beyond 2^53. */
   increment(key: string, by?: number | bigint, options?: IncrementOptions): Promise<number | bigint> {
+    if (options?.lease != null) return this.#incrementLeased(key, by, options);
     return this.#source().cache.increment(key, by, options);
+  }
+
+  async #incrementLeased(
+    key: string,
+    by: number | bigint = 1,
+    given: IncrementOptions = {},
+  ): Promise<number | bigint> {
+    const options = checkOptions(given, INCREMENT_OPTIONS);
+    return await this.#updates.add(key, checkedStep(by), new ValueCodec(this.#source), options, "0");
   }
 
   /**
@@ -404,6 +417,14 @@ export abstract class CremaCache {
     return leaderOf(this.#source(), name, options);
   }
 
+  /**
+   * Yields the leader of the election `name`, or null while it has none: at once, and then after each change, until `signal` aborts. A term
+   * that has ended before the program asks for the next value is skipped.
+   */
+  watchLeader(name: string, options?: LeaderWatchOptions): AsyncGenerator<Leader | null, void> {
+    return watchLeader(this.#source, name, options);
+  }
+
   /** Returns a cluster-wide rate limit. All users must pass the same options. */
   rateLimit(name: string, options: RateLimitOptions): RateLimit {
     return new RateLimit(name, this.#source, options);
@@ -424,6 +445,7 @@ limitArguments(CremaCache.prototype, {
     sortedSet: 2,
     stream: 2,
     elect: 2,
+    watchLeader: 2,
     rateLimit: 2,
   },
   async: {

@@ -21,6 +21,8 @@ import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "./data-source.ts";
+import { decodedOrNull, type OnError, reporterOf } from "./outages.ts";
+import { SizedReads } from "./sized-reads.ts";
 
 /** Options of {@link CremaCache.range}. `timeoutMs` covers the whole call; without it, each request to a shard has the default timeout. */
 export interface KeyRangeOptions extends CallOptions {
@@ -28,10 +30,14 @@ export interface KeyRangeOptions extends CallOptions {
   readonly prefix?: string | undefined;
   /** Begins behind this key, which need not exist. Pass the last key of the previous page, also with `reverse`. */
   readonly after?: string | undefined;
+  /** Ends in front of this key, which need not exist. With `reverse`, only greater keys are returned. */
+  readonly before?: string | undefined;
   /** The most entries to return. Fewer mean that the range has ended. Default: no limit. */
   readonly limit?: number | undefined;
   /** Descending order. Default: false. */
   readonly reverse?: boolean | undefined;
+  /** Receives CREMA_WRONG_TYPE for each value that cannot be decoded or fails the schema. That key is left out. Default: a process warning. */
+  readonly onError?: ((error: CremaError, entry: Omit<KeyRangeEntry<never>, "value">) => void) | undefined;
 }
 
 /** One key of a range. */
@@ -52,6 +58,8 @@ export interface KeyRangePage<Value> {
 const RANGE_OPTIONS = Object.freeze({
   prefix: true,
   after: true,
+  before: true,
+  onError: true,
   limit: true,
   reverse: true,
   ...CALL_OPTIONS,
@@ -77,6 +85,8 @@ export async function readRange<Value>(
   const {
     prefix = "",
     after,
+    before,
+    onError,
     limit: givenLimit = ALL,
     reverse = false,
     ...call
@@ -89,24 +99,29 @@ export async function readRange<Value>(
     after: after === undefined ? null : binaryFromText(hidden + textArgument("after", after)),
     reverse,
   };
+  const end = before === undefined ? null : binaryFromText(hidden + textArgument("before", before));
+  const isWithin = ({ key }: RangeRow): boolean => end === null || (reverse ? key > end : key < end);
+  const report = reporterOf(onError as OnError<Omit<KeyRangeEntry<never>, "value">> | undefined);
   const listing = new Listing(source, call);
   const entries: KeyRangeEntry<Value>[] = [];
   if (limit === 0) return { entries };
-  for await (const rows of listing.inOrder(range, () => limit - entries.length))
+  for await (const page of listing.inOrder(range, () => limit - entries.length)) {
+    const rows = page.filter(isWithin);
     for (let at = 0; at < rows.length;) {
       const batch = rows.slice(at, at + Math.min(READS_AT_ONCE, limit - entries.length));
       at += batch.length;
-      for (const { key, version, value } of await listing.confirm(batch, "entries")) {
-        const text = textOf(key);
-        if (text !== null)
-          entries.push({
-            key: text.slice(hidden.length),
-            value: value === null ? null : decode(text, value),
-            version,
-          });
+      for (const { key: name, version, value } of await listing.confirm(batch, "entries")) {
+        const text = textOf(name);
+        if (text === null) continue;
+        const key = text.slice(hidden.length);
+        const toEntry = () => ({ key, value: value === null ? null : decode(text, value), version });
+        const entry = decodedOrNull(toEntry, report, { key, version });
+        if (entry !== null) entries.push(entry);
       }
       if (entries.length === limit) return { entries };
     }
+    if (rows.length < page.length) break;
+  }
   return { entries };
 }
 
@@ -178,6 +193,7 @@ class Listing implements ShardReads {
   readonly #signal: CallOptions["signal"];
   readonly #requestTimeoutMs: number;
   readonly #endMs: number;
+  readonly #reads = new SizedReads();
 
   constructor(
     source: DataSource,
@@ -255,12 +271,11 @@ class Listing implements ShardReads {
     const unsure = rows.filter(({ version }) => version === UNSURE);
     if (unsure.length === 0) return rows;
     const found = new Map<RangeRow, RangeRow | null>();
-    for (let at = 0; at < unsure.length; at += READS_AT_ONCE)
-      await Promise.all(
-        unsure
-          .slice(at, at + READS_AT_ONCE)
-          .map(async (row) => found.set(row, await this.#rowOf(row.key, content))),
-      );
+    await this.#reads.forEach(unsure, async (row) => {
+      const read = await this.#rowOf(row.key, content);
+      found.set(row, read);
+      return read?.value?.length ?? 0;
+    });
     return rows.flatMap((row) => (row.version === UNSURE ? (found.get(row) ?? []) : row));
   }
 

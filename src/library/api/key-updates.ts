@@ -8,15 +8,20 @@ import { backoffMs } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import { CAS_OPTIONS, type CallOptions, checkOptions } from "../../requests/contracts/call-options.ts";
+import type { Lease } from "../../requests/contracts/lease.ts";
 import { bytesFromBinary } from "../../storage/shard-codec/binary-text.ts";
-import { type CacheValue, checkedTtl, stringValueOf } from "./cache-values.ts";
+import { binaryOf, type CacheValue, checkedTtl, stringValueOf } from "./cache-values.ts";
 import { gaveUp, TIMER_MS_MAX } from "./computed/load-wait.ts";
 import type { DataSource } from "./data-source.ts";
+import { leaseOf } from "./locks/ticket-holder.ts";
+import type { ValueCodec } from "./value-codec.ts";
 
 /** Options of {@link CremaCache.update}. `timeoutMs` covers all attempts. */
 export interface UpdateOptions extends CallOptions {
-  /** Time to live in milliseconds, or 0 for none. Default: an existing key keeps its expiry, and a new key expires as after `put`. */
+  /** Time to live in milliseconds, or 0 for none. Default: an existing key keeps its expiry and its lease, and a new key expires as after `put`. */
   readonly ttlMs?: number | undefined;
+  /** Deletes the key when this lease ends. Excludes `ttlMs`. */
+  readonly lease?: Lease | undefined;
 }
 
 /** Computes the new value of a key from its current one, which is null if the key does not exist. It may be called several times. */
@@ -52,6 +57,7 @@ export class KeyUpdates {
     if (typeof change !== "function") throw new TypeError("change must be a function");
     if (options.ttlMs !== undefined) checkedTtl(options.ttlMs);
     const { key } = target;
+    const lease = leaseOf(options) && { lease: options.lease };
     return await this.repeat(key, options, async (deadline) => {
       const { cache } = this.#source();
       const found = await cache.lookUp(key, "linearizable", deadline.remaining());
@@ -60,7 +66,29 @@ export class KeyUpdates {
       // The bytes are copied, because a codec may reuse its buffer.
       const bytes = bytesFromBinary(stringValueOf(target.encode(value)));
       const ttlMs = options.ttlMs ?? (found === null ? (target.ttlMs ?? cache.defaultTtlMs) : undefined);
-      return (await cache.cas(key, found?.version ?? 0, bytes, { ...deadline.remaining(), ttlMs })) && bytes;
+      const terms = { ...deadline.remaining(), ...(lease ?? { ttlMs }) };
+      return (await cache.cas(key, found?.version ?? 0, bytes, terms)) && bytes;
+    });
+  }
+
+  /** Adds to a counter in the way that the shard cannot: by `codec`, or with a lease. A new counter begins as `zero`, which is binary. */
+  async add(
+    key: string,
+    by: number | bigint,
+    codec: Pick<ValueCodec<unknown>, "add">,
+    options: UpdateOptions,
+    zero: string | null = null,
+  ): Promise<number | bigint> {
+    const lease = leaseOf(options) && { lease: options.lease };
+    return await this.repeat(key, options, async (deadline) => {
+      const { cache } = this.#source();
+      const found = await cache.lookUp(key, "linearizable", deadline.remaining());
+      const { sum, encoded } = codec.add(key, found === null ? zero : binaryOf(found.bytes), by);
+      const terms = {
+        ...deadline.remaining(),
+        ...(lease ?? { ttlMs: found === null ? options.ttlMs : undefined }),
+      };
+      return (await cache.cas(key, found?.version ?? 0, encoded, terms)) && sum;
     });
   }
 

@@ -22,6 +22,7 @@ import { type DataSource, openWatch } from "./data-source.ts";
 import { rowsUnder, textOf } from "./key-ranges.ts";
 import { type Listening, listening } from "./listening.ts";
 import { freezeDeeply } from "./near/frozen-values.ts";
+import { SizedReads } from "./sized-reads.ts";
 import type { Decode } from "./typed-watch.ts";
 
 const OPEN_TIMEOUT_MS = 30_000;
@@ -281,11 +282,13 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
 
   async #readAll(): Promise<ReadonlyMap<string, Update<Value>>> {
     const found = new Map<string, Update<Value>>();
-    const add = async ({ key: binaryKey, version, value }: RangeRow): Promise<void> => {
+    const reads = new SizedReads();
+    const add = async ({ key: binaryKey, version, value }: RangeRow): Promise<number> => {
       const key = textOf(binaryKey);
-      if (key === null) return;
+      if (key === null) return 0;
       const stored = value === null ? await this.#read(key) : { bytes: bytesFromBinary(value), version };
       found.set(key, this.#prepare(key, stored));
+      return stored?.bytes.length ?? 0;
     };
     this.#listedAt.clear();
     const onShard = (shard: ShardId, revision: number): void => void this.#listedAt.set(shard, revision);
@@ -293,7 +296,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
       for (let at = 0; at < rows.length && !this.#isClosed; at += READS_AT_ONCE) {
         // Listed values, and reads under a lease, never yield to the event loop.
         if (at > 0) await nextTurn(this.#deps.source().clock);
-        await Promise.all(rows.slice(at, at + READS_AT_ONCE).map(add));
+        await reads.forEach(rows.slice(at, at + READS_AT_ONCE), add);
       }
       if (this.#isClosed) break;
     }

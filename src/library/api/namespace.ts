@@ -8,6 +8,7 @@ import { nextTurn } from "../../foundation/ports/clock.ts";
 import { limitArguments } from "../../requests/contracts/argument-counts.ts";
 import {
   type CallOptions,
+  type CasOptions,
   checkOptions,
   GET_OPTIONS,
   type GetOptions,
@@ -215,13 +216,13 @@ export class Namespace<Value, Input = Value> {
 
   /**
    * Stores `value` if the key has `expectedVersion` (0: the key does not exist), and otherwise returns null. Keeps the
-   * expiry unless `ttlMs` is given.
+   * expiry and the lease unless `ttlMs` or `lease` is given.
    */
   async cas(
     key: NamespaceKey,
     expectedVersion: number,
     value: Input,
-    options?: CallOptions & { readonly ttlMs?: number | undefined },
+    options?: CasOptions,
   ): Promise<{ version: number } | null> {
     const given = expectedVersion === 0 ? this.#withTtl(options ?? {}) : options;
     return this.#source().cache.cas(this.keyOf(key), expectedVersion, this.#encode(value), given);
@@ -249,17 +250,13 @@ export class Namespace<Value, Input = Value> {
     const at = this.keyOf(key);
     const step = checkedStep(by);
     const { cache } = this.#source();
-    const options = { ttlMs: cache.defaultTtlMs, ...this.#ttl, ...checkOptions(given, INCREMENT_OPTIONS) };
+    const own = checkOptions(given, INCREMENT_OPTIONS);
+    const options = own.lease === undefined ? { ttlMs: cache.defaultTtlMs, ...this.#ttl, ...own } : own;
     if (cache.connecting !== null)
       return cache.connecting.run(options, (timeoutMs) => this.increment(key, by, { ...options, timeoutMs }));
     const zero = this.#codec.zeroForShards;
-    if (zero !== null) return await cache.increment(at, step, options, zero);
-    return await this.#updates.repeat(at, options, async (deadline) => {
-      const found = await cache.lookUp(at, "linearizable", deadline.remaining());
-      const { sum, encoded } = this.#codec.add(at, found && binaryOf(found.bytes), step);
-      const ttlMs = found === null ? options.ttlMs : undefined;
-      return (await cache.cas(at, found?.version ?? 0, encoded, { ...deadline.remaining(), ttlMs })) && sum;
-    });
+    if (zero !== null && own.lease === undefined) return await cache.increment(at, step, options, zero);
+    return await this.#updates.add(at, step, this.#codec, options);
   }
 
   /** Sets the time to live, in milliseconds; 0 deletes the key. Returns whether the key exists. */

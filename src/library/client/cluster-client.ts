@@ -262,6 +262,7 @@ export class ClusterClient {
       new MeteredRequests(new UploadOrder(this.router, clock), this.#reporter, clock),
       settings,
       clock,
+      this.#version,
     );
     const keyspaces = remoteKeyspaces({
       calls: this.#calls,

@@ -25,24 +25,30 @@ export interface GetOptions extends CallOptions {
 export interface PutOptions extends CallOptions {
   /** Time to live in milliseconds, or 0 for none. Default: `defaultTtlMs`. */
   readonly ttlMs?: number | undefined;
-  /** Keeps the key's current expiry. */
+  /** Keeps the key's current expiry and lease. */
   readonly keepTtl?: boolean | undefined;
   /** Writes only if the key does not exist. */
   readonly ifAbsent?: boolean | undefined;
   /** Writes only if the key exists. */
   readonly ifPresent?: boolean | undefined;
-  /** Deletes the key when this lease ends, unless it is written again without it. Excludes `ttlMs` and `keepTtl`. */
+  /** Deletes the key when this lease ends, unless a later write gives it another lifetime. Excludes `ttlMs` and `keepTtl`. */
   readonly lease?: Lease | undefined;
 }
 
+/** Options of {@link CremaCache.cas}. Without `ttlMs` and `lease`, the key keeps its expiry and its lease. */
 export interface CasOptions extends CallOptions {
+  /** Time to live in milliseconds, or 0 for none. */
   readonly ttlMs?: number | undefined;
+  /** Deletes the key when this lease ends. Excludes `ttlMs`. */
+  readonly lease?: Lease | undefined;
 }
 
 /** Options of {@link CremaCache.increment}. */
 export interface IncrementOptions extends CallOptions {
-  /** Time to live of a counter that this call creates, in milliseconds, or 0 for none. An existing counter keeps its expiry. */
+  /** Time to live of a counter that this call creates, in milliseconds, or 0 for none. An existing counter keeps its expiry and its lease. */
   readonly ttlMs?: number | undefined;
+  /** Deletes the counter when this lease ends, whether or not this call creates it. Excludes `ttlMs`. */
+  readonly lease?: Lease | undefined;
 }
 
 /** Options of {@link CremaCache.transaction}. */
@@ -55,8 +61,12 @@ type Known<Options> = Readonly<Record<keyof Options, true>>;
 
 export const CALL_OPTIONS: Known<CallOptions> = Object.freeze({ timeoutMs: true, signal: true });
 export const GET_OPTIONS: Known<GetOptions> = Object.freeze({ allowStale: true, ...CALL_OPTIONS });
-export const CAS_OPTIONS: Known<CasOptions> = Object.freeze({ ttlMs: true, ...CALL_OPTIONS });
-export const INCREMENT_OPTIONS: Known<IncrementOptions> = Object.freeze({ ttlMs: true, ...CALL_OPTIONS });
+export const CAS_OPTIONS: Known<CasOptions> = Object.freeze({ ttlMs: true, lease: true, ...CALL_OPTIONS });
+export const INCREMENT_OPTIONS: Known<IncrementOptions> = Object.freeze({
+  ttlMs: true,
+  lease: true,
+  ...CALL_OPTIONS,
+});
 export const PUT_OPTIONS: Known<PutOptions> = Object.freeze({
   ttlMs: true,
   keepTtl: true,

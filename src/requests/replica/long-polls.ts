@@ -7,7 +7,8 @@ import type { BootNonce } from "../../foundation/base/ids.ts";
 import type { AttemptSink } from "../../requests/contracts/attempt.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { DropWaitsOp } from "../../storage/shard/ops/blocking.ts";
-import type { LockNewsQuery, WaitNewsQuery } from "../../storage/shard/queries/long-polls.ts";
+import type { LongPoll } from "../../storage/shard/queries/long-polls.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
 
 /** How long a question is held. */
 const HELD_MS = 1_000;
@@ -22,7 +23,7 @@ const ARRIVAL_MS = 2_000;
 export type MissedOwner = Pick<DropWaitsOp, "owner" | "mayLive">;
 
 interface Question {
-  readonly query: WaitNewsQuery | LockNewsQuery;
+  readonly query: LongPoll;
   readonly sink: AttemptSink;
   readonly sinceMs: number;
 }
@@ -38,8 +39,8 @@ interface Asker {
 }
 
 export class LongPolls {
-  /** One of each owner at most. */
-  readonly #held = new Map<BootNonce, Question>();
+  /** One of each owner at most. A question without an owner is its own key. */
+  readonly #held = new Map<BootNonce | LongPoll, Question>();
   readonly #askers = new Map<BootNonce, Asker>();
 
   /** Called when a poll is held while no other is, so that a timer will release it. */
@@ -50,11 +51,12 @@ export class LongPolls {
   }
 
   ask(cache: CacheMachine, query: Question["query"], nowMs: number, sink: AttemptSink): void {
-    const { owner } = query;
-    const before = this.#held.get(owner);
+    const key = "owner" in query ? query.owner : query;
+    const before = this.#held.get(key);
     if (this.#held.size === 0) this.onHeld();
-    this.#askers.set(owner, { sink, heardMs: nowMs, expectedMs: Number.POSITIVE_INFINITY });
-    this.#held.set(owner, { query, sink, sinceMs: nowMs });
+    if ("owner" in query)
+      this.#askers.set(query.owner, { sink, heardMs: nowMs, expectedMs: Number.POSITIVE_INFINITY });
+    this.#held.set(key, { query, sink, sinceMs: nowMs });
     before?.sink.answered([], cache.appliedIndex);
     this.look(cache);
   }
@@ -62,7 +64,7 @@ export class LongPolls {
   /** Answers those for whom the last entry brought news. */
   look(cache: CacheMachine): void {
     for (const [owner, { query, sink }] of this.#held) {
-      const news = query.type === "lock-news" ? cache.locks.news(query) : cache.waits.news(query);
+      const news = cache.query(query, null) as readonly Reply[];
       if (news.length === 0) continue;
       this.#held.delete(owner);
       sink.answered(news, cache.appliedIndex);

@@ -28,6 +28,7 @@ const OPS_WHILE_CLOSED: ReadonlySet<LogOp["type"]> = new Set([
   "renew-lock",
   "release-lock",
   "renew-lease",
+  "renew-all",
   "end-lease",
 ] as const);
 

@@ -24,7 +24,7 @@ import type { SweepLocksOp } from "../../storage/shard/locks/lock-ops.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import type { DiscardCopyOp, MergeOp } from "../../storage/shard/merge/merge-ops.ts";
 import type { EvictOp } from "../../storage/shard/ops/evict.ts";
-import type { LockNewsQuery, WaitNewsQuery } from "../../storage/shard/queries/long-polls.ts";
+import { isLongPoll, type LongPoll } from "../../storage/shard/queries/long-polls.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import { markedShortOfMemory } from "../../storage/shard/scripts/short-of-memory.ts";
@@ -247,7 +247,7 @@ export class ShardService {
       else if (this.appliedIndex(shard) < floor)
         group.readAfter(logIndex(floor), { granted, dropped: (why) => sink.dropped(why) });
       else this.#afterCommitted(group, granted);
-    } else if (query.type === "wait-news" || query.type === "lock-news") hold(group, query, sink);
+    } else if (isLongPoll(query)) hold(group, query, sink);
     else {
       const reply = by === "lease" ? this.readNow(shard, query, by) : undefined;
       if (reply === undefined) group.read(new LeaderRead(this, shard, query, sink));
@@ -529,10 +529,10 @@ function hasTokenEra({ raft, machine }: RaftGroup<Reply>): boolean {
 }
 
 /** Has the leader answer when there is news. It needs no majority: news is a hint, and what follows from it goes through the log. */
-function hold(group: RaftGroup<Reply>, query: WaitNewsQuery | LockNewsQuery, sink: AttemptSink): void {
+function hold(group: RaftGroup<Reply>, query: LongPoll, sink: AttemptSink): void {
   const { machine } = group;
   if (group.isReadyLeader && machine instanceof ShardMachine) {
-    const questions = query.type === "lock-news" ? machine.lockQuestions : machine.questions;
+    const questions = query.type === "wait-news" ? machine.questions : machine.lockQuestions;
     questions.ask(machine.cache, query, group.machineClock.nowMs(), sink);
   } else sink.dropped("not-leader");
 }

@@ -29,6 +29,7 @@ const OPS_DURING_HOLD: ReadonlySet<LogOp["type"]> = new Set([
   "renew-lock",
   "release-lock",
   "renew-lease",
+  "renew-all",
   "end-lease",
   "load-script",
   "publish",

@@ -17,6 +17,7 @@ import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts
 import type { Channel } from "../../network/transport/channel.ts";
 import { FRAME_REQUESTS, FRAME_RESPONSES } from "../../network/transport/format/frame-types.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
+import { isLongPoll } from "../../storage/shard/queries/long-polls.ts";
 import { type Reply, replyBytes } from "../../storage/shard/reply.ts";
 import { decodeReply, encodeReply } from "../../storage/shard/reply-codec.ts";
 import { readLayoutVersion } from "../../storage/shard/split/split-state.ts";
@@ -220,8 +221,7 @@ export class Forwarding {
     const payload = reader.raw(reader.remaining);
     const answer = new RemoteAnswer(origin, number);
     const query = kind === "write" || isFenced ? null : decodeQuery(payload);
-    const isLongPoll = query?.type === "wait-news" || query?.type === "lock-news";
-    if (context !== null || (this.#beginsTraces(channel) && !isLongPoll))
+    if (context !== null || (this.#beginsTraces(channel) && !isLongPoll(query)))
       answer.span = this.tracer?.served(kind, shard, context ?? "") ?? null;
     if (isFenced) {
       answer.dropped("out-of-order");

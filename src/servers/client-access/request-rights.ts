@@ -88,6 +88,8 @@ export const USER_OPS: Rules<LogOp> = {
   "renew-lock": ownState,
   "release-lock": ownState,
   "renew-lease": (user) => needsCommand(user, "set"),
+  "renew-all": (user, { renewals }) =>
+    renewals.every(({ isLock }) => isLock) ? null : needsCommand(user, "set"),
   "end-lease": ownState,
 };
 
@@ -109,6 +111,7 @@ export const USER_QUERIES: Rules<Query> = {
   stats: (user) => needsCommand(user, "dbsize"),
   "wait-news": ownState,
   "lock-news": ownState,
+  "holder-news": (user, { name }) => denialOfLock(user, name, "read"),
   "lock-holder": (user, { name }) => denialOfLock(user, name, "read"),
 };
 

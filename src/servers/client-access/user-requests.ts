@@ -127,7 +127,7 @@ export class UserRequests implements RequestTarget {
   #checkWrite(shard: ShardId, { session, command }: SessionOp): Interception | null {
     const denial = denialOfOp(this.#login.user, command) ?? this.#denialOfNames(shard, command);
     if (denial !== null) return this.#deny(shard, denial);
-    if (command.type === "open-session") return null;
+    if (command.type === "open-session" || command.type === "renew-all") return null;
     // A session of another client looks like an expired one. After a forced recovery it may be one whose id was given out again.
     if (!this.#ownsHere(shard, session)) return this.#replyAsLeader(shard, FAULTS["session-expired"]);
     switch (command.type) {
@@ -158,6 +158,8 @@ export class UserRequests implements RequestTarget {
         return command.node === node && command.boot === boot ? null : FOREIGN;
       case "renew-lock":
         return this.#denialOfTicket(shard, command.id);
+      case "renew-all":
+        return command.renewals.map(({ id }) => this.#denialOfTicket(shard, id)).find(Boolean) ?? null;
       case "prepare":
       case "end":
         return this.#denialOfShards([command.id.shard]);

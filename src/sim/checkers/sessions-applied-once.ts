@@ -32,6 +32,7 @@ const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   "take-digest",
   "sweep-locks",
   "sweep-leases",
+  "renew-all",
   "begin-token-era",
   "split",
   "begin-copy",

@@ -12,6 +12,7 @@ export function applyLogOp<Some extends { readonly type: string }>(
   const price = spec.price?.(shard, op) ?? 0;
   const refused = price === 0 ? null : shard.entryMeter.charge(price);
   if (refused !== null) return refused;
+  shard.locks.leases.beginOperation();
   const reply = spec.apply(shard, op, index);
   shard.observers.applied(op, reply);
   shard.removeDroppedGuards();

@@ -478,6 +478,12 @@ export class CacheMachine {
     return this.#shard.keyspace.accountedBytes(ENGINE_COSTS) + this.#shard.locks.leases.bytes;
   }
 
+  /** The part of the shard that eviction spares. */
+  get unevictable(): Growth {
+    const [tags, leases] = [this.computed.pinned(ENGINE_COSTS), this.locks.leases.pinned()];
+    return { bytes: tags.bytes + leases.bytes, entries: tags.entries + leases.entries };
+  }
+
   /** Bytes as a log entry of `clusterVersion` counts them. */
   accountedBytesAt(clusterVersion: number): number {
     return this.#shard.keyspace.accountedBytes(costsAt(clusterVersion));

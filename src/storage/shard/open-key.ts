@@ -37,10 +37,11 @@ export class OpenKey {
       const record = shard.keyspace.byBytes;
       this.exists = selectRecord(record, op);
       if (this.exists) this.#formerExpiryMs = record.expiresAtMs;
-      // A hash may have ended with its last field.
+      // A hash may have ended with its last field, and a lease knows its keys by their names.
       if (
         !this.exists ||
-        Math.min(this.#formerExpiryMs, shard.keyspace.fieldExpiries.nextMs) > shard.machineTimeMs
+        (Math.min(this.#formerExpiryMs, shard.keyspace.fieldExpiries.nextMs) > shard.machineTimeMs &&
+          !shard.locks.leases.mayHave(record))
       ) {
         if (this.exists) shard.touch(record);
         this.#encoded = op;

@@ -326,13 +326,16 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     return this.keyspace.insert(key, value, revision, revision, this.heatOfNewKey(key));
   }
 
-  /** Overwrites a present key; its expiry stays. */
+  /** Overwrites a present key; its expiry and its lease stay. */
   replace(key: string, entry: Entry, value: StoredValue, event?: string, isLocal = false): void {
     if (!isLocal) this.rebase(value);
     this.observers.beforeChange(this.keyspace, key, entry);
     // Watchers of strings must learn that this one is gone.
     if (!isString(value) && entry.isString) this.#record("delete", key, null, UNTOLD);
-    this.keyspace.replace(key, entry, value, this.#recordValue(key, value, event));
+    const lease = this.locks.leases.beforeChange(key, entry);
+    const revision = this.#recordValue(key, value, event);
+    this.keyspace.replace(key, entry, value, revision);
+    if (lease !== undefined) this.locks.leases.keep(lease, key, revision);
   }
 
   /** Milliseconds since 1970 at machine time 0. A copy of a shard has no clock marks, and counts machine time since 1970. */
@@ -374,10 +377,12 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   /** The value of a present key was changed in place. It took `bytesBefore`. */
   changed(key: string, entry: Entry, bytesBefore: number, event: string): void {
+    const lease = this.locks.leases.beforeChange(key, entry);
     const revision = entry.isString
       ? this.#recordValue(key, entry.value, event)
       : this.#record("update", key, null, event);
     this.keyspace.changed(key, entry, bytesBefore, revision);
+    if (lease !== undefined) this.locks.leases.keep(lease, key, revision);
   }
 
   /** Reports a keyspace event that has no revision. */
@@ -397,6 +402,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
    */
   setExpiry(key: string, entry: Entry, expiresAtMs: number, momentMs = this.momentAt(expiresAtMs)): void {
     this.observers.beforeChange(this.keyspace, key, entry);
+    this.locks.leases.beforeExpiry(key, entry);
     const { keyspace } = this;
     if (keyspace.expiryOf(entry) !== expiresAtMs || keyspace.momentOf(entry) !== momentMs)
       this.observers.expiryChanged(key);
@@ -473,6 +479,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   /** Removes every key of every database, in O(1): running snapshots keep the old keyspace. */
   clear(): void {
     this.observers.beforeClear(null);
+    this.locks.leases.beforeClear();
     this.lastChanges.replacedAll(this.#record("clear", "", null));
     this.keyspace = this.keyspace.createEmpty();
   }
@@ -481,6 +488,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   clearDatabase(database: number): void {
     const { keyspace } = this;
     this.observers.beforeClear(database);
+    this.locks.leases.beforeClear();
     this.lastChanges.replacedAll(this.#record("clear", nameIn(database, ""), null));
     if (keyspace.sizeOf(database) === keyspace.size) {
       this.keyspace = keyspace.createEmpty();
@@ -524,6 +532,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   #remove(key: string, entry: Entry, type: "delete" | "expire" | "evict", event?: string): void {
     this.observers.beforeChange(this.keyspace, key, entry);
+    this.locks.leases.beforeChange(key, entry);
     this.lastChanges.removed(key, this.#record(type, key, null, event));
     if (!this.observers.detach(this.keyspace, key, entry)) this.keyspace.remove(key, entry);
   }

@@ -115,6 +115,7 @@ export interface ByteKeyspace {
   prefetch(hashes: Int32Array, count: number): void;
   /** Returns whether the key exists. */
   select(hash: number, key: DataView, start: number, length: number): boolean;
+  readonly version: number;
   readonly expiresAtMs: number;
   heat: number;
   /** Returns false if the value is a collection or a paged string. */

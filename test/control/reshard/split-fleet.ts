@@ -5,13 +5,16 @@ import { VirtualCluster } from "../../support/virtual-cluster.ts";
 export const KEYS = Array.from({ length: 200 }, (_, at) => `key-${at}`);
 
 /** A fleet in virtual time with {@link KEYS}, each with its name as its value. */
-export async function fleet(seed, { machines = 3, options = {}, durable = false, host = {} } = {}) {
+export async function fleet(seed, { machines = 3, options = {}, durable = false, host = {}, speaks } = {}) {
   const cluster = new VirtualCluster(seed);
   const given = { shards: 2, deadGraceMs: 60_000, ...options };
   const start = (machine) =>
     durable
       ? cluster.startDurable(machine, machine === 1 ? [] : [1], given, { host })
-      : cluster.start(machine, machine === 1 ? [] : [1], given, { store: new VolatileLogStore() });
+      : cluster.start(machine, machine === 1 ? [] : [1], given, {
+          store: new VolatileLogStore(),
+          ...(speaks && { speaks }),
+        });
   for (let machine = 1; machine <= machines; machine++) {
     await start(machine);
     expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);

@@ -178,3 +178,23 @@ describe("the memory of the index", () => {
     expect([151, 200, 212].map(hasIndexAt)).toEqual([true, true, false]);
   });
 });
+
+test("a range ends in front of `before`, in its direction", async () => {
+  const { crema, settle } = await open();
+  const jobs = crema.namespace("job");
+  await settle(jobs.setMany(numbered(30)));
+  expect(keysOf(await settle(jobs.range({ after: "00002", before: "00005" })))).toEqual(["00003", "00004"]);
+  expect(keysOf(await settle(jobs.range({ before: "00027x", reverse: true })))).toEqual(["00029", "00028"]);
+  expect(keysOf(await settle(jobs.range({ after: "00005", before: "00002" })))).toEqual([]);
+  await expect(jobs.range({ before: 5 })).rejects.toThrow(TypeError);
+});
+
+test("a value that cannot be decoded is reported with its key, and its page is still full", async () => {
+  const { crema, settle } = await open();
+  const jobs = crema.namespace("job", { codec: "json" });
+  await settle(jobs.setMany(numbered(5)));
+  const { version } = await settle(crema.put("job:00001", "{oops"));
+  const onError = vi.fn();
+  expect(keysOf(await settle(jobs.range({ limit: 3, onError })))).toEqual(["00000", "00002", "00003"]);
+  expect(onError.mock.calls).toMatchObject([[{ code: "CREMA_WRONG_TYPE" }, { key: "00001", version }]]);
+});

@@ -94,6 +94,7 @@ const CALLS = {
       trySemaphore: ["set", (client) => released(client.trySemaphore("app:s", 2))],
       elect: ["set", (client) => elected(client.elect("app:e"))],
       leader: ["get", "app:e"],
+      watchLeader: ["get", "app:e"],
       lease: [
         "set",
         async (client) => {

@@ -418,6 +418,11 @@ test("fuzz: damaged requests neither read nor change what belongs to another use
     }),
     () => ({ type: pick(["renew-lock", "release-lock", "end-lease"]), ...ticket() }),
     () => ({ type: "renew-lease", ...ticket(), ttlMs: 100, opens: true }),
+    () => {
+      const { owner, id } = ticket();
+      const renewals = [{ id, ttlMs: 100, opens: true, isLock: pick([false, true]) }];
+      return { type: "renew-all", owner, layoutVersion: 0, renewals };
+    },
     () => ({ type: "clear-database", database: 0 }),
   ];
   const queries = [

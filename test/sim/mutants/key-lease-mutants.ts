@@ -14,14 +14,14 @@ export const KEY_LEASE_MUTANTS: readonly Mutant[] = Object.freeze([
     "The end of a lease deletes a key that was written again without it.",
     {
       file: TABLE,
-      find: "entry?.version === Number.parseInt(attachment, 10) ? entry : undefined",
-      replace: "entry",
+      find: "entry?.version === version ? entry : undefined",
+      replace: "version > 0 ? entry : undefined",
     },
   ),
   mutant("lease-is-renewed-on-one-shard", "A round of renewals reaches only the first shard of a lease.", {
     file: "src/library/api/locks/lease-shards.ts",
-    find: "const shards = [...this.#current().keys()];",
-    replace: "const shards = [...this.#current().keys()].slice(0, 1);",
+    find: "const shards = [...known.keys()];",
+    replace: "const shards = [...known.keys()].slice(0, 1);",
   }),
   mutant(
     "lease-ignores-a-split",

@@ -215,7 +215,7 @@ export function createRequestLayer({
     meter.recorder("embedded", OWN_PROGRAM),
     clock,
   );
-  const cache = new CacheApi(requests, node.options, clock);
+  const cache = new CacheApi(requests, node.options, clock, node.version);
   const services = ports.services ?? new ServiceRegistry(clock);
   return {
     forwarding,

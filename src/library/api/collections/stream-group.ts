@@ -6,11 +6,11 @@ import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { afterWrites } from "../../../foundation/base/partial-writes.ts";
 import { checkOptions } from "../../../requests/contracts/call-options.ts";
+import { decodedOrNull, Outages } from "../outages.ts";
 import { type Collection, listOf } from "./collection.ts";
 import type { Reply } from "./collection-commands.ts";
 import { HeldEntries } from "./held-entries.ts";
-import { entriesFrom, idOf, type StreamEntry } from "./stream-entry.ts";
-import { StreamFailures } from "./stream-failures.ts";
+import { entriesFrom, entryOf, idOf, type StreamEntry } from "./stream-entry.ts";
 
 /** Options of {@link Stream.group}. */
 export interface GroupOptions {
@@ -86,7 +86,7 @@ export class StreamGroup<Fields extends object> {
   readonly #consumer: string;
   readonly #options: GroupOptions;
   readonly #count: string;
-  readonly #failures: StreamFailures<Omit<GroupEntry<object>, "fields">>;
+  readonly #failures: Outages<Omit<GroupEntry<object>, "fields">>;
 
   constructor(at: Collection<unknown>, name: string, consumer: string, given: GroupOptions = {}) {
     const options = checkOptions(given, OPTIONS);
@@ -100,7 +100,7 @@ export class StreamGroup<Fields extends object> {
     this.#consumer = consumer;
     this.#options = options;
     this.#count = String(prefetch);
-    this.#failures = new StreamFailures(at, options.signal, options.onError);
+    this.#failures = new Outages(at.source, options.signal, options.onError);
   }
 
   /**
@@ -150,7 +150,7 @@ export class StreamGroup<Fields extends object> {
             deliveries,
             acknowledge: () => this.#acknowledge(id).finally(() => held.release(id)),
           };
-          const entry = failures.decoded<Fields>(reply, delivery);
+          const entry = decodedOrNull(() => entryOf<Fields>(this.#at, reply), failures.report, delivery);
           if (entry !== null) yield { ...entry, ...delivery };
           held.release(id);
         }

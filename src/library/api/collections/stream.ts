@@ -9,9 +9,9 @@ import type { CremaError } from "../../../foundation/base/errors.ts";
 import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { type CallOptions, checkOptions, readOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
+import { decodedOrNull, Outages } from "../outages.ts";
 import { Collection, type CollectionOptions, listOf, textOf } from "./collection.ts";
 import { entriesFrom, entryOf, idOf, type StreamEntry } from "./stream-entry.ts";
-import { StreamFailures } from "./stream-failures.ts";
 import { type GroupOptions, StreamGroup } from "./stream-group.ts";
 
 /** Options of {@link Stream.add}. */
@@ -76,7 +76,7 @@ export class Stream<Fields extends object> {
   /** Yields entries and waits for new ones, until `signal` aborts. */
   async *read(options: ReadOptions = {}): AsyncGenerator<StreamEntry<Fields>, void> {
     const { after, signal, onError } = checkOptions(options, { after: true, onError: true, signal: true });
-    const failures = new StreamFailures(this.#at, signal, onError);
+    const failures = new Outages(this.#at.source, signal, onError);
     let last =
       after ??
       (await failures.outlast(
@@ -90,7 +90,7 @@ export class Stream<Fields extends object> {
         () => [],
       )) {
         last = idOf(reply);
-        const entry = failures.decoded<Fields>(reply, { id: last });
+        const entry = decodedOrNull(() => entryOf<Fields>(this.#at, reply), failures.report, { id: last });
         if (entry !== null) yield entry;
       }
     }

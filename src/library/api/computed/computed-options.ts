@@ -3,7 +3,9 @@ import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
 import { TAG_INDEX_PREFIX, TAG_RECORD_PREFIX } from "../../../foundation/base/computed-keys.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { checkOptions } from "../../../requests/contracts/call-options.ts";
+import type { Lease } from "../../../requests/contracts/lease.ts";
 import type { Consistency } from "../../../storage/shard/shard-api.ts";
+import { type LeaseHolder, leaseOf } from "../locks/ticket-holder.ts";
 import { LOAD_OPTIONS, type LoadTerms, loadTermsOf, TIMER_MS_MAX } from "./load-wait.ts";
 
 /** The argument of a loader. */
@@ -43,6 +45,8 @@ export type LoadMany<Value, Stale = unknown> = (
 export interface GetOrSetOptions {
   /** How long the value is fresh, in milliseconds, > 0. Default: no expiry. */
   readonly ttlMs?: number | undefined;
+  /** Deletes a value that this call stores when the lease ends. After that end, the result is returned but not stored. Excludes `ttlMs`. */
+  readonly lease?: Lease | undefined;
   /**
    * How long after `ttlMs` the stale value is still returned while it is refreshed, in milliseconds. Requires `ttlMs`.
    * Default 0.
@@ -79,6 +83,7 @@ export interface GetOrSetOptions {
 /** How one value is kept. */
 export interface Terms extends LoadTerms {
   readonly ttlMs: number | undefined;
+  readonly lease: LeaseHolder | null;
   readonly staleMs: number;
   readonly earlyMs: number;
   readonly jitter: number;
@@ -92,6 +97,7 @@ export interface Terms extends LoadTerms {
 
 const OPTIONS: Readonly<Record<keyof GetOrSetOptions, true>> = Object.freeze({
   ttlMs: true,
+  lease: true,
   staleMs: true,
   earlyMs: true,
   jitter: true,
@@ -124,6 +130,7 @@ export function termsOf(given: GetOrSetOptions): Terms {
     throw new TypeError(`consistency must be 'linearizable' or 'local', got '${consistency}'`);
   return {
     ttlMs,
+    lease: leaseOf(options),
     staleMs,
     earlyMs,
     jitter,

@@ -190,6 +190,6 @@ export class LoadFlight<Value> {
     if ("value" in content) return nullTtlMs === 0 ? guard.storeNothing() : guard.storeMiss(nullTtlMs);
     const ttlMs = chosenMs ?? terms.ttlMs;
     const share = 1 - (jitter * requests.source.router.randomU32()) / 2 ** 32;
-    return guard.storeValue(content.stored, ttlMs && Math.max(1, ttlMs * share) + staleMs);
+    return guard.storeValue(content.stored, ttlMs && Math.max(1, ttlMs * share) + staleMs, terms.lease);
   }
 }

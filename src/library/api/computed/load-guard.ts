@@ -6,9 +6,12 @@
 import { guardKeyOf, LOADING, MISSING } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { StringValue } from "../../../storage/store/value-table.ts";
 import { putCommand } from "../cache-values.ts";
+import { runGuarded } from "../locks/guarded-transaction.ts";
+import type { LeaseHolder } from "../locks/ticket-holder.ts";
 import {
   type LoadRequests,
   type Located,
@@ -75,10 +78,20 @@ export class LoadGuard {
   }
 
   /** Stores `value`, by default with the TTL of the node or client. All `store…` methods return false if the guard was lost. */
-  storeValue(value: StringValue, ttlMs: number | undefined): Promise<boolean> {
-    const { value: at } = this.#keys;
-    const put = { ...putCommand(at.key, "", {}, ttlMs ?? this.#requests.source.cache.defaultTtlMs), value };
-    return this.#commit([stepAt(at, put), this.#deletion(this.#keys.guard)]);
+  async storeValue(
+    value: StringValue,
+    ttlMs: number | undefined,
+    lease: LeaseHolder | null,
+  ): Promise<boolean> {
+    const { value: at, guard } = this.#keys;
+    const { cache } = this.#requests.source;
+    const put = { ...putCommand(at.key, "", {}, ttlMs ?? (lease === null ? cache.defaultTtlMs : 0)), value };
+    if (lease === null) return await this.#commit([stepAt(at, put), this.#deletion(guard)]);
+    const steps = [stepAt(at, { ...put, lease: lease.ticket }), this.#deletion(guard)];
+    const send = async (): Promise<Reply> =>
+      (await this.#commit(steps, [{ at, version: 0, ticket: lease.ticket }])) ? [] : null;
+    const leftMs = (): number => cache.requestTimeoutMs;
+    return (await runGuarded({ cache, guards: [[lease, at.key]], leftMs, send })) !== null;
   }
 
   /** Removes a stale value, and turns the guard into a remembered miss. */
@@ -107,8 +120,11 @@ export class LoadGuard {
     return stepAt(at, { type: "delete", keys: [at.key] });
   }
 
-  async #commit(steps: readonly LocatedStep[]): Promise<boolean> {
-    if ((await this.#requests.transact(steps, [this.#condition])) === null) return false;
+  async #commit(
+    steps: readonly LocatedStep[],
+    conditions: readonly LocatedCondition[] = [],
+  ): Promise<boolean> {
+    if ((await this.#requests.transact(steps, [this.#condition, ...conditions])) === null) return false;
     this.#isHeld = false;
     for (const listener of this.#requests.source.cache.writeListeners) listener(this.#keys.value.key);
     return true;

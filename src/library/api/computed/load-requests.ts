@@ -31,9 +31,8 @@ export interface LocatedStep {
 }
 
 /** A condition of a transaction whose shard has not been looked up yet. */
-export interface LocatedCondition {
+export interface LocatedCondition extends Pick<TransactionCondition, "version" | "ticket"> {
   readonly at: Located;
-  readonly version: number;
 }
 
 class KeyLocation implements Located {
@@ -179,6 +178,6 @@ export function routedStep({ at, command }: LocatedStep): TransactionStep {
   return { shard: at.shard, command, query: null };
 }
 
-function routedCondition({ at, version }: LocatedCondition): TransactionCondition {
-  return { shard: at.shard, key: at.key, version };
+function routedCondition({ at, ...condition }: LocatedCondition): TransactionCondition {
+  return { shard: at.shard, key: at.key, ...condition };
 }

@@ -198,7 +198,7 @@ export async function leaderOf(
 ): Promise<Leader | null> {
   const { cache } = source;
   const options = checkOptions(given, CALL_OPTIONS);
-  const query = { type: "lock-holder", name: binaryFromText(termsOfElection(name).tableName) } as const;
+  const query = { type: "lock-holder", name: tableNameOf(name) } as const;
   if (cache.connecting !== null)
     return cache.connecting.run(options, (timeoutMs) => leaderOf(source, name, { ...options, timeoutMs }));
   const shard = cache.shardOf(query.name);
@@ -210,6 +210,11 @@ export async function leaderOf(
   if (reply === null) return null;
   const [token, value] = reply as readonly [number, string | null];
   return { value: value === null ? null : textFromBinary(value), token };
+}
+
+/** Returns the binary name of an election in the lock table. */
+export function tableNameOf(name: string): string {
+  return binaryFromText(termsOfElection(name).tableName);
 }
 
 function termsOfElection(name: string): ReturnType<typeof termsOf> {

@@ -1,4 +1,5 @@
 /** Sends a transaction whose conditions include leases and locks. The shards check them, because the holder may be paused at any moment. */
+import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
 import { IGNORE_KEYS } from "../../../storage/shard/execution/command-table.ts";
@@ -21,6 +22,21 @@ export interface GuardedTransaction {
 
 /** Resolves with the replies of the steps, or with null if a condition does not hold. The first attempt leaves synchronously. */
 export async function runGuarded(transaction: GuardedTransaction): Promise<Reply> {
+  const { cache, guards } = transaction;
+  if (!guards.every(([holder]) => holder.isHeldBy(cache))) return null;
+  for (const [holder, key] of guards) if (holder instanceof LeaseHolder) holder.beginWrite(key);
+  let hasEnded = true;
+  try {
+    return await attemptTwice(transaction);
+  } catch (error) {
+    hasEnded = !(error instanceof CremaError && error.ambiguous);
+    throw error;
+  } finally {
+    for (const [holder, key] of guards) if (hasEnded && holder instanceof LeaseHolder) holder.endWrite(key);
+  }
+}
+
+async function attemptTwice(transaction: GuardedTransaction): Promise<Reply> {
   const { cache, guards, leftMs } = transaction;
   const reply = await attempt(transaction);
   if (reply !== null) return reply;

@@ -66,7 +66,7 @@ export class HeldLease extends LeaseHolder implements Lease, Renewable {
       sentMs = clock.nowMs();
       await promisedReply(
         (sink) =>
-          void shards.renewAll(options.timeoutMs).then(
+          void shards.open(options.timeoutMs).then(
             () => sink.reply(null),
             (error) => sink.fail(error),
           ),
@@ -119,6 +119,16 @@ export class HeldLease extends LeaseHolder implements Lease, Renewable {
     const isHeld = (await Promise.all([this.#shards.renewAll(), ...locks])).every(Boolean) && this.isHeld;
     if (isHeld) this.#shardsUntilMs = Math.max(this.#shardsUntilMs, sentMs + this.ttlMs * CERTAIN_SHARE);
     return isHeld;
+  }
+
+  beginWrite(key: string): void {
+    this.#shards.countWrite(key, 1);
+  }
+
+  endWrite(key: string): void {
+    this.#shards.countWrite(key, -1);
+    // A new placement rule may have led the write to a shard that still knows the lease, but is no longer renewed.
+    if (this.isHeld) this.prepare(this.#source.router.shardOf(key));
   }
 
   prepare(shard: ShardId): void {

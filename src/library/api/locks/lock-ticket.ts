@@ -15,7 +15,7 @@ import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-wait.ts";
-import { CERTAIN_SHARE } from "./renewal.ts";
+import { CERTAIN_SHARE, sendRenewal } from "./renewal.ts";
 
 /** A grant with less than this share of its lease left is renewed before the caller gets it. */
 const USABLE_SHARE = 2 / 3;
@@ -42,6 +42,8 @@ export class LockTicket implements Grant, TicketListener {
   #channel: LockGrantPoller;
   readonly #id: number;
   #place = 0;
+  /** Until the ticket is held, a renewal claims an offer, and must keep its order with the requests for the lock. */
+  #isHeld = false;
   /** The latest `acquire-lock`. */
   #requested: Promise<unknown> = Promise.resolve();
   /** An `acquire-lock` has failed that the shard may still apply. */
@@ -70,7 +72,8 @@ export class LockTicket implements Grant, TicketListener {
     if (wait.reason !== null) throw wait.reason;
     this.#channel.add(this.#id, this);
     try {
-      if (await this.#acquire(wait)) return this;
+      this.#isHeld = await this.#acquire(wait);
+      if (this.#isHeld) return this;
       this.#channel.delete(this.#id);
       return null;
     } catch (error) {
@@ -81,7 +84,10 @@ export class LockTicket implements Grant, TicketListener {
 
   async renew(): Promise<boolean> {
     const sentMs = this.#source.clock.nowMs();
-    const token = await this.#send({ type: "renew-lock", owner: this.#channel.owner, id: this.#id });
+    const sendInLane = (): Promise<Reply> => this.#send({ type: "renew-lock", ...this.ticket });
+    const renewal = { id: this.#id, ttlMs: this.#ttlMs, opens: false, isLock: true };
+    const shard = this.#source.router.shardOf(this.#name);
+    const token = await (this.#isHeld ? sendRenewal(this.#source, shard, renewal, sendInLane) : sendInLane());
     if (token === 0) return false;
     this.token = token as number;
     this.untilMs = sentMs + this.#ttlMs * CERTAIN_SHARE;

@@ -1,14 +1,21 @@
 /** Renews a lease until its holder ends it, and reports its loss by a local timer: before anybody else can hold it, whatever the network does. */
 import { RETRY_MS } from "../../../foundation/base/backoff.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import type { SharedRenewal } from "../../../storage/shard/locks/lease-ops.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
 import { checkedTtl } from "../cache-values.ts";
+import type { DataSource } from "../data-source.ts";
 
 /** Clock rates differ, so a holder relies on only this share of a time to live. */
 export const CERTAIN_SHARE = 0.99;
 const TTL_MS_MIN = 100;
 /** Renewals within one time to live. */
 const RENEWALS = 3;
+/** Renewals are due at multiples of this share of their time to live, so that those of one process share their requests. */
+const BEAT_SHARE = 0.32;
 /** The loss is reported this much before the lease ends, because timers are late on a busy machine. */
 const NOTICE_SHARE = 0.1;
 const NOTICE_MS_MAX = 500;
@@ -56,7 +63,8 @@ export class Renewal {
     const noticeMs = Math.min(NOTICE_MS_MAX, this.#ttlMs * NOTICE_SHARE);
     this.#deadline?.cancel();
     this.#deadline = this.#clock.setTimer(leftMs - noticeMs, () => this.#lose());
-    this.#renewIn(leftMs - this.#ttlMs * (1 - 1 / RENEWALS));
+    const dueMs = this.#lease.untilMs - this.#ttlMs * (1 - 1 / RENEWALS);
+    this.#renewIn(dueMs - (dueMs % (this.#ttlMs * BEAT_SHARE)) - this.#clock.nowMs());
   }
 
   #renewIn(delayMs: number): void {
@@ -84,6 +92,17 @@ export class Renewal {
     this.end();
     this.#onLost();
   }
+}
+
+/** Sends a renewal ahead of the other writes of the process. `sendInLane` sends it behind them, which every cluster version allows. */
+export function sendRenewal(
+  { cache, router }: DataSource,
+  shard: ShardId,
+  renewal: SharedRenewal,
+  sendInLane: () => Promise<Reply>,
+): Promise<Reply> {
+  if (!cache.version.allows(SINCE.sharedRenewals)) return sendInLane();
+  return router.locks.renewals.renew(shard, renewal, sendInLane);
 }
 
 /** Throws `RangeError`. */

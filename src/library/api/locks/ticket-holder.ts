@@ -27,6 +27,12 @@ export abstract class TicketHolder {
 
 /** A lease, which has to be opened on the shard of each of its keys. */
 export abstract class LeaseHolder extends TicketHolder {
+  /** Called before the first attempt to write `key` with the lease. */
+  abstract beginWrite(key: string): void;
+
+  /** Called when that write can no longer take effect. */
+  abstract endWrite(key: string): void;
+
   /** Called just before a write with the lease is sent to `shard`. */
   abstract prepare(shard: ShardId): void;
 

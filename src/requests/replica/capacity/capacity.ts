@@ -556,10 +556,10 @@ export class Capacity {
       yield* early;
       return;
     }
-    // Tag records cannot be evicted, so the shards share what these leave of the limit.
+    // Tag records and leased keys cannot be evicted, so the shards share what these leave of the limit.
     const all = [...held.all()].map(([shard, size]) => {
       const cache = this.#node.shards.machine(shard)?.cache;
-      const pinned = cache?.computed.pinned(cache.costs) ?? { bytes: 0, entries: 0 };
+      const pinned = cache?.unevictable ?? { bytes: 0, entries: 0 };
       return { shard, size, pinned };
     });
     const level = (unit: keyof Holding): number => {

@@ -8,7 +8,9 @@ import { CremaError } from "../../../foundation/base/errors.ts";
 import type { BootNonce, ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
+import { LeaderAttempts } from "./leader-attempts.ts";
 import { LockGrantPoller, type LockGrantPollerDeps } from "./lock-grant-poller.ts";
+import { SharedRenewals } from "./shared-renewals.ts";
 
 /** How long closing waits for releases. Locks that remain expire. */
 const RELEASE_ALL_MS = 1_000;
@@ -28,6 +30,8 @@ export interface LockUse {
 export class ProcessLocks {
   /** Set when a node closes to continue under a new id. Resolves when the new node runs, or will not. */
   succession: Promise<void> | null = null;
+  readonly attempts: LeaderAttempts;
+  readonly renewals: SharedRenewals;
   readonly #node: LockGrantPollerDeps;
   readonly #writes: ShardWrites;
   readonly #clock: Clock;
@@ -43,6 +47,15 @@ export class ProcessLocks {
     this.#node = node;
     this.#writes = writes;
     this.#clock = clock;
+    this.attempts = new LeaderAttempts(node, clock);
+    this.renewals = new SharedRenewals({
+      owner: node.boot,
+      clock,
+      attempts: this.attempts,
+      layoutVersion: () => (writes.shardMap.hasChanged ? writes.shardMap.version : 0),
+      pause: (delayMs) => this.pause(delayMs),
+      isClosed: () => this.#isClosed,
+    });
   }
 
   /** The owner of this process's tickets and leases. */
@@ -137,6 +150,7 @@ export class ProcessLocks {
 
   #close(): Promise<unknown> {
     this.#isClosed = true;
+    this.attempts.close();
     for (const end of this.#pauses) end();
     return this.#endAll(closedError(), true);
   }

@@ -31,6 +31,8 @@ export interface KeyCopy {
   readonly value: StoredValue | null;
   /** The size of the value if it was not copied, otherwise 0. `value` is then an empty value of the same type. */
   readonly omittedBytes: number;
+  /** Set if the key ends with a lease. */
+  readonly isLeased?: true;
 }
 
 const ABSENT: KeyCopy = Object.freeze({
@@ -64,20 +66,24 @@ export function copyOfKey(shard: ShardState, key: string, nowMs: number | null):
     copiedAtMs: shard.epochMs + Math.floor(askedAtMs(shard, nowMs)),
     value,
     omittedBytes: 0,
+    ...(shard.locks.leases.has(key, version) && { isLeased: true }),
   };
 }
 
 const STRING = 0;
+/** Follows the content of a packed copy. */
+const LEASED = 1;
 
 /** Encodes a copy as a reply. Omits a collection of more than `bytesMax`, and a string of more than `stringBytesMax`. */
 export function packCopy(copy: KeyCopy, bytesMax: number, stringBytesMax: number): Reply {
   const { value } = copy;
   if (value === null) return [];
   const state = [copy.version, copy.expiresAtMs, copy.remainingMs, copy.momentMs, copy.copiedAtMs];
+  const lease = copy.isLeased ? [LEASED] : [];
   if (isString(value))
     return value.length > stringBytesMax
-      ? [...state, pagedStringKind.tags[0], value.length]
-      : [...state, STRING, value.toString()];
+      ? [...state, pagedStringKind.tags[0], value.length, ...lease]
+      : [...state, STRING, value.toString(), ...lease];
   const bytes = plainBytesOf(value);
   return [...state, collectionKindOf(value).tags[0], bytes > bytesMax ? bytes : packCollection(value)];
 }
@@ -85,7 +91,8 @@ export function packCopy(copy: KeyCopy, bytesMax: number, stringBytesMax: number
 export function unpackCopy(packed: readonly Reply[]): KeyCopy {
   if (packed.length === 0) return ABSENT;
   const [version, expiresAtMs, remainingMs, momentMs, copiedAtMs, tag, content] = packed as PackedCopy;
-  const state = { version, expiresAtMs, remainingMs, momentMs, copiedAtMs };
+  const lease = packed[7] === LEASED && ({ isLeased: true } as const);
+  const state = { version, expiresAtMs, remainingMs, momentMs, copiedAtMs, ...lease };
   if (typeof content === "string")
     return { ...state, value: tag === STRING ? content : unpackCollection(content), omittedBytes: 0 };
   return { ...state, value: (kindOfTag(tag) as CollectionKind<Collection>).create(0), omittedBytes: content };

@@ -33,6 +33,8 @@ export interface CopiedKey {
   readonly expiresAtMs: number;
   /** The key's TYPE when it was copied, or null if it was absent. */
   readonly kind: string | null;
+  /** Whether the key ended with a lease when it was copied. */
+  readonly isLeased: boolean;
   /** Whether the result depends on this key, so that the transaction must check that it has not changed. */
   isUsed: boolean;
   /** The absence mark that the key must still have at the commit, if it is watched. */
@@ -275,6 +277,7 @@ export class WorkingSet {
       version,
       expiresAtMs,
       kind: value === null ? null : kindOf(value).name,
+      isLeased: copy.isLeased === true && !isGone,
       isUsed: false,
       remote: omittedBytes === 0 || isGone ? null : { bytes: omittedBytes, writes: [], spentBytes: 0 },
     });

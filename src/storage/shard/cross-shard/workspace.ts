@@ -28,7 +28,7 @@ import { LimitExceeded, tooLongToRead } from "../metering/limit-replies.ts";
 import { leaseTakenBy } from "../migration/key-based-locks.ts";
 import type { CallOp } from "../ops/call.ts";
 import { ScanCursors } from "../queries/scan-cursors.ts";
-import { ErrorReply, type Reply } from "../reply.ts";
+import { ErrorReply, type Reply, refusal } from "../reply.ts";
 import { NO_COMPONENTS, type ShardComponents, type ShardState } from "../shard-state.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 import { payloadBytes } from "../transactions/keys-of.ts";
@@ -39,6 +39,11 @@ import { createScratchWith, type Interpreters } from "./scratch.ts";
 import { type Assumption, type KeySource, Restart, type Task } from "./task.ts";
 import { TrialGrowthLimit } from "./trial-growth-limit.ts";
 import { WorkingSet } from "./working-set.ts";
+
+/** The holder of a lease renews it only on the shards to which it has written, so a lease cannot follow its key to another one. */
+const LEASE_STAYS = refusal(
+  "ERR the key has a lease, and the new name is on another shard: give both names one hash tag",
+);
 
 const IGNORING_VALUES: ReadonlySet<string> = new Set([
   "delete",
@@ -338,6 +343,8 @@ export class Workspace {
   }
 
   #runByValue(step: Step): Reply {
+    const [source = ""] = namedKeys(step, this.deps);
+    if (passesOnExpiry(step) && this.copies.keys.get(source)?.isLeased === true) return LEASE_STAYS;
     const { keyspace, machineTimeMs } = this.#scratch;
     const expiryOf = (key: string): number => {
       const entry = keyspace.get(key);
@@ -428,6 +435,13 @@ function isFlush(command: SingleOp | null): boolean {
 /** Whether the command ignores the value that its key number `ordinal` has. */
 function isOverwritten({ keyFlags }: ShardCommand, ordinal: number): boolean {
   return typeof keyFlags === "object" && keyFlags?.[ordinal === 0 ? 0 : 1].startsWith("OW") === true;
+}
+
+/** Whether the step gives the expiry of its first key to another one. */
+function passesOnExpiry({ command }: Step): boolean {
+  return (
+    command?.type === "rename" || (command?.type === "call" && command.args[0]?.toLowerCase() === "copy")
+  );
 }
 
 function unsupported(what: string): CremaError {

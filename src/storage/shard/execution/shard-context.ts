@@ -345,7 +345,7 @@ export class ShardContext {
     return refused;
   }
 
-  /** Gives `to` the value of `from` and its expiry. Answers 0 when there is none, or `to` exists and is not to be replaced. */
+  /** Gives `to` the value of `from`, its expiry and its lease. Answers 0 when there is none, or `to` exists and is not to be replaced. */
   copy(from: string, to: string, replaces: boolean): 0 | 1 | ErrorReply {
     assert(this.#stage === null, "to copy takes little, so it never pauses");
     const source = this.#shard.live(from);
@@ -361,6 +361,9 @@ export class ShardContext {
       this.#shard.keyspace.expiryOf(source),
       this.#shard.keyspace.momentOf(source),
     );
+    const { leases } = this.#shard.locks;
+    const lease = leases.beforeChange(from, source);
+    if (lease !== undefined) leases.attach(lease, to, copied.version);
     return 1;
   }
 

@@ -4,10 +4,7 @@ import { type FieldReader, type FieldWriter, readList } from "../../../foundatio
 import { KEY_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { readTicketName, type TicketName, writeTicketName } from "./lock-records.ts";
 
-/**
- * The version and the name of a key that was written with a lease, in one string. Every later write gives the key another version, and
- * thereby detaches it without touching the lease.
- */
+/** The version and the name of a key that ends with a lease, in one string. */
 export type Attachment = `${number} ${string}`;
 
 /** A lease with some of its keys. One with many keys has several records. */
@@ -17,6 +14,11 @@ export interface LeaseRecord extends TicketName {
   readonly untilMs: number;
   readonly attachments: readonly Attachment[];
 }
+
+/** The replies to the renewal of a lease. `empty` is a live lease without keys on the shard, which only `renew-all` reports. */
+export const LEASE_STATE = Object.freeze({ ended: 0, live: 1, empty: 2 });
+/** The maximum number of renewals in one `renew-all`. */
+export const RENEWALS_MAX = 2_048;
 
 const ATTACHMENT_BYTES_MAX = KEY_BYTES_MAX + 32;
 const RECORD_BYTES = 32;

@@ -7,7 +7,6 @@
  */
 import type { BootNonce } from "../../../foundation/base/ids.ts";
 import { LOCK_TABLE_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import type { CurrentEntry } from "../current-entry.ts";
 import { countKeyLeases, lineKeyOf } from "../migration/key-based-locks.ts";
 import { FAULTS, type Reply } from "../reply.ts";
 import { keyOfAttachment, type LeaseRecord } from "./lease-records.ts";
@@ -72,7 +71,6 @@ export const GRANT_PAUSE_MS = 7_000;
 
 /** The shard state that the lock table reads. */
 export interface LockDeps extends LeaseDeps {
-  readonly entry: CurrentEntry;
   readonly limitScale: number;
   readonly claimed: { reliesOn(lock: string, ticket: Pick<TicketRecord, "owner" | "id">): boolean };
 }

@@ -7,7 +7,7 @@ import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
 
-/** Moves value and expiry to another key of the same shard. Reply: 1, 0 when `onlyIfAbsent` and `to` exists, or fault `no-such-key`. */
+/** Moves value, expiry and lease to another key of the same shard. Reply: 1, 0 when `onlyIfAbsent` and `to` exists, or fault `no-such-key`. */
 export interface RenameOp {
   readonly type: "rename";
   readonly from: string;
@@ -53,10 +53,12 @@ export const renameOp: LogOpSpec<RenameOp> = {
     if (target !== undefined) shard.note(to, "new");
     const verb = databaseOf(from) === databaseOf(to) ? "rename" : "move";
     const isOffHeap = shard.keyspace.isOffHeap(source);
+    const lease = shard.locks.leases.beforeChange(from, source);
     shard.remove(from, source, `${verb}_from`);
     const stored = store(shard, to, target, value, `${verb}_to`, true);
     if (isOffHeap) shard.keyspace.markOffHeap(stored);
     shard.setExpiry(to, stored, expiresAtMs, momentMs);
+    if (lease !== undefined) shard.locks.leases.attach(lease, to, stored.version);
     return 1;
   },
 };

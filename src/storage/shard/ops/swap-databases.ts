@@ -5,6 +5,7 @@ import { UNTOLD } from "../change.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
+import type { TicketName } from "../locks/lock-records.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { affordableOnce, STEPS_PER_CHANGED, STEPS_PER_LOOKUP } from "../metering/prices.ts";
 import { removedKeySteps } from "../scripts/undo-journal.ts";
@@ -44,13 +45,17 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
     if (first === second) return null;
     // The keys wait in a keyspace, because the heap may be too small for them.
     const moving = shard.keyspace.createEmpty();
-    takeOut(shard, first, second, moving);
-    takeOut(shard, second, first, moving);
+    const leases = new Map([
+      ...takeOut(shard, first, second, moving),
+      ...takeOut(shard, second, first, moving),
+    ]);
     for (const cursor = moving.cursor(); cursor.next();) {
       const { key, entry } = cursor;
       const moved = shard.insert(key, entry.value, UNTOLD, true);
       if (moving.isOffHeap(entry)) shard.keyspace.markOffHeap(moved);
       shard.setExpiry(key, moved, moving.expiryOf(entry), moving.momentOf(entry));
+      const lease = leases.get(key);
+      if (lease !== undefined) shard.locks.leases.attach(lease, key, moved.version);
       moving.remove(key, entry);
       shard.keyspace.maintain();
     }
@@ -58,8 +63,9 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
   },
 };
 
-/** Moves the keys of database `from` into `moving`, under their names in database `to`. */
-function takeOut(shard: ShardState, from: number, to: number, moving: Keyspace): void {
+/** Moves the keys of database `from` into `moving`, under their names in database `to`. Returns their leases by those names. */
+function takeOut(shard: ShardState, from: number, to: number, moving: Keyspace): Map<string, TicketName> {
+  const leases = new Map<string, TicketName>();
   const { keyspace } = shard;
   for (const cursor = keyspace.cursor(0, from); cursor.next();) {
     const entry = databaseOf(cursor.key) === from ? shard.live(cursor.key) : undefined;
@@ -68,7 +74,10 @@ function takeOut(shard: ShardState, from: number, to: number, moving: Keyspace):
     const copy = moving.insert(name, entry.value, 0, moving.size + 1, 0);
     if (keyspace.isOffHeap(entry)) moving.markOffHeap(copy);
     moving.setExpiry(name, copy, keyspace.expiryOf(entry), keyspace.momentOf(entry));
+    const lease = shard.locks.leases.beforeChange(cursor.key, entry);
+    if (lease !== undefined) leases.set(name, lease);
     shard.remove(cursor.key, entry, UNTOLD);
     moving.maintain();
   }
+  return leases;
 }

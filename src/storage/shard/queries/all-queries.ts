@@ -13,7 +13,7 @@ export { keysUnderQuery } from "./keys-under.ts";
 export { countQuery, keyCountsQuery, keysQuery, randomKeyQuery, scanQuery, statsQuery } from "./keyspace.ts";
 export { lastChangeQuery } from "./last-change.ts";
 export { lockHolderQuery } from "./lock-holder.ts";
-export { lockNewsQuery, waitNewsQuery } from "./long-polls.ts";
+export { holderNewsQuery, lockNewsQuery, waitNewsQuery } from "./long-polls.ts";
 export { markedExistsQuery, markedGetManyQuery } from "./marked.ts";
 export { objectQuery } from "./object.ts";
 export { ofDatabaseQuery } from "./of-database.ts";

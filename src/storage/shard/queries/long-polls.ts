@@ -1,5 +1,6 @@
 /** Long-poll queries, which the leader answers when it has results for blocked clients or lock waiters. */
 
+import { readKey, writeKey } from "../../../foundation/base/field-codec.ts";
 import type { NewsWanted } from "../blocking/wait-line.ts";
 import type { LockNewsWanted } from "../locks/lock-table.ts";
 import type { QuerySpec } from "../query-spec.ts";
@@ -56,3 +57,32 @@ export const lockNewsQuery: QuerySpec<LockNewsQuery> = {
   carry: () => {},
   answer: ({ shard }, query) => shard.locks.news(query),
 };
+
+/** Whether a lock may have another holder than the sender knows. Reply: `[1]` if so, and otherwise `[]`. Needs `SINCE.sharedRenewals`. */
+export interface HolderNewsQuery {
+  readonly type: "holder-news";
+  /** The lock's name in the lock table. */
+  readonly name: string;
+  /** The token of the known holder, or 0 for none. */
+  readonly token: number;
+}
+
+export const holderNewsQuery: QuerySpec<HolderNewsQuery> = {
+  type: "holder-news",
+  tag: 82,
+  uses: false,
+  write(writer, { name, token }) {
+    writeKey(writer, name);
+    writer.varint(token);
+  },
+  read: (reader) => ({ type: "holder-news", name: readKey(reader), token: reader.varint() }),
+  carry: () => {},
+  answer: ({ shard }, { name, token }) =>
+    (shard.locks.holderOf(name)?.token ?? 0) !== token || shard.fence?.admits(name) === false ? [1] : [],
+};
+
+export type LongPoll = WaitNewsQuery | LockNewsQuery | HolderNewsQuery;
+
+export function isLongPoll(query: { readonly type: string } | null): query is LongPoll {
+  return query?.type === "wait-news" || query?.type === "lock-news" || query?.type === "holder-news";
+}

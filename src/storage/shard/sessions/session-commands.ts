@@ -95,7 +95,8 @@ export class SessionCommands {
       if (command.type === "open-session") this.sessionsOpened++;
       if (command.type === "evict" && command.reason === "memory")
         this.#victims.keepPace(command.items.length);
-      this.commandsApplied++;
+      // A renewal counts alike whether it travels alone or with others.
+      this.commandsApplied += command.type === "renew-all" ? command.renewals.length : 1;
       return applyLogOp(spec, this.#shard, command, index);
     }
     const session = this.#shard.sessions.find(id);

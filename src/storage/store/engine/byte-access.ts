@@ -23,6 +23,7 @@ import {
   setPlace,
   setVersion,
   valueAt,
+  versionAt,
 } from "./record.ts";
 import { type RecordValues, SLACK_BYTES } from "./record-values.ts";
 import { NO_ADDRESS, offsetOf, type Segment, type SegmentPool } from "./segment.ts";
@@ -65,6 +66,10 @@ export class ByteAccess implements ByteKeyspace {
   get expiresAtMs(): number {
     const position = this.#parts.expiries.positionOf(this.#segment, offsetOf(this.#address));
     return position === NOT_EXPIRING ? NEVER_MS : this.#parts.expiries.timeAt(position);
+  }
+
+  get version(): number {
+    return versionAt(this.#segment.view, offsetOf(this.#address));
   }
 
   get heat(): number {

@@ -157,6 +157,10 @@ export class MergedBytes implements ByteKeyspace {
     return this.#selected.expiresAtMs;
   }
 
+  get version(): number {
+    return this.#selected.version;
+  }
+
   get heat(): number {
     return this.#selected.heat;
   }

@@ -11,13 +11,19 @@ export type { KeyspaceSettings } from "./keyspaces/eventual/settings.ts";
 export type { CacheStats, Codec } from "./library/api/cache-api.ts";
 export type { CacheValue, Versioned } from "./library/api/cache-values.ts";
 export type { CollectionOptions, TakeOptions } from "./library/api/collections/collection.ts";
-export type { FieldOptions, Hash } from "./library/api/collections/hash.ts";
-export type { List } from "./library/api/collections/list.ts";
-export type { RangeOptions, Scored, ScoreRange, SortedSet } from "./library/api/collections/sorted-set.ts";
-export type { AddOptions, ReadOptions, Stream } from "./library/api/collections/stream.ts";
+export type { FieldOptions, Hash, HashOperations } from "./library/api/collections/hash.ts";
+export type { List, ListOperations } from "./library/api/collections/list.ts";
+export type {
+  RangeOptions,
+  Scored,
+  ScoreRange,
+  SortedSet,
+  SortedSetOperations,
+} from "./library/api/collections/sorted-set.ts";
+export type { AddOptions, ReadOptions, Stream, StreamOperations } from "./library/api/collections/stream.ts";
 export type { StreamEntry } from "./library/api/collections/stream-entry.ts";
 export type { GroupEntry, GroupOptions, StreamGroup } from "./library/api/collections/stream-group.ts";
-export type { ValueSet } from "./library/api/collections/value-set.ts";
+export type { ValueSet, ValueSetOperations } from "./library/api/collections/value-set.ts";
 export type {
   GetOrSetOptions,
   LoadContext,
@@ -53,6 +59,8 @@ export type { NearOptions, NearStats } from "./library/api/near/near-cache.ts";
 export type { RateLimit, RateLimitOptions, RateLimitResult } from "./library/api/rate-limit.ts";
 export type { ReceivedMessage, SubscribeOptions, Subscription } from "./library/api/subscription.ts";
 export type {
+  CollectionOperation,
+  IncrementOperation,
   LockGuard,
   Operation,
   ResultOf,

@@ -5,6 +5,7 @@
  * A message that the previous release does not know gets a name in {@link SINCE}. The rules of stored data are in `stored-versions.ts`.
  * @see docs/decisions/0028-cluster-version.md
  */
+import { CremaError } from "./errors.ts";
 
 /** Oldest and newest cluster version that this program speaks. */
 export const CLUSTER_VERSION_MIN = 9;
@@ -23,6 +24,8 @@ export const SINCE = Object.freeze({
   batches: 10,
   /** The operation `renew-all`, and the query `holder-news`. */
   sharedRenewals: 10,
+  /** Steps whose refusal undoes their transaction. */
+  requiredSteps: 10,
 });
 
 /** Cluster versions that a program speaks, both ends included. */
@@ -39,6 +42,15 @@ export const SPOKEN_VERSIONS: VersionRange = Object.freeze({
 /** Tells whether the rules of a cluster version apply, to a node or to a log entry. */
 export interface VersionGate {
   allows(needed: number): boolean;
+}
+
+/** Throws CREMA_UPGRADE_REQUIRED unless `version` allows the feature `what`. */
+export function requireVersion(version: VersionGate, needed: number, what: string): void {
+  if (version.allows(needed)) return;
+  throw new CremaError(
+    "CREMA_UPGRADE_REQUIRED",
+    `${what} needs cluster version ${needed}: upgrade all nodes to ${firstRelease(needed)}, and run 'crema upgrade'`,
+  );
 }
 
 /** The oldest release that speaks `version`, such as "0.2.0", or "newer than 0.10.0" if this program does not know the version. */

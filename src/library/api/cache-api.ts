@@ -67,9 +67,10 @@ import {
   conditionsOf,
   guardsOf,
   type Operation,
+  planOf,
   type ResultsOf,
   resultsOf,
-  stepsOf,
+  withRefusals,
 } from "./transaction-operations.ts";
 import { clearAllShards, readSnapshot } from "./whole-cluster.ts";
 
@@ -373,7 +374,8 @@ export class CacheApi {
       return this.connecting.run(options, (leftMs) =>
         this.transactionWith(operations, further, { ...options, timeoutMs: leftMs }),
       );
-    const steps = stepsOf(operations, this.defaultTtlMs, (key) => this.#shardOf(key));
+    const plan = planOf(operations, this);
+    const { steps } = plan;
     const conditions = conditionsOf(options.ifVersions ?? {}, operations, (key) => this.#shardOf(key));
     const limits = { timeoutMs, signal: options.signal };
     const reply = await this.#transact([...steps, ...further], conditions, guardsOf(operations), limits);
@@ -383,7 +385,7 @@ export class CacheApi {
     for (const each of replies.slice(steps.length))
       if (each instanceof ErrorReply)
         throw mayHaveChanged(faultError(each), "the rest of the transaction was applied");
-    return resultsOf(operations, replies);
+    return resultsOf(operations, plan, replies);
   }
 
   #transact(
@@ -393,13 +395,19 @@ export class CacheApi {
     { timeoutMs, signal }: CallOptions & { readonly timeoutMs: number },
   ): Promise<Reply> {
     if (guards.length === 0)
-      return promisedReply((sink) => this.#shardApi.transact(steps, conditions, timeoutMs, sink), signal);
+      return promisedReply(
+        (sink) => this.#shardApi.transact(steps, conditions, timeoutMs, withRefusals(sink)),
+        signal,
+      );
     const endMs = this.#clock.nowMs() + timeoutMs;
     const leftMs = (): number => Math.max(1, endMs - this.#clock.nowMs());
     const send = (tickets: readonly TransactionCondition[]): Promise<Reply> => {
       const job = withShards({ steps, conditions }, (key) => this.#shardOf(key));
       const all = [...job.conditions, ...tickets];
-      return promisedReply((sink) => this.#shardApi.transact(job.steps, all, leftMs(), sink), signal);
+      return promisedReply(
+        (sink) => this.#shardApi.transact(job.steps, all, leftMs(), withRefusals(sink)),
+        signal,
+      );
     };
     return runGuarded({ cache: this, guards, leftMs, send });
   }

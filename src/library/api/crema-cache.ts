@@ -37,6 +37,7 @@ import { ValueSet } from "./collections/value-set.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import { ComputedValues, type Load, type Place } from "./computed/computed-values.ts";
 import { invalidateTag } from "./computed/tags.ts";
+import { runTransaction } from "./counter-transactions.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
 import { countKeys, type KeyRangeOptions, type KeyRangePage, readRange } from "./key-ranges.ts";
 import { KeyUpdates, type UpdateOptions, type Updater } from "./key-updates.ts";
@@ -191,15 +192,20 @@ export abstract class CremaCache {
   }
 
   /**
-   * Runs `operations` atomically and in order, on keys of any shards. Returns null and changes nothing if a version in
-   * `ifVersions` differs, or if a lock or lease that an operation names is not held. Rejects if an operation is refused, such as `increment` of a non-integer; the other
-   * operations are still applied.
+   * Applies all `operations` atomically and in order, on keys of any shards, or none of them. Returns null if a version in `ifVersions`
+   * differs, or if a lock, lease or job that an operation names is not held. Rejects if an operation is refused, such as `increment` of a
+   * non-integer.
    */
   transaction<const Operations extends readonly Operation[]>(
     operations: Operations,
     options?: TransactionOptions,
   ): Promise<ResultsOf<Operations> | null> {
-    return this.#source().cache.transaction(operations, options);
+    return runTransaction(
+      this.#source,
+      this.#updates,
+      operations,
+      options,
+    ) as Promise<ResultsOf<Operations> | null>;
   }
 
   /** Sets the time to live, in milliseconds. Returns whether the key exists. */

@@ -38,7 +38,7 @@ import type { KeyUpdates, UpdateOptions, Updater } from "./key-updates.ts";
 import { LiveMap, type LiveMapOptions } from "./live-map.ts";
 import type { NearCache, NearOptions, NearStats } from "./near/near-cache.ts";
 import type { NearCaches } from "./near/near-caches.ts";
-import type { Operation, TypedRead, VersionGuard } from "./transaction-operations.ts";
+import type { IncrementOperation, Operation, TypedRead, VersionGuard } from "./transaction-operations.ts";
 import { type Decode, type TypedChange, typedWatch } from "./typed-watch.ts";
 import { type CodecChoice, ValueCodec } from "./value-codec.ts";
 import type { StandardSchema } from "./value-schema.ts";
@@ -87,6 +87,11 @@ export interface NamespaceOperations<Value, Input = Value> {
     value: Input,
     options?: Omit<PutOptions, "timeoutMs" | "signal">,
   ): Extract<Operation, { readonly type: "put" }>;
+  increment(
+    key: NamespaceKey,
+    by?: number | bigint,
+    options?: Omit<IncrementOptions, "timeoutMs" | "signal">,
+  ): IncrementOperation;
   delete(key: NamespaceKey): { readonly type: "delete"; readonly key: string };
   /** Makes the transaction return null and change nothing unless the key has `version` (0: the key does not exist). */
   ifVersion(key: NamespaceKey, version: number): VersionGuard;
@@ -99,6 +104,7 @@ const PUT_OPERATION_OPTIONS = Object.freeze({
   ifPresent: true,
   lease: true,
 });
+const INCREMENT_OPERATION_OPTIONS = Object.freeze({ ttlMs: true, lease: true });
 const GET_MANY_OPTIONS = Object.freeze({ consistency: true, ...GET_OPTIONS });
 const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.freeze({
   ttlMs: true,
@@ -250,12 +256,11 @@ export class Namespace<Value, Input = Value> {
     const at = this.keyOf(key);
     const step = checkedStep(by);
     const { cache } = this.#source();
-    const own = checkOptions(given, INCREMENT_OPTIONS);
-    const options = own.lease === undefined ? { ttlMs: cache.defaultTtlMs, ...this.#ttl, ...own } : own;
+    const options = this.#counterOptions(checkOptions(given, INCREMENT_OPTIONS));
     if (cache.connecting !== null)
       return cache.connecting.run(options, (timeoutMs) => this.increment(key, by, { ...options, timeoutMs }));
     const zero = this.#codec.zeroForShards;
-    if (zero !== null && own.lease === undefined) return await cache.increment(at, step, options, zero);
+    if (zero !== null && options.lease === undefined) return await cache.increment(at, step, options, zero);
     return await this.#updates.add(at, step, this.#codec, options);
   }
 
@@ -421,14 +426,28 @@ export class Namespace<Value, Input = Value> {
         // The bytes are copied, because a codec may reuse its buffer for the next operation.
         value: bytesFromBinary(binaryOf(this.#encode(value))),
       }),
+      increment: (key, by = 1, options = {}) => ({
+        ...this.#counterOptions(checkOptions(options, INCREMENT_OPERATION_OPTIONS)),
+        type: "increment",
+        key: this.keyOf(key),
+        by: checkedStep(by),
+        codec: this.#codec,
+      }),
       delete: (key) => ({ type: "delete", key: this.keyOf(key) }),
       ifVersion: (key, version) => ({ type: "ifVersion", key: this.keyOf(key), version }),
     };
     limitArguments<NamespaceOperations<unknown>>(operations, {
-      sync: { get: 1, getVersioned: 1, put: 3, delete: 1, ifVersion: 2 },
+      sync: { get: 1, getVersioned: 1, put: 3, increment: 3, delete: 1, ifVersion: 2 },
       async: {},
     });
     return operations;
+  }
+
+  /** Adds the time to live of a new counter, unless `given` has a lease. */
+  #counterOptions(given: IncrementOptions): IncrementOptions {
+    return given.lease === undefined
+      ? { ttlMs: this.#source().cache.defaultTtlMs, ...this.#ttl, ...given }
+      : given;
   }
 
   /** Adds the default time to live, unless `given` names another or keeps the current one. */

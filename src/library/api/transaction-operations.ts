@@ -1,16 +1,23 @@
 /**
  * What programs put into a transaction, and what each operation answers: the same as the call of that name.
  */
+
 import { recordEntries } from "../../foundation/base/arguments.ts";
+import { requireVersion, SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
-import { checkOptions, type PutOptions } from "../../requests/contracts/call-options.ts";
-import { faultError } from "../../requests/contracts/promised-reply.ts";
+import {
+  checkOptions,
+  type IncrementOptions,
+  type PutOptions,
+} from "../../requests/contracts/call-options.ts";
+import { faultError, throwFaults } from "../../requests/contracts/promised-reply.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
-import type { TransactionCondition, TransactionStep } from "../../storage/shard/shard-api.ts";
+import type { ReplySink, TransactionCondition, TransactionStep } from "../../storage/shard/shard-api.ts";
+import { GUARD_FAILED, parseRefusal } from "../../storage/shard/transactions/required-steps.ts";
 import type { SingleOp } from "../../storage/shard/transactions/step.ts";
-import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
+import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import {
   asSum,
   bytesOrNull,
@@ -27,6 +34,7 @@ import {
 } from "./cache-values.ts";
 import type { Guard } from "./locks/guarded-transaction.ts";
 import { leaseOf, TicketHolder } from "./locks/ticket-holder.ts";
+import type { ValueCodec } from "./value-codec.ts";
 
 /** An operation of a transaction. `type` names the method that performs it outside a transaction. */
 export type Operation =
@@ -35,10 +43,30 @@ export type Operation =
       PutOptions,
       "timeoutMs" | "signal"
     >)
-  | { readonly type: "increment"; readonly key: string; readonly by?: number | bigint | undefined }
+  | IncrementOperation
   | { readonly type: "expire"; readonly key: string; readonly ttlMs: number }
+  | CollectionOperation<unknown>
   | VersionGuard
   | LockGuard;
+
+/** Adds to an integer. A counter that it creates is decimal text, unless the operation comes from {@link Namespace.operations}. */
+export interface IncrementOperation extends Omit<IncrementOptions, "timeoutMs" | "signal"> {
+  readonly type: "increment";
+  readonly key: string;
+  readonly by?: number | bigint | undefined;
+  /** The codec of the namespace. @internal */
+  readonly codec?: Pick<ValueCodec<unknown>, "add" | "zeroForShards">;
+}
+
+/** A write of a hash, list, set, sorted set or stream in a transaction. The property `operations` of the collection creates it. */
+export interface CollectionOperation<Result> {
+  readonly type: "collection";
+  readonly key: string;
+  /** Redis commands on the key, as binary strings. @internal */
+  readonly commands: readonly (readonly string[])[];
+  /** Returns the result for the replies of the shard. */
+  readonly decode: (replies: never) => Result;
+}
 
 /** Makes a transaction return null and change nothing unless `key` has `version`, as an entry of `ifVersions` does. */
 export interface VersionGuard {
@@ -48,11 +76,23 @@ export interface VersionGuard {
   readonly version: number;
 }
 
-/** Makes a transaction return null and change nothing unless a lock is still held. It is the property `ifHeld` of a {@link Lock}. */
+/** Makes a transaction return null and change nothing unless a lock, a term or a job is still held. It is the property `ifHeld` of a {@link Lock}, a {@link Leadership} or a {@link GroupEntry}. */
 export interface LockGuard {
   readonly type: "ifHeld";
-  /** The lock's name among the keys. */
+  /** The lock's name among the keys, or the key of the job's stream. */
   readonly key: string;
+}
+
+/** A guard that the shard checks by a query, which it refuses with `GUARD_FAILED`. */
+export class QueryGuard implements LockGuard {
+  readonly type = "ifHeld";
+  readonly key: string;
+  readonly query: Query;
+
+  constructor(key: string, query: Query) {
+    this.key = key;
+    this.query = query;
+  }
 }
 
 /** A read of a transaction that returns a decoded value. {@link Namespace.operations} creates it. */
@@ -72,6 +112,7 @@ interface Results {
   readonly put: { readonly version: number } | null;
   readonly increment: number | bigint;
   readonly expire: boolean;
+  readonly collection: unknown;
   readonly ifVersion: true;
   readonly ifHeld: true;
 }
@@ -80,14 +121,18 @@ interface Results {
 export type ResultOf<One extends Operation> =
   One extends TypedRead<infer Type, infer Value>
     ? (Type extends "get" ? Value : Omit<Versioned, "value"> & { readonly value: Value }) | null
-    : Results[One["type"]];
+    : One extends CollectionOperation<infer Result>
+      ? Result
+      : Results[One["type"]];
 
 /** The results of a transaction, in the order of its operations. */
 export type ResultsOf<Operations extends readonly Operation[]> = {
   readonly [At in keyof Operations]: ResultOf<Operations[At]>;
 };
 
-const RESULTS: { readonly [Type in Operation["type"]]: (reply: Reply) => Results[Type] } = {
+const RESULTS: {
+  readonly [Type in Exclude<Operation["type"], "collection">]: (reply: Reply) => Results[Type];
+} = {
   get: textOrNull,
   getBytes: bytesOrNull,
   getVersioned: versionedOrNull,
@@ -109,21 +154,48 @@ const FIELDS: Readonly<Record<Operation["type"], object>> = {
   contains: BASIC,
   delete: BASIC,
   put: { ...BASIC, value: true, ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true, lease: true },
-  increment: { ...BASIC, by: true },
+  increment: { ...BASIC, by: true, ttlMs: true, lease: true, codec: true },
+  collection: { ...BASIC, commands: true, decode: true },
   expire: { ...BASIC, ttlMs: true },
   ifVersion: { ...BASIC, version: true },
   ifHeld: BASIC,
 };
 
-/** Returns the steps of `operations`. The guard of a lock has none. Throws for what is no operation. */
-export function stepsOf(
-  operations: readonly Operation[],
-  defaultTtlMs: number,
-  shardOf: (key: string) => ShardId,
-): TransactionStep[] {
-  return operations
-    .filter(({ type }) => type !== "ifHeld")
-    .map((each) => stepOf(each, defaultTtlMs, shardOf));
+/** The parts of the data API that turn operations into steps. */
+export interface PlanDeps {
+  readonly defaultTtlMs: number;
+  readonly version: VersionGate;
+  readonly collections: { stepOf(args: readonly string[]): TransactionStep };
+  shardOf(key: string): ShardId;
+}
+
+/** The steps of a transaction, and where the replies of each operation lie among theirs. */
+export interface Plan {
+  readonly steps: readonly TransactionStep[];
+  readonly spans: readonly (readonly [start: number, end: number])[];
+}
+
+/** Throws for what is no operation. A guard sees the state before the transaction, so its step comes first. */
+export function planOf(operations: readonly Operation[], deps: PlanDeps): Plan {
+  const steps: TransactionStep[] = [];
+  const spans: [number, number][] = [];
+  for (const guard of operations)
+    if (guard instanceof QueryGuard)
+      steps.push({ shard: deps.shardOf(binaryFromText(guard.key)), command: null, query: guard.query });
+  const guardCount = steps.length;
+  for (const operation of operations) spans.push([steps.length, steps.push(...stepsOf(operation, deps))]);
+  if (guardCount > 0 || operations.some(({ type }) => type === "collection"))
+    requireVersion(deps.version, SINCE.requiredSteps, "a transaction with a collection or a job");
+  const writes = guardCount > 0 || steps.some(({ command }) => command !== null);
+  if (!writes || !deps.version.allows(SINCE.requiredSteps)) return { steps, spans };
+  return { steps: steps.map((step) => (mayBeRefused(step) ? { ...step, isRequired: true } : step)), spans };
+}
+
+/** Whether the step can fail for the value that it finds. Only a limit refuses the others, and that undoes any transaction. */
+function mayBeRefused({ command, query }: TransactionStep): boolean {
+  return command === null
+    ? query?.type !== "exists"
+    : command.type === "increment" || command.type === "call";
 }
 
 /** Returns the locks and leases that `operations` depend on. */
@@ -133,45 +205,58 @@ export function guardsOf(operations: readonly Operation[]): Guard[] {
     const holder =
       operation.type === "put" ? leaseOf(operation) : operation.type === "ifHeld" ? operation : null;
     if (holder instanceof TicketHolder) guards.push([holder, binaryFromText(operation.key)]);
-    else if (holder !== null)
-      throw new TypeError("ifHeld must be the property of a lock, and not a copy of it");
+    else if (holder !== null && !(holder instanceof QueryGuard))
+      throw new TypeError(
+        "ifHeld must be the property of a lock, a leadership or a job, and not a copy of it",
+      );
   }
   return guards;
 }
 
-function stepOf(
-  operation: Operation,
-  defaultTtlMs: number,
-  shardOf: (key: string) => ShardId,
-): TransactionStep {
-  if (Object.hasOwn(FIELDS, operation.type)) checkOptions(operation, FIELDS[operation.type]);
+/** Throws `TypeError` for a field that the type of the operation does not have. */
+export function checkedOperation<One extends Operation>(operation: One): One {
+  const isChecked = operation.type !== "ifHeld" && Object.hasOwn(FIELDS, operation.type);
+  return isChecked ? checkOptions(operation, FIELDS[operation.type]) : operation;
+}
+
+function stepsOf(given: Operation, deps: PlanDeps): readonly TransactionStep[] {
+  if (given.type === "ifHeld") return [];
+  const operation = checkedOperation(given);
   const key = binaryFromText(operation.key);
-  const shard = shardOf(key);
+  const shard = deps.shardOf(key);
   const asked = (query: Query): TransactionStep => ({ shard, command: null, query });
   const done = (command: SingleOp): TransactionStep => ({ shard, command, query: null });
   switch (operation.type) {
     case "get":
     case "getBytes":
-      return asked({ type: "get", key });
+      return [asked({ type: "get", key })];
     case "getVersioned":
-      return asked({ type: "get-versioned", key });
+      return [asked({ type: "get-versioned", key })];
     // A guard is a condition of the transaction. Its step only keeps the results in the order of the operations.
     case "ifVersion":
     case "contains":
-      return asked({ type: "exists", keys: [key] });
+      return [asked({ type: "exists", keys: [key] })];
     case "put":
-      return done(putCommand(key, operation.value, operation, defaultTtlMs));
+      return [done(putCommand(key, operation.value, operation, deps.defaultTtlMs))];
     case "delete":
-      return done({ type: "delete", keys: [key] });
+      return [done({ type: "delete", keys: [key] })];
     case "increment": {
-      const { by = 1 } = operation;
-      return done({ type: "increment", key, by: checkedStep(by) });
+      const { by = 1, ttlMs = 0, codec } = operation;
+      const zero = codec?.zeroForShards ?? "0";
+      const addition = done({ type: "increment", key, by: checkedStep(by) });
+      if (ttlMs === 0 && zero === "0") return [addition];
+      return [
+        { ...done(putCommand(key, zero, { ttlMs, ifAbsent: true }, 0)), ignoresVersion: true },
+        addition,
+      ];
     }
     case "expire":
-      return done({ type: "expire", key, ttlMs: checkedTtl(operation.ttlMs), condition: "always" });
+      return [done({ type: "expire", key, ttlMs: checkedTtl(operation.ttlMs), condition: "always" })];
+    case "collection":
+      return operation.commands.map((args) => deps.collections.stepOf(args));
     default:
       throw new TypeError(
-        `a transaction supports ${Object.keys(RESULTS).join(", ")}, got ${JSON.stringify(operation)}`,
+        `a transaction supports ${Object.keys(RESULTS).join(", ")} and the operations of collections, got ${JSON.stringify(operation)}`,
       );
   }
 }
@@ -192,23 +277,46 @@ export function conditionsOf(
   });
 }
 
-/** Throws for the first that was refused. */
+/** Throws for the first result that cannot be read. */
 export function resultsOf<const Operations extends readonly Operation[]>(
   operations: Operations,
+  { steps, spans }: Plan,
   replies: readonly Reply[],
 ): ResultsOf<Operations> {
-  let at = 0;
-  const results = operations.map((operation) => {
-    const { type, key } = operation;
+  const results = operations.map((operation, at) => {
+    const [start, end] = spans[at] as readonly [number, number];
     try {
-      const reply = type === "ifHeld" ? null : (replies[at++] ?? null);
-      if (reply instanceof ErrorReply) throw faultError(reply);
-      return isTypedRead(operation) ? decodedResult(operation, reply) : RESULTS[type](reply);
+      const own = throwFaults(replies.slice(start, end));
+      if (operation.type === "collection") return operation.decode(own as never);
+      const reply = own.at(-1) ?? null;
+      return isTypedRead(operation) ? decodedResult(operation, reply) : RESULTS[operation.type](reply);
     } catch (error) {
-      throw error instanceof CremaError ? refused(`${type} ${key}`, error) : error;
+      if (!(error instanceof CremaError)) throw error;
+      const ambiguous = steps.some(
+        ({ command }, step) => command !== null && !(replies[step] instanceof ErrorReply),
+      );
+      const outcome = ambiguous ? "the writes of the transaction were applied" : "nothing was changed";
+      const message = `${operation.type} ${operation.key} has no result, and ${outcome}: ${error.message}`;
+      throw new CremaError(error.code, message, { ambiguous, cause: error });
     }
   });
   return results as unknown as ResultsOf<Operations>;
+}
+
+/** Returns a sink for which a failed guard is a failed condition, and the refusal of another required step an error that names its key. */
+export function withRefusals(sink: ReplySink): ReplySink {
+  return {
+    reply(reply) {
+      const refused = parseRefusal(reply);
+      if (refused === null) return sink.reply(reply);
+      if (refused.fault.text === GUARD_FAILED.text) return sink.reply(null);
+      const { code, message, retryable } = faultError(refused.fault);
+      const what = `an operation on '${textFromBinary(refused.key)}' was refused, and nothing was changed`;
+      return sink.fail(new CremaError(code, `${what}: ${message}`, { retryable }));
+    },
+    fail: (error) => sink.fail(error),
+    isAbandoned: () => sink.isAbandoned?.() === true,
+  };
 }
 
 type AnyTypedRead = TypedRead<"get" | "getVersioned", unknown>;
@@ -224,14 +332,4 @@ function decodedResult({ type, key, decode }: AnyTypedRead, reply: Reply): unkno
   }
   const stored = storedOrNull(reply);
   return stored && { value: decode(key, stored.bytes), version: stored.version, ttlMs: stored.ttlMs };
-}
-
-function refused(what: string, { code, message }: CremaError): CremaError {
-  return new CremaError(
-    code,
-    `${what} was refused, and the rest of the transaction was applied: ${message}`,
-    {
-      ambiguous: true,
-    },
-  );
 }

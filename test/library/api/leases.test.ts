@@ -106,7 +106,9 @@ describe("a lease", () => {
     const ending = ["SET K 2", "SET K 2 EX 600", "MSET K 2 elsewhere 3", "GETSET K 2", "BITOP NOT K K"];
     for (const [at, command] of [...keeping, ...ending].entries()) {
       await settle(client.put(`w${at}`, "1", { lease }));
-      expect(JSON.stringify(await serve(cluster, send(command.replaceAll(/\bK\b/g, `w${at}`))))).not.toContain("ERR");
+      expect(
+        JSON.stringify(await serve(cluster, send(command.replaceAll(/\bK\b/g, `w${at}`)))),
+      ).not.toContain("ERR");
     }
     const numbers = member.namespace("w", { ttlMs: 600_000 });
     for (const write of [

@@ -147,7 +147,7 @@ const CALLS = {
   Hash: [
     (client) => client.hash("app:hash"),
     {
-      key: LOCAL,
+      ...local("key operations"),
       set: ["hset", "f", "1"],
       setMany: ["hset hpexpire", [["f", "1"]], { ttlMs: 60_000 }],
       setIfAbsent: ["hsetnx", "f", "1"],
@@ -167,7 +167,7 @@ const CALLS = {
   List: [
     (client) => client.list("app:list"),
     {
-      key: LOCAL,
+      ...local("key operations"),
       push: ["rpush", "a"],
       unshift: ["lpush", "a"],
       pop: ["brpop"],
@@ -181,7 +181,7 @@ const CALLS = {
   ValueSet: [
     (client) => client.set("app:set"),
     {
-      key: LOCAL,
+      ...local("key operations"),
       add: ["sadd", "a"],
       delete: ["srem", "a"],
       has: ["sismember", "a"],
@@ -194,7 +194,7 @@ const CALLS = {
   SortedSet: [
     (client) => client.sortedSet("app:ranking"),
     {
-      key: LOCAL,
+      ...local("key operations"),
       ...each("add addIfAbsent", ["zadd", "a", 1]),
       raise: ["zadd", [["a", 2]]],
       increment: ["zincrby", "a"],
@@ -211,7 +211,7 @@ const CALLS = {
   Stream: [
     (client) => client.stream("app:stream"),
     {
-      ...local("key group"),
+      ...local("key group operations"),
       add: ["xadd", { f: "v" }],
       slice: ["xrange"],
       length: ["xlen"],

@@ -21,7 +21,7 @@ import { keyPositions } from "../../../storage/shard/execution/command-metadata.
 import { checkedCommand } from "../../../storage/shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../../storage/shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
-import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import type { ReplySink, TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { NO_WAIT, readUnordered } from "../../../storage/shard/shard-api.ts";
 import { binaryOf, type CacheValue } from "../cache-values.ts";
 import type { Connecting } from "../connecting.ts";
@@ -50,12 +50,17 @@ export class CollectionCommands {
    * Does the command that `words` tell, name first, on the shard of its key. Texts in the reply are binary. Linearizable; what it writes is applied exactly
    * once. When `signal` aborts one that waits, such as BLPOP, what it took is put back. With `mayWait` false such a command answers null at once if it finds nothing.
    */
-  async ask(words: readonly CacheValue[], given: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
+  async ask(words: readonly CacheValue[], given?: CallOptions, mayWait?: boolean): Promise<Reply> {
+    return this.askBinary(words.map(binaryOf), given, mayWait);
+  }
+
+  /** As {@link ask}, for arguments that are binary strings already. Throws what is wrong with them. */
+  askBinary(args: readonly string[], given: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
     const options = checkOptions(given, CALL_OPTIONS);
     const connecting = this.#connecting();
     if (connecting !== null)
-      return connecting.run(options, (timeoutMs) => this.ask(words, { ...options, timeoutMs }, mayWait));
-    const { spec, shard, call } = this.#prepare(words);
+      return connecting.run(options, (timeoutMs) => this.askBinary(args, { ...options, timeoutMs }, mayWait));
+    const { spec, shard, call } = this.#prepare(args);
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
     const waitsMs = spec.waits?.forMs(call.args) ?? null;
     if (waitsMs !== null) return this.#wait(shard, call, mayWait ? waitsMs : NO_WAIT, { timeoutMs, signal });
@@ -67,19 +72,26 @@ export class CollectionCommands {
     return writes ? reply : this.#pace.after(reply);
   }
 
-  /** Applies write commands as one transaction. Rejects with the first error reply. */
+  /** Returns a command with binary arguments as a step of a transaction. */
+  stepOf(args: readonly string[]): TransactionStep {
+    const { spec, shard, call } = this.#prepare(args);
+    const step = { type: "call", ...call } as const;
+    return spec.flags.includes("write")
+      ? { shard, command: step, query: null }
+      : { shard, command: null, query: step };
+  }
+
+  /** Applies write commands with binary arguments as one transaction. Rejects with the first error reply. */
   async writeAll(
-    commands: readonly (readonly CacheValue[])[],
-    options: CallOptions,
+    commands: readonly (readonly string[])[],
+    given: CallOptions = NO_OPTIONS,
   ): Promise<readonly Reply[]> {
+    const options = checkOptions(given, CALL_OPTIONS);
     const connecting = this.#connecting();
     if (connecting !== null)
       return connecting.run(options, (timeoutMs) => this.writeAll(commands, { ...options, timeoutMs }));
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
-    const steps = commands.map((words) => {
-      const { shard, call } = this.#prepare(words);
-      return { shard, command: { type: "call", ...call }, query: null } as const;
-    });
+    const steps = commands.map((args) => this.stepOf(args));
     const replies = (await promisedReply(
       (sink) => this.#shardApi.transact(steps, [], timeoutMs, sink),
       signal,
@@ -108,9 +120,9 @@ export class CollectionCommands {
     version: number,
     { timeoutMs = this.#defaultTimeoutMs, signal }: CallOptions,
   ): Promise<boolean> {
-    const { shard, call } = this.#prepare(words);
-    const step = { shard, command: { type: "call", ...call }, query: null } as const;
-    const condition = { shard, key: call.args[1] as string, version };
+    const args = words.map(binaryOf);
+    const step = this.stepOf(args);
+    const condition = { shard: step.shard, key: args[1] as string, version };
     const replies = await promisedReply(
       (sink) => this.#shardApi.transact([step], [condition], timeoutMs, sink),
       signal,
@@ -118,8 +130,7 @@ export class CollectionCommands {
     return replies !== null && throwFaults(replies as readonly Reply[]).length > 0;
   }
 
-  #prepare(words: readonly CacheValue[]) {
-    const args = words.map(binaryOf);
+  #prepare(args: readonly string[]) {
     const spec = checkedCommand(SHARD_COMMANDS, { args });
     if (spec instanceof ErrorReply) throw faultError(spec);
     const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "");

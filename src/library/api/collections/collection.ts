@@ -5,8 +5,9 @@
 
 import { type CallOptions, checkOptions, readOptions } from "../../../requests/contracts/call-options.ts";
 import { textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
-import type { CacheValue } from "../cache-values.ts";
+import { binaryOf, type CacheValue } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
+import type { CollectionOperation } from "../transaction-operations.ts";
 import { type CodecChoice, ValueCodec } from "../value-codec.ts";
 import type { Reply } from "./collection-commands.ts";
 
@@ -21,6 +22,9 @@ export interface TakeOptions extends CallOptions {
   /** Maximum wait for an element, in milliseconds, or `Infinity`. Default 0. An element taken by an aborted call is put back. */
   readonly waitMs?: number | undefined;
 }
+
+/** A Redis command without its key. */
+type KeyCommand = readonly [name: string, args: readonly CacheValue[]];
 
 const OPTIONS: Readonly<Record<keyof CollectionOptions<unknown>, true>> = Object.freeze({ codec: true });
 /** Members looked at for one answer. */
@@ -48,15 +52,29 @@ export class Collection<Value> {
     return this.source().cache.collections.ask(words, options);
   }
 
-  /** Applies several write commands to this key atomically. */
-  writeAll(
-    commands: readonly (readonly [name: string, args: readonly CacheValue[]])[],
-    options: CallOptions,
-  ): Promise<readonly Reply[]> {
-    return this.source().cache.collections.writeAll(
-      commands.map(([name, args]) => [name, this.key, ...args]),
-      options,
-    );
+  /** Returns the operation that runs `commands` on this key. Its arguments are copied, because a codec may reuse its buffer. */
+  operation<Result>(
+    decode: (replies: readonly Reply[]) => Result,
+    ...commands: readonly KeyCommand[]
+  ): CollectionOperation<Result> {
+    const { key } = this;
+    return {
+      type: "collection",
+      key,
+      commands: commands.map(([name, args]) => [name, key, ...args].map(binaryOf)),
+      decode,
+    };
+  }
+
+  /** Applies one operation by itself. */
+  async run<Result>(
+    { commands, decode }: CollectionOperation<Result>,
+    options?: CallOptions,
+  ): Promise<Result> {
+    if (commands.length === 0) return decode([] as never);
+    const { collections } = this.source().cache;
+    if (commands.length > 1) return decode((await collections.writeAll(commands, options)) as never);
+    return decode([await collections.askBinary(commands[0] as readonly string[], options)] as never);
   }
 
   async askNumber(name: string, args: readonly CacheValue[], options?: CallOptions): Promise<number> {
@@ -100,6 +118,15 @@ export class Collection<Value> {
   decodeOrNull(reply: Reply | undefined): Value | null {
     return reply === null || reply === undefined ? null : this.decode(reply);
   }
+}
+
+/** Returns the first reply as a number, or 0 for an operation without commands. */
+export function firstNumber([reply = 0]: readonly Reply[]): number {
+  return Number(reply);
+}
+
+export function isFirstOne([reply]: readonly Reply[]): boolean {
+  return Number(reply) === 1;
 }
 
 /** `reply` as the list that the command promises. */

@@ -6,7 +6,17 @@ import { CALL_OPTIONS, type CallOptions, checkOptions } from "../../../requests/
 import { asSum, type CacheValue, checkedStep } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { KeyUpdates } from "../key-updates.ts";
-import { Collection, type CollectionOptions, listOf, pairsOf, textOf } from "./collection.ts";
+import type { CollectionOperation } from "../transaction-operations.ts";
+import {
+  Collection,
+  type CollectionOptions,
+  firstNumber,
+  isFirstOne,
+  listOf,
+  pairsOf,
+  textOf,
+} from "./collection.ts";
+import type { Reply } from "./collection-commands.ts";
 
 /** Options of calls that set fields of a hash. */
 export interface FieldOptions extends CallOptions {
@@ -14,13 +24,84 @@ export interface FieldOptions extends CallOptions {
   readonly ttlMs?: number | undefined;
 }
 
+const OPERATION_OPTIONS = Object.freeze({ ttlMs: true });
 const FIELD_OPTIONS = Object.freeze({ ...CALL_OPTIONS, ttlMs: true });
 /** More than a thousand years, and within the limit of `HPEXPIRE`. */
 const TTL_MS_MAX = 2 ** 45;
 
+/** The writes of a {@link Hash} as operations of a transaction. Each has the result of the method of the same name. */
+export class HashOperations<Value> {
+  readonly #at: Collection<Value>;
+
+  /** @internal */
+  constructor(at: Collection<Value>) {
+    this.#at = at;
+  }
+
+  set(field: string, value: Value, options?: Pick<FieldOptions, "ttlMs">): CollectionOperation<boolean> {
+    return { ...this.setMany([[field, value]], options), decode: isFirstOne };
+  }
+
+  setMany(
+    fields: Iterable<readonly [string, Value]>,
+    options: Pick<FieldOptions, "ttlMs"> = {},
+  ): CollectionOperation<number> {
+    const { ttlMs = 0 } = checkOptions(options, OPERATION_OPTIONS);
+    const entries = [...fields].map((entry) => objectArgument("an entry", entry));
+    const args: CacheValue[] = [];
+    for (const [field, value] of entries) args.push(field, this.#at.encode(value));
+    if (ttlMs === 0) return this.#at.operation(firstNumber, ["hset", args]);
+    // HSETEX does not return the number of new fields.
+    const expiry = [ttlText(ttlMs), "FIELDS", String(entries.length), ...entries.map(([field]) => field)];
+    return this.#at.operation(firstNumber, ["hset", args], ["hpexpire", expiry]);
+  }
+
+  setIfAbsent(
+    field: string,
+    value: Value,
+    options: Pick<FieldOptions, "ttlMs"> = {},
+  ): CollectionOperation<boolean> {
+    const { ttlMs = 0 } = checkOptions(options, OPERATION_OPTIONS);
+    const args = [field, this.#at.encode(value)];
+    if (ttlMs === 0) return this.#at.operation(isFirstOne, ["hsetnx", args]);
+    return this.#at.operation(isFirstOne, ["hsetex", ["FNX", "PX", ttlText(ttlMs), "FIELDS", "1", ...args]]);
+  }
+
+  expire(field: string, ttlMs: number): CollectionOperation<boolean> {
+    return this.#at.operation(
+      (replies) => ofField(replies) > 0,
+      ["hpexpire", [ttlText(ttlMs), "FIELDS", "1", field]],
+    );
+  }
+
+  persist(field: string): CollectionOperation<boolean> {
+    return this.#at.operation((replies) => ofField(replies) === 1, ["hpersist", ["FIELDS", "1", field]]);
+  }
+
+  /** Throws `TypeError` for a hash with a custom codec, to whose numbers the shard cannot add. */
+  increment(field: string, by: number | bigint = 1): CollectionOperation<number | bigint> {
+    const { zeroForShards: zero } = this.#at.codec;
+    if (zero === null)
+      throw new TypeError("an increment in a transaction needs the codec 'packed' or 'json'");
+    const creation = zero === "0" ? [] : [["hsetnx", [field, zero]] as const];
+    const addition = ["hincrby", [field, String(checkedStep(by))]] as const;
+    return this.#at.operation((replies) => asSum(replies.at(-1) ?? null), ...creation, addition);
+  }
+
+  delete(fields: string | readonly string[]): CollectionOperation<number> {
+    return this.#at.operation(firstNumber, ["hdel", typeof fields === "string" ? [fields] : fields]);
+  }
+}
+
+limitArguments<HashOperations<unknown>>(HashOperations.prototype, {
+  sync: { set: 3, setMany: 2, setIfAbsent: 3, expire: 2, persist: 1, increment: 2, delete: 1 },
+  async: {},
+});
+
 /** A hash with typed values, returned by {@link CremaCache.hash}. */
 export class Hash<Value> {
   readonly #at: Collection<Value>;
+  readonly #operations: HashOperations<Value>;
   readonly #source: () => DataSource;
   readonly #updates: KeyUpdates;
 
@@ -33,6 +114,12 @@ export class Hash<Value> {
     this.#source = source;
     this.#updates = updates;
     this.#at = new Collection(source, key, options);
+    this.#operations = new HashOperations(this.#at);
+  }
+
+  /** Creates operations for {@link CremaCache.transaction}. */
+  get operations(): HashOperations<Value> {
+    return this.#operations;
   }
 
   /** The key of the hash. */
@@ -48,53 +135,29 @@ export class Hash<Value> {
   /** Sets one or more fields atomically, and replaces their expiries. Returns the number of new fields. */
   async setMany(fields: Iterable<readonly [string, Value]>, options: FieldOptions = {}): Promise<number> {
     const { ttlMs = 0, ...rest } = checkOptions(options, FIELD_OPTIONS);
-    const entries = [...fields].map((entry) => objectArgument("an entry", entry));
-    const args: CacheValue[] = [];
-    for (const [field, value] of entries) args.push(field, this.#at.encode(value));
-    if (ttlMs === 0) return this.#at.askNumber("hset", args, rest);
-    // HSETEX does not return the number of new fields.
-    const expiry = [ttlText(ttlMs), "FIELDS", String(entries.length), ...entries.map(([field]) => field)];
-    const [added] = await this.#at.writeAll(
-      [
-        ["hset", args],
-        ["hpexpire", expiry],
-      ],
-      rest,
-    );
-    return Number(added);
+    return this.#at.run(this.#operations.setMany(fields, { ttlMs }), rest);
   }
 
   /** Sets a field only if it does not exist. Returns whether it was set. */
   async setIfAbsent(field: string, value: Value, options: FieldOptions = {}): Promise<boolean> {
     const { ttlMs = 0, ...rest } = checkOptions(options, FIELD_OPTIONS);
-    const args = [field, this.#at.encode(value)];
-    if (ttlMs === 0) return this.#at.askWhether("hsetnx", args, rest);
-    return this.#at.askWhether("hsetex", ["FNX", "PX", ttlText(ttlMs), "FIELDS", "1", ...args], rest);
+    return this.#at.run(this.#operations.setIfAbsent(field, value, { ttlMs }), rest);
   }
 
   /** Sets the time to live of a field, which must be more than 0 milliseconds. Returns whether the field exists. */
   async expire(field: string, ttlMs: number, options?: CallOptions): Promise<boolean> {
-    return (await this.#askOfField("hpexpire", [ttlText(ttlMs)], field, options)) > 0;
+    return this.#at.run(this.#operations.expire(field, ttlMs), options);
   }
 
   /** Removes the expiry of a field. Returns whether it had one. */
   async persist(field: string, options?: CallOptions): Promise<boolean> {
-    return (await this.#askOfField("hpersist", [], field, options)) === 1;
+    return this.#at.run(this.#operations.persist(field), options);
   }
 
   /** Returns the remaining time to live of a field in milliseconds, or null if it does not expire or does not exist. */
   async ttl(field: string, options?: CallOptions): Promise<number | null> {
-    const ttlMs = await this.#askOfField("hpttl", [], field, options);
+    const ttlMs = ofField([await this.#at.ask("hpttl", ["FIELDS", "1", field], options)]);
     return ttlMs < 0 ? null : ttlMs;
-  }
-
-  async #askOfField(
-    name: string,
-    args: readonly string[],
-    field: string,
-    options?: CallOptions,
-  ): Promise<number> {
-    return Number(listOf(await this.#at.ask(name, [...args, "FIELDS", "1", field], options))[0]);
   }
 
   /** Returns the value of a field, or null if it does not exist. */
@@ -129,21 +192,11 @@ export class Hash<Value> {
     const { connecting } = this.#source().cache;
     if (connecting !== null)
       return connecting.run(options, (timeoutMs) => this.increment(field, by, { ...options, timeoutMs }));
-    const { zeroForShards: zero } = this.#at.codec;
-    if (zero === null)
-      return this.#updates.repeat(this.key, options, (deadline) =>
-        this.#addIfUnchanged(field, step, () => deadline.remaining()),
-      );
-    const args = [field, String(step)];
-    if (zero === "0") return asSum(await this.#at.ask("hincrby", args, options));
-    const replies = await this.#at.writeAll(
-      [
-        ["hsetnx", [field, zero]],
-        ["hincrby", args],
-      ],
-      options,
+    if (this.#at.codec.zeroForShards !== null)
+      return this.#at.run(this.#operations.increment(field, step), options);
+    return this.#updates.repeat(this.key, options, (deadline) =>
+      this.#addIfUnchanged(field, step, () => deadline.remaining()),
     );
-    return asSum(replies[1] ?? null);
   }
 
   /** Reads the field, and writes the sum. Returns null if the hash has changed in between. */
@@ -162,7 +215,7 @@ export class Hash<Value> {
 
   /** Deletes fields. Returns how many existed. */
   delete(fields: string | readonly string[], options?: CallOptions): Promise<number> {
-    return this.#at.askNumber("hdel", typeof fields === "string" ? [fields] : fields, options);
+    return this.#at.run(this.#operations.delete(fields), options);
   }
 
   /** Returns the number of fields. */
@@ -202,6 +255,11 @@ limitArguments<Hash<unknown>>(Hash.prototype, {
     increment: 3,
   },
 });
+
+/** Returns the reply of a command on one field. */
+function ofField([reply]: readonly Reply[]): number {
+  return Number(listOf(reply)[0]);
+}
 
 function ttlText(ttlMs: number): string {
   if (!(numberArgument("ttlMs", ttlMs) > 0 && ttlMs <= TTL_MS_MAX))

@@ -4,14 +4,57 @@ import { numberArgument } from "../../../foundation/base/arguments.ts";
 import { ANY_COUNT, limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import type { CallOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
-import { Collection, type CollectionOptions, listOf, type TakeOptions } from "./collection.ts";
+import type { CollectionOperation } from "../transaction-operations.ts";
+import { Collection, type CollectionOptions, firstNumber, listOf, type TakeOptions } from "./collection.ts";
+
+/** The writes of a {@link List} as operations of a transaction. Each has the result of the method of the same name. */
+export class ListOperations<Value> {
+  readonly #at: Collection<Value>;
+
+  /** @internal */
+  constructor(at: Collection<Value>) {
+    this.#at = at;
+  }
+
+  push(...values: readonly Value[]): CollectionOperation<number> {
+    return pushing(this.#at, "rpush", values);
+  }
+
+  unshift(...values: readonly Value[]): CollectionOperation<number> {
+    return pushing(this.#at, "lpush", values.toReversed());
+  }
+
+  pop(): CollectionOperation<Value | null> {
+    return this.#at.operation(([reply]) => this.#at.decodeOrNull(reply), ["rpop", []]);
+  }
+
+  shift(): CollectionOperation<Value | null> {
+    return this.#at.operation(([reply]) => this.#at.decodeOrNull(reply), ["lpop", []]);
+  }
+
+  remove(value: Value): CollectionOperation<number> {
+    return this.#at.operation(firstNumber, ["lrem", ["0", this.#at.encode(value)]]);
+  }
+}
+
+limitArguments<ListOperations<unknown>>(ListOperations.prototype, {
+  sync: { push: ANY_COUNT, unshift: ANY_COUNT, pop: 0, shift: 0, remove: 1 },
+  async: {},
+});
 
 /** A list of typed values, returned by {@link CremaCache.list}. */
 export class List<Value> {
   readonly #at: Collection<Value>;
+  readonly #operations: ListOperations<Value>;
 
   constructor(source: () => DataSource, key: string, options?: CollectionOptions<Value>) {
     this.#at = new Collection(source, key, options);
+    this.#operations = new ListOperations(this.#at);
+  }
+
+  /** Creates operations for {@link CremaCache.transaction}. */
+  get operations(): ListOperations<Value> {
+    return this.#operations;
   }
 
   /** The key of the list. */
@@ -21,12 +64,12 @@ export class List<Value> {
 
   /** Appends values. Returns the new length. */
   push(...values: readonly Value[]): Promise<number> {
-    return values.length === 0 ? this.length() : this.#at.askNumber("rpush", this.#encoded(values));
+    return this.#at.run(pushing(this.#at, "rpush", values));
   }
 
   /** Prepends values, keeping their order. Returns the new length. */
   unshift(...values: readonly Value[]): Promise<number> {
-    return values.length === 0 ? this.length() : this.#at.askNumber("lpush", this.#encoded(values).reverse());
+    return this.#at.run(pushing(this.#at, "lpush", values.toReversed()));
   }
 
   /** Removes and returns the last value, or null if the list is empty. */
@@ -54,16 +97,12 @@ export class List<Value> {
 
   /** Removes all elements with the same encoding as `value`. Returns how many were removed. */
   remove(value: Value, options?: CallOptions): Promise<number> {
-    return this.#at.askNumber("lrem", ["0", this.#at.encode(value)], options);
+    return this.#at.run(this.#operations.remove(value), options);
   }
 
   /** Returns the number of elements. */
   length(options?: CallOptions): Promise<number> {
     return this.#at.askNumber("llen", [], options);
-  }
-
-  #encoded(values: readonly Value[]): ReturnType<Collection<Value>["encode"]>[] {
-    return values.map((value) => this.#at.encode(value));
   }
 }
 
@@ -71,3 +110,14 @@ limitArguments<List<unknown>>(List.prototype, {
   sync: {},
   async: { push: ANY_COUNT, unshift: ANY_COUNT, pop: 1, shift: 1, length: 1, at: 2, remove: 2, slice: 3 },
 });
+
+function pushing<Value>(
+  at: Collection<Value>,
+  name: string,
+  values: readonly Value[],
+): CollectionOperation<number> {
+  return at.operation(firstNumber, [
+    values.length === 0 ? "llen" : name,
+    values.map((value) => at.encode(value)),
+  ]);
+}

@@ -4,7 +4,16 @@ import { numberArgument } from "../../../foundation/base/arguments.ts";
 import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { type CallOptions, readOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
-import { Collection, type CollectionOptions, listOf, pairsOf, type TakeOptions } from "./collection.ts";
+import type { CollectionOperation } from "../transaction-operations.ts";
+import {
+  Collection,
+  type CollectionOptions,
+  firstNumber,
+  isFirstOne,
+  listOf,
+  pairsOf,
+  type TakeOptions,
+} from "./collection.ts";
 import type { Reply } from "./collection-commands.ts";
 
 /** A member of a sorted set, with its score. */
@@ -30,12 +39,64 @@ export interface ScoreRange extends RangeOptions {
 
 const RANGE_OPTIONS = Object.freeze({ reverse: true });
 
+/** The writes of a {@link SortedSet} as operations of a transaction. Each has the result of the method of the same name. */
+export class SortedSetOperations<Value> {
+  readonly #at: Collection<Value>;
+
+  /** @internal */
+  constructor(at: Collection<Value>) {
+    this.#at = at;
+  }
+
+  add(value: Value, score: number): CollectionOperation<boolean> {
+    return this.#at.operation(isFirstOne, ["zadd", [scoreText(score), this.#at.encode(value)]]);
+  }
+
+  addIfAbsent(value: Value, score: number): CollectionOperation<boolean> {
+    return this.#at.operation(isFirstOne, ["zadd", ["NX", scoreText(score), this.#at.encode(value)]]);
+  }
+
+  increment(value: Value, by = 1): CollectionOperation<number> {
+    return this.#at.operation(firstNumber, ["zincrby", [scoreText(by), this.#at.encode(value)]]);
+  }
+
+  raise(entries: readonly (readonly [Value, number])[]): CollectionOperation<number> {
+    if (entries.length === 0) return this.#at.operation(firstNumber);
+    const pairs = entries.flatMap(([value, score]) => [scoreText(score), this.#at.encode(value)]);
+    return this.#at.operation(firstNumber, ["zadd", ["GT", ...pairs]]);
+  }
+
+  popMin(): CollectionOperation<Scored<Value> | null> {
+    return this.#at.operation(([reply = null]) => firstOf(this.#at, reply), ["zpopmin", []]);
+  }
+
+  popMax(): CollectionOperation<Scored<Value> | null> {
+    return this.#at.operation(([reply = null]) => firstOf(this.#at, reply), ["zpopmax", []]);
+  }
+
+  delete(value: Value): CollectionOperation<boolean> {
+    return this.#at.operation(isFirstOne, ["zrem", [this.#at.encode(value)]]);
+  }
+}
+
+limitArguments<SortedSetOperations<unknown>>(SortedSetOperations.prototype, {
+  sync: { add: 2, addIfAbsent: 2, increment: 2, raise: 1, popMin: 0, popMax: 0, delete: 1 },
+  async: {},
+});
+
 /** A set of typed values ordered by score, returned by {@link CremaCache.sortedSet}. */
 export class SortedSet<Value> {
   readonly #at: Collection<Value>;
+  readonly #operations: SortedSetOperations<Value>;
 
   constructor(source: () => DataSource, key: string, options?: CollectionOptions<Value>) {
     this.#at = new Collection(source, key, options);
+    this.#operations = new SortedSetOperations(this.#at);
+  }
+
+  /** Creates operations for {@link CremaCache.transaction}. */
+  get operations(): SortedSetOperations<Value> {
+    return this.#operations;
   }
 
   /** The key of the sorted set. */
@@ -45,17 +106,17 @@ export class SortedSet<Value> {
 
   /** Adds a value or updates its score. Returns whether the value is new. */
   add(value: Value, score: number, options?: CallOptions): Promise<boolean> {
-    return this.#at.askWhether("zadd", [scoreText(score), this.#at.encode(value)], options);
+    return this.#at.run(this.#operations.add(value, score), options);
   }
 
   /** Adds `value` unless it is there already, whatever its score. Returns whether it is new. */
   addIfAbsent(value: Value, score: number, options?: CallOptions): Promise<boolean> {
-    return this.#at.askWhether("zadd", ["NX", scoreText(score), this.#at.encode(value)], options);
+    return this.#at.run(this.#operations.addIfAbsent(value, score), options);
   }
 
   /** Adds to a score; a missing value starts at 0. Returns the new score. */
   increment(value: Value, by = 1, options?: CallOptions): Promise<number> {
-    return this.#at.askNumber("zincrby", [scoreText(by), this.#at.encode(value)], options);
+    return this.#at.run(this.#operations.increment(value, by), options);
   }
 
   /** Returns the score of a value, or null if it is not a member. */
@@ -75,9 +136,7 @@ export class SortedSet<Value> {
    * new values.
    */
   async raise(entries: readonly (readonly [Value, number])[], options?: CallOptions): Promise<number> {
-    if (entries.length === 0) return 0;
-    const pairs = entries.flatMap(([value, score]) => [scoreText(score), this.#at.encode(value)]);
-    return this.#at.askNumber("zadd", ["GT", ...pairs], options);
+    return this.#at.run(this.#operations.raise(entries), options);
   }
 
   /** Returns the zero-based position of a value, or null if it is not a member. */
@@ -97,7 +156,7 @@ export class SortedSet<Value> {
     const { reverse = false, ...rest } = readOptions(options, RANGE_OPTIONS);
     const last = end === Number.POSITIVE_INFINITY ? -1 : end - 1;
     const args = [String(start), String(last), ...(reverse ? ["REV"] : []), "WITHSCORES"];
-    return this.#scored(await this.#at.ask("zrange", args, rest));
+    return scored(this.#at, await this.#at.ask("zrange", args, rest));
   }
 
   /** Returns the members with a score from `min` to `max`. */
@@ -107,35 +166,27 @@ export class SortedSet<Value> {
     const order = reverse ? ["REV"] : [];
     const count = limit === undefined ? [] : ["LIMIT", "0", String(limit)];
     const args = [...(reverse ? ends.reverse() : ends), "BYSCORE", ...order, ...count, "WITHSCORES"];
-    return this.#scored(await this.#at.ask("zrange", args, rest));
+    return scored(this.#at, await this.#at.ask("zrange", args, rest));
   }
 
   /** Removes and returns the member with the lowest score, or null if the set is empty. */
   async popMin(options?: TakeOptions): Promise<Scored<Value> | null> {
-    return this.#firstOf(await this.#at.take("bzpopmin", options));
+    return firstOf(this.#at, await this.#at.take("bzpopmin", options));
   }
 
   /** Removes and returns the member with the highest score, or null if the set is empty. */
   async popMax(options?: TakeOptions): Promise<Scored<Value> | null> {
-    return this.#firstOf(await this.#at.take("bzpopmax", options));
+    return firstOf(this.#at, await this.#at.take("bzpopmax", options));
   }
 
   /** Removes a value. Returns whether it was a member. */
   delete(value: Value, options?: CallOptions): Promise<boolean> {
-    return this.#at.askWhether("zrem", [this.#at.encode(value)], options);
+    return this.#at.run(this.#operations.delete(value), options);
   }
 
   /** Returns the number of members. */
   size(options?: CallOptions): Promise<number> {
     return this.#at.askNumber("zcard", [], options);
-  }
-
-  #scored(reply: Reply): Scored<Value>[] {
-    return pairsOf(reply).map(([value, score]) => ({ value: this.#at.decode(value), score: Number(score) }));
-  }
-
-  #firstOf(taken: Reply): Scored<Value> | null {
-    return taken === null ? null : (this.#scored(taken)[0] ?? null);
   }
 }
 
@@ -157,6 +208,14 @@ limitArguments<SortedSet<unknown>>(SortedSet.prototype, {
     slice: 3,
   },
 });
+
+function scored<Value>(at: Collection<Value>, reply: Reply): Scored<Value>[] {
+  return pairsOf(reply).map(([value, score]) => ({ value: at.decode(value), score: Number(score) }));
+}
+
+function firstOf<Value>(at: Collection<Value>, taken: Reply): Scored<Value> | null {
+  return taken === null ? null : (scored(at, taken)[0] ?? null);
+}
 
 function scoreText(score: number): string {
   if (typeof score !== "number" || Number.isNaN(score))

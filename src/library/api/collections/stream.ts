@@ -10,6 +10,7 @@ import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { type CallOptions, checkOptions, readOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { decodedOrNull, Outages } from "../outages.ts";
+import type { CollectionOperation } from "../transaction-operations.ts";
 import { Collection, type CollectionOptions, listOf, textOf } from "./collection.ts";
 import { entriesFrom, entryOf, idOf, type StreamEntry } from "./stream-entry.ts";
 import { type GroupOptions, StreamGroup } from "./stream-group.ts";
@@ -38,12 +39,41 @@ const READ_AT_ONCE = "100";
 /** Without an end. */
 const WAIT = ["BLOCK", "0"];
 
+/** The writes of a {@link Stream} as operations of a transaction. Each has the result of the method of the same name. */
+export class StreamOperations<Fields extends object> {
+  readonly #at: Collection<unknown>;
+
+  /** @internal */
+  constructor(at: Collection<unknown>) {
+    this.#at = at;
+  }
+
+  add(fields: Fields, options: Pick<AddOptions, "maxLength"> = {}): CollectionOperation<string> {
+    const { maxLength } = checkOptions(options, { maxLength: true });
+    const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
+    const args = Object.entries(objectArgument("fields", fields)).flatMap(([field, value]) => [
+      field,
+      this.#at.encode(value),
+    ]);
+    return this.#at.operation(([id]) => textOf(id), ["xadd", [...trimming, "*", ...args]]);
+  }
+}
+
+limitArguments<StreamOperations<object>>(StreamOperations.prototype, { sync: { add: 2 }, async: {} });
+
 /** An append-only log of objects, returned by {@link CremaCache.stream}. */
 export class Stream<Fields extends object> {
   readonly #at: Collection<unknown>;
+  readonly #operations: StreamOperations<Fields>;
 
   constructor(source: () => DataSource, key: string, options?: CollectionOptions<unknown>) {
     this.#at = new Collection(source, key, options);
+    this.#operations = new StreamOperations(this.#at);
+  }
+
+  /** Creates operations for {@link CremaCache.transaction}. */
+  get operations(): StreamOperations<Fields> {
+    return this.#operations;
   }
 
   /** The key of the stream. */
@@ -54,12 +84,7 @@ export class Stream<Fields extends object> {
   /** Appends an entry and returns its id. */
   async add(fields: Fields, options: AddOptions = {}): Promise<string> {
     const { maxLength, ...rest } = readOptions(options, { maxLength: true });
-    const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
-    const args = Object.entries(objectArgument("fields", fields)).flatMap(([field, value]) => [
-      field,
-      this.#at.encode(value),
-    ]);
-    return textOf(await this.#at.ask("xadd", [...trimming, "*", ...args], rest));
+    return this.#at.run(this.#operations.add(fields, { maxLength }), rest);
   }
 
   /** Returns up to `count` entries after the id `after`. */

@@ -1,15 +1,51 @@
 /** Values without an order at one key, each of them once. Two are the same if they are stored as the same bytes. */
+
 import { ANY_COUNT, limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import type { CallOptions } from "../../../requests/contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
-import { Collection, type CollectionOptions, listOf } from "./collection.ts";
+import type { CollectionOperation } from "../transaction-operations.ts";
+import { Collection, type CollectionOptions, firstNumber, listOf } from "./collection.ts";
+
+/** The writes of a {@link ValueSet} as operations of a transaction. Each has the result of the method of the same name. */
+export class ValueSetOperations<Value> {
+  readonly #at: Collection<Value>;
+
+  /** @internal */
+  constructor(at: Collection<Value>) {
+    this.#at = at;
+  }
+
+  add(...values: readonly Value[]): CollectionOperation<number> {
+    return counting(this.#at, "sadd", values);
+  }
+
+  delete(...values: readonly Value[]): CollectionOperation<number> {
+    return counting(this.#at, "srem", values);
+  }
+
+  pop(): CollectionOperation<Value | null> {
+    return this.#at.operation(([reply]) => this.#at.decodeOrNull(reply), ["spop", []]);
+  }
+}
+
+limitArguments<ValueSetOperations<unknown>>(ValueSetOperations.prototype, {
+  sync: { add: ANY_COUNT, delete: ANY_COUNT, pop: 0 },
+  async: {},
+});
 
 /** A set of typed values, returned by {@link CremaCache.set}. */
 export class ValueSet<Value> {
   readonly #at: Collection<Value>;
+  readonly #operations: ValueSetOperations<Value>;
 
   constructor(source: () => DataSource, key: string, options?: CollectionOptions<Value>) {
     this.#at = new Collection(source, key, options);
+    this.#operations = new ValueSetOperations(this.#at);
+  }
+
+  /** Creates operations for {@link CremaCache.transaction}. */
+  get operations(): ValueSetOperations<Value> {
+    return this.#operations;
   }
 
   /** The key of the set. */
@@ -19,20 +55,12 @@ export class ValueSet<Value> {
 
   /** Adds values. Returns how many are new. */
   async add(...values: readonly Value[]): Promise<number> {
-    if (values.length === 0) return 0;
-    return this.#at.askNumber(
-      "sadd",
-      values.map((value) => this.#at.encode(value)),
-    );
+    return this.#at.run(counting(this.#at, "sadd", values));
   }
 
   /** Removes values. Returns how many were members. */
   async delete(...values: readonly Value[]): Promise<number> {
-    if (values.length === 0) return 0;
-    return this.#at.askNumber(
-      "srem",
-      values.map((value) => this.#at.encode(value)),
-    );
+    return this.#at.run(counting(this.#at, "srem", values));
   }
 
   /** Returns whether the value is a member. */
@@ -42,7 +70,7 @@ export class ValueSet<Value> {
 
   /** Removes and returns a random member, or null if the set is empty. */
   async pop(options?: CallOptions): Promise<Value | null> {
-    return this.#at.decodeOrNull(await this.#at.ask("spop", [], options));
+    return this.#at.run(this.#operations.pop(), options);
   }
 
   /** Reads all members atomically. */
@@ -65,3 +93,12 @@ limitArguments<ValueSet<unknown>>(ValueSet.prototype, {
   sync: {},
   async: { add: ANY_COUNT, delete: ANY_COUNT, pop: 1, values: 1, size: 1, has: 2 },
 });
+
+function counting<Value>(
+  at: Collection<Value>,
+  name: string,
+  values: readonly Value[],
+): CollectionOperation<number> {
+  if (values.length === 0) return at.operation(firstNumber);
+  return at.operation(firstNumber, [name, values.map((value) => at.encode(value))]);
+}

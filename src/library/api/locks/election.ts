@@ -2,6 +2,7 @@
  * One leader among all candidates of a name. Who is elected holds a lock, and remains leader until it resigns, dies or is cut off; then whoever has
  * waited longest is next.
  */
+
 import { nameArgument } from "../../../foundation/base/arguments.ts";
 import { CremaError, type CremaErrorCode } from "../../../foundation/base/errors.ts";
 import { ELECTION_VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -11,6 +12,7 @@ import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { type Listening, listening } from "../listening.ts";
+import type { LockGuard } from "../transaction-operations.ts";
 import { Lock, type LockOptions, termsOf } from "./lock.ts";
 import { checkedLockTtl } from "./renewal.ts";
 import { leaseOf } from "./ticket-holder.ts";
@@ -39,6 +41,8 @@ export interface Leadership {
   readonly token: number;
   /** Aborts when the term ends. */
   readonly signal: AbortSignal;
+  /** An operation that makes a transaction return null and change nothing unless this term still lasts. */
+  readonly ifHeld: LockGuard;
 }
 
 /** The events of an {@link Election}, with their arguments. */
@@ -161,7 +165,11 @@ export class Election {
     if (lock.isHeld && !this.#resigned.signal.aborted) {
       await new Promise<void>((resolve) => {
         const over = new AbortController();
-        const leadership: Leadership = Object.freeze({ token: lock.token, signal: over.signal });
+        const leadership: Leadership = Object.freeze({
+          token: lock.token,
+          signal: over.signal,
+          ifHeld: lock.ifHeld,
+        });
         // Runs within the abort, so that the term has ended before the lock is released.
         const depose = (): void => {
           for (const end of ends) end.removeEventListener("abort", depose);

@@ -1,5 +1,5 @@
 /**
- * Finds out whether steps would exceed a limit, before a cross-shard transaction is decided: afterwards no shard can undo its part.
+ * Finds out whether steps would exceed a limit or have a required step refused, before a cross-shard transaction is decided: afterwards no shard can undo its part.
  * The steps run on the shard itself and are rolled back, so the dry run meets every limit that the real one would.
  */
 
@@ -11,6 +11,7 @@ import type { Reply } from "../reply.ts";
 import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
 import { reachesNoLimit, undoableCount, usesScriptCache } from "./journaling.ts";
+import { hasRequiredStep, refusalOfRequired } from "./required-steps.ts";
 import { runSteps, type Step } from "./step.ts";
 
 /** Step types that are sent to every shard. On its own, such a step succeeds on all shards or on none. */
@@ -34,13 +35,14 @@ export function exceededLimitOfPart(
   // Cross-shard execution has checked the steps that it replays.
   const isUnchecked = ({ command, seed }: Step): boolean =>
     command !== null && command.type !== "hold" && seed === undefined;
-  if (!(checksLimits || steps.some(isUnchecked)) || reachesNoLimit(shard, steps)) return null;
+  const mayExceedLimit = (checksLimits || steps.some(isUnchecked)) && !reachesNoLimit(shard, steps);
+  if (!mayExceedLimit && !hasRequiredStep(steps)) return null;
   if (steps.length === 1 && IDENTICAL_ON_ALL_SHARDS.has(steps[0]?.command?.type ?? "")) return null;
   shard.entryMeter.beginAccepted();
   return dryRun(shard, steps, index);
 }
 
-/** Runs and undoes `steps`, as far as a journal can. Returns the error of the first limit, or null. */
+/** Runs and undoes `steps`, as far as a journal can. Returns the error of the first limit or required step, or null. */
 export function dryRun(shard: ShardState, steps: readonly Step[], index: number): Reply {
   // The journal does not record the lock table.
   const takesLease = ({ command }: Step): boolean =>
@@ -52,5 +54,5 @@ export function dryRun(shard: ShardState, steps: readonly Step[], index: number)
   journal.rollBack();
   Object.assign(shard, { hits, misses, expirations });
   shard.entryMeter.beginAccepted();
-  return exceededLimitIn(replies);
+  return exceededLimitIn(replies) ?? refusalOfRequired(tried, replies, shard.commands);
 }

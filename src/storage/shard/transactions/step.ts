@@ -37,12 +37,16 @@ export interface Step {
    * for lack of memory, and replies null. Needs `STORED_SINCE.crossShardExecution`.
    */
   readonly seed?: number;
+  /** If this step is refused, no step of the transaction is applied on any shard. Needs `SINCE.requiredSteps`. @see required-steps.ts */
+  readonly isRequired?: true;
 }
 
 /** The first byte of an encoded step. */
 export const QUERY = 0;
 export const COMMAND = 1;
 const REPLAYED_COMMAND = 2;
+/** Added to that byte for a required step. */
+const REQUIRED = 4;
 
 /** The work of a short command, which is not charged. */
 export const TYPICAL_STEPS = 200;
@@ -68,8 +72,9 @@ export function isPredictable({ command, query }: Step): boolean {
   return query !== null && querySpec(query).isPredictable === true;
 }
 
-export function writeStep(writer: FieldWriter, { command, query, seed }: Step): void {
-  writer.u8(command === null ? QUERY : seed === undefined ? COMMAND : REPLAYED_COMMAND);
+export function writeStep(writer: FieldWriter, { command, query, seed, isRequired }: Step): void {
+  const form = command === null ? QUERY : seed === undefined ? COMMAND : REPLAYED_COMMAND;
+  writer.u8(isRequired ? form + REQUIRED : form);
   if (command !== null && seed !== undefined) writer.varint(seed);
   if (command !== null) {
     ops.of(command).write(writer, command);
@@ -82,6 +87,12 @@ export function writeStep(writer: FieldWriter, { command, query, seed }: Step): 
 
 export function readStep(reader: FieldReader): Step {
   const form = reader.u8();
+  return form < REQUIRED
+    ? readStepOf(reader, form)
+    : { ...readStepOf(reader, form - REQUIRED), isRequired: true };
+}
+
+function readStepOf(reader: FieldReader, form: number): Step {
   if (form > REPLAYED_COMMAND) reader.fail(`step of unknown form ${form}`);
   const seed = form === REPLAYED_COMMAND ? reader.varint() : null;
   const tag = reader.u8();

@@ -16,6 +16,7 @@ import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
 import { dryRun } from "./dry-run.ts";
 import { changesScriptCache, needsJournal, undoableCount } from "./journaling.ts";
+import { hasRequiredStep, refusalOfRequired } from "./required-steps.ts";
 import {
   carryStep,
   growthOfStep,
@@ -54,7 +55,7 @@ export interface Part {
 
 /**
  * All steps at one moment, in their order, or none. Reply: theirs in an array, where a refused step has its fault and the others are
- * carried out; null when a condition does not hold; the fault alone if a limit has rolled all steps back.
+ * carried out; null when a condition does not hold; the fault alone if a limit or a required step has rolled all steps back.
  */
 export interface TransactionOp extends Part {
   readonly type: "transaction";
@@ -90,20 +91,22 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
     const { bytes, entries } = certainGrowthOf(shard, part.steps);
     const refused = meter.refusalOfGrowth(bytes, entries);
     if (refused !== null) return refused;
-    return needsJournal(shard, part.steps)
+    return hasRequiredStep(part.steps) || needsJournal(shard, part.steps)
       ? runOrUndo(shard, part, index)
       : runSteps(shard, part.steps, index);
   },
 };
 
-/** Undoes all steps if a script among them needs another shard, or one exceeds a limit. */
+/** Undoes all steps if a script among them needs another shard, one exceeds a limit, or a required one is refused. */
 function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
   if (undoableCount(shard, steps) < steps.length)
     return dryRun(shard, steps, index) ?? runSteps(shard, steps, index);
   const journal = new UndoJournal(shard, steps.some(changesScriptCache));
   const replies = runSteps(shard, steps, index);
   const failure =
-    replies.find((reply) => needsOtherShards(reply) || isLimitReply(reply)) ?? exceededLimitIn(replies);
+    replies.find((reply) => needsOtherShards(reply) || isLimitReply(reply)) ??
+    exceededLimitIn(replies) ??
+    refusalOfRequired(steps, replies, shard.commands);
   if (failure === null) journal.commit();
   else journal.rollBack();
   return failure ?? replies;

@@ -1,0 +1,48 @@
+/**
+ * The reply of a transaction whose required step was refused. It counts as a rollback, so that every route of transactions passes it on
+ * like the error of a limit. Its text carries the key and the refusal of the step.
+ */
+import type { ShardCommands } from "../execution/command-table.ts";
+import { rolledBack } from "../metering/limit-replies.ts";
+import { ErrorReply, type ErrorReplyCode, FAULTS, type Reply, refusal } from "../reply.ts";
+import { firstKeyOf, type Step } from "./step.ts";
+
+/** The refusal of a step that is a guard. Its transaction counts as one whose condition has failed. */
+export const GUARD_FAILED = refusal("ERR the guard does not hold");
+
+const PREFIX = "REFUSED ";
+
+export function hasRequiredStep(steps: readonly Step[]): boolean {
+  return steps.some(({ isRequired }) => isRequired);
+}
+
+/** Returns the reply for the first required step that was refused, or null. */
+export function refusalOfRequired(
+  steps: readonly Step[],
+  replies: readonly Reply[],
+  commands: ShardCommands,
+): ErrorReply | null {
+  for (const [at, step] of steps.entries()) {
+    const fault = step.isRequired ? faultOf(step, replies[at] ?? null) : null;
+    if (fault !== null)
+      return rolledBack(
+        PREFIX + JSON.stringify([firstKeyOf([step], commands) ?? "", fault.code, fault.text]),
+      );
+  }
+  return null;
+}
+
+/** The inverse of {@link refusalOfRequired}. Returns null for any other reply. */
+export function parseRefusal(reply: Reply): { readonly key: string; readonly fault: ErrorReply } | null {
+  if (!(reply instanceof ErrorReply && reply.text.startsWith(PREFIX))) return null;
+  const json = reply.text.slice(PREFIX.length, reply.text.lastIndexOf("]") + 1);
+  const [key, code, text] = JSON.parse(json) as [string, ErrorReplyCode, string];
+  return { key, fault: new ErrorReply(code, text) };
+}
+
+function faultOf({ query }: Step, reply: Reply): ErrorReply | null {
+  // This query reports a collection by a missing value.
+  if (query?.type === "get-versioned" && Array.isArray(reply) && reply[0] === null)
+    return FAULTS["wrong-type"];
+  return reply instanceof ErrorReply && reply.code !== "long-string" ? reply : null;
+}

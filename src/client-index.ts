@@ -21,8 +21,15 @@ export type {
   SortedSetOperations,
 } from "./library/api/collections/sorted-set.ts";
 export type { AddOptions, ReadOptions, Stream, StreamOperations } from "./library/api/collections/stream.ts";
-export type { StreamEntry } from "./library/api/collections/stream-entry.ts";
-export type { GroupEntry, GroupOptions, StreamGroup } from "./library/api/collections/stream-group.ts";
+export type { StreamEntry, StreamOptions } from "./library/api/collections/stream-entry.ts";
+export type {
+  GroupCounts,
+  GroupEntry,
+  GroupOptions,
+  RetryOptions,
+  RunOptions,
+  StreamGroup,
+} from "./library/api/collections/stream-group.ts";
 export type { ValueSet, ValueSetOperations } from "./library/api/collections/value-set.ts";
 export type {
   GetOrSetOptions,

@@ -26,6 +26,8 @@ export const SINCE = Object.freeze({
   sharedRenewals: 10,
   /** Steps whose refusal undoes their transaction. */
   requiredSteps: 10,
+  /** The operation `group-work`, its queries, and the blocking command `await-jobs`. */
+  jobQueues: 10,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

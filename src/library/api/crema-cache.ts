@@ -33,6 +33,7 @@ import { Hash } from "./collections/hash.ts";
 import { List } from "./collections/list.ts";
 import { SortedSet } from "./collections/sorted-set.ts";
 import { Stream } from "./collections/stream.ts";
+import type { StreamOptions } from "./collections/stream-entry.ts";
 import { ValueSet } from "./collections/value-set.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import { ComputedValues, type Load, type Place } from "./computed/computed-values.ts";
@@ -328,8 +329,14 @@ export abstract class CremaCache {
     return new SortedSet(this.#source, key, options);
   }
 
+  /** Returns the stream at `key`, whose entries are validated and typed by `schema`. */
+  stream<Fields extends object, Input extends object>(
+    key: string,
+    options: StreamOptions<Fields> & { readonly schema: StandardSchema<Fields, Input> },
+  ): Stream<Fields, Input>;
   /** Returns the stream at `key`. */
-  stream<Fields extends object>(key: string, options?: CollectionOptions<unknown>): Stream<Fields> {
+  stream<Fields extends object>(key: string, options?: StreamOptions<Fields>): Stream<Fields>;
+  stream<Fields extends object>(key: string, options?: StreamOptions<Fields>): Stream<Fields> {
     return new Stream(this.#source, key, options);
   }
 

@@ -12,10 +12,11 @@ import {
   type PutOptions,
 } from "../../requests/contracts/call-options.ts";
 import { faultError, throwFaults } from "../../requests/contracts/promised-reply.ts";
+import { GUARD_FAILED } from "../../storage/shard/queries/jobs.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { ReplySink, TransactionCondition, TransactionStep } from "../../storage/shard/shard-api.ts";
-import { GUARD_FAILED, parseRefusal } from "../../storage/shard/transactions/required-steps.ts";
+import { parseRefusal } from "../../storage/shard/transactions/required-steps.ts";
 import type { SingleOp } from "../../storage/shard/transactions/step.ts";
 import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import {
@@ -34,7 +35,6 @@ import {
 } from "./cache-values.ts";
 import type { Guard } from "./locks/guarded-transaction.ts";
 import { leaseOf, TicketHolder } from "./locks/ticket-holder.ts";
-import type { ValueCodec } from "./value-codec.ts";
 
 /** An operation of a transaction. `type` names the method that performs it outside a transaction. */
 export type Operation =
@@ -55,7 +55,14 @@ export interface IncrementOperation extends Omit<IncrementOptions, "timeoutMs" |
   readonly key: string;
   readonly by?: number | bigint | undefined;
   /** The codec of the namespace. @internal */
-  readonly codec?: Pick<ValueCodec<unknown>, "add" | "zeroForShards">;
+  readonly codec?: {
+    readonly zeroForShards: CacheValue | null;
+    add(
+      key: string,
+      stored: string | null,
+      by: number | bigint,
+    ): { sum: number | bigint; encoded: CacheValue };
+  };
 }
 
 /** A write of a hash, list, set, sorted set or stream in a transaction. The property `operations` of the collection creates it. */

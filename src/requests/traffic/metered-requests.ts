@@ -112,6 +112,7 @@ export class MeteredRequests implements EmbeddedApi {
     const beganMs = this.#clock.nowMs();
     recordOutcome(this.#recorder, { isWrite: true, summary }, 0, null);
     return this.#inner.wait(shard, call, forMs, timeoutMs, {
+      ...(sink.onTurn === undefined ? {} : { onTurn: sink.onTurn.bind(sink) }),
       reply: (value) => sink.reply(value),
       fail: (error) => {
         // Closing is the usual way to end a consumer that waits without a limit.

@@ -19,9 +19,12 @@ import { splitGlob } from "../../foundation/base/glob.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { someRules } from "../../foundation/base/selectors.ts";
 import type { AccessRules, UserRights } from "../../network/transport/logins.ts";
+import { AWAIT_TURN } from "../../storage/shard/blocking/wait-line.ts";
 import { keyPositions } from "../../storage/shard/execution/command-metadata.ts";
 import { checkedCommand } from "../../storage/shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
+import type { GroupWorkOp } from "../../storage/shard/jobs/group-work.ts";
+import { AWAIT_JOBS } from "../../storage/shard/jobs/job-consumers.ts";
 import { lockName } from "../../storage/shard/locks/lock-names.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
@@ -66,11 +69,13 @@ const KEY_QUERIES: Rules<Query> = {
   "get-many": denialOfGetMany,
   exists: (user, { keys }) => needsKeys(user, "exists", keys, "exists"),
   call: denialOfCall,
+  "job-held": denialOfGroupRead,
 };
 
 export const USER_OPS: Rules<LogOp> = {
   ...KEY_OPS,
   "take-tokens": (user, { key }) => needsKey(user, "incrby", key, "read-write"),
+  "group-work": denialOfGroupWork,
   transaction: denialOfPart,
   prepare: denialOfPart,
   commit: denialOfPart,
@@ -109,6 +114,7 @@ export const USER_QUERIES: Rules<Query> = {
   versions: (user, { keys }) => needsKeys(user, "scan", keys, "read"),
   count: (user) => needsCommand(user, "dbsize"),
   stats: (user) => needsCommand(user, "dbsize"),
+  "group-counts": (user, { key, group }) => denialOfCall(user, { args: ["xpending", key, group] }),
   "wait-news": ownState,
   "lock-news": ownState,
   "holder-news": (user, { name }) => denialOfLock(user, name, "read"),
@@ -228,6 +234,8 @@ function denialOfPiece(user: UserRights, { steps, target, members, keepMs }: Sta
 
 /** A collection command needs the same rules as on the Redis port. */
 export function denialOfCall(user: UserRights, { args }: CommandInvocation): Denial {
+  if (args[0] === AWAIT_TURN && args[2] === AWAIT_JOBS && args[1] === args[3])
+    return denialOfGroupRead(user, { key: args[1] ?? "" });
   const command = checkedCommand(SHARD_COMMANDS, { args });
   if (command instanceof ErrorReply) return notAvailable("this command");
   if ((args[0] === "ZADD" || args[0] === "ZREM") && isTagIndex(args[1] ?? ""))
@@ -239,6 +247,22 @@ export function denialOfCall(user: UserRights, { args }: CommandInvocation): Den
     return notAvailable(`this use of ${command.name}`);
   const missing = missingPermission(user, spec, args);
   return missing && ruleRequired(`${missing.reason === "command" ? "+" : "~"}${missing.object}`);
+}
+
+function denialOfGroupRead(user: UserRights, { key }: { readonly key: string }): Denial {
+  return denialOfCall(user, { args: ["xreadgroup", "GROUP", "group", "consumer", "STREAMS", key, ">"] });
+}
+
+/** A worker needs the rules of the Redis commands that create and read its group, and that acknowledge. */
+function denialOfGroupWork(user: UserRights, op: GroupWorkOp): Denial {
+  const { key, group, changes, removes } = op;
+  const acknowledgement = removes ? ["xackdel", key, group, "IDS", "1", "0"] : ["xack", key, group, "0"];
+  const acknowledges = changes.some(({ kind }) => kind === "acknowledge" || kind === "complete");
+  return (
+    denialOfCall(user, { args: ["xgroup", "CREATE", key, group, "0"] }) ??
+    denialOfGroupRead(user, op) ??
+    (acknowledges ? denialOfCall(user, { args: acknowledgement }) : null)
+  );
 }
 
 function isTagIndex(key: string): boolean {

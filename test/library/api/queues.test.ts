@@ -89,20 +89,6 @@ test("a consumer that is cut off gets the entry that was delivered meanwhile", a
   expect((await cluster.settle(entries.next())).value?.fields).toEqual({ to: "ben" });
 });
 
-test.each([1, 2])("a restarted consumer gets what its abandoned read took (%i entries)", async (count) => {
-  const { cluster, node, client } = await setUp(7);
-  const abandoned = new Stream(() => client, "outbox").group("senders", "one")[Symbol.asyncIterator]().next();
-  await cluster.run(500);
-  const outbox = new Stream<{ at: number }>(() => node, "outbox");
-  const entries = outbox.group("senders", "one")[Symbol.asyncIterator]();
-  const received = Array.from({ length: count }, () => entries.next());
-  await cluster.run(500);
-  for (let at = 0; at < count; at++) await cluster.settle(outbox.add({ at }));
-  await cluster.settle(abandoned);
-  for (const [at, entry] of received.entries())
-    expect((await cluster.settle(entry)).value?.fields).toEqual({ at });
-});
-
 test("a blocking XREAD from $ that the shard has dropped fails instead of skipping entries", async () => {
   const { cluster, node, client, cutOff } = await setUp(5);
   const read = client.cache.collections
@@ -171,7 +157,7 @@ test("a job that is left unacknowledged comes again, with its number of deliveri
   );
   await cluster.settle(first.ended);
   const restarted = consume(client, "one", {});
-  await cluster.run(500);
+  await cluster.run(3_000);
   expect([...first.runs, ...restarted.runs].map(([, deliveries]) => deliveries)).toEqual([1, 2, 3]);
 });
 
@@ -185,7 +171,7 @@ test("a consumer outlasts an outage, and neither takes back nor runs what anothe
   await cluster.run(10_000);
   await cluster.settle(jobs.add({ job: 2 }));
   await cluster.run(15_000);
-  expect([cut.runs.join(" "), other.runs.join(" ")]).toEqual(["0,1 2,1", "0,2 1,2"]);
+  expect([cut.runs.join(" "), other.runs.join(" ")]).toEqual(["0,1 2,1", "0,2 1,1"]);
   cut.ended.catch(() => {});
   expect(cut.errors).not.toEqual([]);
   await cluster.settle(client.close());

@@ -234,6 +234,15 @@ const CALLS = {
           await (await first(group)).acknowledge();
         },
       ],
+      run: [
+        "xgroup|create xreadgroup xack",
+        async (group) => {
+          await root.stream("app:jobs").add({ f: "v" });
+          const stop = new AbortController();
+          await group.run(() => stop.abort(), { signal: stop.signal });
+        },
+      ],
+      counts: ["xpending"],
     },
   ],
   EventualKeyspace: [

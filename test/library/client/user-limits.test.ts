@@ -399,6 +399,22 @@ test("fuzz: damaged requests neither read nor change what belongs to another use
     () => ({ type: "delete", keys: [key(), key()] }),
     () => ({ type: "expire", key: key(), ttlMs: 1, condition: "always" }),
     () => ({ type: "take-tokens", key: key(), way: "bucket", count: 1, limit: 1, periodMs: 1, burst: 1 }),
+    () => ({
+      type: "group-work",
+      ...{ key: key(), group: "all", consumer: "one", atMs: 1, removes: true, leaves: true, changes: [] },
+      take: {
+        from: "0",
+        count: 1,
+        counted: 1,
+        retries: 1,
+        suspects: 1,
+        deliveriesMax: 0,
+        takeOverMs: 1,
+        revivesBelow: 0,
+        resumesBeforeMs: 0,
+        scan: null,
+      },
+    }),
     () => ({ type: "call", args: args() }),
     () => ({ type: "wait", ...ticket(), ticket: 1 + random.nextBelow(3), args: args() }),
     () => ({ type: "end-waits", ...ticket(), tickets: [1], givesBack: true }),
@@ -427,6 +443,7 @@ test("fuzz: damaged requests neither read nor change what belongs to another use
   ];
   const queries = [
     () => ({ type: pick(["get", "get-versioned", "tag-age"]), key: key() }),
+    () => ({ type: "group-counts", key: key(), group: "all", from: "0" }),
     () => ({ type: pick(["get-many", "exists"]), keys: [key(), key()] }),
     () => ({
       type: "key-range",

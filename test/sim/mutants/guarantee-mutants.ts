@@ -154,9 +154,42 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A pending entry that was deleted is yielded without its fields.",
     edits: [
       {
+        file: "src/storage/shard/jobs/job-picker.ts",
+        find: "calls.stream.entries.get(id);",
+        replace: "calls.stream.entries.get(id) ?? [];",
+      },
+    ],
+    world: "groups",
+    caughtBy: ["groups"],
+  },
+  {
+    name: "job-guard-always-holds",
+    what: "The guard of a job holds after another worker has taken it over and acknowledged it.",
+    edits: [{ file: "src/storage/shard/queries/jobs.ts", find: "? 1 : GUARD_FAILED", replace: "? 1 : 1" }],
+    world: "groups",
+    caughtBy: ["groups"],
+  },
+  {
+    name: "retry-acknowledges-job",
+    what: "A job whose retry is asked for is acknowledged instead.",
+    edits: [
+      {
+        file: "src/storage/shard/ops/group-work.ts",
+        find: 'kind === "complete")',
+        replace: 'kind === "complete" || kind === "retry")',
+      },
+    ],
+    world: "groups",
+    caughtBy: ["groups"],
+  },
+  {
+    name: "dead-letter-stays-pending",
+    what: "A job that moves to the dead letters is not acknowledged.",
+    edits: [
+      {
         file: "src/library/api/collections/stream-group.ts",
-        find: "listOf(reply)[1] === null",
-        replace: "listOf(reply)[1] === undefined",
+        find: "delivery.operations.acknowledge(), add]",
+        replace: "add]",
       },
     ],
     world: "groups",

@@ -2,6 +2,7 @@
 
 import * as fc from "fast-check";
 import { bootNonce, nodeId } from "../../../src/foundation/base/ids.ts";
+import { CHANGE_KINDS } from "../../../src/storage/shard/jobs/group-work.ts";
 import type { LogOp, SessionOp } from "../../../src/storage/shard/log-op.ts";
 import { logOpSpec } from "../../../src/storage/shard/log-op-table.ts";
 import type { SingleOp, Step } from "../../../src/storage/shard/transactions/step.ts";
@@ -122,6 +123,33 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
     ticket: fc.integer({ min: 1 }),
     args: fc.array(value, { maxLength: 5 }),
     count: fc.integer({ min: 2, max: 256 }),
+  }),
+  fc.record({
+    type: fc.constant("group-work" as const),
+    key,
+    group: value,
+    consumer: value,
+    atMs: whole,
+    removes: fc.boolean(),
+    leaves: fc.boolean(),
+    changes: fc.array(
+      fc.record({ kind: fc.constantFrom(...CHANGE_KINDS), id: value, deliveries: whole, delayMs: whole }),
+      { maxLength: 3 },
+    ),
+    take: fc.option(
+      fc.record({
+        from: value,
+        count: fc.nat(1_000),
+        counted: whole,
+        retries: whole,
+        suspects: whole,
+        deliveriesMax: whole,
+        takeOverMs: whole,
+        revivesBelow: whole,
+        resumesBeforeMs: fc.option(whole),
+        scan: fc.option(fc.record({ consumer: value, id: value })),
+      }),
+    ),
   }),
   fc.record({
     type: fc.constant("take-tokens" as const),

@@ -27,6 +27,15 @@ export const query: fc.Arbitrary<Query> = fc.oneof(
     limit: fc.maxSafeNat(),
     effort: fc.maxSafeNat(),
   }),
+  fc.record({
+    type: fc.constant("job-held" as const),
+    key,
+    group: key,
+    consumer: key,
+    id: key,
+    deliveries: fc.maxSafeNat(),
+  }),
+  fc.record({ type: fc.constant("group-counts" as const), key, group: key, from: key }),
   fc.record({ type: fc.constant("foreign-key" as const), placement, after: fc.maxSafeNat() }),
   fc.record({
     type: fc.constantFrom("get", "get-versioned", "length", "tag-age", "ttl", "type-of" as const),

@@ -18,6 +18,11 @@ export function awaitReady(name: string, commands: ShardCommands): ShardCommand 
     if (spec instanceof ErrorReply) return true;
     return spec.waits?.isServed(context.withArguments(args), context.arg(1)) ?? true;
   };
+  return waitingCommand(name, isServed);
+}
+
+/** Creates an internal command that waits until `isServed` holds for its key, and takes nothing. */
+export function waitingCommand(name: string, isServed: (context: ShardContext) => boolean): ShardCommand {
   return {
     ...READ_ONLY_EFFECTS,
     name,

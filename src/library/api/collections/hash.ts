@@ -38,10 +38,12 @@ export class HashOperations<Value> {
     this.#at = at;
   }
 
+  /** As {@link Hash.set}. */
   set(field: string, value: Value, options?: Pick<FieldOptions, "ttlMs">): CollectionOperation<boolean> {
     return { ...this.setMany([[field, value]], options), decode: isFirstOne };
   }
 
+  /** As {@link Hash.setMany}. */
   setMany(
     fields: Iterable<readonly [string, Value]>,
     options: Pick<FieldOptions, "ttlMs"> = {},
@@ -56,6 +58,7 @@ export class HashOperations<Value> {
     return this.#at.operation(firstNumber, ["hset", args], ["hpexpire", expiry]);
   }
 
+  /** As {@link Hash.setIfAbsent}. */
   setIfAbsent(
     field: string,
     value: Value,
@@ -67,6 +70,7 @@ export class HashOperations<Value> {
     return this.#at.operation(isFirstOne, ["hsetex", ["FNX", "PX", ttlText(ttlMs), "FIELDS", "1", ...args]]);
   }
 
+  /** As {@link Hash.expire}. */
   expire(field: string, ttlMs: number): CollectionOperation<boolean> {
     return this.#at.operation(
       (replies) => ofField(replies) > 0,
@@ -74,6 +78,7 @@ export class HashOperations<Value> {
     );
   }
 
+  /** As {@link Hash.persist}. */
   persist(field: string): CollectionOperation<boolean> {
     return this.#at.operation((replies) => ofField(replies) === 1, ["hpersist", ["FIELDS", "1", field]]);
   }
@@ -88,6 +93,7 @@ export class HashOperations<Value> {
     return this.#at.operation((replies) => asSum(replies.at(-1) ?? null), ...creation, addition);
   }
 
+  /** As {@link Hash.delete}. */
   delete(fields: string | readonly string[]): CollectionOperation<number> {
     return this.#at.operation(firstNumber, ["hdel", typeof fields === "string" ? [fields] : fields]);
   }

@@ -16,22 +16,27 @@ export class ListOperations<Value> {
     this.#at = at;
   }
 
+  /** As {@link List.push}. */
   push(...values: readonly Value[]): CollectionOperation<number> {
     return pushing(this.#at, "rpush", values);
   }
 
+  /** As {@link List.unshift}. */
   unshift(...values: readonly Value[]): CollectionOperation<number> {
     return pushing(this.#at, "lpush", values.toReversed());
   }
 
+  /** As {@link List.pop}, without waiting. */
   pop(): CollectionOperation<Value | null> {
     return this.#at.operation(([reply]) => this.#at.decodeOrNull(reply), ["rpop", []]);
   }
 
+  /** As {@link List.shift}, without waiting. */
   shift(): CollectionOperation<Value | null> {
     return this.#at.operation(([reply]) => this.#at.decodeOrNull(reply), ["lpop", []]);
   }
 
+  /** As {@link List.remove}. */
   remove(value: Value): CollectionOperation<number> {
     return this.#at.operation(firstNumber, ["lrem", ["0", this.#at.encode(value)]]);
   }

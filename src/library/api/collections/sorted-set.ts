@@ -48,32 +48,39 @@ export class SortedSetOperations<Value> {
     this.#at = at;
   }
 
+  /** As {@link SortedSet.add}. */
   add(value: Value, score: number): CollectionOperation<boolean> {
     return this.#at.operation(isFirstOne, ["zadd", [scoreText(score), this.#at.encode(value)]]);
   }
 
+  /** As {@link SortedSet.addIfAbsent}. */
   addIfAbsent(value: Value, score: number): CollectionOperation<boolean> {
     return this.#at.operation(isFirstOne, ["zadd", ["NX", scoreText(score), this.#at.encode(value)]]);
   }
 
+  /** As {@link SortedSet.increment}. */
   increment(value: Value, by = 1): CollectionOperation<number> {
     return this.#at.operation(firstNumber, ["zincrby", [scoreText(by), this.#at.encode(value)]]);
   }
 
+  /** As {@link SortedSet.raise}. */
   raise(entries: readonly (readonly [Value, number])[]): CollectionOperation<number> {
     if (entries.length === 0) return this.#at.operation(firstNumber);
     const pairs = entries.flatMap(([value, score]) => [scoreText(score), this.#at.encode(value)]);
     return this.#at.operation(firstNumber, ["zadd", ["GT", ...pairs]]);
   }
 
+  /** As {@link SortedSet.popMin}, without waiting. */
   popMin(): CollectionOperation<Scored<Value> | null> {
     return this.#at.operation(([reply = null]) => firstOf(this.#at, reply), ["zpopmin", []]);
   }
 
+  /** As {@link SortedSet.popMax}, without waiting. */
   popMax(): CollectionOperation<Scored<Value> | null> {
     return this.#at.operation(([reply = null]) => firstOf(this.#at, reply), ["zpopmax", []]);
   }
 
+  /** As {@link SortedSet.delete}. */
   delete(value: Value): CollectionOperation<boolean> {
     return this.#at.operation(isFirstOne, ["zrem", [this.#at.encode(value)]]);
   }

@@ -8,11 +8,13 @@ import { objectArgument } from "../../../foundation/base/arguments.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import { limitArguments } from "../../../requests/contracts/argument-counts.ts";
 import { type CallOptions, checkOptions, readOptions } from "../../../requests/contracts/call-options.ts";
+import { binaryOf } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { decodedOrNull, Outages } from "../outages.ts";
 import type { CollectionOperation } from "../transaction-operations.ts";
-import { Collection, type CollectionOptions, listOf, textOf } from "./collection.ts";
-import { entriesFrom, entryOf, idOf, type StreamEntry } from "./stream-entry.ts";
+import { Collection, listOf, textOf } from "./collection.ts";
+import type { Reply } from "./collection-commands.ts";
+import { EntryCodec, entriesFrom, idOf, type StreamEntry, type StreamOptions } from "./stream-entry.ts";
 import { type GroupOptions, StreamGroup } from "./stream-group.ts";
 
 /** Options of {@link Stream.add}. */
@@ -42,37 +44,42 @@ const WAIT = ["BLOCK", "0"];
 /** The writes of a {@link Stream} as operations of a transaction. Each has the result of the method of the same name. */
 export class StreamOperations<Fields extends object> {
   readonly #at: Collection<unknown>;
+  readonly #codec: Pick<EntryCodec<object>, "encode">;
 
   /** @internal */
-  constructor(at: Collection<unknown>) {
+  constructor(at: Collection<unknown>, codec: Pick<EntryCodec<object>, "encode">) {
+    this.#codec = codec;
     this.#at = at;
   }
 
+  /** As {@link Stream.add}. */
   add(fields: Fields, options: Pick<AddOptions, "maxLength"> = {}): CollectionOperation<string> {
     const { maxLength } = checkOptions(options, { maxLength: true });
     const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
-    const args = Object.entries(objectArgument("fields", fields)).flatMap(([field, value]) => [
-      field,
-      this.#at.encode(value),
-    ]);
-    return this.#at.operation(([id]) => textOf(id), ["xadd", [...trimming, "*", ...args]]);
+    const args = this.#codec.encode(objectArgument("fields", fields));
+    const { key } = this.#at;
+    const commands = [["xadd", binaryOf(key), ...trimming, "*", ...args]];
+    return { type: "collection", key, commands, decode: ([id]: readonly Reply[]) => textOf(id) };
   }
 }
 
 limitArguments<StreamOperations<object>>(StreamOperations.prototype, { sync: { add: 2 }, async: {} });
 
-/** An append-only log of objects, returned by {@link CremaCache.stream}. */
-export class Stream<Fields extends object> {
+/** An append-only log of objects, returned by {@link CremaCache.stream}. `Input` is the type of added entries, which differs only if a schema transforms them. */
+export class Stream<Fields extends object, Input extends object = Fields> {
+  readonly #codec: EntryCodec<Fields>;
   readonly #at: Collection<unknown>;
-  readonly #operations: StreamOperations<Fields>;
+  readonly #operations: StreamOperations<Input>;
 
-  constructor(source: () => DataSource, key: string, options?: CollectionOptions<unknown>) {
-    this.#at = new Collection(source, key, options);
-    this.#operations = new StreamOperations(this.#at);
+  constructor(source: () => DataSource, key: string, given: StreamOptions<Fields> = {}) {
+    const options = checkOptions(given, { codec: true, schema: true, storeParsed: true });
+    this.#at = new Collection(source, key, { codec: options.codec });
+    this.#codec = new EntryCodec(this.#at, options);
+    this.#operations = new StreamOperations(this.#at, this.#codec);
   }
 
   /** Creates operations for {@link CremaCache.transaction}. */
-  get operations(): StreamOperations<Fields> {
+  get operations(): StreamOperations<Input> {
     return this.#operations;
   }
 
@@ -82,7 +89,7 @@ export class Stream<Fields extends object> {
   }
 
   /** Appends an entry and returns its id. */
-  async add(fields: Fields, options: AddOptions = {}): Promise<string> {
+  async add(fields: Input, options: AddOptions = {}): Promise<string> {
     const { maxLength, ...rest } = readOptions(options, { maxLength: true });
     return this.#at.run(this.#operations.add(fields, { maxLength }), rest);
   }
@@ -90,7 +97,7 @@ export class Stream<Fields extends object> {
   /** Returns up to `count` entries after the id `after`. */
   async slice(after = "0", count = 100, options?: CallOptions): Promise<StreamEntry<Fields>[]> {
     const args = [after === "0" ? "-" : `(${after}`, "+", "COUNT", String(count)];
-    return listOf(await this.#at.ask("xrange", args, options)).map((each) => entryOf<Fields>(this.#at, each));
+    return listOf(await this.#at.ask("xrange", args, options)).map((each) => this.#codec.decode(each));
   }
 
   /** Returns the number of entries. */
@@ -115,7 +122,7 @@ export class Stream<Fields extends object> {
         () => [],
       )) {
         last = idOf(reply);
-        const entry = decodedOrNull(() => entryOf<Fields>(this.#at, reply), failures.report, { id: last });
+        const entry = decodedOrNull(() => this.#codec.decode(reply), failures.report, { id: last });
         if (entry !== null) yield entry;
       }
     }
@@ -123,7 +130,7 @@ export class Stream<Fields extends object> {
 
   /** Reads as `consumer` of the group `name`, which is created if necessary. Each entry goes to one consumer of the group. */
   group(name: string, consumer: string, options?: GroupOptions): StreamGroup<Fields> {
-    return new StreamGroup(this.#at, name, consumer, options);
+    return new StreamGroup(this.#at, this.#codec, name, consumer, options);
   }
 
   /** What is added from now on comes behind it. */

@@ -15,14 +15,17 @@ export class ValueSetOperations<Value> {
     this.#at = at;
   }
 
+  /** As {@link ValueSet.add}. */
   add(...values: readonly Value[]): CollectionOperation<number> {
     return counting(this.#at, "sadd", values);
   }
 
+  /** As {@link ValueSet.delete}. */
   delete(...values: readonly Value[]): CollectionOperation<number> {
     return counting(this.#at, "srem", values);
   }
 
+  /** As {@link ValueSet.pop}. */
   pop(): CollectionOperation<Value | null> {
     return this.#at.operation(([reply]) => this.#at.decodeOrNull(reply), ["spop", []]);
   }

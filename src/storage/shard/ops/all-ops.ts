@@ -11,6 +11,7 @@ export { evictOp } from "./evict.ts";
 export { expireOp, getExpireOp, persistOp } from "./expire.ts";
 export { fencedOp } from "./fenced.ts";
 export { callFunctionOp, changeLibrariesOp } from "./functions.ts";
+export { groupWorkOp } from "./group-work.ts";
 export { holdOp } from "./hold.ts";
 export { incrementFloatOp, incrementOp } from "./increment.ts";
 export { markAbsentOp } from "./mark-absent.ts";

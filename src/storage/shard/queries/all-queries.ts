@@ -5,6 +5,7 @@ export { callQuery } from "./call.ts";
 export { copyPieceQuery } from "./copy-piece.ts";
 export { expiryCountsQuery } from "./expiry-counts.ts";
 export { foreignKeyQuery } from "./foreign-key.ts";
+export { groupCountsQuery, jobHeldQuery } from "./jobs.ts";
 export { copyKeysQuery, copySmallKeysQuery, heldListingQuery, tryCallsQuery } from "./key-copies.ts";
 export { existsQuery, expiryQuery, ttlQuery, typeOfQuery } from "./key-info.ts";
 export { keyRangeQuery } from "./key-range.ts";

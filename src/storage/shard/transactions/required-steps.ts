@@ -4,11 +4,8 @@
  */
 import type { ShardCommands } from "../execution/command-table.ts";
 import { rolledBack } from "../metering/limit-replies.ts";
-import { ErrorReply, type ErrorReplyCode, FAULTS, type Reply, refusal } from "../reply.ts";
+import { ErrorReply, type ErrorReplyCode, FAULTS, type Reply } from "../reply.ts";
 import { firstKeyOf, type Step } from "./step.ts";
-
-/** The refusal of a step that is a guard. Its transaction counts as one whose condition has failed. */
-export const GUARD_FAILED = refusal("ERR the guard does not hold");
 
 const PREFIX = "REFUSED ";
 

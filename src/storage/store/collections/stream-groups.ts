@@ -18,6 +18,8 @@ import { type StreamId, streamId } from "./stream-id.ts";
 export const GROUP_PAGES: PageLimits = { membersMax: 32, bytesMax: 2_048 };
 /** Greater than any character of a key. */
 const END = "\u0100";
+/** Fewer pending entries lie on a few pages, so their count is not worth its memory. */
+const KEPT_COUNT_MIN = 64;
 
 export interface StreamGroup {
   readonly name: string;
@@ -52,6 +54,8 @@ export interface PendingRange {
 
 export class StreamGroups {
   readonly table: OrderedTable;
+  /** The large numbers of pending entries that have been counted, by prefix. Every change updates them. */
+  #counts: Map<string, number> | null = null;
 
   constructor(table = new OrderedTable(GROUP_PAGES)) {
     this.table = table;
@@ -70,6 +74,7 @@ export class StreamGroups {
   /** Removes a group with everything that belongs to it. Returns whether there was one. */
   delete(name: string): boolean {
     if (!this.table.delete(`g${name}`)) return false;
+    this.forgetCounts();
     for (const kind of ["c", "p", "o"]) this.#deleteAll(kind + lengthened(name));
     return true;
   }
@@ -102,6 +107,8 @@ export class StreamGroups {
     const prefix = pendingPrefix(group, name);
     this.#visit(prefix, "", (id) => owned.push(pendingPrefix(group, undefined) + id) > 0);
     this.table.deleteAll(owned);
+    this.#adjust(group, undefined, -owned.length);
+    this.#counts?.delete(prefix);
     this.#deleteAll(prefix);
     this.table.delete(`c${lengthened(group)}${name}`);
     return owned.length;
@@ -109,6 +116,15 @@ export class StreamGroups {
 
   consumersOf(group: string): StreamConsumer[] {
     return this.#list(`c${lengthened(group)}`, consumerOf);
+  }
+
+  /** Returns the first consumer whose name is at least `from`. */
+  consumerFrom(group: string, from: string): StreamConsumer | undefined {
+    const prefix = `c${lengthened(group)}`;
+    const found = this.table.firstFrom(prefix + from);
+    return found?.key.startsWith(prefix)
+      ? consumerOf(found.key.slice(prefix.length), valueIn(found))
+      : undefined;
   }
 
   consumerCount(group: string): number {
@@ -128,6 +144,8 @@ export class StreamGroups {
     if (before?.consumer === consumer) return;
     if (before !== undefined) this.table.delete(ownKey(group, before));
     this.#put(ownKey(group, entry), "");
+    this.#adjust(group, before?.consumer, before === undefined ? 1 : -1);
+    this.#adjust(group, consumer, 1);
   }
 
   /** Returns whether it was pending. */
@@ -136,12 +154,30 @@ export class StreamGroups {
     if (entry === undefined) return false;
     this.table.delete(`p${lengthened(group)}${id}`);
     this.table.delete(ownKey(group, entry));
+    this.#adjust(group, undefined, -1);
+    this.#adjust(group, entry.consumer, -1);
     return true;
   }
 
   /** How many entries are pending, of one consumer or of all. */
   pendingCount(group: string, consumer?: string): number {
-    return this.#count(pendingPrefix(group, consumer));
+    const prefix = pendingPrefix(group, consumer);
+    const count = this.#counts?.get(prefix) ?? this.#count(prefix);
+    if (count >= KEPT_COUNT_MIN) this.#counts = (this.#counts ?? new Map()).set(prefix, count);
+    return count;
+  }
+
+  /** Must be called after a direct change of {@link table}. */
+  forgetCounts(): void {
+    this.#counts = null;
+  }
+
+  #adjust(group: string, consumer: string | undefined, change: number): void {
+    if (this.#counts === null) return;
+    const prefix = pendingPrefix(group, consumer);
+    const count = (this.#counts.get(prefix) ?? Number.NEGATIVE_INFINITY) + change;
+    if (count >= KEPT_COUNT_MIN) this.#counts.set(prefix, count);
+    else this.#counts.delete(prefix);
   }
 
   /** Visits pending entries in order, until `visit` returns false. Nothing must change meanwhile. */

@@ -160,6 +160,7 @@ export class Stream {
     }
     for (const page of next.#entries.pages) this.#entries.addPage(page);
     for (const page of next.#groups.table.pages) this.#groups.table.addPage(page);
+    this.#groups.forgetCounts();
   }
 
   /** Adds everything that must be equal on all replicas. */

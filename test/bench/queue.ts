@@ -1,7 +1,9 @@
 /**
  * `npm run bench -- queue --jobs N --rounds N --shards N|auto`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
- * hash tag, on one redis-server, and on one with two replicas. A producer and a worker use different nodes. The cases take turns, and each reports its median.
+ * hash tag, on one redis-server, and on one with two replicas, and those of Crema's typed queue. A producer and a worker use different nodes. The cases take turns, and each reports its median.
  */
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { Queue, Worker } from "bullmq";
 import type { Cluster } from "./clusters/cluster.ts";
@@ -27,6 +29,9 @@ const [jobs, rounds, concurrency, nodes] = [values.jobs, values.rounds, values.c
 );
 if (![jobs, rounds, concurrency, nodes].every((number) => Number.isInteger(number) && number > 0))
   throw new RangeError("--jobs, --rounds, --concurrency and --nodes must be whole numbers above 0");
+
+const url = pathToFileURL(resolve(values.checkout, "lib/client.js")).href;
+const product: typeof import("../../src/client-index.ts") = await import(url);
 
 let queues = 0;
 
@@ -56,6 +61,30 @@ async function jobsPerSecond({ ports }: Cluster, prefix: string): Promise<number
   }
 }
 
+/** The same by a stream group of two clients. The time ends when the last acknowledgement is confirmed. */
+async function typedJobsPerSecond(addresses: readonly string[]): Promise<number> {
+  const key = `q${++queues}`;
+  const connect = () => product.CremaClient.connect({ nodes: addresses });
+  const [producer, worker] = await Promise.all([connect(), connect()]);
+  try {
+    await Promise.all([producer.delete(key), worker.delete(key)]);
+    const [queue, stop] = [producer.stream<{ number: number }>(key), new AbortController()];
+    const startedAtMs = performance.now();
+    let [added, completed] = [0, 0];
+    const done = worker
+      .stream(key)
+      .group("workers", "one", { removeAcknowledged: true })
+      .run(async () => ++completed === jobs && stop.abort(), { concurrency, signal: stop.signal });
+    const produce = async () => {
+      while (added < jobs) await queue.add({ number: ++added });
+    };
+    await Promise.all([done, ...Array.from({ length: concurrency }, produce)]);
+    return jobs / ((performance.now() - startedAtMs) / 1_000);
+  } finally {
+    await Promise.all([producer.close(), worker.close()]);
+  }
+}
+
 const directories = [new TemporaryDirectory(), new TemporaryDirectory()];
 const crema = await startCrema({
   nodes,
@@ -72,17 +101,19 @@ try {
   const replicated = await startRedis("redis-server", directories[1].path, { durable: false, replicas: 2 });
   opened.push(replicated);
   await crema.nodes[0].order("/placement/add", { pattern: "ruled:*:" });
-  const cases: readonly (readonly [string, Cluster, string, number[]])[] = [
-    ["default prefix", crema, "bull", []],
-    ["placement rule", crema, "ruled", []],
-    ["hash tag", crema, "{bull}", []],
-    ["redis-server", redis, "bull", []],
-    ["redis-server with two replicas", replicated, "bull", []],
+  const addresses = (crema.clusterPorts ?? []).map((port) => `127.0.0.1:${port}`);
+  const cases: readonly (readonly [string, () => Promise<number>, number[]])[] = [
+    ["typed queue", () => typedJobsPerSecond(addresses), []],
+    ["default prefix", () => jobsPerSecond(crema, "bull"), []],
+    ["placement rule", () => jobsPerSecond(crema, "ruled"), []],
+    ["hash tag", () => jobsPerSecond(crema, "{bull}"), []],
+    ["redis-server", () => jobsPerSecond(redis, "bull"), []],
+    ["redis-server with two replicas", () => jobsPerSecond(replicated, "bull"), []],
   ];
   // The first round warms up.
   for (let round = 0; round <= rounds; round++)
-    for (const [, cluster, prefix, rates] of cases) rates.push(await jobsPerSecond(cluster, prefix));
-  for (const [name, , , [, ...rates]] of cases) {
+    for (const [, measure, rates] of cases) rates.push(await measure());
+  for (const [name, , [, ...rates]] of cases) {
     const median = rates.toSorted((one, other) => one - other)[rates.length >> 1];
     console.log(`${name}: ${Math.round(median)} jobs per second (${rates.map(Math.round).join(" ")})`);
   }

@@ -26,6 +26,7 @@ const PROMISED: Readonly<Record<string, readonly string[]>> = {
     "requests of all: 5",
   ],
   "worker-pool": ["served: 400", "rendered: 100", "read by the main thread: <h1>/page/7</h1>"],
+  orders: ["ann: 10100", "ben: 10000", "dead letters: 0"],
   partitions: [
     "one worker: a a a a a a a a",
     "three workers: a b c a b c a b",
@@ -51,7 +52,7 @@ describe("example", () => {
     const failure: unknown = await run(["dist/examples/run.js", "nothing"]).catch((error: unknown) => error);
     expect(failure).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("client | embedded | join-leave | key-value-store | partitions"),
+      stderr: expect.stringContaining("client | embedded | join-leave | key-value-store | orders"),
     });
   });
 

@@ -303,9 +303,9 @@ test("an operation that is refused or unknown is an error", async () => {
     { type: "put", key: "other", value: "1" },
   ]);
   const error = await cluster.settle(refused.catch((thrown: unknown) => thrown));
-  expect(error).toMatchObject({ code: "CREMA_WRONG_TYPE", ambiguous: true });
-  expect(String(error)).toContain("increment text");
-  expect(await cluster.settle(cache.consistentGet("other"))).toBe("1");
+  expect(error).toMatchObject({ code: "CREMA_WRONG_TYPE", ambiguous: false });
+  expect(String(error)).toContain("'text'");
+  expect(await cluster.settle(cache.consistentGet("other"))).toBeNull();
   await expect(cache.transaction([{ type: "rename", key: "a" } as never])).rejects.toThrow(TypeError);
   await expect(cache.transaction([], { ifVersions: { a: -1 } })).rejects.toThrow(RangeError);
   await expect(cache.transaction([], { versions: {} } as never)).rejects.toThrow("unknown option");

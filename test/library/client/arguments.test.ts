@@ -105,7 +105,7 @@ const CACHE = {
       ...["good", "bad"].map((side) =>
         [
           options(WRITE, { type: "put", key: "key", value: "1" }),
-          options({}, { type: "increment", key: "key" }),
+          options({ ttlMs: MS }, { type: "increment", key: "key" }),
         ].flatMap((kind) => kind[side].map((operation) => [operation])),
       ),
     ),
@@ -125,6 +125,7 @@ const CACHE = {
   invalidateTag: [ID, CALL],
   lease: [CAS],
   leader: [ID, CALL],
+  watchLeader: [ID, options({ signal: SIGNAL })],
   "lock readLock": [ID, CAS],
   "tryLock tryReadLock elect": [ID, TTL],
   semaphore: [ID, INTEGER, CAS],

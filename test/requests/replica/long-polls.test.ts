@@ -4,7 +4,7 @@ import { LongPolls } from "../../../src/requests/replica/long-polls.ts";
 import type { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import { BOOT } from "../../storage/shard/shard-driver.ts";
 
-const QUIET = { waits: { news: () => [] }, appliedIndex: 1 } as unknown as CacheMachine;
+const QUIET = { query: () => [], appliedIndex: 1 } as unknown as CacheMachine;
 const OWNERS = new Set([BOOT]);
 const QUERY = { type: "wait-news", owner: BOOT, oldest: 1, ending: [] } as const;
 
@@ -37,7 +37,7 @@ it("a node whose link has gone is missed within a second, unless it asks anew", 
 it("a node that was answered before its link broke is missed as soon", () => {
   const questions = new LongPolls();
   const asker = new Asker();
-  const served = { ...QUIET, waits: { news: () => [1] } } as unknown as CacheMachine;
+  const served = { ...QUIET, query: () => [1] } as unknown as CacheMachine;
   questions.ask(served, QUERY, 0, asker);
   expect(questions.size).toBe(0);
   asker.isGone = true;

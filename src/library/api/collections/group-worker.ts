@@ -153,6 +153,12 @@ export class GroupWorker implements LockUse {
     this.#enqueue({ job, kind: "hand-back", delayMs: 0, mayBeApplied: false, done() {}, fail() {} });
   }
 
+  /** Has the job retried, by the next request. After a failure it is taken over instead. */
+  postpone(job: Job, delayMs: number): void {
+    this.release(job);
+    this.#enqueue({ job, kind: "retry", delayMs, mayBeApplied: false, done() {}, fail() {} });
+  }
+
   /** Takes no further jobs, and waits until the shard has all changes, or a request is overdue. Throws the error that has ended the worker. */
   async stop(): Promise<void> {
     this.#halt();

@@ -262,9 +262,9 @@ export class StreamGroup<Fields extends object> {
   async #setAside(shift: Shift, job: Job, error: CremaError): Promise<void> {
     try {
       this.#report(error, this.#deliveryOf(shift, job));
-      if (this.#deadLetters !== undefined) await this.#giveUp(shift, job, error.message);
+      if (this.#deadLetters !== undefined || this.#isLast(job)) await this.#giveUp(shift, job, error.message);
       else if (this.#at.source().cache.version.allows(SINCE.jobQueues))
-        await this.#retry(shift, job, undefined, error.message);
+        shift.worker.postpone(job, Math.max(this.#terms.takeOverMs, backoffMs(job)));
     } finally {
       shift.worker.release(job);
     }
@@ -329,11 +329,7 @@ export class StreamGroup<Fields extends object> {
 
   async #retry(shift: Shift, job: Job, delayMs: number | undefined, reason: string): Promise<void> {
     if (this.#isLast(job)) return await this.#giveUp(shift, job, reason);
-    await shift.worker.settle(
-      job,
-      "retry",
-      delayMs ?? Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** (job.deliveries - 1)),
-    );
+    await shift.worker.settle(job, "retry", delayMs ?? backoffMs(job));
   }
 
   /** Moves the job to `deadLetters`. It is parked if there is no such stream, or that one refuses it. */
@@ -394,6 +390,10 @@ limitArguments<StreamGroup<object>>(StreamGroup.prototype, { sync: {}, async: { 
 /** An outage gets here only after an abort. Its job is taken over later. */
 function unlessOutage(error: unknown): void {
   if (!isOutage(error)) throw error;
+}
+
+function backoffMs({ deliveries }: Job): number {
+  return Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** (deliveries - 1));
 }
 
 function checkCount(name: string, count: number, max: number): number {

@@ -189,7 +189,7 @@ describe("a lease", () => {
     const delayed = client.put("delayed", "v");
     await cluster.run(3_000);
     expect([lease, ...locks].map(({ isHeld }) => isHeld)).toEqual([true, true, true]);
-    expect(node.shards.readLocal(0, { type: "get", key: "delayed" })).toBeNull();
+    expect(node.shards.readNow(0, { type: "get", key: "delayed" }, "stale")).toBeNull();
     node.shards.group(0).creditSources.delete(exhausted);
     await settle(delayed);
   });

@@ -14,8 +14,8 @@ import { Random } from "../../../src/foundation/base/random.ts";
 import { allCheckers, checkAtEnd } from "../../../src/sim/checkers/all-checkers.ts";
 import { Observer } from "../../../src/sim/checkers/observer.ts";
 import type { Life } from "../../../src/sim/life.ts";
+import { OpenKey } from "../../../src/storage/shard/open-key.ts";
 import { Session } from "../../../src/storage/shard/sessions/session.ts";
-import { ShardState } from "../../../src/storage/shard/shard-state.ts";
 import { CLOCK_DRIFT_MAX, Findings, WatchedCluster } from "./support.ts";
 
 const undo: (() => void)[] = [];
@@ -127,9 +127,9 @@ test("a read round that is confirmed before anybody answered reads what is stale
 
 test("a replica that drops a change on its own differs from the others", async () => {
   let changes = 0;
-  breakOne(ShardState, "setExpiry", ({ value }) => ({
-    value(this: ShardState, ...given: Parameters<ShardState["setExpiry"]>) {
-      if (++changes % 50 !== 0) (value as ShardState["setExpiry"]).apply(this, given);
+  breakOne(OpenKey, "writeInteger", ({ value }) => ({
+    value(this: OpenKey, ...given: Parameters<OpenKey["writeInteger"]>) {
+      if (++changes % 50 !== 0) (value as OpenKey["writeInteger"]).apply(this, given);
     },
   }));
   expect([...(await whoFinds(1))]).toContain("replicas-equal");

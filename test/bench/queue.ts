@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- queue --jobs N --rounds N --shards N|auto`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
+ * `npm run bench -- queue --jobs N --rounds N --shards N|auto --only REGEX`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
  * hash tag, on one redis-server, and on one with two replicas, and those of Crema's typed queue. A producer and a worker use different nodes. The cases take turns, and each reports its median.
  */
 import { resolve } from "node:path";
@@ -20,6 +20,7 @@ const { values } = parseArgs({
     nodes: { type: "string", default: "3" },
     shards: { type: "string", default: "16" },
     "read-leases": { type: "boolean", default: false },
+    only: { type: "string", default: "." },
     checkout: { type: "string", default: "." },
     profile: { type: "string" },
   },
@@ -102,7 +103,7 @@ try {
   opened.push(replicated);
   await crema.nodes[0].order("/placement/add", { pattern: "ruled:*:" });
   const addresses = (crema.clusterPorts ?? []).map((port) => `127.0.0.1:${port}`);
-  const cases: readonly (readonly [string, () => Promise<number>, number[]])[] = [
+  const all: readonly (readonly [string, () => Promise<number>, number[]])[] = [
     ["typed queue", () => typedJobsPerSecond(addresses), []],
     ["default prefix", () => jobsPerSecond(crema, "bull"), []],
     ["placement rule", () => jobsPerSecond(crema, "ruled"), []],
@@ -110,6 +111,9 @@ try {
     ["redis-server", () => jobsPerSecond(redis, "bull"), []],
     ["redis-server with two replicas", () => jobsPerSecond(replicated, "bull"), []],
   ];
+  const cases = all.filter(([name]) => new RegExp(values.only).test(name));
+  if (cases.length === 0)
+    throw new RangeError(`--only matches none of ${all.map(([name]) => name).join(", ")}`);
   // The first round warms up.
   for (let round = 0; round <= rounds; round++)
     for (const [, measure, rates] of cases) rates.push(await measure());

@@ -6,8 +6,7 @@
 import type { Address } from "../foundation/base/address.ts";
 import { Random } from "../foundation/base/random.ts";
 import type { DataBounds } from "../foundation/ports/machine.ts";
-import { type KeyHash, loadKeyHash } from "../foundation/sharding/key-hash.ts";
-import { loadLruCache } from "../library/api/near/near-cache.ts";
+import type { KeyHash } from "../foundation/sharding/key-hash.ts";
 import type { Eviction } from "./checkers/evictions.ts";
 import { drawFaults } from "./drawn-faults.ts";
 import { drawHost, drawWays } from "./drawn-surroundings.ts";
@@ -55,6 +54,7 @@ import { Fleet } from "./fleet.ts";
 import { playEpisodes } from "./history/episodes.ts";
 import { describeThrown, Judge } from "./judge.ts";
 import { becomesWhole, holdsKeys, keepsLimits, lacksMemoryForCopies, servesEverywhere } from "./liveness.ts";
+import { loadPackages } from "./loaded-packages.ts";
 import type { FleetLife, Machine } from "./machine.ts";
 import { FeatureMix, nodeOptionsOf, workerAt } from "./mix/feature-mix.ts";
 import { FEATURES } from "./mix/features.ts";
@@ -92,8 +92,7 @@ const EXPIRY_TOLERANCE_MS = 10;
 
 /** Runs `options` to the end. Equal options give equal reports. Rejects only when the simulator itself is at fault. */
 export async function runSeed(options: RunOptions, hooks: RunHooks = {}): Promise<RunReport> {
-  await loadLruCache();
-  return new Run(options, hooks, await loadKeyHash()).run();
+  return new Run(options, hooks, await loadPackages()).run();
 }
 
 class Run {

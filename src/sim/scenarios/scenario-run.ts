@@ -4,10 +4,10 @@
  * Whatever the script demands, every run also demands what a storm does: all checkers silent after every event, then a
  * whole fleet that answers every shard through every node, equal replicas, and a linearizable history of every key.
  */
-import { loadKeyHash } from "../../foundation/sharding/key-hash.ts";
-import { loadLruCache } from "../../library/api/near/near-cache.ts";
+
 import { describeThrown } from "../judge.ts";
 import { becomesWhole, servesEverywhere } from "../liveness.ts";
+import { loadPackages } from "../loaded-packages.ts";
 import type { TraceListener } from "../trace.ts";
 import { SCENARIOS } from "./all-scenarios.ts";
 import type { Scenario, ScenarioOptions, ScenarioReport } from "./scenario.ts";
@@ -29,8 +29,7 @@ export async function runScenario(
 ): Promise<ScenarioReport> {
   const scenario = SCENARIOS.find(({ name }) => name === options.scenario);
   if (scenario === undefined) throw new RangeError(`unknown scenario '${options.scenario}'`);
-  await loadLruCache();
-  const world = new ScenarioWorld(scenario, options.seed, await loadKeyHash(), hooks.onLine ?? null);
+  const world = new ScenarioWorld(scenario, options.seed, await loadPackages(), hooks.onLine ?? null);
   try {
     await scenario.run(world);
     await judgeAtEnd(scenario, world);

@@ -168,7 +168,9 @@ class Books {
 
   #enter(entry: DataEntry): Outcome {
     const outcome = { applied: 0, replayed: 0, refused: 0 };
-    for (const command of decodeBatch(entry.data).commands) outcome[this.#judge(entry.index, command)]++;
+    for (const op of decodeBatch(entry.data).commands)
+      outcome[this.#judge(entry.index, op)] +=
+        op.command.type === "renew-all" ? op.command.renewals.length : 1;
     return outcome;
   }
 

@@ -15,7 +15,7 @@ const everybodyIn = (world: FoundingWorld) => (): boolean =>
 
 /** `process` finds the machines of `slots` behind the name. */
 function shows(world: FoundingWorld, process: Process, slots: readonly number[]): void {
-  process.founding.seedsResolved(FLEET, slots.map(addressOf), world.nowMs);
+  process.seeds.resolve(FLEET, slots.map(addressOf));
   world.drive(process);
 }
 
@@ -89,7 +89,7 @@ describe("one name for each node", () => {
     for (const slot of [0, 1, 2]) {
       const process = world.start(slot, { seeds: names });
       for (const [at, name] of names.entries()) {
-        process.founding.seedsResolved(name, at === slot ? [addressOf(slot)] : [], world.nowMs);
+        process.seeds.resolve(name, at === slot ? [addressOf(slot)] : []);
       }
       world.drive(process);
     }

@@ -4,6 +4,7 @@
  */
 // @public
 
+import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
 import { SPOKEN_VERSIONS, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
@@ -36,7 +37,8 @@ import {
 } from "../../requests/contracts/promised-reply.ts";
 import type { EmbeddedApi, RequestApi } from "../../requests/contracts/request-api.ts";
 import { keyError } from "../../requests/replica/request-limits.ts";
-import { KEEP_TTL, type LogOp } from "../../storage/shard/log-op.ts";
+import type { Job } from "../../storage/shard/cross-shard/trial.ts";
+import { firstKeyOf, KEEP_TTL, type LogOp } from "../../storage/shard/log-op.ts";
 import type { SetOp } from "../../storage/shard/ops/set.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
@@ -61,7 +63,7 @@ import {
 } from "./cache-values.ts";
 import { CollectionCommands } from "./collections/collection-commands.ts";
 import type { Connecting } from "./connecting.ts";
-import { type Guard, runGuarded, withShards } from "./locks/guarded-transaction.ts";
+import { type Guard, runGuarded } from "./locks/guarded-transaction.ts";
 import { type LeaseHolder, leaseEnded, leaseOf } from "./locks/ticket-holder.ts";
 import {
   conditionsOf,
@@ -565,4 +567,12 @@ export class CacheApi {
   #timeoutMs(options: CallOptions, known: object = CALL_OPTIONS): number {
     return checkOptions(options, known).timeoutMs ?? this.requestTimeoutMs;
   }
+}
+
+/** Returns `job` with the shards that its keys have now, because a second attempt may follow a split. Each step has one key. */
+function withShards({ steps, conditions }: Job, shardOf: (key: string) => ShardId): Job {
+  return {
+    steps: steps.map((step) => ({ ...step, shard: shardOf(firstKeyOf([step], SHARD_COMMANDS) as string) })),
+    conditions: conditions.map((each) => ({ ...each, shard: shardOf(each.key) })),
+  };
 }

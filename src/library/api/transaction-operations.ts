@@ -12,11 +12,10 @@ import {
   type PutOptions,
 } from "../../requests/contracts/call-options.ts";
 import { faultError, throwFaults } from "../../requests/contracts/promised-reply.ts";
-import { GUARD_FAILED } from "../../storage/shard/queries/jobs.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { ReplySink, TransactionCondition, TransactionStep } from "../../storage/shard/shard-api.ts";
-import { parseRefusal } from "../../storage/shard/transactions/required-steps.ts";
+import { GUARD_FAILED, parseRefusal } from "../../storage/shard/transactions/refusals.ts";
 import type { SingleOp } from "../../storage/shard/transactions/step.ts";
 import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import {

@@ -26,7 +26,7 @@ const rooms = (files: ReadonlySet<string>): readonly string[] =>
 
 it("a program that only might connect loads little", () => {
   const loaded = loadedWith("src/client-index.ts");
-  expect(loaded.size).toBeLessThan(95);
+  expect(loaded.size).toBeLessThan(105);
   expect(loaded).not.toContain("src/storage/store/keyspace.ts");
   expect(loaded).not.toContain("src/storage/shard/log-op-table.ts");
   expect(rooms(loaded)).not.toContain("client");

@@ -1,10 +1,7 @@
 /** Sends a transaction whose conditions include leases and locks. The shards check them, because the holder may be paused at any moment. */
 
-import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
-import { firstKeyOf } from "../../../storage/shard/log-op.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { TransactionCondition } from "../../../storage/shard/shard-api.ts";
 import { LeaseHolder, type TicketHolder } from "./ticket-holder.ts";
@@ -52,14 +49,6 @@ async function attemptTwice(transaction: GuardedTransaction): Promise<Reply> {
   return confirming.length > 0 && (await Promise.all(confirming)).every(Boolean)
     ? attempt(transaction)
     : null;
-}
-
-/** Returns `job` with the shards that its keys have now, because a second attempt may follow a split. Each step has one key. */
-export function withShards({ steps, conditions }: Job, shardOf: (key: string) => ShardId): Job {
-  return {
-    steps: steps.map((step) => ({ ...step, shard: shardOf(firstKeyOf([step], SHARD_COMMANDS) as string) })),
-    conditions: conditions.map((each) => ({ ...each, shard: shardOf(each.key) })),
-  };
 }
 
 function attempt({ cache, guards, send }: GuardedTransaction): Promise<Reply> | null {

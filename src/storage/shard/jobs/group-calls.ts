@@ -10,7 +10,7 @@ import { callOp } from "../ops/call.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { GroupWorkOp } from "./group-work.ts";
-import { streamAt } from "./job-consumers.ts";
+import { streamAt } from "./stream-at.ts";
 
 export class GroupCalls {
   readonly op: GroupWorkOp;

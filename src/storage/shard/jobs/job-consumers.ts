@@ -4,10 +4,6 @@
  */
 import type { Stream } from "../../store/collections/stream.ts";
 import { parseWord, type StreamId, streamId } from "../../store/collections/stream-id.ts";
-import { streamKind } from "../../store/values/stream.ts";
-import { ShardContext } from "../execution/shard-context.ts";
-import type { ErrorReply } from "../reply.ts";
-import type { ShardState } from "../shard-state.ts";
 
 /** The internal blocking command `await-jobs key group dueBelowMs`. */
 export const AWAIT_JOBS = "await-jobs";
@@ -42,11 +38,6 @@ export function isReservedConsumer(name: string): boolean {
 export function firstDueConsumer({ groups }: Stream, group: string, from = DUE_PREFIX): string | undefined {
   const name = groups.consumerFrom(group, from)?.name;
   return name?.startsWith(DUE_PREFIX) ? name : undefined;
-}
-
-/** Returns the stream at `key` for reading. A write may replace it. */
-export function streamAt(shard: ShardState, key: string): Stream | undefined | ErrorReply {
-  return new ShardContext(shard, { args: [] }, false).find(key, streamKind);
 }
 
 /** Returns the id `ms` or `ms-sequence`, or null for other text. */

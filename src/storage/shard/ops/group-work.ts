@@ -25,8 +25,9 @@ import {
   type Outlook,
   type TakenJob,
 } from "../jobs/group-work.ts";
-import { DEAD_CONSUMER, DUE_MS_MAX, dueConsumer, idOfText, streamAt } from "../jobs/job-consumers.ts";
+import { DEAD_CONSUMER, DUE_MS_MAX, dueConsumer, idOfText } from "../jobs/job-consumers.ts";
 import { JobPicker } from "../jobs/job-picker.ts";
+import { streamAt } from "../jobs/stream-at.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { ErrorReply } from "../reply.ts";
 

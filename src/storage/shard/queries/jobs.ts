@@ -2,10 +2,12 @@
 import { readKey, readValue, writeKey, writeValue } from "../../../foundation/base/field-codec.ts";
 import { idAfter } from "../../store/collections/stream-id.ts";
 import { ExpiredFirst } from "../expired-first.ts";
-import { DEAD_CONSUMER, dueMsOf, firstDueConsumer, idOfText, streamAt } from "../jobs/job-consumers.ts";
+import { DEAD_CONSUMER, dueMsOf, firstDueConsumer, idOfText } from "../jobs/job-consumers.ts";
+import { streamAt } from "../jobs/stream-at.ts";
 import { askedAtMs, peek } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
-import { ErrorReply, refusal } from "../reply.ts";
+import { ErrorReply } from "../reply.ts";
+import { GUARD_FAILED } from "../transactions/refusals.ts";
 
 /** Reply: 1 if the job is pending for `consumer` with this count, and otherwise {@link GUARD_FAILED}. */
 export interface JobHeldQuery {
@@ -25,9 +27,6 @@ export interface GroupCountsQuery {
   /** The id after which the group would start if it does not exist. */
   readonly from: string;
 }
-
-/** The refusal of a step that is a guard. Its transaction counts as one whose condition has failed. */
-export const GUARD_FAILED = refusal("ERR the guard does not hold");
 
 /** A character that sorts behind every id. */
 const END = "\u0100";

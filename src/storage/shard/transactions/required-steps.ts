@@ -4,10 +4,9 @@
  */
 import type { ShardCommands } from "../execution/command-table.ts";
 import { rolledBack } from "../metering/limit-replies.ts";
-import { ErrorReply, type ErrorReplyCode, FAULTS, type Reply } from "../reply.ts";
+import { ErrorReply, FAULTS, type Reply } from "../reply.ts";
+import { REFUSAL_PREFIX } from "./refusals.ts";
 import { firstKeyOf, type Step } from "./step.ts";
-
-const PREFIX = "REFUSED ";
 
 export function hasRequiredStep(steps: readonly Step[]): boolean {
   return steps.some(({ isRequired }) => isRequired);
@@ -23,18 +22,10 @@ export function refusalOfRequired(
     const fault = step.isRequired ? faultOf(step, replies[at] ?? null) : null;
     if (fault !== null)
       return rolledBack(
-        PREFIX + JSON.stringify([firstKeyOf([step], commands) ?? "", fault.code, fault.text]),
+        REFUSAL_PREFIX + JSON.stringify([firstKeyOf([step], commands) ?? "", fault.code, fault.text]),
       );
   }
   return null;
-}
-
-/** The inverse of {@link refusalOfRequired}. Returns null for any other reply. */
-export function parseRefusal(reply: Reply): { readonly key: string; readonly fault: ErrorReply } | null {
-  if (!(reply instanceof ErrorReply && reply.text.startsWith(PREFIX))) return null;
-  const json = reply.text.slice(PREFIX.length, reply.text.lastIndexOf("]") + 1);
-  const [key, code, text] = JSON.parse(json) as [string, ErrorReplyCode, string];
-  return { key, fault: new ErrorReply(code, text) };
 }
 
 function faultOf({ query }: Step, reply: Reply): ErrorReply | null {

@@ -12,7 +12,7 @@ import { importFrom, LAST_RELEASE, oldRelease } from "./old-release.ts";
 import { runProgram } from "./program-of-0.1.0.ts";
 
 /** The defaults that the changelog lists as changed. */
-const CHANGED_DEFAULTS = {};
+const CHANGED_DEFAULTS = { splitSizeBytes: 4 * 2 ** 30 };
 /** The routes that the changelog lists as removed. */
 const REMOVED_ROUTES = [];
 

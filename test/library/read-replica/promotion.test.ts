@@ -20,7 +20,7 @@ it("makes a cluster that others can join, with all data, rising versions and ris
   await source.put("detached", "1", { lease });
   const replica = await openReplica(source);
   await source.put("in the stream", "1", { lease });
-  await source.increment("detached");
+  await source.put("detached", "2");
   const atSource = await redisOf(source);
   await atSource(
     "FUNCTION LOAD",

@@ -105,7 +105,7 @@ it("a restore leaves out the keys of a lease, unless they were written again", a
   const { node, redis, run } = await start({ backupTo });
   const lease = await node.lease({ ttlMs: 60_000 });
   for (const key of ["leased", "detached"]) await node.put(key, "1", { lease });
-  await node.increment("detached");
+  await node.put("detached", "2");
   expect((await run("backup", "--out", file)).code).toBe(0);
   await untilStored(backupTo, redis);
   await node.terminate();

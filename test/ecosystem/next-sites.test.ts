@@ -1,4 +1,5 @@
 /** Real builds of Next.js, each served by two servers that share one node. */
+// @tier long
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";

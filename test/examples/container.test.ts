@@ -2,6 +2,7 @@
  * The image and the fleet of three, as far as they can be tried without an engine: the Dockerfile is carried out, step by step, in
  * folders of this machine, with the node modules that are here in place of `npm ci`.
  */
+// @tier long
 import { execFile, spawn } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";

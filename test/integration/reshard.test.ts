@@ -1,3 +1,4 @@
+// @tier long
 import { execFile } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
 import { CremaNode } from "../../src/index.ts";

@@ -109,12 +109,12 @@ export interface ProbedAddress {
   readonly address: Address;
   /** Since when it is known, in milliseconds. */
   readonly sinceMs: number;
-  /** Who answered last; null before. */
+  /** The process that responded last, or null before the first response. */
   from: FoundingResponder | null;
   answeredAtMs: number;
   /** The newest cluster version that this program and the last responder speak. */
   speaks: number;
-  /** It is this very process. */
+  /** Whether the address belongs to this process. */
   self: boolean;
   /** The cluster it says it belongs to. Stays until the same address says something else: silence undoes nothing. */
   heard: ClusterId | null;

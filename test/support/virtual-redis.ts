@@ -7,14 +7,14 @@ import { loneMessages } from "../servers/redis/lone-messages.ts";
 import { encodeRequest, RespTestClient } from "./resp-client.ts";
 
 /** Returns a function that opens a connection. A connection is a function that sends commands in one write, and resolves to their replies. */
-export async function redisOf(node, limits = {}) {
+export async function redisOf(node, limits = {}, changes = new FakeDoor({})) {
   const ignore = () => {};
   const server = await openRespServer({
     listen: async () => ({ host: "virtual", port: 0 }),
     shardApi: node.router,
     admin: Object.assign(new FakeAdmin(), { members: () => node.view.members() }),
     tuning: new FakeTuning(),
-    ...loneMessages(new FakeDoor({})),
+    ...loneMessages(changes),
     cremaVersion: "1.2.3",
     logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
     requestTimeoutMs: 60_000,

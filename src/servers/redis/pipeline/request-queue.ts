@@ -11,8 +11,10 @@ import { AdaptiveWindow, type WindowRule } from "../../../foundation/scheduler/a
 import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { NO_MARK, type PipelineApi, type PipelineRun } from "../../../requests/contracts/request-api.ts";
 import { EFFORT_AT_ONCE_MAX } from "../../../storage/shard/execution/incremental.ts";
+import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { Client } from "../client.ts";
 import type { Request, RequestOwner } from "../request.ts";
+import { HeardWrites } from "../tracking/heard-writes.ts";
 import { RecordedSteps } from "../transactions/recorded-steps.ts";
 import { requestSteps, TurnAllowance } from "../turn-allowance.ts";
 import { checkRead, isBehindNextRead, isCheckable, markFor } from "./checked-reads.ts";
@@ -424,14 +426,19 @@ export class RequestQueue implements RequestOwner {
 
 /** Calls `start`, and adds what `request` then asks of the shards to `run`. */
 function startInRun(request: Request, run: PipelineRun, start: () => void): void {
-  const recorded = new RecordedSteps(request.client.shardApi);
+  const { shardApi } = request.client;
+  const recorded = new RecordedSteps(shardApi);
   request.inRun = run;
   // EXEC adds its transaction itself.
   if (request.entry.name !== "exec") request.steps = recorded;
   start();
   if (recorded.steps.length === 0) return;
-  run.addSteps(recorded.steps, {
+  const sink: ReplySink = {
     reply: (replies) => (Array.isArray(replies) ? recorded.answer(replies) : request.reply(replies)),
     fail: (error) => request.fail(error),
-  });
+  };
+  run.addSteps(
+    recorded.steps,
+    shardApi instanceof HeardWrites ? shardApi.sinkOf(recorded.steps, sink) : sink,
+  );
 }

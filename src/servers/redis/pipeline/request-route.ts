@@ -74,7 +74,9 @@ export function effortInRun(request: Request, pipelines: PipelineApi): number {
       : family === "read" && order === "keys";
   const isSmall = request.argumentBytes <= IN_RUN.bytesMax && sent.length <= IN_RUN.argumentsMax;
   const isRouted = path === "log" || path === "read" || path === "multi-step";
-  if (!isPlain || !isSmall || !isRouted || client.tracking !== null || mayUseKeyspaces(request))
+  // With NOLOOP, each write is a transaction that asks for its own revisions.
+  const asksRevisions = client.tracking?.wishes.noLoop === true;
+  if (!isPlain || !isSmall || !isRouted || asksRevisions || mayUseKeyspaces(request))
     return Number.POSITIVE_INFINITY;
   if (isScript) {
     const script = sent[1] ?? "";

@@ -30,8 +30,13 @@ export class HeardWrites extends CurrentRequestApi {
     timeoutMs: number,
     sink: ReplySink,
   ): void {
+    super.transact(steps, conditions, timeoutMs, this.sinkOf(steps, sink));
+  }
+
+  /** Returns a sink that passes the reply to `steps` on to `sink` once this node has heard of their changes. */
+  sinkOf(steps: readonly TransactionStep[], sink: ReplySink): ReplySink {
     const written = steps.filter(({ command }) => command !== null).map(({ shard }) => shard);
-    super.transact(steps, conditions, timeoutMs, this.#behindNews(written, sink));
+    return this.#behindNews(written, sink);
   }
 
   #behindNews(written: readonly ShardId[], sink: ReplySink): ReplySink {

@@ -6,6 +6,7 @@ import { promisedReply } from "../../../../src/requests/contracts/promised-reply
 import { Run } from "../../../../src/requests/routing/pipelines/run.ts";
 import { getQuery } from "../../../../src/storage/shard/queries/strings.ts";
 import { querySpecOfTag } from "../../../../src/storage/shard/query-table.ts";
+import { ChangeTap } from "../../../../src/streams/changes/change-tap.ts";
 import { fleet } from "../../../control/reshard/split-fleet.ts";
 import { ErrorReply, OK } from "../../../support/resp-client.ts";
 import { VirtualCluster } from "../../../support/virtual-cluster.ts";
@@ -103,6 +104,24 @@ describe.each([1, 3])("on three nodes with %i shards", async (shards) => {
     );
     expect([replies[0], replies[1].length, replies[2]]).toEqual([1, 20_000, 1]);
     expect(long.flatMap(({ mock }) => mock.results).filter(({ value }) => value !== null)).toHaveLength(1);
+  });
+
+  test("a tracking client's pipeline takes a few rounds, and each invalidation follows its write", async () => {
+    for (const { node } of cluster.members) {
+      const tap = new ChangeTap(() => node, cluster.clock);
+      onTestFinished(() => tap.close());
+      const send = (await redisOf(node, {}, tap))();
+      const keys = Array.from({ length: 60 }, (_, at) => `tracked:${at}`);
+      await serve(cluster, send("HELLO 3", "CLIENT TRACKING ON", ["MGET", ...keys]));
+      const startMs = cluster.clock.nowMs();
+      // A PING makes the connection read one more reply, which is an invalidation here.
+      const replies = await serve(
+        cluster,
+        send(...keys.map((key) => `SET ${key} new`), ...keys.map(() => "PING")),
+      );
+      expect(replies).toEqual(keys.flatMap((key) => [OK, ["invalidate", [key]]]));
+      expect(cluster.clock.nowMs() - startMs).toBeLessThan(100);
+    }
   });
 
   test("a refused command costs the others nothing", async () => {

@@ -28,14 +28,15 @@ const COMPUTE = {
   maxWorkers: availableParallelism(),
   execArgv: [...LONG_COMPUTATION],
 };
-/** These tests often wait, but each runs several nodes. More workers would starve those on a slow machine. */
+/** These tests often wait, but each runs several nodes, which more workers would starve on a slow machine. */
 const TIMING = {
   sequence: { groupOrder: 1 },
-  maxWorkers: Math.ceil(1.5 * availableParallelism()),
+  maxWorkers: availableParallelism(),
   execArgv: [...SHORT_LIFE],
 };
 
 const BROWSER = { ...TIMING, sequence: { groupOrder: 2 } };
+const ALONE = { ...TIMING, sequence: { groupOrder: 3 }, maxWorkers: 1 };
 
 const WITH_TOOLS = { env: { PATH: `${TOOL_CACHE}/bin${delimiter}${process.env.PATH}` } };
 
@@ -79,6 +80,7 @@ export default defineConfig({
       project("full-compute", COMPUTE, WITH_TOOLS),
       project("full-timing", TIMING, WITH_TOOLS),
       project("full-browser", BROWSER, WITH_TOOLS),
+      project("full-alone", ALONE, WITH_TOOLS),
       project("long", TIMING, WITH_TOOLS),
     ],
     reporters: ["default", new ProcessorTimeReporter(), ...(IS_CI ? [new SkipReporter()] : [])],

@@ -1,4 +1,5 @@
 /** `examples/embedding` under a real PM2: users stay logged in through a reload of all three instances and the crash of one. */
+// @tier full-alone
 import { execFile } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

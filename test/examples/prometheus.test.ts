@@ -1,4 +1,5 @@
 /** Prometheus itself evaluates examples/monitoring/alerts.yaml: a server that scrapes real nodes, and `promtool` for the rules that wait minutes. */
+// @tier long
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";

@@ -2,6 +2,7 @@
  * The byte path against the general path on real nodes. A connection with client tracking never takes the byte path, so the same pipelines,
  * sent over it on other keys, must get the same bytes back.
  */
+// @tier long
 import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
 import { pick } from "../fuzz/commands/generator.ts";

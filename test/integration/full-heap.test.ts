@@ -1,6 +1,7 @@
 /**
  * A node with a small heap: strings lie outside it, and collections are refused before V8 would end the process.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { RespClient, RespError, type RespValue } from "../support/resp-client.ts";
 import { TestCluster } from "./harness.ts";

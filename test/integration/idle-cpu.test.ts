@@ -1,6 +1,7 @@
 /**
  * A cluster that nobody asks anything costs next to nothing.
  */
+// @tier full-alone
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";

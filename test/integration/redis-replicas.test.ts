@@ -1,4 +1,5 @@
 /** Replicas of Redis follow real nodes: what they are sent, what they make of it, and who may be one. */
+// @tier long
 import { spawn } from "node:child_process";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";

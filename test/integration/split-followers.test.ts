@@ -1,4 +1,5 @@
 /** A read replica, a Redis replica and backups follow real nodes through splits under load. */
+// @tier long
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
  * Any node answers any request: what is written through one is read through another, all of it.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
 import { amount } from "../support/amount.ts";

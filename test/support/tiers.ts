@@ -6,6 +6,7 @@
  * - `timing`: real sockets and processes, with real timeouts. These never share the processors with the `compute` pool.
  * - `browser`: Chromium fails its pending requests whenever the machine gains or loses an address, so it never runs beside the tests
  *   that create networks.
+ * - `alone`: what is checked is the processor time or the punctuality of a node, which other tests would spoil. One file at a time.
  *
  * A file states its project in a line such as `// @tier main-compute`. Without one it has the project of its folder. All other files are
  * unit tests, and `unit-guard.ts` fails them if they open a socket or start a process.
@@ -22,6 +23,7 @@ const PROJECTS = [
   "full-compute",
   "full-timing",
   "full-browser",
+  "full-alone",
   "long",
 ] as const;
 export type Project = (typeof PROJECTS)[number];
@@ -43,7 +45,7 @@ const FOLDERS: Readonly<Partial<Record<Project, string>>> = {
   "full-compute": "fuzz/ sim/swim-fleet/",
   // Real processes, other programs, earlier releases and privileges.
   "full-timing": "ecosystem/ examples/ integration/ packaging/ streams/import/ upgrade/",
-  // Real processes that repeat a scenario of the simulator, or run under load for minutes. Only `npm run check:long` runs them.
+  // Real processes that repeat a scenario of the simulator, or cost too much for every commit. Only `npm run check:long` runs them.
   long: "integration/chaos/",
 };
 

@@ -1,4 +1,5 @@
 /** A data directory whose log has an entry that ended release 0.2.0, or stopped its shard, opens with this release. */
+// @tier long
 import { expect, it } from "vitest";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";

@@ -1,4 +1,5 @@
 /** Programs and fleets below the supported cluster versions are refused without a change, and the step that the error names works. */
+// @tier long
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

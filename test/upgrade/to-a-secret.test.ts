@@ -2,6 +2,7 @@
  * A fleet of the last release without a secret gets a secret and then another one, while clients write and read. Nobody notices, and the
  * keys that are gone open nothing.
  */
+// @tier long
 import { expect, it } from "vitest";
 import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import { WriteLoad } from "../integration/load.ts";

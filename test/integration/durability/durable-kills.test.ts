@@ -4,6 +4,7 @@
  *
  * Some rounds here; `CREMA_KILL_ROUNDS=50` runs as many.
  */
+// @tier long
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { RespClient } from "../../support/resp-client.ts";

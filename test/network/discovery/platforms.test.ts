@@ -2,7 +2,7 @@
  * The providers that use the network. Each program runs in network namespaces of its own and without this process's environment, so it
  * can reach no cloud, metadata service or real network. AWS and Kubernetes are tested against mocks and against real servers.
  */
-// @tier full-timing
+// @tier long
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";

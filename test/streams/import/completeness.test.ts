@@ -1,4 +1,5 @@
 /** An import with --follow is complete or fails, and a failure never blocks the next attempt. */
+// @tier long
 import { expect, test } from "vitest";
 import { amount } from "../../support/amount.ts";
 import { lacksPrograms } from "../../support/requirements.ts";

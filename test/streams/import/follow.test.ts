@@ -1,4 +1,5 @@
 /** `crema import --follow` between real servers and real nodes. */
+// @tier long
 import { describe, expect, test } from "vitest";
 import { testFolder } from "../../integration/durability/backup-process.ts";
 import { freePorts } from "../../integration/harness.ts";

@@ -541,7 +541,7 @@ export const NODE_OPTIONS = Object.freeze({
   }),
   /**
    * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks.
-   * @see docs/guides/read-leases.md
+   * @see docs/guides/read-consistency.md
    */
   readLeases: toggle({
     flag: "read-leases",

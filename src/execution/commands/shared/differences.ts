@@ -14,4 +14,4 @@ export const MULTI_KEY_READ =
   "One snapshot [across shards](#keys-on-several-shards), except after `READONLY`.";
 export const SEE_TRANSACTIONS = "See [transactions](#transactions).";
 export const SEE_DATABASES = "See [databases](#databases).";
-export const SEE_REPLICAS = "See [Redis replicas](../guides/redis-replicas.md).";
+export const SEE_REPLICAS = "See [Redis replicas](../guides/import.md#redis-replicas).";

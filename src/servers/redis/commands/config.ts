@@ -26,7 +26,7 @@ export const CONFIG = defineCommand<Request>({
   syntax: "",
   summary: "A container for server configuration commands.",
   differences:
-    "SET changes `maxclients`, `max-entries` and [`maxmemory`](#memory) on one node until it restarts. It changes these [for the whole cluster](../guides/cluster-settings.md#redis-commands): [`cluster-enabled`](#cluster-clients), [encoding settings](#hashes-lists-sets-and-sorted-sets), `client-query-buffer-limit`, `latency-monitor-threshold`, `maxmemory-policy`, `notify-keyspace-events`, `proto-max-bulk-len`, [replica settings](../guides/redis-replicas.md#limits-and-settings), `slowlog-log-slower-than`, `slowlog-max-len` and `tracking-table-max-keys`. Other known settings accept only their current value.",
+    "SET changes `maxclients`, `max-entries` and [`maxmemory`](#memory) on one node until it restarts. It changes these [for the whole cluster](../guides/cluster-settings.md#redis-commands): [`cluster-enabled`](#cluster-clients), [encoding settings](#hashes-lists-sets-and-sorted-sets), `client-query-buffer-limit`, `latency-monitor-threshold`, `maxmemory-policy`, `notify-keyspace-events`, `proto-max-bulk-len`, [replica settings](redis-data.md#limits-and-settings), `slowlog-log-slower-than`, `slowlog-max-len` and `tracking-table-max-keys`. Other known settings accept only their current value.",
   subcommands: () => SUBCOMMANDS,
   redact: (args) => args.map((arg, at) => (at > 2 && SECRETS.test(args[at - 1] ?? "") ? REDACTED : arg)),
   run: (request) => runSubcommand(request, SUBCOMMANDS),

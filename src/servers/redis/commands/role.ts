@@ -17,7 +17,7 @@ export const ROLE = defineCommand<Request>({
   syntax: "",
   summary: "Returns the replication role.",
   differences:
-    "Every member is a `master`, and a [read replica](../guides/read-replicas.md) a `slave`. The offset is `master_repl_offset` of `INFO`, and cannot be compared with the offsets of the [Redis replicas](../guides/redis-replicas.md) attached to the node.",
+    "Every member is a `master`, and a [read replica](../guides/read-replicas.md) a `slave`. The offset is `master_repl_offset` of `INFO`, and cannot be compared with the offsets of the [Redis replicas](../guides/import.md#redis-replicas) attached to the node.",
   run(request) {
     const { services } = request.client;
     const replica = services.admin.replica?.status();

@@ -1,4 +1,4 @@
-# Alerts for Prometheus, explained in docs/guides/monitoring.md under "Alerts". `job` is the name that prometheus.yaml gives to the nodes.
+# Alerts for Prometheus, explained in docs/reference/status.md. `job` is the name that prometheus.yaml gives to the nodes.
 # Every node reports the problems of the whole cluster in crema_problems, so an alert names the affected machine in the label `node`.
 #
 # Generated from src/servers/admin/problems.ts: `npx vitest run test/examples/monitoring.test.ts --update` rewrites this file.

@@ -76,7 +76,7 @@ describe("the check for paths", () => {
   it("covers the pages in the root, in docs and in test", () => {
     const pages = [
       "CHANGELOG.md",
-      "docs/guides/scenarios.md",
+      "docs/reference/scenarios.md",
       "test/consensus/raft/vectors/etcd-raft/README.md",
     ];
     expect(MARKDOWN_FILES).toEqual(expect.arrayContaining(pages));

@@ -142,8 +142,8 @@ describe("the alerts", () => {
     expect(new Set(alerts.map(({ alert }) => alert)).size).toBe(alerts.length);
   });
 
-  it("are explained in docs/guides/monitoring.md, each of them", () => {
-    const explained = [...readSource("docs/guides/monitoring.md").matchAll(/^\| `(Crema\w+)` \|([^|]*)\|/gm)];
+  it("are explained in docs/reference/status.md, each of them", () => {
+    const explained = [...readSource("docs/reference/status.md").matchAll(/^\| `(Crema\w+)` \|([^|]*)\|/gm)];
     expect(explained.map(([, name]) => name)).toEqual(alerts.map(({ alert }) => alert));
     expect(explained.flatMap(([, , kind = ""]) => kind.trim() || [])).toEqual(
       Object.entries(PROBLEM_KINDS).map(([kind, { isNote }]) => `\`${kind}\`${isNote ? " (note)" : ""}`),
@@ -151,7 +151,7 @@ describe("the alerts", () => {
   });
 
   it("have their meaning and remedy in the manual", async () => {
-    const file = "docs/guides/monitoring.md";
+    const file = "docs/reference/status.md";
     await expect(withAlertTable(readSource(file))).toMatchFileSnapshot(ROOT + file);
   });
 

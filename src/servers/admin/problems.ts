@@ -3,7 +3,7 @@
  * `status/problems/problem-list.ts` builds, and examples/monitoring/alerts.yaml is generated from this table. No consumer detects a
  * problem by itself.
  *
- * A new kind needs an entry here, a finding in `status/problems/own-problems.ts`, a row in docs/guides/monitoring.md, and a provocation in
+ * A new kind needs an entry here, a finding in `status/problems/own-problems.ts`, a row in docs/reference/status.md, and a provocation in
  * test/control/status/problems/every-problem.test.ts.
  */
 // @public
@@ -406,7 +406,7 @@ export interface Finding {
 
 /** An entry in the list of a cluster's problems. */
 export interface Problem {
-  /** A name such as `writes-refused`, as listed in docs/guides/monitoring.md. Later releases may add kinds. */
+  /** A name such as `writes-refused`, as listed in docs/reference/status.md. Later releases may add kinds. */
   readonly kind: string;
   readonly severity: ProblemSeverity;
   /** Whether `crema status --check` exits with 1 because of it. */

@@ -2,6 +2,7 @@ import { availableParallelism } from "node:os";
 import { delimiter, dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vitest/config";
+import { FailureReporter } from "./test/support/failure-reporter.ts";
 import { LongestFirst } from "./test/support/longest-first.ts";
 import { ProcessorTimeReporter } from "./test/support/processor-time-reporter.ts";
 import { IS_CI } from "./test/support/requirements.ts";
@@ -83,7 +84,11 @@ export default defineConfig({
       project("full-alone", ALONE, WITH_TOOLS),
       project("long", TIMING, WITH_TOOLS),
     ],
-    reporters: ["default", new ProcessorTimeReporter(), ...(IS_CI ? [new SkipReporter()] : [])],
+    reporters: [
+      "default",
+      new ProcessorTimeReporter(),
+      ...(IS_CI ? [new SkipReporter(), new FailureReporter()] : []),
+    ],
     setupFiles: [
       "test/support/processor-time.ts",
       "test/support/poison-buffers.ts",

@@ -29,8 +29,8 @@ const EDITS: readonly (readonly [file: string, from: string, to: string])[] = [
   ["cli/sim/thread-pool.ts", "new Worker(", `${services}.startThread(`],
   [
     "src/servers/http/routes/dashboard-routes.ts",
-    "await packagedFile(name)",
-    `${services}.readAsset("dashboard/" + name)`,
+    "const here",
+    `return ${services}.readAsset("dashboard/" + name);\nconst here`,
   ],
   [
     "cli/package-version.ts",

@@ -1,7 +1,15 @@
 /** The archive of `npm run pack:executable`, unpacked in an empty folder. Its programs have no Node.js on their PATH. */
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -102,7 +110,10 @@ test("workers with a disk and a secret serve scripts, metrics and the dashboard,
   await crema(["backup", "--out", "all.crema"], login);
   const headers = { authorization: `Basic ${btoa(`default:${password}`)}` };
   const page = async (path) => (await fetch(`http://${http}${path}`, { headers })).text();
-  expect(await page("/dashboard/dashboard.js")).toBe(readSource("lib/dashboard/dashboard.js"));
+  for (const name of readdirSync(join(ROOT, "lib/dashboard")))
+    expect(await page(name === "index.html" ? "/" : `/dashboard/${name}`), name).toBe(
+      readSource(`lib/dashboard/${name}`),
+    );
   expect(await page("/metrics")).toContain("process_cpu_seconds_total");
   expect(await node.terminate()).toMatchObject({ code: 0 });
 });

@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../src/index.ts";
 import { clientAt, startRedis } from "../streams/import/redis-process.ts";
@@ -72,16 +73,15 @@ it.skipIf(lacksPrograms("redis-server"))(
       clientAt(port, { protocol: 2 }),
     );
     const expectSame = async (usable: number, excluded = []) => {
+      const up = (list) => list.filter((each) => !/s_down|disconnected|status err/.test(each)).length;
+      const down = (list) => list.filter((each) => each.includes("s_down")).length;
+      const isSettled = ({ replicas, slaves, sentinels, quorum }) =>
+        quorum.includes(`${usable} usable`) &&
+        [replicas, slaves, sentinels].every((list) => up(list) === usable - 1 && down(list) === 3 - usable);
+      // A sentinel that is still noticing a change can contradict itself, so its replies must repeat.
       const expected = await waitUntil("Redis has noticed", 20_000, async () => {
-        const replies = await repliesOf(real);
-        const up = (list) => list.filter((each) => !/s_down|disconnected|status err/.test(each)).length;
-        const down = (list) => list.filter((each) => each.includes("s_down")).length;
-        const isSettled = [replies.replicas, replies.slaves, replies.sentinels].every(
-          (list) => up(list) === usable - 1 && down(list) === 3 - usable,
-        );
-        if (!isSettled || !replies.quorum.includes(`${usable} usable`)) return false;
-        // The first of these replies may be from before the sentinel had settled.
-        return repliesOf(real);
+        const [first, second] = [await repliesOf(real), await repliesOf(real)];
+        return isSettled(second) && isDeepStrictEqual(first, second) && second;
       });
       for (const name of excluded) delete expected[name];
       await expect.poll(() => repliesOf(own), { timeout: 30_000 }).toMatchObject(expected);
